@@ -213,32 +213,33 @@ mod tests {
         {
             assert_eq!(may_be(Product::Redis, text).unwrap(), [release], "{text}");
         }
+        assert_eq!(may_be(Product::Redis, "8.8.0").unwrap(), ["8.8.0"]);
         assert_eq!(may_be(Product::Valkey, "9.0.0").unwrap(), ["9.0.0"]);
         assert_eq!(may_be(Product::KeyDb, "6.3.4").unwrap(), ["6.3.4"]);
     }
 
     #[test]
     fn a_version_between_is_the_one_before_or_has_what_later_ones_have() {
-        assert_eq!(may_be(Product::Redis, "8.2.4").unwrap(), ["8.2.3", "8.6.3"]);
-        assert_eq!(may_be(Product::Redis, "8.4.1").unwrap(), ["8.2.3", "8.6.3"]);
-        assert_eq!(may_be(Product::Redis, "8.4").unwrap(), ["8.2.3", "8.6.3"]);
-        assert_eq!(may_be(Product::Redis, "8.0.1").unwrap(), ["7.4.0", "8.0.2", "8.0.6", "8.2.3", "8.6.3"]);
-        assert_eq!(may_be(Product::Redis, "7.4.2").unwrap(), ["7.4.0", "8.0.2", "8.0.6", "8.2.3", "8.6.3"]);
-        assert_eq!(may_be(Product::Redis, "8.6.9").unwrap(), ["8.6.3"]);
+        assert_eq!(may_be(Product::Redis, "8.2.4").unwrap(), ["8.2.3", "8.6.3", "8.8.0"]);
+        assert_eq!(may_be(Product::Redis, "8.4.1").unwrap(), ["8.2.3", "8.6.3", "8.8.0"]);
+        assert_eq!(may_be(Product::Redis, "8.4").unwrap(), ["8.2.3", "8.6.3", "8.8.0"]);
+        assert_eq!(may_be(Product::Redis, "8.0.1").unwrap(), ["7.4.0", "8.0.2", "8.0.6", "8.2.3", "8.6.3", "8.8.0"]);
+        assert_eq!(may_be(Product::Redis, "7.4.2").unwrap(), ["7.4.0", "8.0.2", "8.0.6", "8.2.3", "8.6.3", "8.8.0"]);
+        assert_eq!(may_be(Product::Redis, "8.6.9").unwrap(), ["8.6.3", "8.8.0"]);
         assert_eq!(may_be(Product::Valkey, "8.1").unwrap(), ["8.0.0", "8.1.1", "9.0.0", "9.1.0", "9.1.2"]);
     }
 
     #[test]
     fn a_tag_of_a_line_is_any_of_it() {
         assert_eq!(may_be(Product::Redis, "7.0").unwrap(), ["7.0.0", "7.0.1", "7.0.3", "7.0.6"]);
-        assert_eq!(may_be(Product::Redis, "8").unwrap(), ["7.4.0", "8.0.2", "8.0.6", "8.2.3", "8.6.3"]);
+        assert_eq!(may_be(Product::Redis, "8").unwrap(), ["7.4.0", "8.0.2", "8.0.6", "8.2.3", "8.6.3", "8.8.0"]);
         assert_eq!(may_be(Product::Redis, "7").unwrap().first().unwrap(), "7.0.0");
         assert_eq!(may_be(Product::Redis, "6.2").unwrap().first().unwrap(), "6.2.0");
     }
 
     #[test]
     fn older_and_newer_than_all_is_outside() {
-        for text in ["5", "5.0.14", "6.0.20", "8.8", "8.8.0", "9", "10.1", "2024.3"] {
+        for text in ["5", "5.0.14", "6.0.20", "8.10", "8.10.0", "9", "10.1", "2024.3"] {
             assert_eq!(may_be(Product::Redis, text), None, "{text}");
         }
         for text in ["7.2.4", "9.2", "10"] {

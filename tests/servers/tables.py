@@ -8,7 +8,9 @@
 
 sources.txt names each release that is read, with the project, the tag and the hash of its config.c: another text is refused.
 A release whose source is not read has what its server answered (tests/data/servers/, made by ask.py) instead: a directive is
-as the releases around it agree, or as the server said; where neither tells, it is `unsure`.
+as the releases around it agree, or as the server said; where neither tells, it is `unsure`. Where no later release is read,
+a directive is as in the release before if both servers answered alike. Its manners are that release's too: give the cases of
+tests/data/redis-conf/ to such a server before it is listed.
 """
 import argparse
 import hashlib
@@ -57,8 +59,12 @@ def read_release(product, version, folder):
     return Release(product, version, read_source.manners(source), names, main)
 
 
+def answers_of(product, version):
+    return json.loads((ANSWERS / f"{product}-{version}.json").read_text())
+
+
 def answered_release(product, version, before, after):
-    told = json.loads((ANSWERS / f"{product}-{version}.json").read_text())
+    told = answers_of(product, version)
     answers = told["directives"]
     manners = [re.sub("quotes-.*", "quotes-" + told["quotes"], release.manners) for release in (before, after)]
     if manners[0] != manners[1]:
@@ -76,6 +82,21 @@ def answered_release(product, version, before, after):
         same_default = one and other and one[1] == other[1]
         names[name] = (kind, one[1] if same_default else said["default"])
     return Release(product, version, manners[0], names, {**before.main, **after.main})
+
+
+def newest_release(product, version, before):
+    told, earlier = answers_of(product, version), answers_of(product, before.version)["directives"]
+    # Names that CONFIG GET does not tell of stay: dead ones, and those of special builds.
+    names = {name: entry for name, entry in before.names.items() if name not in earlier}
+    for name, said in told["directives"].items():
+        known = before.names.get(name)
+        if known and known[0].startswith("events "):
+            names[name] = ("unsure", None)  # The answers don't tell the letters, and releases add some.
+        elif known and said == earlier.get(name):
+            names[name] = known
+        else:
+            names[name] = (told_kind(said, [known[0]] if known else []), said["default"])
+    return Release(product, version, re.sub("quotes-.*", "quotes-" + told["quotes"], before.manners), names, before.main)
 
 
 def told_kind(said, near):
@@ -122,8 +143,8 @@ def read_all(arguments):
     for product, version in late:
         own = sorted((release for release in releases if release.product == product), key=lambda each: numbers(each.version))
         before = [release for release in own if numbers(release.version) < numbers(version)][-1]
-        after = [release for release in own if numbers(release.version) > numbers(version)][0]
-        releases.append(answered_release(product, version, before, after))
+        after = [release for release in own if numbers(release.version) > numbers(version)]
+        releases.append(answered_release(product, version, before, after[0]) if after else newest_release(product, version, before))
     return sorted(releases, key=lambda each: (PRODUCTS.index(each.product), numbers(each.version)))
 
 

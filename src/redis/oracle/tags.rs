@@ -82,6 +82,17 @@ fn a_name_is_known_to_the_versions_that_have_it() {
 }
 
 #[test]
+fn the_newest_release_takes_what_its_server_took() {
+    accepts("redis:8.8.0", "slowlog-entry-max-argc 64");
+    refuses("redis:8.6.3", "slowlog-entry-max-argc 64");
+    doubts("redis:8.6", "slowlog-entry-max-argc 64");
+    accepts("redis:8.8.0", "notify-keyspace-events KSTIVa");
+    accepts("redis:8.8.0", "cluster-announce-ip redis.example.com");
+    accepts("redis:8.8.0", "io-threads-do-reads yes");
+    refuses("redis:8.8", "maxmemory 512Mi");
+}
+
+#[test]
 fn nothing_is_certain_of_versions_that_are_not_known() {
     for image in ["redis:5.0.14", "redis:6.0.20", "redis:9.0", "redis:10.1-alpine", "valkey/valkey:10"] {
         doubts(image, "maxmemory 512Mi");
