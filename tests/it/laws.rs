@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 use crate::support::namespace::Namespace;
 use crate::support::releases::{Release, corpus_releases, own_cases, own_releases, shared_cases};
 
+mod amounts;
 mod harm;
 mod known;
 

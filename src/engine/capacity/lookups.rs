@@ -17,8 +17,9 @@ pub(crate) fn capacity_lookups(
     workload: &Workload,
     seen: &dyn Inventory,
 ) -> Vec<Lookup> {
-    // What a validation finds raised already is no news.
-    let may_return = hook == Hook::Mutate && owns_requests(&request.object);
+    // What a validation finds raised already is no news. A request that replaces the object comes without its mark.
+    let may_return =
+        hook == Hook::Mutate && request.old.iter().chain([&request.object]).any(|object| owns_amounts(object));
     if !may_return && !may_be_raised(workload) {
         return Vec::new();
     }
@@ -51,8 +52,8 @@ fn may_be_raised(workload: &Workload) -> bool {
     })
 }
 
-/// Whether a request was raised by us before.
-fn owns_requests(object: &Value) -> bool {
+/// Whether a request or a limit is ours.
+fn owns_amounts(object: &Value) -> bool {
     still_owned(object).entries.keys().any(|key| key.path.starts_with("resources."))
 }
 

@@ -10,7 +10,7 @@ mod repeated;
 mod service;
 mod workload;
 
-use super::request::kind::RequestKind;
+use super::request::kind::{RequestKind, why_never_patched};
 use super::request::review::Review;
 use super::verdict::{Operation, Verdict};
 use crate::policy::Policies;
@@ -21,10 +21,8 @@ pub(crate) fn mutate(policies: &Policies, review: Review) -> Verdict {
     match review.kind {
         // The template of a Pod that exists can't be changed.
         RequestKind::Workload if request.target.kind == "Pod" && !is_created => Verdict::default(),
-        RequestKind::Workload => match repeated::answer_again(policies, &review) {
-            Some(verdict) => verdict,
-            None => workload::patch_workload(policies, review),
-        },
+        RequestKind::Workload if why_never_patched(&request.target).is_some() => Verdict::default(),
+        RequestKind::Workload => repeated::patch_once(policies, review),
         RequestKind::Child if is_created => pod::patch_pod(policies, &review),
         RequestKind::ConfigMap => config_map::patch_config_map(policies, &review),
         RequestKind::Service if is_created => service::patch_service(policies, &review),

@@ -11,8 +11,19 @@ use crate::engine::verdict::{Hook, Request, Verdict};
 use crate::patch::{self, ownership};
 use crate::policy::Policies;
 
+/// The patch of a workload, which may hold that patch already.
+pub(crate) fn patch_once(policies: &Policies, review: Review) -> Verdict {
+    let Some(again) = answer_again(policies, &review) else { return patch_workload(policies, review) };
+    // The mark does not say how the first request spelled a value. An object that needs nothing as it stands is left so.
+    let is_settled = !again.patch.is_empty() && {
+        let as_received = patch_workload(policies, review);
+        as_received.patch.is_empty() && !as_received.unsettled
+    };
+    if is_settled { Verdict::default() } else { again }
+}
+
 /// The answer to an update that brings our patch along; nothing for any other request. Who asks has been warned before.
-pub(crate) fn answer_again(policies: &Policies, review: &Review) -> Option<Verdict> {
+fn answer_again(policies: &Policies, review: &Review) -> Option<Verdict> {
     let request = review.request;
     let before = ownership::take_out_resubmitted(&request.object, review.past.object.as_deref()?)?;
     let object = Arc::new(before.object);

@@ -53,7 +53,12 @@ fn fix_rollout(capacity: &Capacity, review: &Review, workload: Workload, mut rol
     capacity.return_requests(&mut rollout);
     restore_unseen(policy, &mut rollout, &ObjectStates { received, stored }, *surroundings);
     let gitops = workload.gitops;
-    let model = read_again(workload, received, &rollout.object, *surroundings);
+    let mut model = read_again(workload, received, &rollout.object, *surroundings);
+    for container in model.iter_mut().flat_map(|model| &mut model.containers) {
+        if rollout.had_limit(&container.name) {
+            container.memory.default_unseen = None; // No LimitRange gave one when we did, so none was looked up.
+        }
+    }
     // A ConfigMap may say otherwise by now.
     let at_rollout = old.as_ref().and_then(|old| model_at_last_rollout(stored, old));
     let context = Context::new(Door::Admission, *lifecycle, derivation_for(policy, received))

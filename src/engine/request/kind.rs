@@ -2,7 +2,7 @@
 
 use super::maker::Maker;
 use crate::engine::verdict::Request;
-use crate::kubernetes::{Kind, KindRole, is_made_from_another};
+use crate::kubernetes::{Kind, KindRole, ObjectRef, is_made_from_another};
 
 /// What a request is about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,4 +51,11 @@ impl RequestKind {
     pub(crate) fn is_judged_by_workloads(self) -> bool {
         matches!(self, Self::ConfigMap | Self::Service | Self::Claim)
     }
+}
+
+/// Why no mutating webhook is registered for a kind of workload; nothing where one is. A Deployment finds its ReplicaSet again by
+/// the Pod template, and would not find one that was patched.
+pub(crate) fn why_never_patched(workload: &ObjectRef) -> Option<String> {
+    let kind = Kind::of(workload).filter(|kind| kind.role == KindRole::Controller)?;
+    Some(format!("admission does not patch a {}", kind.name))
 }

@@ -73,6 +73,12 @@ impl Rollout {
         list_values(&self.carried, &self.waiting)
     }
 
+    /// Whether the memory limit of a container was ours.
+    #[must_use]
+    pub fn had_limit(&self, container: &str) -> bool {
+        self.carried.entries.keys().any(|key| key.container == container && key.path == LIMIT)
+    }
+
     /// The mark that the object is stored with: what stands in it, and the directives of ours that wait from now on, since
     /// somebody else `may_set` them. One that nobody sets, and that was not given again, is no longer ours.
     #[must_use]
@@ -149,6 +155,8 @@ fn lower_requests(object: &mut Value, mark: &mut Mark) {
             entry.set = value;
         }
     }
+    // One that is back at what the user wrote is the user's again.
+    mark.entries.retain(|_, entry| !entry.was.as_ref().is_some_and(|was| same(was, &entry.set)));
 }
 
 /// An amount with the value that it was read from.

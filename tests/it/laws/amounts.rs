@@ -1,0 +1,46 @@
+//! Patching twice is patching once for every change of a request and a limit, those that meet an earlier value among them.
+
+use std::sync::Arc;
+
+use plimsoll::engine::Hook;
+use serde_json::{Value, json};
+
+use crate::support::namespace::Namespace;
+use crate::support::statefulset::statefulset;
+
+const AMOUNTS: [Option<&str>; 5] = [None, Some("0"), Some("256Mi"), Some("1Gi"), Some("1024Mi")];
+
+/// The object with each pair of a request and a limit.
+fn with_all_amounts(object: &Value) -> Vec<Value> {
+    let mut objects = Vec::new();
+    for request in AMOUNTS {
+        for limit in AMOUNTS {
+            let [requests, limits] =
+                [request, limit].map(|amount| amount.map_or(json!({}), |set| json!({"memory": set})));
+            let mut object = object.clone();
+            object["spec"]["template"]["spec"]["containers"][0]["resources"] =
+                json!({"requests": requests, "limits": limits});
+            objects.push(object);
+        }
+    }
+    objects
+}
+
+fn apply_twice(namespace: &mut Namespace, object: &Value, old: Option<&Arc<Value>>) -> Arc<Value> {
+    let (stored, _) = namespace.apply(object, old);
+    let again = namespace.decide(Hook::Mutate, &Namespace::request(&stored, old));
+    assert_eq!(again.patch, [], "{object}\nover {}\nbecame {stored}", json!(old.map(Arc::as_ref)));
+    stored
+}
+
+#[test]
+fn every_change_of_amounts_is_patched_once() {
+    let manifests = with_all_amounts(&statefulset("cache").namespace("shop").build());
+    for manifest in &manifests {
+        let mut namespace = Namespace::new("baseline");
+        let stored = apply_twice(&mut namespace, manifest, None);
+        for updated in manifests.iter().chain(&with_all_amounts(&stored)) {
+            apply_twice(&mut namespace, updated, Some(&stored));
+        }
+    }
+}
