@@ -57,7 +57,7 @@ pub struct Finding {
     pub severity: Severity,
     /// What is wrong, on one line.
     pub message: String,
-    /// The name in `message` that somebody wrote in a configuration: not everybody who is told of it may read that.
+    /// The name or path in `message` that somebody wrote in a configuration: not everybody who is told of it may read that.
     pub quoted: Option<String>,
     /// The workload it is about.
     pub workload: ObjectRef,

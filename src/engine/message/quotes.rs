@@ -1,12 +1,10 @@
 //! What a finding quotes of other objects than the one under review. Who writes a workload may name a ConfigMap in it that he
 //! may not read: he hears where something is wrong there, and none of its text.
 
-use std::sync::Arc;
-
 use serde_json::Value;
 
 use crate::engine::request::review::Review;
-use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen};
+use crate::kubernetes::{Inventory, KindRole};
 use crate::rules::Finding;
 use crate::workload::{Needs, Workload};
 
@@ -14,18 +12,23 @@ use crate::workload::{Needs, Workload};
 const HIDDEN: &str = "…";
 /// What stands between the names in a text.
 const SIGNS: [char; 9] = [' ', '/', '`', ',', ';', ':', '(', ')', '='];
+/// Shorter parts count only with all that stands before them: any object spells single letters.
+const MIN_WORD: usize = 5;
+/// Parts of a name that are looked for in the object.
+const MAX_PARTS: usize = 16;
+/// The working directory of the official images, which no object has to name.
+const DATA: &str = "data";
 
-/// The object under review, and all others that its answer may rest on.
+/// The object under review, and whether its answer rests on the text of others.
 pub(crate) struct Quotes<'a> {
     own: &'a Value,
-    others: Vec<Arc<Value>>,
+    has_foreign_text: bool,
 }
 
 impl<'a> Quotes<'a> {
     pub(crate) fn of(review: &Review<'a>) -> Self {
-        let models = review.new.iter().chain(review.related.iter().map(|related| &related.workload));
-        let mut quotes = Self::of_surroundings(&review.request.object, models, &review.surroundings);
-        quotes.others.extend(review.related.iter().map(|related| Arc::clone(&related.object)));
+        let mut quotes = Self::of_surroundings(&review.request.object, &review.new, &review.surroundings);
+        quotes.has_foreign_text |= !review.related.is_empty();
         quotes
     }
 
@@ -35,20 +38,23 @@ impl<'a> Quotes<'a> {
         models: impl IntoIterator<Item = &'m Workload>,
         inventory: &dyn Inventory,
     ) -> Self {
-        let name = Lookup::Object(ObjectRef::of(own));
-        let mut others = Vec::new();
-        for reference in models.into_iter().flat_map(|model| &model.references) {
-            if let Seen::Found(found) = inventory.look(reference)
-                && *reference != name
-            {
-                others.extend(found.iter().cloned());
-            }
-        }
-        Self { own, others }
+        let mut references = models.into_iter().flat_map(|model| &model.references);
+        let has_foreign_text = references.any(|lookup| {
+            lookup.kind().is_some_and(|kind| kind.role == KindRole::Configuration)
+                && inventory.look(lookup).found().is_some()
+        });
+        Self { own, has_foreign_text }
     }
 
     /// Takes out of a finding all that only other objects say. Numbers, and names of our own, stay.
     pub(crate) fn hide(&self, finding: &mut Finding) {
+        // A path may hold blanks, so that the text does not tell where it ends.
+        if let Some(path) = finding.quoted.take_if(|quoted| quoted.starts_with('/')) {
+            let shown = self.without_foreign(&path);
+            for text in finding.fix.iter_mut().map(|fix| &mut fix.description).chain([&mut finding.message]) {
+                *text = text.replace(&path, &shown);
+            }
+        }
         // Wherever it stands: a variable or a script may have it from elsewhere.
         if let Some(quoted) = finding.quoted.take().filter(|quoted| !contains(self.own, quoted))
             && let Some((before, after)) = finding.message.rsplit_once(&format!("{quoted}:"))
@@ -80,15 +86,23 @@ impl<'a> Quotes<'a> {
         self.hide(finding);
     }
 
-    /// A name or path without what is foreign of it.
+    /// A name or path with only those parts that the object under review spells itself. To hide what others hold would not do: a
+    /// start script can change their text in any way.
     fn without_foreign(&self, name: &str) -> String {
-        let parts = name.split_inclusive(SIGNS);
-        parts.map(|part| if self.is_foreign(part) { hide(part) } else { part.to_owned() }).collect()
-    }
-
-    fn is_foreign(&self, part: &str) -> bool {
-        let name = part.trim_end_matches(SIGNS);
-        !name.is_empty() && !contains(self.own, name) && self.others.iter().any(|other| contains(other, name))
+        if !self.has_foreign_text {
+            return name.to_owned();
+        }
+        let (mut shown, mut end) = (String::new(), 0);
+        for (at, part) in name.split_inclusive(SIGNS).enumerate() {
+            if at == MAX_PARTS {
+                return shown + HIDDEN;
+            }
+            end += part.len();
+            let (word, so_far) = (part.trim_end_matches(SIGNS), name[..end].trim_matches(SIGNS));
+            let is_own = so_far == DATA || contains(self.own, if word.len() < MIN_WORD { so_far } else { word });
+            shown.push_str(&if word.is_empty() || is_own { part.to_owned() } else { hide(part) });
+        }
+        shown
     }
 }
 
@@ -116,14 +130,13 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::kubernetes::{Place, Pointer};
+    use crate::kubernetes::{ObjectRef, Place, Pointer};
     use crate::rules::{Identity, Severity, UNKNOWN_FACT};
 
     #[test]
     fn what_a_fact_needs_keeps_our_words_and_loses_names() {
         let own = json!({"kind": "StatefulSet", "metadata": {"name": "cart"}});
-        let config = json!({"data": {"redis.conf": "maxmemory-policy noeviction\ninclude /secret/place.conf"}});
-        let quotes = Quotes { own: &own, others: vec![Arc::new(config)] };
+        let quotes = Quotes { own: &own, has_foreign_text: true };
         let workload = ObjectRef::new("apps/v1", "StatefulSet", "shop", "cart");
         let identity =
             Identity { rule: UNKNOWN_FACT.into(), workload: workload.clone(), subject: "maxmemory_policy".to_owned() };

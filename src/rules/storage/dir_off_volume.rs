@@ -85,7 +85,8 @@ impl Rule for DirOffVolume {
             let message =
                 format!("container {}: the data directory {directory} lies in no mounted volume", server.name);
             let fix = Fix::display(&format!("mount the volume at {directory}, or set dir to where it is mounted"));
-            findings.push(Self::finding(workload, &server.name, workload.place(mount.clone()), message).fix(fix));
+            let finding = Self::finding(workload, &server.name, workload.place(mount.clone()), message);
+            findings.push(finding.quoting(Some(directory.clone())).fix(fix));
         }
     }
 }

@@ -104,7 +104,7 @@ impl Rule for SaveCannotWrite {
             };
             let message = format!("container {} {why}; {what_follows}", server.name);
             let finding = Self::finding(workload, &server.name, workload.place(at), message);
-            findings.push(finding.severity(severity).fix(fix));
+            findings.push(finding.quoting(Some(directory.clone())).severity(severity).fix(fix));
         }
     }
 }

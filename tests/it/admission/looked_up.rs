@@ -16,7 +16,7 @@ use super::server::metrics;
 use crate::support::client::{Client, post};
 use crate::support::releases::own_releases;
 use crate::support::serving::on_loopback;
-use crate::support::statefulset::statefulset;
+use crate::support::statefulset::{config_map, in_namespace, statefulset};
 
 /// What nothing may hold that leaves the server.
 const CANARY: &str = "canary7";
@@ -186,5 +186,37 @@ async fn a_name_that_comes_from_elsewhere_is_not_told() {
         template["containers"][0].as_object_mut().unwrap().extend(container.as_object().unwrap().clone());
         let said = answers(&client, &set).await;
         assert!(said.contains("refuses …: not a directive") && !said.contains("canaryword"), "{said}");
+    }
+}
+
+/// A start script may change a secret on its way into a message, and put it wherever a name stands.
+#[tokio::test]
+async fn no_script_carries_a_secret_into_an_answer() {
+    let secret = in_namespace(config_map("words", "requirepass qzjqzj"), "shop");
+    let handle = start(Arc::new(MemoryLookups::new(vec![Arc::new(secret)])), "production").await;
+    let client = Client::of(&handle);
+    for change in ["cat", "sed s/^/x/", "sed 's/^/x /'", "sed 's|.|&/|g'", "tr a-z A-Z"] {
+        for start in [
+            r#"exec redis-server "/$W""#,
+            r#"exec redis-server --include "$W""#,
+            r#"mkdir -p "/var/$W"; exec redis-server --dir "/var/$W" --appendonly yes"#,
+            r#"exec redis-server --dir "/c/$W" --appendonly yes"#,
+            r#"exec redis-server --dir /c --dbfilename "$W""#,
+            r#"exec redis-server "--$W" 1"#,
+            r#"exec redis-server --maxmemory-policy "$W""#,
+            r#"exec redis-server --replicaof "$W" 1"#,
+            r#"echo "port 1" > "/data/$W"; exec redis-server "/data/$W""#,
+            r#"echo "sentinel monitor $W $W 1 9" > /data/s; exec redis-sentinel /data/s"#,
+            r#"exec redis-server $("$W")"#,
+            r#"eval "exec redis-server \$$W""#,
+            r#"mkdir -p "/var/$W"; cd "/var/$W"; exec redis-server --appendonly yes"#,
+            r#"exec "$W""#,
+        ] {
+            let script = format!("W=$(cut -d' ' -f2 /c/redis.conf | {change})\n{start} # j q z");
+            let set =
+                statefulset("a").namespace("shop").command(&["bash", "-c", &script]).claim("data", "/data", "8Gi");
+            let said = answers(&client, &set.volume("c", "/c", json!({"configMap": {"name": "words"}})).build()).await;
+            assert!(!said.to_lowercase().replace('/', "").contains("qzj"), "{script}\n{said}");
+        }
     }
 }
