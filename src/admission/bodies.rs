@@ -1,6 +1,6 @@
 //! The bodies of requests as they arrive. Together they take a bounded part of the memory: where there is no room for more,
-//! the youngest of the large ones is refused. Honest reviews are small, an older large one gets done, and the API server
-//! sends the refused one again a second later.
+//! one that stalls is refused, else the youngest of the large ones. Honest reviews are small, an older large one gets done, and the
+//! API server sends the refused one again a second later.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -9,15 +9,19 @@ use std::time::Duration;
 use axum::body::{Body, HttpBody as _};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use tokio::sync::Notify;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::refusal::Refusal;
 
 /// Bytes reserved at once for a body that announces its length: one that never comes should not take much.
 const MAX_RESERVED: usize = 1 << 20;
 
-/// Up to so many bytes a body is small: most reviews take a tenth of it.
-const MAX_SMALL: usize = 256 << 10;
+/// Up to so many bytes a body is small, as that of nearly every review is.
+const MAX_SMALL: usize = 64 << 10;
+/// Bytes beyond the bound that only small bodies get: large ones that are there can't be refused any more.
+const RESERVE: usize = 2 << 20;
+/// A body stalls that takes longer than this for as many bytes as a small one has.
+const PATIENCE: Duration = Duration::from_millis(250);
 
 /// All bodies that are there, or on their way.
 #[derive(Debug)]
@@ -42,6 +46,7 @@ struct Held {
 struct HeldBody {
     bytes: usize,
     is_complete: bool,
+    stalls_at: Instant,
     refused: Arc<Notify>,
 }
 
@@ -60,13 +65,21 @@ struct Part<'a> {
 }
 
 impl Held {
-    /// It counts no more from now on: else the next one would be refused for it too.
-    fn refuse_youngest(&mut self) {
-        let arriving = self.bodies.iter().filter(|(_, body)| !body.is_complete);
-        let youngest = arriving.max_by_key(|(number, body)| (body.bytes > MAX_SMALL, **number));
-        let Some((&number, body)) = youngest else { return };
-        body.refused.notify_one();
-        self.forget(number);
+    /// Refuses bodies on their way until the rest fits. They count no more from now on: else the next would be refused for them.
+    fn make_room(&mut self, max_bytes: usize) {
+        while self.bytes > max_bytes {
+            let now = Instant::now();
+            let arriving = self.bodies.iter().filter(|(_, body)| !body.is_complete && body.bytes > 0);
+            // One that stalls, else the youngest of the large ones, else the largest.
+            let worst =
+                arriving.max_by_key(|(number, body)| (body.stalls_at < now, body.bytes.min(MAX_SMALL + 1), **number));
+            let Some((&number, body)) = worst else { return };
+            if now <= body.stalls_at && body.bytes <= MAX_SMALL && self.bytes <= max_bytes + RESERVE {
+                return;
+            }
+            body.refused.notify_one();
+            self.forget(number);
+        }
     }
 
     fn forget(&mut self, number: u64) {
@@ -107,7 +120,7 @@ impl Bodies {
         let mut held = self.lock();
         let number = held.next;
         held.next += 1;
-        held.bodies.insert(number, HeldBody { bytes: 0, is_complete: false, refused });
+        held.bodies.insert(number, HeldBody { bytes: 0, is_complete: false, stalls_at: Instant::now(), refused });
         Part { bodies: self, number }
     }
 
@@ -136,11 +149,12 @@ impl Part<'_> {
     fn grow(&self, more: usize) {
         let mut held = self.bodies.lock();
         let Some(own) = held.bodies.get_mut(&self.number) else { return }; // Refused a moment ago.
+        if own.bytes == 0 || own.bytes % MAX_SMALL + more >= MAX_SMALL {
+            own.stalls_at = Instant::now() + PATIENCE;
+        }
         own.bytes += more;
         held.bytes += more;
-        if held.bytes > self.bodies.max_bytes {
-            held.refuse_youngest();
-        }
+        held.make_room(self.bodies.max_bytes);
     }
 }
 
@@ -160,7 +174,7 @@ mod tests {
 
     use super::*;
 
-    static CHUNK: [u8; 100 << 10] = [b' '; 100 << 10];
+    static CHUNK: [u8; 50 << 10] = [b' '; 50 << 10];
 
     /// A body of some chunks that ends once the gate opens.
     fn body(chunks: usize, gate: &watch::Sender<bool>) -> Body {
@@ -173,7 +187,7 @@ mod tests {
         Body::from_stream(chunks.chain(end))
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn the_youngest_of_the_large_makes_room() {
         let bodies = Bodies::new(10 * CHUNK.len(), 10 * CHUNK.len(), Duration::from_secs(10));
         let (gate, _open) = watch::channel(false);
@@ -183,5 +197,26 @@ mod tests {
         assert!(matches!(late, Err(Refusal::Busy)));
         assert_eq!((large.unwrap().bytes.len(), small.unwrap().bytes.len()), (6 * CHUNK.len(), CHUNK.len()));
         assert_eq!(bodies.lock().bytes, 0, "what was dropped counts no more");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn large_bodies_that_are_there_leave_room_for_small_ones() {
+        let bodies = Bodies::new(10 * CHUNK.len(), 10 * CHUNK.len(), Duration::from_secs(10));
+        let (gate, _open) = watch::channel(true);
+        let _large = bodies.read(body(10, &gate)).await.unwrap();
+        assert!(matches!(bodies.read(body(2, &gate)).await, Err(Refusal::Busy)));
+        assert!(bodies.read(body(1, &gate)).await.is_ok());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_body_that_stalls_makes_room_first() {
+        let bodies = Bodies::new(10 * CHUNK.len(), 10 * CHUNK.len(), Duration::from_secs(10));
+        let (closed, open) = (watch::Sender::new(false), watch::Sender::new(true));
+        let later = async {
+            tokio::time::advance(2 * PATIENCE).await;
+            bodies.read(body(2, &open)).await
+        };
+        let (stalled, later) = tokio::join!(bodies.read(body(9, &closed)), later);
+        assert!(matches!(stalled, Err(Refusal::Busy)) && later.is_ok());
     }
 }

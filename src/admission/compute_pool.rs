@@ -2,21 +2,27 @@
 //! computes long leaves honest ones their turn.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
 use std::thread::available_parallelism;
 use std::time::Duration;
 
+use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
 use crate::budget::Budget;
+use crate::cluster::FairSemaphore;
 
 use super::no_verdict::{NoVerdict, Spent, Unanswered};
 
-/// Computations beside those that the processors can do at once: one that is stuck must not stop all.
+/// Computations of one namespace at once, however many processors there are: each thread takes memory.
+const MAX_OF_NAMESPACE: usize = 4;
+/// Computations that are left to the other namespaces.
 const SPARE: usize = 2;
+/// Bytes of JSON that are parsed sooner than another thread could take over.
+const MAX_PARSED_IN_PLACE: usize = 64 << 10;
 
-/// An object that is not judged after so long is at fault itself. With less time left, slow look-ups or other reviews are.
+/// An object that is not judged after so long is at fault itself. With less time left, other reviews are. It does not pass
+/// unchecked then: its sender may have sent those too.
 const AMPLE: Duration = Duration::from_millis(500);
 
 /// What the readings of one call may take. It ends with the call: what is still computed for one that was answered, or that
@@ -40,28 +46,41 @@ impl Drop for EndingBudget {
 /// A bounded number of computations.
 #[derive(Debug)]
 pub(crate) struct ComputePool {
-    permits: Arc<Semaphore>,
+    permits: FairSemaphore,
+    /// One large body is parsed at a time.
+    parser: Semaphore,
     ample: Duration,
 }
 
 impl Default for ComputePool {
     fn default() -> Self {
         let processors = available_parallelism().map_or(1, std::num::NonZero::get);
-        Self { permits: Arc::new(Semaphore::new(processors + SPARE)), ample: AMPLE }
+        let share = processors.min(MAX_OF_NAMESPACE);
+        Self { permits: FairSemaphore::new(share + SPARE, share), parser: Semaphore::new(1), ample: AMPLE }
     }
 }
 
 impl ComputePool {
+    /// Runs `parse` over so many bytes of JSON. While it takes long, another thread serves the connections of this one.
+    pub(crate) async fn parse<T>(&self, bytes: usize, parse: impl FnOnce() -> T) -> T {
+        if bytes <= MAX_PARSED_IN_PLACE || Handle::current().runtime_flavor() != RuntimeFlavor::MultiThread {
+            return parse();
+        }
+        let _turn = self.parser.acquire().await;
+        tokio::task::block_in_place(parse)
+    }
+
     /// Runs the engine where a panic, or a long computation, harms nobody else.
     ///
     /// # Errors
     /// When it panics, is not done by the deadline, or does not come to its turn before.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
+        namespace: &str,
         deadline: Instant,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, NoVerdict> {
-        let Ok(Ok(permit)) = timeout_at(deadline, Arc::clone(&self.permits).acquire_owned()).await else {
+        let Ok(Some(permit)) = timeout_at(deadline, self.permits.acquire(namespace, 1)).await else {
             return Err(Unanswered::Busy.into());
         };
         let began = Instant::now();
@@ -72,7 +91,7 @@ impl ComputePool {
         match timeout_at(deadline, task).await {
             Ok(Ok(Ok(result))) => Ok(result),
             Ok(_) => Err(NoVerdict::Panic),
-            Err(_) if began.elapsed() < self.ample => Err(NoVerdict::Late),
+            Err(_) if began.elapsed() < self.ample => Err(Unanswered::Busy.into()),
             Err(_) => Err(NoVerdict::OverBudget(Spent::Time)),
         }
     }
@@ -89,29 +108,44 @@ mod tests {
     async fn a_panic_costs_one_computation() {
         let computing = ComputePool::default();
         let deadline = Instant::now() + BOUND;
-        let result = computing.run(deadline, || panic!("an error in a rule")).await;
+        let result = computing.run("a", deadline, || panic!("an error in a rule")).await;
         assert!(matches!(result, Err::<(), _>(NoVerdict::Panic)));
-        assert_eq!(computing.run(deadline, || 7).await.unwrap(), 7);
+        assert_eq!(computing.run("a", deadline, || 7).await.unwrap(), 7);
     }
 
     #[tokio::test]
     async fn a_computation_past_the_deadline_is_given_up_and_keeps_its_place() {
-        let computing = ComputePool { permits: Arc::new(Semaphore::new(1)), ample: Duration::ZERO };
+        let computing =
+            ComputePool { permits: FairSemaphore::new(2, 1), parser: Semaphore::new(1), ample: Duration::ZERO };
         let soon = || Instant::now() + Duration::from_millis(10);
         let (release, held) = std::sync::mpsc::channel::<()>();
-        let result = computing.run(soon(), move || held.recv()).await;
+        let result = computing.run("a", soon(), move || held.recv()).await;
         assert!(matches!(result, Err(NoVerdict::OverBudget(Spent::Time))));
-        assert!(matches!(computing.run(soon(), || ()).await, Err(NoVerdict::Unanswered(Unanswered::Busy))));
+        assert!(matches!(computing.run("a", soon(), || ()).await, Err(NoVerdict::Unanswered(Unanswered::Busy))));
+        computing.run("b", Instant::now() + BOUND, || ()).await.unwrap();
         release.send(()).unwrap();
-        computing.run(Instant::now() + BOUND, || ()).await.unwrap();
+        computing.run("a", Instant::now() + BOUND, || ()).await.unwrap();
     }
 
     #[tokio::test]
     async fn who_comes_too_late_is_not_at_fault() {
         let (release, held) = std::sync::mpsc::channel::<()>();
-        let computing = ComputePool { permits: Arc::new(Semaphore::new(1)), ample: BOUND };
-        let result = computing.run(Instant::now(), move || held.recv()).await;
-        assert!(matches!(result, Err(NoVerdict::Late)));
+        let computing = ComputePool { permits: FairSemaphore::new(2, 1), parser: Semaphore::new(1), ample: BOUND };
+        let result = computing.run("a", Instant::now(), move || held.recv()).await;
+        assert!(matches!(result, Err(NoVerdict::Unanswered(Unanswered::Busy))));
         drop(release);
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+    async fn other_tasks_run_while_a_large_body_is_parsed() {
+        let parsing = tokio::spawn(async {
+            let (release, held) = std::sync::mpsc::channel();
+            let parse = move || {
+                tokio::spawn(async move { release.send(()) });
+                held.recv_timeout(BOUND)
+            };
+            ComputePool::default().parse(1 << 20, parse).await
+        });
+        parsing.await.unwrap().unwrap();
     }
 }

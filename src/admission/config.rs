@@ -36,8 +36,8 @@ pub struct Limits {
     pub max_reviews: usize,
     /// Bytes of one body; more get 413. An UPDATE of a 1 MiB `ConfigMap` can be 12.5 MB.
     pub max_body_bytes: usize,
-    /// Bytes that all reviews together may take for bodies and trees of objects. One that would take more alone is
-    /// answered by `onBudget`.
+    /// Bytes that all reviews together may take for trees of objects; those of one namespace get three quarters. One that
+    /// would take more alone is answered by `onBudget`.
     pub memory_budget: usize,
     /// For a TLS handshake.
     pub handshake_timeout: Duration,
@@ -61,7 +61,7 @@ impl Default for Limits {
             max_connections: 1024,
             max_reviews: 256,
             max_body_bytes: 16 * 1024 * 1024,
-            memory_budget: 48 * 1024 * 1024,
+            memory_budget: 64 * 1024 * 1024,
             handshake_timeout: Duration::from_secs(10),
             header_timeout: Duration::from_secs(10),
             body_timeout: Duration::from_secs(10),

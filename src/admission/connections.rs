@@ -93,6 +93,11 @@ impl Connection {
         self.ended.notified().await;
     }
 
+    /// Tells it to make room.
+    pub(crate) fn end(&self) {
+        self.ended.notify_one();
+    }
+
     /// Begins to answer a request whose body is there.
     pub(crate) fn answer(self: &Arc<Self>) -> Answering {
         let mut state = self.lock();

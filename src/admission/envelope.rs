@@ -8,15 +8,19 @@ use std::collections::BTreeMap;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use serde::{Deserialize, Serialize};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::envelope_error::EnvelopeError;
+use super::unquoted;
 use crate::engine::Verdict;
 
 const API_VERSION: &str = "admission.k8s.io/v1";
 const KIND: &str = "AdmissionReview";
+/// Bytes of a uid, a name or another string beside the objects. They are copied into answers and logs, where nobody counts them.
+const MAX_TEXT_BYTES: usize = 4096;
 
 /// What is read of a review's request.
 #[derive(Debug, Deserialize)]
@@ -26,10 +30,10 @@ pub struct AdmissionRequest<'a> {
     #[serde(borrow, default)]
     pub uid: Text<'a>,
     /// The kind of `object`: `Scale` for a scale subresource.
-    #[serde(borrow, default)]
+    #[serde(borrow, default, deserialize_with = "unquoted::or_default")]
     pub kind: GroupVersionKind<'a>,
     /// The resource of the request: `statefulsets`, for their scale too.
-    #[serde(borrow, default)]
+    #[serde(borrow, default, deserialize_with = "unquoted::or_default")]
     pub resource: GroupVersionResource<'a>,
     /// `scale`, `resize`, …
     #[serde(borrow, default)]
@@ -44,10 +48,10 @@ pub struct AdmissionRequest<'a> {
     #[serde(borrow, default)]
     pub operation: Text<'a>,
     /// Who asks.
-    #[serde(borrow, default)]
+    #[serde(borrow, default, deserialize_with = "unquoted::or_default")]
     pub user_info: UserInfo<'a>,
     /// Whether the API server will store nothing.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "unquoted::optional")]
     pub dry_run: Option<bool>,
     /// Absent on DELETE.
     #[serde(borrow, default)]
@@ -59,9 +63,20 @@ pub struct AdmissionRequest<'a> {
 
 /// A string of the review: borrowed where it holds no escape. (Inside `Option` and default fields serde borrows only
 /// through a type of its own.)
-#[derive(Debug, Default, Deserialize)]
-#[serde(transparent)]
-pub struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
+#[derive(Debug, Default)]
+pub struct Text<'a>(Cow<'a, str>);
+
+impl<'de: 'a, 'a> Deserialize<'de> for Text<'a> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let raw = <&RawValue>::deserialize(deserializer)?.get();
+        let wrong = || D::Error::custom(format_args!("expected a string of at most {MAX_TEXT_BYTES} bytes"));
+        if raw.len() > MAX_TEXT_BYTES {
+            return Err(wrong());
+        }
+        let text = serde_json::from_str(raw).map(Cow::Borrowed).or_else(|_| serde_json::from_str(raw).map(Cow::Owned));
+        text.map(Self).map_err(|_| wrong())
+    }
+}
 
 impl std::ops::Deref for Text<'_> {
     type Target = str;
@@ -107,14 +122,14 @@ pub struct UserInfo<'a> {
     pub username: Text<'a>,
 }
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Review<'a> {
     #[serde(borrow, default)]
     api_version: Text<'a>,
     #[serde(borrow, default)]
     kind: Text<'a>,
-    #[serde(borrow, default)]
+    #[serde(borrow, default, deserialize_with = "unquoted::optional")]
     request: Option<AdmissionRequest<'a>>,
 }
 
@@ -125,7 +140,7 @@ impl<'a> AdmissionRequest<'a> {
     /// When no answer could be given to it: no JSON, another kind or version, no uid.
     pub fn read(body: &'a [u8]) -> Result<Self, EnvelopeError> {
         let text = std::str::from_utf8(body).map_err(|error| EnvelopeError::NotText(error.valid_up_to()))?;
-        let review: Review<'a> = serde_json::from_str(text).map_err(EnvelopeError::NotReview)?;
+        let review: Review<'a> = unquoted::from_str(text).map_err(EnvelopeError::NotReview)?;
         if &*review.api_version != API_VERSION || &*review.kind != KIND {
             let found: String = format!("{} {}", &*review.api_version, &*review.kind).chars().take(80).collect();
             return Err(EnvelopeError::OtherKind { found: found.escape_debug().to_string() });
@@ -250,13 +265,16 @@ mod tests {
     fn refuses_what_is_no_review() {
         refuses(b"", "EOF");
         refuses(b"{", "EOF");
-        refuses(b"[]", "found ` `");
+        refuses(b"[]", "invalid type: sequence");
         refuses(b"{\"kind\": \"\xff\"}", "offset 10");
         refuses(br#"{"apiVersion":"admission.k8s.io/v1beta1","kind":"AdmissionReview"}"#, "v1beta1");
         refuses(br#"{"apiVersion":"v1","kind":"Pod\n"}"#, "v1 Pod\\n");
         refuses(br#"{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview"}"#, "no request");
         refuses(br#"{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{}}"#, "no request.uid");
-        refuses(br#"{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{"uid":7}}"#, "integer `7`");
+        refuses(
+            br#"{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{"uid":7}}"#,
+            "expected a string",
+        );
     }
 
     #[test]
@@ -300,5 +318,16 @@ mod tests {
             denied["response"],
             json!({"uid": "u-1", "allowed": false, "status": status, "warnings": ["also this"]})
         );
+    }
+
+    #[test]
+    fn no_long_string_is_repeated() {
+        let long = "x".repeat(100_000);
+        for field in ["uid", "name", "namespace", "operation", "kind", "resource", "userInfo", "dryRun"] {
+            let mut review = serde_json::json!({"apiVersion": API_VERSION, "kind": KIND, "request": {"uid": "u"}});
+            review["request"][field] = long.as_str().into();
+            let error = AdmissionRequest::read(review.to_string().as_bytes()).unwrap_err();
+            assert!(error.to_string().len() < 300, "{field}");
+        }
     }
 }

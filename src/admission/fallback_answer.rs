@@ -1,16 +1,21 @@
 //! The answer to a request that could not be checked: what `onError` and `onBudget` say.
 
+use serde_json::value::RawValue;
+
 use super::envelope::{self, AdmissionRequest};
 use super::memory::MemoryBudget;
 use super::no_verdict::NoVerdict;
-use super::outline::leaves_pods_alone;
+use super::outline::{is_deletion, leaves_pods_alone};
+use super::policy_review::is_policy_object;
 use crate::engine::{Hook, Verdict};
 use crate::kubernetes::tree_bytes;
 use crate::policy::{OnBudget, OnError, Policies};
 
 /// A review holds an object as received, as it would be patched, and what was understood of it: measured, as much as this many
 /// trees.
-const TREES_PER_OBJECT: usize = 12;
+pub(super) const TREES_PER_OBJECT: usize = 12;
+/// A policy is never patched, and has no model.
+const TREES_PER_POLICY: usize = 3;
 
 /// A request that could not be checked.
 pub(super) struct Fallback<'a> {
@@ -23,7 +28,8 @@ pub(super) struct Fallback<'a> {
 /// The bytes that a review takes for the trees of its objects.
 pub(super) fn review_bytes(request: &AdmissionRequest<'_>) -> usize {
     let objects = [request.object, request.old_object].into_iter().flatten();
-    objects.map(|raw| tree_bytes(raw.get())).sum::<usize>().saturating_mul(TREES_PER_OBJECT)
+    let trees = if is_policy_object(request) { TREES_PER_POLICY } else { TREES_PER_OBJECT };
+    objects.map(|raw| tree_bytes(raw.get())).sum::<usize>().saturating_mul(trees)
 }
 
 impl Fallback<'_> {
@@ -48,12 +54,16 @@ impl Fallback<'_> {
     }
 
     /// Whether an object that takes too much is refused. Who can't help it is not: what is stored takes too much as well, or
-    /// the Pods stay as they are.
+    /// the Pods stay as they are. But no object grows into one that is never checked again.
     fn is_denied_over_budget(&self) -> bool {
-        let stored = self.request.old_object.map_or(0, |old| tree_bytes(old.get()));
         self.policies.on_budget(&self.request.namespace) == OnBudget::Deny
-            && self.memory.holds(stored.saturating_mul(TREES_PER_OBJECT))
-            && !leaves_pods_alone(self.request)
+            && self.fits_alone(self.request.old_object)
+            && !is_deletion(self.request)
+            && !(leaves_pods_alone(self.request) && self.fits_alone(self.request.object))
+    }
+
+    fn fits_alone(&self, object: Option<&RawValue>) -> bool {
+        object.is_none_or(|object| self.memory.holds(tree_bytes(object.get()).saturating_mul(TREES_PER_OBJECT)))
     }
 }
 
@@ -106,6 +116,10 @@ mod tests {
         assert!(denies(deny, Hook::Validate, other, small));
         assert!(!denies(deny, Hook::Validate, small, small), "its Pods stay as they are");
         assert!(!denies(deny, Hook::Validate, other, &huge), "what is stored takes too much as well");
+        let padded = huge.replace("template", r#"template":{},"padding"#);
+        assert!(denies(deny, Hook::Validate, &padded, small), "the next update would pass unchecked");
+        let deleted = padded.replacen('{', r#"{"metadata":{"deletionTimestamp":"2027-01-01T00:00:00Z"},"#, 1);
+        assert!(!denies(deny, Hook::Validate, &deleted, other));
         assert!(!denies(deny, Hook::Mutate, other, small));
         assert!(!denies("{onBudget: deny, mode: warn}", Hook::Validate, other, small));
         assert!(!denies("{onError: deny}", Hook::Validate, other, small));

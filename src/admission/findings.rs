@@ -9,6 +9,7 @@ use prometheus_client::metrics::family::Family;
 
 use crate::cluster::{MAX_SERIES, others_of};
 use crate::engine::{FIXED, Verdict};
+use crate::kubernetes::is_label;
 use crate::policy::Action;
 
 /// The rules that found something, each with what is done about it.
@@ -66,7 +67,8 @@ impl FindingCounts {
         if series.contains(&labels) {
             return labels;
         }
-        if series.len() < MAX_SERIES {
+        // Whoever reaches the port may name any namespace, and values of labels are written as they are.
+        if series.len() < MAX_SERIES && is_label(&labels.namespace) {
             series.insert(labels.clone());
             return labels;
         }
@@ -100,5 +102,11 @@ mod tests {
         assert_eq!(count_of(&counts, "maxmemory-missing", "_others"), 10);
         assert_eq!(count_of(&counts, "custom", "_others"), 1);
         assert_eq!(counts.series.lock().unwrap().len(), MAX_SERIES);
+    }
+
+    #[test]
+    fn only_the_name_of_a_namespace_becomes_a_label() {
+        let forged = FindingLabels { rule: "a".to_owned(), action: "warn", namespace: "x\"} 1\nforged".to_owned() };
+        assert_eq!(FindingCounts::default().bounded(forged).namespace, "_others");
     }
 }

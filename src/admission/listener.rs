@@ -3,15 +3,16 @@
 //! The API server keeps one HTTP/2 connection for everything, and a live connection outlives its certificate: so each is
 //! ended gracefully after some minutes, which also lets replicas share the load.
 
+use std::convert::Infallible;
 use std::hash::{BuildHasher as _, RandomState};
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
-use hyper::Request;
 use hyper::body::Incoming;
 use hyper::service::{Service as _, service_fn};
+use hyper::{Request, Response};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
 use hyper_util::service::TowerToHyperService;
@@ -25,13 +26,14 @@ use tokio_rustls::server::TlsStream;
 use super::config::Limits;
 use super::connections::{Connection, Connections};
 use super::metrics::Metrics;
+use super::open_requests::OpenRequests;
 
 /// HTTP/2 streams of one connection; the API server multiplexes everything over one.
 const MAX_STREAMS: u32 = 250;
 /// How often an idle HTTP/2 connection is pinged.
 const PING_INTERVAL: Duration = Duration::from_secs(30);
-/// For a connection that makes room for another one to say so.
-const FAREWELL: Duration = Duration::from_secs(1);
+/// Bytes of the headers of a request.
+const MAX_HEADER_BYTES: u16 = 16 << 10;
 /// The wait after a connection could not be accepted: running out of files must not turn into a busy loop.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
@@ -42,6 +44,7 @@ pub(crate) struct Listener {
     pub(crate) metrics: Arc<Metrics>,
     /// A place for each connection that may be open.
     pub(crate) connections: Arc<Connections>,
+    pub(crate) requests: Arc<OpenRequests>,
     pub(crate) limits: Limits,
     /// True, or closed, once the server stops.
     pub(crate) stop: watch::Receiver<bool>,
@@ -113,34 +116,47 @@ impl Listener {
         place: Arc<Connection>,
     ) {
         let mut builder = auto::Builder::new(TokioExecutor::new());
-        builder.http1().timer(TokioTimer::new()).header_read_timeout(self.limits.header_timeout);
+        builder
+            .http1()
+            .timer(TokioTimer::new())
+            .header_read_timeout(self.limits.header_timeout)
+            .max_buf_size(MAX_HEADER_BYTES.into());
         builder
             .http2()
             .timer(TokioTimer::new())
             .max_concurrent_streams(MAX_STREAMS)
+            .max_header_list_size(MAX_HEADER_BYTES.into())
             .keep_alive_interval(PING_INTERVAL)
             .keep_alive_timeout(self.limits.header_timeout);
         let router = TowerToHyperService::new(self.router.clone());
-        let of_requests = Arc::clone(&place);
+        let (of_requests, requests) = (Arc::clone(&place), Arc::clone(&self.requests));
         let service = service_fn(move |mut request: Request<Incoming>| {
             request.extensions_mut().insert(Arc::clone(&of_requests));
-            router.call(request)
+            let (charge, answer) = (requests.open(&of_requests), router.call(request));
+            async move {
+                let (head, body) = answer.await?.into_parts();
+                Ok::<_, Infallible>(Response::from_parts(head, charge.count_answer(body).await))
+            }
         });
         let mut connection = std::pin::pin!(builder.serve_connection(TokioIo::new(stream), service));
         let mut stop = self.stop.clone();
-        let patience = tokio::select! {
-            result = connection.as_mut() => {
+        tokio::select! {
+            result = self.requests.pace(connection.as_mut()) => {
                 if let Err(error) = result {
                     tracing::debug!(%error, "connection ended");
                 }
                 return;
             }
-            () = sleep(spread_age(self.limits.max_connection_age)) => self.limits.drain_timeout,
-            _ = stop.wait_for(|stop| *stop) => self.limits.drain_timeout,
-            () = place.has_to_end() => FAREWELL,
-        };
+            () = sleep(spread_age(self.limits.max_connection_age)) => {}
+            _ = stop.wait_for(|stop| *stop) => {}
+            // At once: the next connection is not accepted until this one is gone.
+            () = place.has_to_end() => return,
+        }
         connection.as_mut().graceful_shutdown();
-        let _ = timeout(patience, connection).await;
+        tokio::select! {
+            _ = timeout(self.limits.drain_timeout, connection) => {}
+            () = place.has_to_end() => {}
+        }
     }
 }
 

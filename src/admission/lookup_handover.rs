@@ -22,6 +22,8 @@ const MAX_ENTRIES: usize = 256;
 const MAX_BYTES: usize = 4 << 20;
 /// Bytes of what is kept of one request: counting more would cost more than it saves.
 const MAX_ENTRY_BYTES: usize = 1 << 20;
+/// Bytes of a name and a version together: no API server stores longer ones.
+const MAX_KEY_BYTES: usize = 512;
 
 /// One request, at whichever hook.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -40,7 +42,9 @@ impl RequestKey {
     pub(crate) fn new(request: &Request, is_dry_run: bool) -> Option<Self> {
         let is_named = !read_text(&request.object, "/metadata/name").is_empty();
         let is_generated = !read_text(&request.object, "/metadata/generateName").is_empty();
-        if request.subresource.is_some() || !is_named || is_generated {
+        let old_version = request.old.as_deref().map_or("", |old| read_text(old, "/metadata/resourceVersion"));
+        let is_too_long = request.target.name.len() + old_version.len() > MAX_KEY_BYTES;
+        if request.subresource.is_some() || !is_named || is_generated || is_too_long {
             return None;
         }
         Some(Self {
@@ -48,10 +52,7 @@ impl RequestKey {
             target: request.target.clone(),
             user: request.user.clone(),
             is_dry_run,
-            old_version: request
-                .old
-                .as_ref()
-                .map_or(String::new(), |old| read_text(old, "/metadata/resourceVersion").to_owned()),
+            old_version: old_version.to_owned(),
         })
     }
 }

@@ -13,22 +13,28 @@ const FREE: usize = 64 << 10;
 const MAX: usize = 16 << 20;
 
 /// The objects that were found for a review by their names.
-#[derive(Default)]
-pub(super) struct LookupMemory {
+pub(super) struct LookupMemory<'a> {
+    memory: &'a MemoryBudget,
+    namespace: &'a str,
     bytes: usize,
     /// Given back with the review.
     claims: Vec<Claim>,
 }
 
-impl LookupMemory {
+impl<'a> LookupMemory<'a> {
+    pub(super) fn new(memory: &'a MemoryBudget, namespace: &'a str) -> Self {
+        Self { memory, namespace, bytes: 0, claims: Vec::new() }
+    }
+
     /// Keeps what was found; without room for it, it is as good as not seen.
-    pub(super) fn keep(&mut self, seen: Seen<Vec<Arc<Value>>>, memory: &MemoryBudget) -> Seen<Vec<Arc<Value>>> {
+    pub(super) fn keep(&mut self, seen: Seen<Vec<Arc<Value>>>) -> Seen<Vec<Arc<Value>>> {
         let Seen::Found(objects) = &seen else { return seen };
         let room = MAX - self.bytes;
         let left = objects.iter().try_fold(room, |left, object| json::left_after(object, left));
         let bytes = left.map_or(usize::MAX, |left| room - left);
         if self.bytes.saturating_add(bytes) > FREE {
-            let Some(claim) = left.and_then(|_| memory.try_claim(bytes)) else {
+            // A tree that was parsed has room for as much again.
+            let Ok(claim) = self.memory.try_claim(self.namespace, bytes.saturating_mul(2)) else {
                 return Seen::Unknown("less text in the objects that the workload names".to_owned());
             };
             self.claims.push(claim);
@@ -46,14 +52,14 @@ mod tests {
 
     #[test]
     fn large_objects_are_kept_while_there_is_room() {
-        let memory = MemoryBudget::new(3 << 20);
+        let memory = MemoryBudget::new(6 << 20);
         let large = || Seen::Found(vec![Arc::new(json!({"data": {"a": "x".repeat(1 << 20)}}))]);
         let small = || Seen::Found(vec![Arc::new(json!({"data": {"a": "x"}}))]);
-        let mut found = LookupMemory::default();
-        let kept = (0..100).filter(|_| found.keep(large(), &memory).found().is_some()).count();
+        let mut found = LookupMemory::new(&memory, "a");
+        let kept = (0..100).filter(|_| found.keep(large()).found().is_some()).count();
         assert_eq!(kept, 2);
-        assert!(LookupMemory::default().keep(small(), &memory).found().is_some(), "another review has its own");
+        assert!(LookupMemory::new(&memory, "a").keep(small()).found().is_some(), "another review has its own");
         drop(found);
-        assert!(LookupMemory::default().keep(large(), &memory).found().is_some());
+        assert!(LookupMemory::new(&memory, "a").keep(large()).found().is_some());
     }
 }

@@ -1,6 +1,7 @@
 //! The webhook: HTTP, TLS, the review envelope, limits and live look-ups. Decides nothing.
 
 mod bodies;
+mod call;
 mod callers;
 #[cfg(test)]
 mod captured_tests;
@@ -20,9 +21,11 @@ mod lookup_memory;
 mod memory;
 mod metrics;
 mod no_verdict;
+mod open_requests;
 mod outcome;
 mod outline;
 mod policy_review;
+mod queue;
 mod readiness;
 mod refusal;
 mod request;
@@ -32,6 +35,7 @@ mod server;
 mod start_error;
 mod tls;
 mod tls_error;
+mod unquoted;
 mod validity;
 
 pub use self::certificates::Certificate;

@@ -1,6 +1,7 @@
 //! Why a call has no verdict, or not even an answer.
 
 use super::envelope_error::EnvelopeError;
+use super::memory::NoRoom;
 
 /// Why a call gets no answer.
 #[derive(Debug, thiserror::Error)]
@@ -22,9 +23,6 @@ pub(crate) enum NoVerdict {
     /// An internal error: `onError` decides.
     #[error("internal error in plimsoll on this object; its log names the place")]
     Panic,
-    /// The API server's time was over for another reason than the object: `onError` decides.
-    #[error("plimsoll did not finish before the API server's timeout")]
-    Late,
     /// The object takes more than a review may: `onBudget` decides.
     #[error("the object takes more {0} than one review may")]
     OverBudget(Spent),
@@ -42,6 +40,15 @@ pub(crate) enum Spent {
 impl From<EnvelopeError> for NoVerdict {
     fn from(error: EnvelopeError) -> Self {
         Self::Unanswered(error.into())
+    }
+}
+
+impl From<NoRoom> for NoVerdict {
+    fn from(no_room: NoRoom) -> Self {
+        match no_room {
+            NoRoom::Now => Unanswered::Busy.into(),
+            NoRoom::Ever => Self::OverBudget(Spent::Memory),
+        }
     }
 }
 

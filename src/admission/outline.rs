@@ -4,13 +4,15 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 
 use super::envelope::AdmissionRequest;
+use super::unquoted;
 
 /// The parts of an object that say whether an update concerns its Pods.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 struct Outline<'a> {
+    #[serde(deserialize_with = "unquoted::or_default")]
     metadata: Metadata<'a>,
-    #[serde(borrow)]
+    #[serde(borrow, deserialize_with = "unquoted::or_default")]
     spec: Spec<'a>,
 }
 
@@ -31,16 +33,21 @@ struct Spec<'a> {
 impl<'a> Outline<'a> {
     /// An object of another shape has no such parts.
     fn read(raw: &'a RawValue) -> Self {
-        serde_json::from_str(raw.get()).unwrap_or_default()
+        unquoted::from_str(raw.get()).unwrap_or_default()
     }
 }
 
-/// Whether an update deletes its object, or leaves the Pod template as it is: the API server writes equal ones alike.
+/// Whether an update is a step of its object's deletion.
+pub(crate) fn is_deletion(request: &AdmissionRequest<'_>) -> bool {
+    let updated = request.old_object.and(request.object);
+    updated.is_some_and(|object| Outline::read(object).metadata.deletion_timestamp.is_some())
+}
+
+/// Whether an update leaves the Pod template as it is: the API server writes equal ones alike.
 pub(crate) fn leaves_pods_alone(request: &AdmissionRequest<'_>) -> bool {
     let (Some(new), Some(old)) = (request.object, request.old_object) else { return false };
     let (new, old) = (Outline::read(new), Outline::read(old));
-    let is_same = new.spec.template.map(RawValue::get) == old.spec.template.map(RawValue::get);
-    is_same || new.metadata.deletion_timestamp.is_some()
+    new.spec.template.map(RawValue::get) == old.spec.template.map(RawValue::get)
 }
 
 #[cfg(test)]
@@ -60,7 +67,6 @@ mod tests {
         assert!(leaves_alone(r#"{"metadata":{},"spec":{"template":{"spec":{}}}}"#, stored));
         let other = r#"{"metadata":{},"spec":{"template":{"spec":{"containers":[]}}}}"#;
         assert!(!leaves_alone(other, stored));
-        assert!(leaves_alone(&other.replace("{},", r#"{"deletionTimestamp":"2027-01-01T00:00:00Z"},"#), stored));
         assert!(!leaves_alone(other, "null"));
         assert!(!leaves_alone(other, "7"), "of another shape");
     }

@@ -12,34 +12,30 @@ const MAX_LISTED: usize = 50;
 /// Bytes of a policy or an exception.
 const MAX_POLICY_BYTES: usize = 256 * 1024;
 
-/// What a request for a policy object takes.
-pub(crate) enum PolicyReview {
-    /// Nothing: this is the verdict.
-    Decided(Verdict),
-    /// A review of this object by the policies in force.
-    Needed(Value),
-}
-
 pub(crate) fn is_policy_object(request: &AdmissionRequest<'_>) -> bool {
     request.object.is_some() && &*request.kind.group == GROUP
 }
 
-/// Reads the object where it has to be reviewed.
-pub(crate) fn read_policy_object(hook: Hook, request: &AdmissionRequest<'_>) -> Result<PolicyReview, EnvelopeError> {
-    let allowed = PolicyReview::Decided(Verdict::default());
+/// The verdict, if it can be told without a look into the object.
+pub(crate) fn decide_unparsed(hook: Hook, request: &AdmissionRequest<'_>) -> Option<Verdict> {
     let is_applied = ["CREATE", "UPDATE"].contains(&&*request.operation);
     let is_status = request.sub_resource.as_deref().is_some_and(|name| !name.is_empty());
     if hook == Hook::Mutate || !is_applied || is_status {
-        return Ok(allowed);
+        return Some(Verdict::default());
     }
     if request.object.is_some_and(|raw| raw.get().len() > MAX_POLICY_BYTES) {
         let denial = Some(format!("a {} takes at most {MAX_POLICY_BYTES} bytes", &*request.kind.kind));
-        return Ok(PolicyReview::Decided(Verdict { denial, ..Verdict::default() }));
+        return Some(Verdict { denial, ..Verdict::default() });
     }
-    let (Some(object), old) = (request.parse_object()?, request.parse_old_object()?) else { return Ok(allowed) };
+    None
+}
+
+/// Reads the object, if it has to be reviewed.
+pub(crate) fn read_changed_policy(request: &AdmissionRequest<'_>) -> Result<Option<Value>, EnvelopeError> {
+    let (Some(object), old) = (request.parse_object()?, request.parse_old_object()?) else { return Ok(None) };
     // A stored object, valid or not, must not keep anybody from labelling or deleting it.
     let is_same = old.is_some_and(|old| old.get("spec") == object.get("spec"));
-    if is_same || is_being_deleted(&object) { Ok(allowed) } else { Ok(PolicyReview::Needed(object)) }
+    Ok((!is_same && !is_being_deleted(&object)).then_some(object))
 }
 
 /// A denial with a line for each error in the policy.

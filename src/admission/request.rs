@@ -48,7 +48,7 @@ pub(crate) struct Scale {
     /// The object that is scaled.
     pub(crate) target: ObjectRef,
     operation: Operation,
-    replicas: Value,
+    replicas: i64,
     user: String,
 }
 
@@ -69,7 +69,7 @@ impl Scale {
         Ok(Some(Self {
             target: ObjectRef::new(&version, kind, &request.namespace, &request.name),
             operation,
-            replicas: scale.pointer("/spec/replicas").cloned().unwrap_or_else(|| 0.into()), // `spec: {}` is zero.
+            replicas: scale.pointer("/spec/replicas").and_then(Value::as_i64).unwrap_or(0), // `spec: {}` is zero.
             user: request.user_info.username.to_string(),
         }))
     }
@@ -78,7 +78,7 @@ impl Scale {
     pub(crate) fn into_request(self, stored: Arc<Value>) -> Request {
         let mut object = (*stored).clone();
         if let Some(spec) = object.get_mut("spec").and_then(Value::as_object_mut) {
-            spec.insert("replicas".to_owned(), self.replicas);
+            spec.insert("replicas".to_owned(), self.replicas.into());
         }
         Request {
             operation: self.operation,

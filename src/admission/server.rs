@@ -54,6 +54,7 @@ impl Server {
             router: webhook(Arc::clone(&state)),
             metrics,
             connections: Arc::clone(&connections),
+            requests: Arc::default(),
             limits: limits.clone(),
             stop: reviews_stop,
         };
@@ -62,6 +63,7 @@ impl Server {
         let probes = Listener {
             router: probes_and_metrics(Arc::clone(&state)),
             connections: Connections::new(MAX_PLAIN_CONNECTIONS),
+            requests: Arc::default(),
             stop: probes_stop,
             ..reviews.clone()
         };
@@ -147,6 +149,7 @@ pub(crate) async fn serve_probes<H: Health>(
         router: probes_and_metrics(health),
         metrics: Arc::new(Metrics::new()),
         connections: Connections::new(MAX_PLAIN_CONNECTIONS),
+        requests: Arc::default(),
         limits: Limits::default(),
         stop,
     };

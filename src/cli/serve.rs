@@ -55,7 +55,7 @@ pub(crate) struct Serve {
     #[command(flatten)]
     #[serde(flatten)]
     log: LogArgs,
-    /// The memory that all reviews together may take, such as 48Mi; without it three eighths of the container's limit.
+    /// The memory that all reviews together may take, such as 64Mi; without it half of the container's limit.
     #[arg(long, env = "PLIMSOLL_MEMORY_BUDGET", value_name = "AMOUNT", value_parser = parse_bytes)]
     memory_budget: Option<usize>,
     /// For how many seconds connections are still accepted after readiness has ended: until then others may be sent here.
@@ -130,7 +130,7 @@ impl Serve {
 
     fn limits(&self) -> Limits {
         let usual = Limits::default();
-        let memory_budget = self.memory_budget.or_else(|| Some(memory_limit()? / 8 * 3)).unwrap_or(usual.memory_budget);
+        let memory_budget = self.memory_budget.or_else(|| Some(memory_limit()? / 2)).unwrap_or(usual.memory_budget);
         Limits { shutdown_delay: Duration::from_secs(self.shutdown_delay.into()), memory_budget, ..usual }
     }
 

@@ -10,9 +10,11 @@ use kube::client::Body;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::api_error::ApiError;
+use super::fair_semaphore::{FairPermit, FairSemaphore};
 
-/// Look-ups that are answered at once.
-const AT_ONCE: usize = 8;
+/// Look-ups that are answered at once, in all and for one namespace.
+const AT_ONCE: usize = 12;
+const OF_NAMESPACE: usize = 8;
 /// Bytes of text that any of them may read.
 const SMALL: usize = 256 << 10;
 /// Bytes of one answer. Of those that are not small one is read at a time: until it is a tree it takes three times its text.
@@ -22,7 +24,7 @@ const MAX_ANSWER: usize = 4 << 20;
 #[derive(Clone)]
 pub(super) struct Answers {
     client: Client,
-    turns: Arc<Semaphore>,
+    turns: Arc<FairSemaphore>,
     large: Arc<Semaphore>,
 }
 
@@ -33,7 +35,7 @@ pub(super) struct Reading<'a> {
     bytes: usize,
     large: &'a Arc<Semaphore>,
     is_large: Option<OwnedSemaphorePermit>,
-    _turn: Option<OwnedSemaphorePermit>,
+    _turn: Option<FairPermit>,
 }
 
 /// Why there is no answer to be used.
@@ -48,12 +50,12 @@ pub(super) enum Failure {
 
 impl Answers {
     pub(super) fn new(client: Client) -> Self {
-        Self { client, turns: Arc::new(Semaphore::new(AT_ONCE)), large: Arc::new(Semaphore::new(1)) }
+        Self { client, turns: Arc::new(FairSemaphore::new(AT_ONCE, OF_NAMESPACE)), large: Arc::new(Semaphore::new(1)) }
     }
 
     /// Begins to read once it has a turn.
-    pub(super) async fn begin(&self) -> Reading<'_> {
-        let turn = Arc::clone(&self.turns).acquire_owned().await.ok();
+    pub(super) async fn begin(&self, namespace: &str) -> Reading<'_> {
+        let turn = self.turns.acquire(namespace, 1).await;
         Reading { client: &self.client, bytes: 0, large: &self.large, is_large: None, _turn: turn }
     }
 }

@@ -12,7 +12,7 @@ use super::paths::{collection, escaped, is_name};
 use crate::kubernetes::{Kind, Lookup, ObjectRef, Seen};
 
 /// What a page should hold, in bytes: small objects come in large pages, large ones in small pages.
-const PAGE_BYTES: usize = 4 << 20;
+const PAGE_BYTES: usize = 1 << 20;
 /// Objects of the first page, before anybody knows how large they are, and the least and most of the others.
 const FIRST_PAGE: usize = 100;
 const PAGES: (usize, usize) = (20, 1000);

@@ -19,7 +19,7 @@ use tokio::time::{sleep, timeout};
 use super::active_policies::{ActivePolicies, ClusterState, PolicyCounts};
 use super::observed::{Observed, observed_channel, watch_kind};
 use super::quota_watch::QuotaWatch;
-use super::resources::{resource_of, to_json};
+use super::resources::{SMALL_PAGE, resource_of, to_lean_json};
 use super::status_writer::StatusWriter;
 use crate::policy::{Labels, Policies};
 
@@ -146,7 +146,7 @@ fn watch_own_kind(tasks: &mut JoinSet<()>, client: &Client, kind: &str) -> Objec
     let resource = resource_of(kind);
     let api: Api<DynamicObject> = Api::all_with(client.clone(), &resource);
     let (sender, receiver) = observed_channel();
-    let keep = move |object: &DynamicObject| Some(Arc::new(to_json(object, &resource)));
-    tasks.spawn(watch_kind(api, watcher::Config::default(), sender, keep));
+    let keep = move |object: &DynamicObject| Some(Arc::new(to_lean_json(object, &resource)));
+    tasks.spawn(watch_kind(api, watcher::Config::default().page_size(SMALL_PAGE), sender, keep));
     receiver
 }

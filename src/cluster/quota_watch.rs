@@ -13,7 +13,7 @@ use tokio::sync::watch::Receiver;
 use tokio::task::JoinSet;
 
 use super::observed::{Observed, observed_channel, watch_kind};
-use super::resources::{resource_in_table, to_json};
+use super::resources::{SMALL_PAGE, resource_in_table, to_lean_json};
 use crate::kubernetes::{Kind, Seen};
 
 /// The quotas of all namespaces as they change.
@@ -31,11 +31,8 @@ impl QuotaWatch {
         let api: Api<DynamicObject> = Api::all_with(client, &resource);
         let (sender, quotas) = observed_channel();
         let mut tasks = JoinSet::new();
-        tasks.spawn(watch_kind(api, watcher::Config::default(), sender, move |quota: &DynamicObject| {
-            let mut quota = quota.clone();
-            quota.metadata.managed_fields = None; // Most of its text, of which nobody asks.
-            Some(Arc::new(to_json(&quota, &resource)))
-        }));
+        let keep = move |quota: &DynamicObject| Some(Arc::new(to_lean_json(quota, &resource)));
+        tasks.spawn(watch_kind(api, watcher::Config::default().page_size(SMALL_PAGE), sender, keep));
         Self { quotas, _tasks: tasks }
     }
 

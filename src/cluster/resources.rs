@@ -1,12 +1,15 @@
 //! How the kinds that are watched are reached, and how their objects are read.
 
-use kube::api::{ApiResource, DynamicObject};
+use kube::api::{ApiResource, DynamicObject, ObjectMeta};
 use serde_json::Value;
 
 use crate::kubernetes::Kind;
 use crate::policy::GROUP;
 
 const VERSION: &str = "v1alpha1";
+
+/// Objects in a page of a list that the webhook watches. A tenant can fill each with a megabyte of metadata.
+pub(super) const SMALL_PAGE: u32 = 10;
 
 /// The resource of one of our kinds.
 pub(crate) fn resource_of(kind: &str) -> ApiResource {
@@ -40,4 +43,32 @@ pub(crate) fn to_json(object: &DynamicObject, resource: &ApiResource) -> Value {
         fields.insert("kind".to_owned(), resource.kind.clone().into());
     }
     tree
+}
+
+/// The same without the metadata that has no bound, for objects that are kept as long as they exist.
+pub(super) fn to_lean_json(object: &DynamicObject, resource: &ApiResource) -> Value {
+    let metadata = ObjectMeta {
+        annotations: None,
+        labels: None,
+        finalizers: None,
+        managed_fields: None,
+        owner_references: None,
+        ..object.metadata.clone()
+    };
+    to_json(&DynamicObject { types: None, metadata, data: object.data.clone() }, resource)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn padding_of_a_watched_object_is_not_kept() {
+        let metadata = json!({"name": "a", "generation": 2, "annotations": {"a": "b"}, "labels": {"a": "b"}});
+        let object = serde_json::from_value(json!({"metadata": metadata, "spec": {}})).unwrap();
+        let kept = to_lean_json(&object, &resource_of("RedisPolicyException"));
+        assert_eq!(kept["metadata"], json!({"name": "a", "generation": 2}));
+    }
 }

@@ -90,6 +90,12 @@ pub fn mentions(tree: &Value, text: &str) -> bool {
     }
 }
 
+/// The memory that a tree takes, in bytes.
+#[must_use]
+pub fn size(tree: &Value) -> usize {
+    usize::MAX - left_after(tree, usize::MAX).unwrap_or(0)
+}
+
 /// What is left of so many bytes after a tree; nothing where it takes more.
 #[must_use]
 pub fn left_after(tree: &Value, left: usize) -> Option<usize> {

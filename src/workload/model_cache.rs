@@ -84,7 +84,9 @@ impl ModelCache {
         }
         let Some(left) = json::left_after(object, left) else { return };
         let starts = source.starts.filter(|starts| starts.bytes <= left);
-        let bytes = (MAX_MODEL_BYTES - left) * SHARE_OF_MODEL + starts.as_ref().map_or(0, |starts| starts.bytes);
+        let bytes = (MAX_MODEL_BYTES - left) * SHARE_OF_MODEL
+            + source.config_bytes
+            + starts.as_ref().map_or(0, |starts| starts.bytes);
         let known = KnownModel { object: object.clone(), answers, reading: reading.clone(), starts, bytes };
         self.lock().insert(ObjectRef::of(object), known);
     }
@@ -221,5 +223,12 @@ mod tests {
         assert!((MAX_BYTES / 2..=MAX_BYTES).contains(bytes), "{bytes}");
         let kept = objects.values().flat_map(|found| &found.models);
         assert_eq!(kept.map(|model| model.bytes).sum::<usize>(), *bytes);
+    }
+
+    #[test]
+    fn what_a_configuration_makes_of_little_text_counts() {
+        let known = ModelCache::default();
+        let _ = Surroundings::new(&with_config(&"hz 1\n".repeat(2000)), &known).read(&set("a", "1Gi"));
+        assert!(known.lock().bytes > 200_000, "{}", known.lock().bytes);
     }
 }

@@ -65,12 +65,12 @@ impl Reading {
         starts: Option<Arc<Starts>>,
     ) -> (Self, Source) {
         let asked = Recorder::new(inventory);
-        let mut starts = starts;
-        let reading = Self::read(object, &asked, &mut starts);
-        (reading, Source { asked: asked.into_references(), starts })
+        let mut source = Source { starts, ..Source::default() };
+        let reading = Self::read(object, &asked, &mut source);
+        (reading, Source { asked: asked.into_references(), ..source })
     }
 
-    fn read(object: &Value, inventory: &Recorder, starts: &mut Option<Arc<Starts>>) -> Self {
+    fn read(object: &Value, inventory: &Recorder, source: &mut Source) -> Self {
         let name = ObjectRef::of(object);
         let Some(kind) = Kind::of(&name) else { return Self::NotRedis };
         if kind.role == KindRole::Controller && is_made_from_another(object) {
@@ -90,21 +90,26 @@ impl Reading {
             meter: Meter::new(inventory.budget()),
             texts: RefCell::default(),
         };
-        let startups = if let Some(known) = starts {
+        let startups = if let Some(known) = &source.starts {
             known.ask_again(inventory, &recorder);
             start_again(&pod, known)
         } else {
             let followed = follow_starts(&pod);
             if !pod.meter.is_spent() {
                 let processes = followed.iter().map(|start| start.process.clone()).collect();
-                *starts = Some(Arc::new(Starts::keep(processes, (inventory, &recorder))));
+                source.starts = Some(Arc::new(Starts::keep(processes, (inventory, &recorder))));
             }
             followed
         };
+        let room = pod.meter.room();
         let reading = read_workload(&pod, name, startups);
+        source.config_bytes = room.saturating_sub(pod.meter.room());
         let references = recorder.into_references();
         match reading {
-            Self::Workload(workload) => Self::Workload(Box::new(Workload { references, ..*workload })),
+            Self::Workload(mut workload) => {
+                workload.references = references;
+                Self::Workload(workload)
+            }
             Self::NotRedis => Self::NotRedis,
             Self::Undecided(_) => Self::Undecided(references),
         }
@@ -169,6 +174,7 @@ fn read_workload(pod: &Pod, name: ObjectRef, starts: Vec<Startup>) -> Reading {
         is_cut_short: pod.meter.is_cut_short(),
         object: name,
     };
+    workload.containers.shrink_to_fit(); // It has taken over the memory of the starts.
     let read_requests = find_read_requests(pod.template);
     for container in &mut workload.containers {
         container.memory.is_request_read = read_requests.contains(&*container.name);

@@ -24,6 +24,8 @@ pub(super) struct Source {
     pub(super) asked: Vec<Lookup>,
     /// How its containers start, where that was followed to the end.
     pub(super) starts: Option<Arc<Starts>>,
+    /// The memory that its configurations took, in bytes. Includes and scripts make much of little text.
+    pub(super) config_bytes: usize,
 }
 
 impl Reading {

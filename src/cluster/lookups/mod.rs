@@ -25,8 +25,8 @@ const PAGE: usize = 500;
 const PODS: usize = 100;
 /// Pages of one list, begun anew where one was too large. A namespace with more is not judged by its neighbours.
 const PAGES: usize = 40;
-/// Bytes that the trees of one list may take.
-const MAX_LIST_BYTES: usize = 16 << 20;
+/// Bytes that the trees of one look-up may take.
+const MAX_TREE_BYTES: usize = 16 << 20;
 /// Objects whole, as they are stored.
 const WHOLE: &str = "application/json";
 /// Its metadata alone, of one object and of each in a list: all that it takes to know that there is one.
@@ -95,9 +95,9 @@ impl ClusterLookups {
         }
         // Of a Pod nobody asks more than whose it is, and whether it stays.
         let accept = if name.kind == "Pod" { METADATA } else { WHOLE };
-        let text = self.answers.begin().await.read(&format!("{path}/{}", name.name), accept).await;
-        let object = text.and_then(|text| serde_json::from_slice(&text).map_err(|_| no_json()));
-        match object {
+        let mut reading = self.answers.begin(&name.namespace).await;
+        let text = reading.read(&format!("{path}/{}", name.name), accept).await;
+        match text.and_then(|text| parse_object(&text)) {
             Ok(object) => Seen::Found(vec![Arc::new(named(object, &name.api_version, &name.kind))]),
             Err(Failure::NotFound) => Seen::Absent,
             Err(Failure::TooLarge) => Seen::Unknown(format!("a look at {name}, which is too large")),
@@ -111,8 +111,8 @@ impl ClusterLookups {
         let needs = sought.lookup.needs();
         let List { kind, namespace, selector, accept, .. } = list;
         let Some(path) = collection(kind, kind.api_version, namespace) else { return Seen::Unknown(needs) };
-        let mut reading = self.answers.begin().await;
-        let (mut objects, mut room) = (Vec::new(), MAX_LIST_BYTES);
+        let mut reading = self.answers.begin(namespace).await;
+        let (mut objects, mut room) = (Vec::new(), MAX_TREE_BYTES);
         let (mut page, mut token) = (list.page, String::new());
         for _ in 0..PAGES {
             let text = match reading.read(&format!("{path}?limit={page}{selector}{token}"), accept).await {
@@ -158,6 +158,15 @@ struct List<'a> {
     /// Items of a page, where these are no larger than one answer may be.
     page: usize,
     accept: &'static str,
+}
+
+/// Builds no tree that would be too large: an object of small values takes a hundred times its text.
+fn parse_object(text: &[u8]) -> Result<Value, Failure> {
+    let text = std::str::from_utf8(text).map_err(|_| no_json())?;
+    if tree_bytes(text) > MAX_TREE_BYTES {
+        return Err(Failure::TooLarge);
+    }
+    serde_json::from_str(text).map_err(|_| no_json())
 }
 
 fn no_json() -> Failure {

@@ -191,3 +191,10 @@ async fn only_kinds_of_the_table_are_looked_up() {
         assert!(matches!(seen, Seen::Unknown(_)), "{kind}");
     }
 }
+
+#[tokio::test]
+async fn an_object_of_too_many_values_gets_no_tree() {
+    let lookups = lookups(|_| (200, json!({"data": vec![0; 100_000]})));
+    let seen = lookups.look(config_map("a")).await;
+    assert!(matches!(seen, Seen::Unknown(needs) if needs.contains("too large")));
+}

@@ -1,6 +1,7 @@
 //! What one tenant may send, to a real process under the memory that is shipped: it never takes more than its limit, and
 //! answers honest reviews meanwhile.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -11,15 +12,15 @@ use serde_json::Value;
 use tokio::task::JoinSet;
 
 use crate::support::attacks::attacks;
-use crate::support::client::Client;
+use crate::support::client::{Client, post};
 use crate::support::floods::{floods, honest};
 use crate::support::serving::Serving;
+use crate::support::stalls::stalls;
 
 /// What `serve` takes for reviews under the memory limit of `deploy/manifests/server.yaml`, 128Mi.
-const BUDGET: &str = "48Mi";
-/// What a process may take under it, in bytes: the memory limit of the manifests. Between 53 and 97 MiB were measured, built as
-/// tests are and on a busy machine.
-const MAX_MEMORY: u64 = 128 << 20;
+const BUDGET: &str = "64Mi";
+/// What a process may take under it, in bytes. The rest of the limit is for the pages of its program.
+const MAX_MEMORY: u64 = 100_000_000;
 
 /// The bytes that a process holds in memory, but for pages of files.
 fn memory_of(id: u32) -> u64 {
@@ -28,18 +29,23 @@ fn memory_of(id: u32) -> u64 {
     line.trim().strip_suffix(" kB").unwrap().parse::<u64>().unwrap() * 1024
 }
 
+fn serve(folder: &Path) -> (Serving, Arc<Client>) {
+    let mut serving = Serving::start(folder, &["--memory-budget", BUDGET]);
+    // Read to its end, or a full pipe would stop the server.
+    let log = serving.log.take().unwrap();
+    std::thread::spawn(move || log.count());
+    let port = serving.listen.rsplit(':').next().unwrap().parse().unwrap();
+    let client = Arc::new(Client::on_loopback(port, &serving.authority));
+    (serving, client)
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_tenant_takes_more_memory_than_there_is() {
     if !cfg!(target_os = "linux") {
         return crate::support::left_out::left_out("no_tenant_takes_more_memory_than_there_is", "needs /proc");
     }
     let folder = tempfile::tempdir().unwrap();
-    let mut serving = Serving::start(folder.path(), &["--memory-budget", BUDGET]);
-    // Read to its end, or a full pipe would stop the server.
-    let log = serving.log.take().unwrap();
-    std::thread::spawn(move || log.count());
-    let port = serving.listen.rsplit(':').next().unwrap().parse().unwrap();
-    let client = Arc::new(Client::on_loopback(port, &serving.authority));
+    let (serving, client) = serve(folder.path());
     let id = serving.process.id();
     let most = Arc::new(AtomicU64::new(0));
     let over = Arc::new(AtomicBool::new(false));
@@ -72,6 +78,23 @@ async fn no_tenant_takes_more_memory_than_there_is() {
     }
     over.store(true, Ordering::Release);
     assert!(answered.await.unwrap() > 0);
+}
+
+#[tokio::test]
+async fn connections_that_hang_keep_nobody_out() {
+    if !cfg!(target_os = "linux") {
+        return crate::support::left_out::left_out("connections_that_hang_keep_nobody_out", "needs /proc");
+    }
+    let stalls = stalls();
+    let folder = tempfile::tempdir().unwrap();
+    let (serving, client) = serve(folder.path());
+    for stall in stalls {
+        let _open = stall.open(&client).await;
+        let (status, ..) = client.ask(post("/validate?timeout=30s", honest())).await;
+        let taken = memory_of(serving.process.id());
+        assert!(status.is_success() && taken < MAX_MEMORY, "{}: {status}, {} MiB", stall.name, taken >> 20);
+        println!("{}: {} MiB", stall.name, taken >> 20);
+    }
 }
 
 /// Built as tests are, an object within its budget is read in a few tens of milliseconds. Without one most took minutes, or all

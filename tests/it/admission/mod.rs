@@ -4,6 +4,7 @@ mod callers;
 mod claims;
 mod config_maps;
 mod exceptions;
+mod fairness;
 mod hostile;
 mod lives;
 mod looked_up;

@@ -19,9 +19,10 @@ use tokio::time::{MissedTickBehavior, interval};
 use super::in_cluster::{SYSTEM, install};
 use super::{BUSY, Node, shared};
 use crate::support::attacks::{Attack, attacks};
-use crate::support::client::Client;
+use crate::support::client::{Client, post, read};
 use crate::support::control_plane::run;
 use crate::support::floods::{floods, honest, review};
+use crate::support::stalls::stalls;
 
 /// How many honest reviews are sent a second. Built as tests are one takes ten times as long as in a release.
 const HONEST: u32 = if cfg!(debug_assertions) { 20 } else { 200 };
@@ -30,7 +31,7 @@ const MAX_WAITING: usize = 50;
 /// The memory of the Pod: as shipped, but for a build that takes more itself.
 const LIMIT: &str = if cfg!(debug_assertions) { "256Mi" } else { "128Mi" };
 /// What reviews take of the limit that is shipped.
-const BUDGET: &str = "--memory-budget=48Mi";
+const BUDGET: &str = "--memory-budget=64Mi";
 /// How often each object of a tenant is sent at once.
 const AT_ONCE: usize = 8;
 
@@ -69,19 +70,25 @@ async fn send_honest(client: Arc<Client>, over: Arc<Notify>) -> Vec<Duration> {
     pace.set_missed_tick_behavior(MissedTickBehavior::Skip);
     let waiting = Arc::new(Semaphore::new(MAX_WAITING));
     let mut sent = JoinSet::new();
-    let connection = client.h2().await;
+    let mut connection = client.h2().await;
     loop {
         tokio::select! {
             () = over.notified() => break,
             _ = pace.tick() => {}
         }
         let permit = Arc::clone(&waiting).acquire_owned().await.unwrap();
-        let (client, mut connection) = (Arc::clone(&client), connection.clone());
+        if connection.is_closed() {
+            connection = client.h2().await;
+        }
+        let mut connection = connection.clone();
         sent.spawn(async move {
             let _permit = permit;
             let began = Instant::now();
-            let answer = client.validate_through(&mut connection, honest()).await;
-            assert!(answer["response"].to_string().contains("refuses port"), "{answer}");
+            // It is not sent again: a refusal costs an API server a second.
+            let answer = connection.send_request(post("/validate?timeout=30s", honest())).await.unwrap();
+            let (status, _, answer) = read(answer).await;
+            let answer = String::from_utf8_lossy(&answer);
+            assert!(answer.contains("refuses port"), "{status}: {answer}");
             began.elapsed()
         });
     }
@@ -108,6 +115,11 @@ async fn attack(
         for answer in sent.join_all().await {
             assert!(answer["response"]["uid"] == "u", "{name}: {answer}");
         }
+    }
+    for stall in stalls() {
+        before_each(stall.name);
+        let _open = stall.open(&client).await;
+        client.validate(honest()).await;
     }
     over.notify_one();
     sending.await.unwrap()
@@ -150,15 +162,17 @@ fn a_pod_survives_what_is_sent_to_it() {
     let address = pod["status"]["podIP"].as_str().unwrap().parse().unwrap();
     let authority = std::fs::read_to_string(certificate.join("ca.crt")).unwrap();
     let client = Client { address: SocketAddr::new(address, 9443), name: "plimsoll.plimsoll-system.svc", authority };
+    let began = Instant::now();
     let took =
         in_network(node, attack(Arc::new(client), bodies, |name| println!("{:>4} MiB before {name}", peak(&pod))));
+    let lasted = began.elapsed();
 
     let pod = node.cluster.try_get("pod", SYSTEM, "attacked").unwrap();
     assert_eq!(pod["status"]["containerStatuses"][0]["restartCount"], 0, "{}", pod["status"]);
     let took = took.unwrap();
     let (median, late) = (took[took.len() / 2], took[took.len() * 99 / 100]);
     println!(
-        "{} honest reviews: p50 {median:?}, p99 {late:?}, slowest {:?}; {} MiB",
+        "{} honest reviews in {lasted:.1?}: p50 {median:?}, p99 {late:?}, slowest {:?}; {} MiB",
         took.len(),
         took[took.len() - 1],
         peak(&pod)

@@ -51,6 +51,7 @@ impl Client {
         let mut config = builder.with_root_certificates(roots).with_no_client_auth();
         config.alpn_protocols = vec![protocol.as_bytes().to_vec()];
         let stream = TcpStream::connect(self.address).await.unwrap();
+        stream.set_nodelay(true).unwrap(); // As an API server does.
         let name = ServerName::try_from(self.name).unwrap();
         TlsConnector::from(Arc::new(config)).connect(name, stream).await.unwrap()
     }
@@ -73,14 +74,10 @@ impl Client {
         read(self.h2().await.send_request(request).await.unwrap()).await
     }
 
-    /// Has an object validated, through a connection of its own.
-    pub(crate) async fn validate(&self, review: Bytes) -> Value {
-        self.validate_through(&mut self.h2().await, review).await
-    }
-
     /// Has an object validated, however often that takes: the API server asks again after `Retry-After`, and so does this
     /// where a body took too long on a busy machine.
-    pub(crate) async fn validate_through(&self, sender: &mut http2::SendRequest<Full<Bytes>>, review: Bytes) -> Value {
+    pub(crate) async fn validate(&self, review: Bytes) -> Value {
+        let mut sender = self.h2().await;
         let asking = async {
             loop {
                 let answer = sender.send_request(post("/validate?timeout=30s", review.clone())).await;
@@ -94,7 +91,7 @@ impl Client {
                             [StatusCode::SERVICE_UNAVAILABLE, StatusCode::REQUEST_TIMEOUT].contains(&status);
                         assert!(is_for_later, "{status}: {}", String::from_utf8_lossy(&answer));
                     }
-                    Err(_) => *sender = self.h2().await,
+                    Err(_) => sender = self.h2().await,
                 }
                 tokio::task::yield_now().await;
             }

@@ -10,23 +10,43 @@ pub(crate) fn review(namespace: &str, object: &str) -> Bytes {
     let kind = r#"{"group":"apps","version":"v1","kind":"StatefulSet"}"#;
     let place = format!(r#""name":"a","namespace":"{namespace}""#);
     let request = format!(r#""uid":"u","kind":{kind},{place},"operation":"CREATE","userInfo":{{}},"object":{object}"#);
+    wrap_request(&request)
+}
+
+fn wrap_request(request: &str) -> Bytes {
     let review = format!(r#"{{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{{{request}}}}}"#);
     review.into()
 }
 
+/// The namespace of whoever floods.
+pub(crate) const TENANT: &str = "tenant";
+
 fn set(container: &Value) -> Bytes {
+    set_in(TENANT, container)
+}
+
+/// The review of a Redis whose container has these fields too.
+pub(crate) fn set_in(namespace: &str, container: &Value) -> Bytes {
     let mut set = statefulset("a").build();
-    set["metadata"]["namespace"] = json!("shop");
+    set["metadata"]["namespace"] = json!(namespace);
     let of_redis = set["spec"]["template"]["spec"]["containers"][0].as_object_mut().unwrap();
     of_redis.extend(container.as_object().unwrap().clone());
-    review("shop", &set.to_string())
+    review(namespace, &set.to_string())
+}
+
+/// The review of an update of an exception whose new and stored spec are lists of so many numbers.
+fn update_policy(new: usize, stored: usize) -> Bytes {
+    let [new, stored] = [new, stored].map(|count| format!(r#"{{"spec":[{}0]}}"#, "0,".repeat(count)));
+    let kind = r#"{"group":"plimsoll.dev","version":"v1alpha1","kind":"RedisPolicyException"}"#;
+    let head = format!(r#""uid":"u","kind":{kind},"namespace":"{TENANT}","operation":"UPDATE""#);
+    wrap_request(&format!(r#"{head},"object":{new},"oldObject":{stored}"#))
 }
 
 /// What is sent, and how often at once.
 pub(crate) fn floods() -> Vec<(&'static str, usize, Bytes)> {
     let small_values = |count: usize, value: &str| {
         let values = vec![value; count].join(",");
-        review("shop", &format!(r#"{{"kind":"StatefulSet","spec":{{"a":"redis","b":[{values}]}}}}"#))
+        review(TENANT, &format!(r#"{{"kind":"StatefulSet","spec":{{"a":"redis","b":[{values}]}}}}"#))
     };
     let mut variables = vec![json!({"name": "A0", "value": "x".repeat(100)})];
     for number in 1..40 {
@@ -38,6 +58,13 @@ pub(crate) fn floods() -> Vec<(&'static str, usize, Bytes)> {
         ("arguments that fit", 50, set(&json!({"args": vec!["a"; 5_000]}))),
         ("16 MB of small numbers", 2, small_values(8_000_000, "0")),
         ("many small objects", 200, small_values(30_000, r#"{"a":0}"#)),
+        ("policies of small numbers", 50, update_policy(120_000, 0)),
+        ("a stored policy of 8 MB", 2, update_policy(0, 4_000_000)),
+        ("updates of 1.5 MB", 20, {
+            let set = statefulset("a").namespace(TENANT).args(&[&"a".repeat(1_500_000)]).build();
+            let review = review(TENANT, &format!(r#"{set},"oldObject":{set}"#));
+            String::from_utf8_lossy(&review).replace("CREATE", "UPDATE").into()
+        }),
         ("variables that double", 4, set(&json!({"env": variables, "args": ["--requirepass", "$(A39)"]}))),
         ("arguments that repeat a variable", 4, {
             set(&json!({"env": variables[..11], "args": vec!["$(A10)"; 2_000]}))
@@ -52,5 +79,5 @@ pub(crate) fn floods() -> Vec<(&'static str, usize, Bytes)> {
 
 /// One that finds something wrong with a Redis, so that its answer shows that it was read.
 pub(crate) fn honest() -> Bytes {
-    set(&json!({"args": ["--port", "none"]}))
+    set_in("shop", &json!({"args": ["--port", "none"]}))
 }

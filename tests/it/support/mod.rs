@@ -14,5 +14,6 @@ pub(crate) mod releases;
 pub(crate) mod renewal;
 pub(crate) mod said;
 pub(crate) mod serving;
+pub(crate) mod stalls;
 pub(crate) mod statefulset;
 pub(crate) mod webhook;

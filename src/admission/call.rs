@@ -1,0 +1,269 @@
+//! One call on its way to a verdict, within what it may take of memory, processors and the API server.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::Value;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, timeout_at};
+
+use super::compute_pool::{ComputePool, EndingBudget};
+use super::envelope::AdmissionRequest;
+use super::fallback_answer::{Fallback, TREES_PER_OBJECT, review_bytes};
+use super::lookup_handover::{LookupHandover, RequestKey};
+use super::lookup_memory::LookupMemory;
+use super::memory::{Claim, MemoryBudget, NoRoom};
+use super::metrics::Metrics;
+use super::no_verdict::{NoVerdict, Unanswered};
+use super::policy_review::{decide_unparsed, is_policy_object, policy_review_verdict, read_changed_policy};
+use super::queue::NamespaceQueues;
+use super::request::{Scale, may_concern_redis, read_request};
+use crate::engine::{Hook, Request, Resolution, Step, Verdict, WorkloadCache};
+use crate::kubernetes::{KindRole, Lookup, Lookups, Seen, Snapshot, json};
+use crate::policy::Policies;
+
+/// Look-ups of one round: a workload that names more makes nobody's API server answer thousands.
+const MAX_LOOKUPS: usize = 200;
+/// Those of one review that are under way together: what they find is in memory before it is counted.
+const AT_ONCE: usize = 8;
+const TOO_MANY: &str = "a workload that names fewer objects";
+
+/// What all calls share.
+pub(super) struct Resources {
+    pub(super) metrics: Arc<Metrics>,
+    pub(super) compute_pool: ComputePool,
+    lookups: Arc<dyn Lookups>,
+    handover: LookupHandover,
+    queues: NamespaceQueues,
+    memory: MemoryBudget,
+    known: WorkloadCache,
+}
+
+impl Resources {
+    /// All reviews together take `memory_budget` bytes at most.
+    pub(super) fn new(lookups: Arc<dyn Lookups>, metrics: Arc<Metrics>, memory_budget: usize) -> Self {
+        Self {
+            metrics,
+            compute_pool: ComputePool::default(),
+            lookups,
+            handover: LookupHandover::default(),
+            queues: NamespaceQueues::default(),
+            memory: MemoryBudget::new(memory_budget),
+            known: WorkloadCache::default(),
+        }
+    }
+}
+
+/// One call under way.
+pub(super) struct Call<'a> {
+    pub(super) resources: &'a Resources,
+    pub(super) hook: Hook,
+    pub(super) request: &'a AdmissionRequest<'a>,
+    pub(super) body_bytes: usize,
+    pub(super) deadline: Instant,
+    /// From its start to the deadline.
+    pub(super) time: Duration,
+    pub(super) policies: Policies,
+    pub(super) budget: EndingBudget,
+}
+
+impl Call<'_> {
+    /// The verdict; nothing where there was nothing to decide.
+    pub(super) async fn verdict(&self) -> Result<Option<Verdict>, NoVerdict> {
+        let Self { request, resources, .. } = *self;
+        let is_policy = is_policy_object(request);
+        if is_policy && let Some(verdict) = decide_unparsed(self.hook, request) {
+            return Ok(Some(verdict));
+        }
+        let bytes = self.parse(|| (is_policy || may_concern_redis(request)).then(|| review_bytes(request))).await;
+        let Some(bytes) = bytes else { return Ok(None) };
+        if !resources.memory.holds(bytes) {
+            return Err(NoRoom::Ever.into());
+        }
+        let _place = resources.queues.enter(&request.namespace, self.body_bytes).ok_or(Unanswered::Busy)?;
+        // No tree is built before this, whatever the kind of the object.
+        let claim = resources.memory.claim(&request.namespace, bytes, self.deadline).await?;
+        if is_policy {
+            return self.review_policy_object().await.map(Some);
+        }
+        if request.sub_resource.as_deref() == Some("scale") {
+            return self.review_scale(claim).await;
+        }
+        let Some(request) = self.parse(|| read_request(request)).await? else { return Ok(None) };
+        self.decide(request).await.map(Some)
+    }
+
+    /// The answer where there is no verdict.
+    pub(super) async fn answer_unchecked(&self, error: &NoVerdict) -> Result<Vec<u8>, serde_json::Error> {
+        let Self { hook, request, resources, .. } = *self;
+        let fallback = Fallback { hook, request, policies: &self.policies, memory: &resources.memory };
+        self.parse(|| fallback.answer(error)).await
+    }
+
+    /// The verdict on a `RedisPolicy` or `RedisPolicyException`.
+    async fn review_policy_object(&self) -> Result<Verdict, NoVerdict> {
+        let Some(object) = self.parse(|| read_changed_policy(self.request)).await? else {
+            return Ok(Verdict::default());
+        };
+        let policies = self.policies.clone();
+        self.compute(move || policies.review(&object)).await.map(policy_review_verdict)
+    }
+
+    /// The verdict on a scale. Its `claim` is exchanged for that of the workload, which may be far larger.
+    async fn review_scale(&self, claim: Claim) -> Result<Option<Verdict>, NoVerdict> {
+        if self.hook == Hook::Mutate {
+            return Ok(None); // A scale is never patched.
+        }
+        let Some(scale) = self.parse(|| Scale::read(self.request)).await? else { return Ok(None) };
+        let target = vec![Lookup::Object(scale.target.clone())];
+        let answers = self.look_up(target, "", &mut self.begin_lookups()).await;
+        let Some(stored) = answers.into_iter().find_map(|(_, seen)| seen.found()?.pop()) else { return Ok(None) };
+        drop(claim);
+        let bytes = json::size(&stored).saturating_mul(TREES_PER_OBJECT);
+        // It does not wait: the tree is there, and nobody would count it meanwhile.
+        let _claim = self.resources.memory.try_claim(&self.request.namespace, bytes)?;
+        self.decide(scale.into_request(stored)).await.map(Some)
+    }
+
+    /// Looks up what the engine asks for, and lets it decide. A validation takes over what the mutation before it has seen.
+    async fn decide(&self, request: Request) -> Result<Verdict, NoVerdict> {
+        let key = RequestKey::new(&request, self.request.dry_run.unwrap_or(false));
+        let handover = &self.resources.handover;
+        let mut seen = match (self.hook, &key) {
+            (Hook::Validate, Some(key)) => handover.take(key, Instant::now()).unwrap_or_default(),
+            _ => Snapshot::new(),
+        };
+        seen.draw_on(self.budget.share());
+        let mut found = self.begin_lookups();
+        let naming = name_in_workloads(&request).to_owned();
+        let mut resolution =
+            Resolution::new(self.policies.clone(), self.hook, request, seen).knowing(self.resources.known.clone());
+        let mut looking_up = Duration::ZERO;
+        loop {
+            let (step, advanced) = self.compute(move || (resolution.advance(), resolution)).await?;
+            resolution = advanced;
+            match step {
+                Step::LookUp(lookups) => {
+                    let began = Instant::now();
+                    for (lookup, seen) in self.look_up(lookups, &naming, &mut found).await {
+                        resolution.record(lookup, seen);
+                    }
+                    looking_up += began.elapsed();
+                    // What is unknown is not denied. A slow API server may lead to that, a flood of the sender's own may not.
+                    if Instant::now() >= self.lookup_deadline() && looking_up < self.time / 2 {
+                        return Err(Unanswered::Busy.into());
+                    }
+                }
+                Step::Done(verdict) => {
+                    if let (Hook::Mutate, Some(key)) = (self.hook, key) {
+                        handover.put(key, resolution.into_seen(), Instant::now());
+                    }
+                    return Ok(*verdict);
+                }
+            }
+        }
+    }
+
+    /// Runs something that goes over the text of the body.
+    async fn parse<T>(&self, parse: impl FnOnce() -> T) -> T {
+        self.resources.compute_pool.parse(self.body_bytes, parse).await
+    }
+
+    async fn compute<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, NoVerdict> {
+        let result = self.resources.compute_pool.run(&self.request.namespace, self.deadline, work).await;
+        match &result {
+            Err(NoVerdict::Panic) => self.resources.metrics.count_panic(),
+            Err(NoVerdict::OverBudget(_) | NoVerdict::Unanswered(_)) => self.resources.metrics.count_timeout(),
+            _ => {}
+        }
+        result
+    }
+
+    /// Look-ups end early, so that there is time to decide without them.
+    fn lookup_deadline(&self) -> Instant {
+        self.deadline - self.time / 6
+    }
+
+    fn begin_lookups(&self) -> LookupMemory<'_> {
+        LookupMemory::new(&self.resources.memory, &self.request.namespace)
+    }
+
+    /// Looks them up at once. What has no answer in time is unknown, and so is what a workload names beside too many.
+    /// Of workloads only those are needed that hold the name `naming`.
+    async fn look_up(
+        &self,
+        mut wanted: Vec<Lookup>,
+        naming: &str,
+        found: &mut LookupMemory<'_>,
+    ) -> Vec<(Lookup, Seen<Vec<Arc<Value>>>)> {
+        let mut flights = JoinSet::new();
+        let mut answers = Vec::with_capacity(wanted.len());
+        // A workload may name any number of ConfigMaps: they must not hide its Pods and claims.
+        wanted.sort_by_key(|lookup| lookup.kind().is_some_and(|kind| kind.role == KindRole::Configuration));
+        let too_many = wanted.split_off(wanted.len().min(MAX_LOOKUPS));
+        answers.extend(too_many.into_iter().map(|lookup| (lookup, Seen::Unknown(TOO_MANY.to_owned()))));
+        let mut waiting = wanted.iter();
+        loop {
+            for lookup in waiting.by_ref().take(AT_ONCE - flights.len()) {
+                let (lookups, lookup, naming) =
+                    (Arc::clone(&self.resources.lookups), lookup.clone(), naming.to_owned());
+                flights.spawn(async move {
+                    let seen = lookups.look_naming(lookup.clone(), &naming).await;
+                    (lookup, seen)
+                });
+            }
+            let Ok(Some(landed)) = timeout_at(self.lookup_deadline(), flights.join_next()).await else { break };
+            let Ok((lookup, mut seen)) = landed else { continue };
+            seen = found.keep(seen);
+            self.resources.metrics.count_lookup(match &seen {
+                Seen::Found(_) => "found",
+                Seen::Absent => "absent",
+                Seen::Unknown(_) => "unknown",
+            });
+            answers.push((lookup, seen));
+        }
+        for lookup in wanted {
+            if !answers.iter().any(|(answered, _)| *answered == lookup) {
+                self.resources.metrics.count_lookup("late");
+                let needs = "an answer of the API server within the time of the review".to_owned();
+                answers.push((lookup, Seen::Unknown(needs)));
+            }
+        }
+        answers
+    }
+}
+
+/// The name that a workload holds which has to do with the object under review; empty where it need not hold one.
+fn name_in_workloads(request: &Request) -> &str {
+    let is_named = matches!(request.target.kind.as_str(), "ConfigMap" | "Service");
+    if is_named { &request.target.name } else { "" }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::kubernetes::MemoryLookups;
+
+    #[tokio::test]
+    async fn panics_and_computations_without_end_are_counted() {
+        let resources = Resources::new(Arc::new(MemoryLookups::default()), Arc::new(Metrics::new()), 0);
+        let call = Call {
+            resources: &resources,
+            hook: Hook::Validate,
+            request: &serde_json::from_str("{}").unwrap(),
+            body_bytes: 0,
+            time: Duration::from_mins(1),
+            deadline: Instant::now() + Duration::from_mins(1),
+            policies: Policies::profile("baseline").unwrap(),
+            budget: EndingBudget::default(),
+        };
+        assert!(matches!(call.compute(|| panic!("an error in a rule")).await, Err::<(), _>(NoVerdict::Panic)));
+        let (release, held) = std::sync::mpsc::channel::<()>();
+        let hurried = Call { deadline: Instant::now() + Duration::from_millis(10), ..call };
+        let computed = hurried.compute(move || held.recv()).await;
+        assert!(matches!(computed, Err(NoVerdict::Unanswered(_) | NoVerdict::OverBudget(_))));
+        release.send(()).unwrap();
+        let metrics = resources.metrics.render();
+        assert!(metrics.contains("plimsoll_panics_total 1") && metrics.contains("plimsoll_timeouts_total 1"));
+    }
+}
