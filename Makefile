@@ -29,7 +29,7 @@ bench-hostile:
 	cargo bench --bench hostile
 
 bench-cluster: control-plane
-	cargo bench --bench cluster
+	cargo bench --bench cluster --bench audit
 
 bench-audit: control-plane
 	cargo bench --bench audit

@@ -1,6 +1,5 @@
 //! `plimsoll check` over a large repository of manifests: 50,000 objects in 35,000 files, of which one in 25 is a Redis
 //! workload. The tree is written anew into a temporary folder, so the file system's cache is warm.
-#![expect(clippy::unwrap_used, reason = "a benchmark may end at an error")]
 
 #[expect(dead_code, reason = "benches/cluster.rs uses the rest")]
 mod process;
@@ -8,13 +7,12 @@ mod process;
 use std::fs;
 use std::io::{self, Write};
 use std::path::Path;
-use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::process::Command;
 
-use process::Process;
+use process::run_fastest;
 
 /// The fastest run is shown, since neighbours only ever add.
-const RUNS: usize = 5;
+const RUNS: u32 = 5;
 /// Releases of Redis: a file each, with four objects.
 const RELEASES: usize = 2_000;
 /// Files with a Deployment and its Service.
@@ -24,13 +22,6 @@ const SINGLES: usize = 24_000;
 /// Files in a folder, which is a namespace of its own.
 const FOLDER: usize = 100;
 
-/// What a run took.
-struct Run {
-    wall: Duration,
-    processor: Duration,
-    memory: u64,
-}
-
 fn main() -> io::Result<()> {
     let folder = tempfile::tempdir()?;
     let tree = Tree::write(folder.path())?;
@@ -39,40 +30,13 @@ fn main() -> io::Result<()> {
     writeln!(output, "| output | wall s | CPU s | peak MB |")?;
     writeln!(output, "|---|---|---|---|")?;
     for format in ["text", "json"] {
-        let mut fastest: Option<Run> = None;
-        for _ in 0..RUNS {
-            let run = check(folder.path(), format)?;
-            if fastest.as_ref().is_none_or(|fastest| run.wall < fastest.wall) {
-                fastest = Some(run);
-            }
-        }
-        let run = fastest.unwrap();
+        let mut command = Command::new(env!("CARGO_BIN_EXE_plimsoll"));
+        command.args(["check", "--no-exit-codes", "--output", format]).arg(folder.path());
+        let run = run_fastest(&mut command, RUNS)?;
         let (wall, processor) = (run.wall.as_secs_f64(), run.processor.as_secs_f64());
         writeln!(output, "| {format} | **{wall:.2}** | {processor:.2} | {} |", run.memory / 1_000_000)?;
     }
     Ok(())
-}
-
-fn check(folder: &Path, format: &str) -> io::Result<Run> {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_plimsoll"));
-    command
-        .args(["check", "--no-exit-codes", "--output", format])
-        .arg(folder)
-        .stdout(Stdio::null())
-        .stderr(Stdio::null());
-    let began = Instant::now();
-    let mut child = command.spawn()?;
-    let process = Process::new(child.id());
-    let mut run = Run { wall: Duration::ZERO, processor: Duration::ZERO, memory: 0 };
-    while child.try_wait()?.is_none() {
-        run.processor = process.cpu_time().max(run.processor);
-        run.memory = process.peak_memory().max(run.memory);
-        std::thread::park_timeout(Duration::from_millis(2));
-    }
-    run.wall = began.elapsed();
-    let status = child.wait()?;
-    assert!(status.success(), "{status}");
-    Ok(run)
 }
 
 /// What was written.

@@ -1,8 +1,9 @@
 //! A process that a benchmark started, as /proc shows it.
 
 use std::fs;
-use std::process::Command;
-use std::time::Duration;
+use std::io;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
 
 /// The kernel counts a process's time in ticks of this length, on every Linux.
 const TICK: Duration = Duration::from_millis(10);
@@ -14,11 +15,6 @@ pub(crate) struct Process {
 }
 
 impl Process {
-    /// The child with this id.
-    pub(crate) fn new(id: u32) -> Self {
-        Self { id }
-    }
-
     /// The child that runs this program, or this command of a program.
     pub(crate) fn child(name: &str) -> Option<Self> {
         let parent = std::process::id().to_string();
@@ -53,6 +49,38 @@ impl Process {
         let status = Command::new("kill").args(["-TERM", &self.id.to_string()]).status();
         assert!(status.is_ok_and(|status| status.success()), "process {} can't be ended", self.id);
     }
+}
+
+/// What a run of a command took.
+pub(crate) struct Run {
+    pub(crate) wall: Duration,
+    pub(crate) processor: Duration,
+    /// The most bytes at once.
+    pub(crate) memory: u64,
+}
+
+/// Runs a command several times, and returns the fastest run.
+pub(crate) fn run_fastest(command: &mut Command, runs: u32) -> io::Result<Run> {
+    let mut fastest = run_once(command)?;
+    for _ in 1..runs {
+        fastest = std::cmp::min_by_key(fastest, run_once(command)?, |run| run.wall);
+    }
+    Ok(fastest)
+}
+
+fn run_once(command: &mut Command) -> io::Result<Run> {
+    let began = Instant::now();
+    let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
+    let process = Process { id: child.id() };
+    let (mut processor, mut memory) = (Duration::ZERO, 0);
+    while child.try_wait()?.is_none() {
+        processor = process.cpu_time().max(processor);
+        memory = process.peak_memory().max(memory);
+        std::thread::park_timeout(Duration::from_millis(2));
+    }
+    let status = child.wait()?;
+    assert!(status.success(), "{status}");
+    Ok(Run { wall: began.elapsed(), processor, memory })
 }
 
 /// What follows the command's name in /proc/ID/stat: state, parent, ….
