@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::fs::Permissions;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
-use std::os::unix::process::CommandExt as _;
+use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -31,6 +31,8 @@ const VALUES: [Option<&str>; 7] = [None, Some(""), Some("1"), Some("a b"), Some(
 
 /// Who runs the scripts where the tests run as root, who may write everywhere: the user and the group `nobody`.
 const NOBODY: u32 = 65534;
+
+const SIGKILL: i32 = 9;
 
 /// What a script may take: a server starts within a few milliseconds.
 const MAX_TIME: Duration = Duration::from_millis(100);
@@ -69,9 +71,11 @@ fn start(shell: &[&str], script: &str, root: &Path, values: (Option<&str>, Optio
     }
     let mut child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     let end = child.wait_timeout(MAX_TIME).unwrap();
-    // What goes on in the background would write into the folder of the next script.
-    let group = format!("-{}", child.id());
-    Command::new("kill").args(["-KILL", "--", &group]).stderr(Stdio::null()).status().unwrap();
+    // What goes on in the background would write into the folder of the next script. A server has killed all of it.
+    if end.and_then(|end| end.signal()) != Some(SIGKILL) {
+        let group = format!("-{}", child.id());
+        Command::new("kill").args(["-KILL", "--", &group]).stderr(Stdio::null()).status().unwrap();
+    }
     if end.is_none() {
         child.wait().unwrap();
     }
@@ -174,6 +178,7 @@ fn hold(is_bash: bool, shell: &str, shells: &'static [&[&str]]) {
     if let Err(error) = done {
         panic!("{error}");
     }
+    println!("{shell}: {} scripts started a server, {} of them were followed", all.get(), followed.get());
     assert!(followed.get() * 10 > all.get() * 8, "{} of {} are followed", followed.get(), all.get());
 }
 
