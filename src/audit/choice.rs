@@ -14,11 +14,12 @@ use crate::workload::Reading;
 
 /// Holds the whole manifest once more.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
-/// What is read of any status: how many nodes a DaemonSet has, what a claim got, what a quota has given out, whether a Pod ended,
-/// and how many Pods a workload has of its template.
-const STATUS: [&str; 7] = [
+/// What is read of any status: how many nodes a DaemonSet has, what a claim got, what a quota enforces and has given out, whether
+/// a Pod ended, and how many Pods a workload has of its template.
+const STATUS: [&str; 8] = [
     "capacity",
     "desiredNumberScheduled",
+    "hard",
     "observedGeneration",
     "phase",
     "updatedNumberScheduled",

@@ -94,6 +94,16 @@ async fn read_nodes(
     }
 }
 
+/// The memory of the nodes among saved objects; nothing without nodes or without Pods.
+pub(crate) fn measure_saved_nodes(saved: &ManifestSet) -> Option<NodeMemory> {
+    let nodes: Vec<Node> = saved.of_kind("Node").filter_map(Node::of).collect();
+    if nodes.is_empty() {
+        return None;
+    }
+    let requests: Vec<PodRequest> = saved.of_kind("Pod").filter_map(PodRequest::of).collect();
+    NodeMemory::measure(&nodes, &requests).filter(|_| !requests.is_empty())
+}
+
 async fn list(reader: &ClusterReader, kind: &'static Kind, scope: &AuditScope) -> Listed {
     let counts = kind.name == "Pod" && scope.is_whole_cluster();
     // Both are returned: a list that is begun anew would count twice in any other place.

@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use clap::Args;
+use kube::core::SelectorExt as _;
 
 use super::args::cluster::ClusterArgs;
 use super::args::diagnostics::print_diagnostics;
@@ -18,11 +19,11 @@ use super::failure::Failure;
 use super::judged::{Detail, places, report_server, report_workloads};
 use super::repairs::try_fixes;
 use super::watch::{WatchArgs, Watched};
-use crate::audit::Shard;
+use crate::audit::{Shard, measure_saved_nodes, parse_selector};
 use crate::engine::{self, Outcome};
 use crate::impact::{Change, NamespaceMemory, StoredWorkload, next_rollouts};
 use crate::kubernetes::ObjectRef;
-use crate::manifests::{ManifestSet, ManifestWorkload, Unseen, find_labels_to_give};
+use crate::manifests::{ManifestSet, ManifestWorkload, Unseen, find_labels_to_give, name_unjudged};
 use crate::policy::{Mode, Policies};
 use crate::report::{LocatedFinding, NextRollout, Report};
 use crate::yaml::Diagnostic;
@@ -40,7 +41,7 @@ pub(crate) struct Audit {
     #[arg(short = 'l', long, value_name = "LABELS", default_value = "", hide_default_value = true)]
     selector: String,
     /// Read saved lists instead of a cluster: files and folders of `kubectl get -A -o yaml` or `kubectl cluster-info dump`.
-    #[arg(long, value_name = "PATH", num_args = 1.., conflicts_with = "selector")]
+    #[arg(long, value_name = "PATH", num_args = 1..)]
     from_dump: Vec<PathBuf>,
     /// Ask the API server what it says to each fix: immutable fields, policies, other webhooks. Nothing is stored; it takes
     /// the right to patch.
@@ -82,12 +83,7 @@ impl Audit {
         let LiveObjects { set, unread, is_whole, nodes, namespace } = self.read_objects()?;
         let policies = if self.policies.are_files() { policies } else { add_policies_of(&set, &policies) };
         let policies = policies.with_namespaces(set.namespaces());
-        let mut workloads = set.workloads();
-        if let Some(namespace) = self.namespace.as_ref().filter(|_| !self.all_namespaces) {
-            workloads.retain(|workload| workload.workload.object.namespace == *namespace);
-        }
-        // Only now: Sentinels of one namespace may watch the servers of another.
-        workloads.retain(|workload| self.is_in_shard(&workload.workload.object));
+        let mut workloads = self.select_workloads(&set)?;
         let alone = self.running.ask(Some(&self.cluster).filter(|_| self.from_dump.is_empty()), &mut workloads)?;
         let unknown: Vec<Diagnostic> = workloads.iter().flat_map(ManifestWorkload::unknown_rules).collect();
         print_diagnostics(&unknown);
@@ -99,6 +95,7 @@ impl Audit {
         let namespaces = NamespaceMemory::measure(&stored, &set);
         drop(stored);
         let mut report = report_workloads(set.objects, workloads, &policies, Detail::Places);
+        report.passed_over = set.count_passed_over();
         drop(set); // A report says all, and there may be thousands of workloads.
         report.objects += alone.len();
         report.workloads.extend(alone.into_iter().map(|server| report_server(server, &policies)));
@@ -117,6 +114,20 @@ impl Audit {
         report.put_worst_first();
         outputs.write_findings(&report, self.threshold.gate())?;
         Ok(ExitCode::from(self.threshold.code(&report, is_whole)))
+    }
+
+    /// The workloads that were asked for. All are read first: Sentinels of one namespace may watch the servers of another.
+    fn select_workloads<'a>(&self, set: &'a ManifestSet) -> Result<Vec<ManifestWorkload<'a>>, Failure> {
+        let mut workloads = set.workloads();
+        if let Some(namespace) = self.namespace.as_ref().filter(|_| !self.all_namespaces) {
+            workloads.retain(|workload| workload.workload.object.namespace == *namespace);
+        }
+        if !self.from_dump.is_empty() {
+            let selector = parse_selector(&self.selector).map_err(Failure::Usage)?;
+            workloads.retain(|workload| selector.matches(&workload.labels()));
+        }
+        workloads.retain(|workload| self.is_in_shard(&workload.workload.object));
+        Ok(workloads)
     }
 
     fn is_in_shard(&self, workload: &ObjectRef) -> bool {
@@ -147,8 +158,11 @@ impl Audit {
 
     fn read_dump(&self) -> LiveObjects {
         let set = ManifestSet::read(&self.from_dump, None).into_saved();
+        print_diagnostics(&name_unjudged(&set.unjudged));
         print_diagnostics(&set.diagnostics);
-        LiveObjects { unread: set.diagnostics.clone(), is_whole: !set.absent, nodes: None, namespace: None, set }
+        // Only who saved them knows whether these are all Pods, and says so by -A.
+        let nodes = if self.all_namespaces && self.selector.is_empty() { measure_saved_nodes(&set) } else { None };
+        LiveObjects { unread: set.diagnostics.clone(), is_whole: !set.absent, nodes, namespace: None, set }
     }
 }
 

@@ -48,7 +48,7 @@ impl Check {
         print_diagnostics(&find_labels_to_give(&policies, &workloads));
         let mut report = report_workloads(manifests.objects, workloads, &policies, outputs.detail());
         report.unreadable = [manifests.diagnostics.clone(), refused].concat();
-        report.passed_over = manifests.unjudged.iter().filter(|unjudged| unjudged.is_passed_over()).count();
+        report.passed_over = manifests.count_passed_over();
         report.exceptions = exceptions(&policies, &report, self.policies.files());
         outputs.write_findings(&report, self.threshold.gate())?;
         Ok(ExitCode::from(self.threshold.code(&report, !manifests.absent)))

@@ -53,7 +53,7 @@ fn models(manifests: &ManifestSet) -> Vec<Model> {
         let mut located = of_one.into_iter().map(|place| (place, locations.next().flatten()));
         let spot = located.next().and_then(|(_, location)| location);
         let origins = located.filter_map(|(place, location)| Some((place, location?))).collect();
-        models.push(Model { workload: workload.workload, spot, origins });
+        models.push(Model { workload: *workload.workload, spot, origins });
     }
     models
 }

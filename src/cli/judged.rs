@@ -64,10 +64,10 @@ pub(crate) fn report_workloads(
         }
         // As it was judged: an operator may set what its objects leave open.
         let left_open = match as_its_maker_leaves_it(&workload.workload, workload.object()) {
-            Cow::Owned(workload) => Some(workload),
+            Cow::Owned(workload) => Some(Box::new(workload)),
             Cow::Borrowed(_) => None,
         };
-        let workload = Workload { references: Vec::new(), ..left_open.unwrap_or(workload.workload) };
+        let workload = left_open.unwrap_or(workload.workload);
         reported.push(ReportedWorkload { workload, labels, spot, findings });
     }
     Report { objects, workloads: reported, ..Report::default() }
@@ -77,7 +77,7 @@ pub(crate) fn report_workloads(
 pub(crate) fn report_server(server: Workload, policies: &Policies) -> ReportedWorkload {
     let judged = engine::judge(policies, &server, &Value::Null, &Snapshot::new());
     let findings = judged.into_iter().map(|judged| with_locations(judged, &mut std::iter::empty())).collect();
-    ReportedWorkload { workload: server, labels: BTreeMap::new(), spot: None, findings }
+    ReportedWorkload { workload: Box::new(server), labels: BTreeMap::new(), spot: None, findings }
 }
 
 /// What the fixes of all findings write in files, in their order.

@@ -24,7 +24,7 @@ const LEASE: &str = "plimsoll-audit";
 #[command(next_help_heading = "Watching")]
 pub(crate) struct WatchArgs {
     /// Go on, and keep a report object for each workload on which anything is found (docs/continuous-audit.md).
-    #[arg(short, long, conflicts_with_all = ["selector", "from_dump", "live", "output", "threshold"])]
+    #[arg(short, long, conflicts_with_all = ["selector", "from_dump", "live", "output", "output_file", "threshold"])]
     pub(crate) watch: bool,
     /// Where /healthz, /readyz and /metrics are served, over plain HTTP; without it they are not.
     #[arg(long, env = "PLIMSOLL_METRICS_LISTEN", value_name = "ADDRESS")]

@@ -49,6 +49,16 @@ pub(crate) fn ask(
     old: Option<&Arc<Value>>,
     inventory: &dyn Inventory,
 ) -> Outcome {
+    ask_knowing(policies, (object, old), inventory, &[])
+}
+
+/// The same where it is known what the object names: then it is not read without those first.
+pub(crate) fn ask_knowing(
+    policies: &Policies,
+    (object, old): (&Arc<Value>, Option<&Arc<Value>>),
+    inventory: &dyn Inventory,
+    references: &[Lookup],
+) -> Outcome {
     let mut request = Request {
         operation: if old.is_some() { Operation::Update } else { Operation::Create },
         subresource: None,
@@ -61,6 +71,9 @@ pub(crate) fn ask(
     let known = WorkloadCache::default();
     let mutation = Resolution::new(policies.clone(), Hook::Mutate, request.clone(), Snapshot::new());
     let mut mutation = mutation.knowing(known.clone());
+    for lookup in references {
+        mutation.record(lookup.clone(), fetch(lookup));
+    }
     let mutated = mutation.finish(&mut fetch);
     let fixed = mutated.audit_annotations.get(FIXED).map(String::as_str).unwrap_or_default();
     let patched = fixed.split(',').filter(|rule| !rule.is_empty()).map(str::to_owned).collect();

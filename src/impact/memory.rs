@@ -83,7 +83,7 @@ impl NamespaceMemory {
             let mut quotas = Vec::new();
             for quota in manifests.of_kind("ResourceQuota").filter(|quota| ObjectRef::of(quota).namespace == namespace)
             {
-                quotas.extend(Quota::read(quota, &pods));
+                quotas.extend(Quota::read(quota, &pods, manifests));
             }
             if added != Memory::default() || !quotas.is_empty() {
                 found.push(Self { namespace, added, quotas });
@@ -132,9 +132,17 @@ impl NamespacePods<'_> {
 
 impl Quota {
     /// Nothing where it bounds no memory requests.
-    fn read(quota: &Value, pods: &NamespacePods) -> Option<Self> {
+    fn read(quota: &Value, pods: &NamespacePods, manifests: &ManifestSet) -> Option<Self> {
         let ResourceQuota { name, scopes, bounds } = ResourceQuota::read(quota)?;
         let bound = bounds.into_iter().find(|bound| bound.counted == Counted::Requests)?;
+        if bound.used.is_none() && manifests.is_of_cluster() {
+            // Not all Pods of a cluster are at hand, so nobody else can count them.
+            return Some(Self {
+                name,
+                hard: bound.hard,
+                left: Err("the cluster has not counted its use yet".to_owned()),
+            });
+        }
         let left = scopes.map(|scopes| Remaining::compute(bound.hard, bound.used, &scopes, pods));
         let left = left.map_err(|error| error.to_string());
         Some(Self { name, hard: bound.hard, left })

@@ -22,6 +22,8 @@ pub(crate) struct Document {
     pub(crate) name: ObjectRef,
     /// Whether it has a name, and not only the start of one.
     pub(super) is_named: bool,
+    /// Whether API servers still serve the version in which it is written.
+    pub(super) is_served: bool,
     /// The object; nothing as long as nobody has asked for one that was not kept.
     pub(super) value: OnceLock<Arc<Value>>,
     /// What it was read from.
@@ -59,6 +61,7 @@ impl Document {
             line: 1,
             name: ObjectRef::of(&object),
             is_named: true,
+            is_served: true,
             value: OnceLock::from(object),
             source: Arc::clone(source),
             part: Part { start: 0, end: 0, line: 1 },

@@ -24,7 +24,9 @@ pub(crate) fn map_in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -
         workers.into_iter().flat_map(join).collect()
     });
     batches.sort_unstable_by_key(|(start, _)| *start);
-    batches.into_iter().flat_map(|(_, batch)| batch).collect()
+    let mut results = Vec::with_capacity(items.len());
+    results.extend(batches.into_iter().flat_map(|(_, batch)| batch));
+    results
 }
 
 /// What comes out for the batches that no other thread takes, each with where it starts.

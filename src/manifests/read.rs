@@ -12,7 +12,7 @@ use super::files;
 use super::parallel::{map_in_parallel, run_on_large_stack};
 use super::read_bounded;
 use super::unjudged::{Reason, Unjudged};
-use crate::kubernetes::ObjectRef;
+use crate::kubernetes::{Kind, ObjectRef, json};
 use crate::yaml::{self, Diagnostic, Part, Position, Span, read_part, split_parts};
 
 /// How standard input is called in diagnostics and places.
@@ -161,13 +161,16 @@ impl Reader<'_> {
     fn object(&mut self, path: yaml::Path, mut object: Value, part: Part, is_alone: bool) {
         self.manifests.objects += 1;
         let (file, line) = (Arc::clone(&self.file), part.first_line(self.bytes));
-        let written = ObjectRef::of(&object);
-        if let Some(reason) = Reason::of(&written, &object) {
-            self.manifests.unjudged.push(Unjudged { file: Arc::clone(&file), line, name: written, reason });
+        let mut name = ObjectRef::of(&object);
+        if let Some(reason) = Reason::of(&name, &object) {
+            self.manifests.unjudged.push(Unjudged { file: Arc::clone(&file), line, name: name.clone(), reason });
         }
-        renew_version(&mut object);
-        let name = ObjectRef::of(&object);
-        let is_named = object.pointer("/metadata/name").is_some();
+        let is_served = Kind::successor(&name.api_version, &name.kind).is_none();
+        if !is_served {
+            renew_version(&mut object);
+            name = ObjectRef::of(&object);
+        }
+        let is_named = json::at(&object, "/metadata/name").is_some();
         let value = match (self.choose)(&name, &object, part.slice(self.bytes)) {
             Keep::Nothing => return,
             // One of many would make all of them be read again.
@@ -175,7 +178,7 @@ impl Reader<'_> {
             Keep::Name | Keep::Value => OnceLock::from(Arc::new(object)),
         };
         let source = Arc::clone(&self.source);
-        self.manifests.documents.push(Document { file, line, name, is_named, value, source, part, path });
+        self.manifests.documents.push(Document { file, line, name, is_named, is_served, value, source, part, path });
     }
 }
 

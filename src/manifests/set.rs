@@ -85,8 +85,13 @@ impl ManifestSet {
         Self { unseen: Some(Unseen { kinds, namespace: None }), ..self }
     }
 
+    /// How many objects may run Redis and are not judged.
+    pub(crate) fn count_passed_over(&self) -> usize {
+        self.unjudged.iter().filter(|unjudged| unjudged.is_passed_over()).count()
+    }
+
     /// Whether its objects are those of a cluster, and not of files that somebody edits.
-    pub(super) fn is_of_cluster(&self) -> bool {
+    pub(crate) fn is_of_cluster(&self) -> bool {
         self.unseen.is_some()
     }
 
@@ -173,7 +178,11 @@ impl Inventory for ManifestSet {
 /// What is kept of an object while files are read.
 fn choose(name: &ObjectRef, object: &Value, text: &[u8]) -> Keep {
     let Some(kind) = Kind::of(name) else {
-        return if name.group() == policy::GROUP { Keep::Value } else { Keep::Nothing };
+        return match (name.group(), name.kind.as_str()) {
+            (policy::GROUP, _) => Keep::Value,
+            ("", "Node") => Keep::Name,
+            _ => Keep::Nothing,
+        };
     };
     match kind.role {
         KindRole::Workload | KindRole::Controller if may_be_redis(object, text) => Keep::Value,

@@ -13,13 +13,14 @@ use super::parallel::map_in_parallel;
 use super::set::ManifestSet;
 use crate::engine::{self, IGNORE, Judged};
 use crate::kubernetes::{Inventory, Place};
-use crate::policy::Policies;
+use crate::policy::{Action, Policies};
 use crate::workload::{Peer, Workload, find_ties};
 use crate::yaml::{Diagnostic, Location};
 
 /// A Redis workload among its manifests.
 pub(crate) struct ManifestWorkload<'a> {
-    pub(crate) workload: Workload,
+    /// Boxed, since thousands of these are moved from list to list.
+    pub(crate) workload: Box<Workload>,
     document: &'a Document,
     inventory: NearestFirst<'a>,
 }
@@ -61,7 +62,7 @@ impl<'a> ManifestWorkload<'a> {
         let inventory = NearestFirst::new(set, document);
         let workload =
             Workload::read(document.value(), &inventory).filter(|_| !has_owner(document.value(), &inventory))?;
-        Some(Self { workload, document, inventory })
+        Some(Self { workload: Box::new(workload), document, inventory })
     }
 
     /// Whether a host that Sentinels watch is one of its servers, as these see the manifests.
@@ -96,6 +97,10 @@ impl<'a> ManifestWorkload<'a> {
     pub(crate) fn judge(&self, policies: &Policies) -> Vec<Judged> {
         let mut judged = engine::judge(policies, &self.workload, self.object(), &self.inventory);
         engine::suppress(&mut judged, &self.workload, self.object());
+        for judged in judged.iter_mut().filter(|judged| !self.document.is_served && judged.action == Action::Mutate) {
+            judged.action = Action::Warn;
+            judged.unapplied = Some(format!("it is applied once the apiVersion is {}", self.document.name.api_version));
+        }
         judged
     }
 
@@ -110,7 +115,7 @@ impl<'a> ManifestWorkload<'a> {
 
 /// Says which policies ask for labels of a namespace that is not among the manifests: then another one has judged.
 pub(crate) fn find_labels_to_give(policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
-    let read_from = workloads.iter().map(|one| (&one.document.file, &one.workload, &**one.object()));
+    let read_from = workloads.iter().map(|one| (&one.document.file, &*one.workload, &**one.object()));
     find_missing_labels(policies, read_from)
 }
 

@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::gate::Gate;
 use super::saved::{SavedFinding, SavedReport};
 use crate::kubernetes::ObjectRef;
-use crate::rules::Severity;
+use crate::rules::{self, Severity};
 
 /// What has become of a finding from one report to the next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -144,6 +144,8 @@ struct Later<'a> {
     suppressed: HashSet<&'a str>,
     /// Those of which something can't be seen that could be before.
     unseen: HashSet<&'a ObjectRef>,
+    /// Those whose running servers were asked.
+    asked: HashSet<&'a ObjectRef>,
 }
 
 impl<'a> Later<'a> {
@@ -160,15 +162,17 @@ impl<'a> Later<'a> {
             workloads: after.keys().copied().filter(is_whole).collect(),
             suppressed: suppressed.map(|finding| finding.fingerprint.as_str()).collect(),
             unseen: unseen.map(|finding| &finding.workload).collect(),
+            asked: report.workloads.iter().filter(|saved| saved.asked).map(|saved| &saved.object).collect(),
         }
     }
 
     fn status(&self, finding: &SavedFinding) -> DiffStatus {
+        let is_live = rules::entry(&finding.rule).is_some_and(|entry| entry.info.group == "live");
         if self.suppressed.contains(finding.fingerprint.as_str()) {
             DiffStatus::Suppressed
         } else if !finding.is_of_exception() && !self.workloads.contains(&finding.workload) {
             DiffStatus::Gone
-        } else if self.unseen.contains(&finding.workload) {
+        } else if self.unseen.contains(&finding.workload) || is_live && !self.asked.contains(&finding.workload) {
             DiffStatus::Unseen
         } else {
             DiffStatus::Fixed

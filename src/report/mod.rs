@@ -87,7 +87,7 @@ pub struct Report {
 #[derive(Debug)]
 pub struct ReportedWorkload {
     /// The workload.
-    pub workload: Workload,
+    pub workload: Box<Workload>,
     /// Its labels.
     pub labels: BTreeMap<String, String>,
     /// Where it stands, if in a file.
@@ -141,7 +141,8 @@ impl Report {
     pub fn find_restarts(&mut self) {
         for ReportedWorkload { workload, findings, .. } in &mut self.workloads {
             for found in findings {
-                found.restarts = found.judged.patches.iter().any(|patch| patch.restarts(workload));
+                found.restarts = workload.replicas.value() != Some(&0)
+                    && found.judged.patches.iter().any(|patch| patch.restarts(workload));
             }
         }
     }

@@ -162,3 +162,10 @@ pub(crate) fn fixes<R: Rule>(fragment: &str, fixed: &str) {
     // The fix touches nothing but what it says.
     assert_eq!(ObjectRef::of(&object), finding.workload);
 }
+
+/// The one finding has a fix that says this.
+#[track_caller]
+pub(crate) fn advises<R: Rule>(fragment: &str, words: &str) {
+    let description = only::<R>(fragment).fix.unwrap().description;
+    assert!(description.contains(words), "{description}");
+}

@@ -21,6 +21,9 @@ pub(crate) struct OutputArgs {
     /// How findings are printed, or with `FORMAT=FILE` written to a file; may be repeated.
     #[arg(short, long, value_name = "FORMAT[=FILE]", value_parser = OutputParser, default_value = "text")]
     output: Vec<Output>,
+    /// Write to this file what would be printed.
+    #[arg(long, value_name = "FILE")]
+    output_file: Option<PathBuf>,
 }
 
 /// One of them.
@@ -32,22 +35,32 @@ pub(crate) struct Output {
 }
 
 /// Where findings go: at most one format to standard output.
-pub(crate) struct Outputs<'a>(&'a [Output]);
+pub(crate) struct Outputs(Vec<Output>);
 
 impl OutputArgs {
     /// Refuses what would mix two formats, before any work is done.
-    pub(crate) fn resolve(&self) -> Result<Outputs<'_>, Failure> {
+    pub(crate) fn resolve(&self) -> Result<Outputs, Failure> {
         let printed: Vec<&Output> = self.output.iter().filter(|output| output.file.is_none()).collect();
         if let [_, second, ..] = printed.as_slice() {
             let name = name(second.format);
             let what = format!("only one format can be printed; write the other to a file: `-o {name}=FILE`");
             return Err(Failure::Usage(what));
         }
-        Ok(Outputs(&self.output))
+        let mut outputs = self.output.clone();
+        match outputs.iter_mut().find(|output| output.file.is_none()) {
+            Some(printed) => printed.file.clone_from(&self.output_file),
+            None if self.output_file.is_some() => {
+                return Err(Failure::Usage(
+                    "--output-file needs a format that names no file: add `-o FORMAT`".to_owned(),
+                ));
+            }
+            None => {}
+        }
+        Ok(Outputs(outputs))
     }
 }
 
-impl Outputs<'_> {
+impl Outputs {
     /// What has to be found out for these formats.
     pub(crate) fn detail(&self) -> Detail {
         let shows_edits = |output: &Output| matches!(output.format, FindingsFormat::Json | FindingsFormat::Sarif);
@@ -73,7 +86,7 @@ impl Outputs<'_> {
 
     /// Files first: whoever closes a pipe early still gets them.
     fn write(&self, write: impl Fn(FindingsFormat, &mut Page<'_>) -> io::Result<()>) -> Result<(), Failure> {
-        for Output { format, file } in self.0 {
+        for Output { format, file } in &self.0 {
             let Some(file) = file else { continue };
             let mut out = anstream::StripStream::new(Vec::new());
             let written = write(*format, &mut Page::new(&mut out, None));

@@ -81,7 +81,7 @@ impl RunningArgs {
         let (access, addresses) = (self.access()?, self.addresses()?);
         let alone = addresses.iter().filter(|address| address.workload.is_none());
         let mut alone: Vec<Workload> = alone.map(|address| Workload::of_address(&address.address)).collect();
-        let of_objects = workloads.iter_mut().map(|workload| &mut workload.workload);
+        let of_objects = workloads.iter_mut().map(|workload| &mut *workload.workload);
         let mut workloads: Vec<&mut Workload> = of_objects.chain(&mut alone).collect();
         let mut targets = vec![Vec::new(); workloads.len()];
         for address in &addresses {

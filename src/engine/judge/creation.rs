@@ -10,7 +10,7 @@ use crate::engine::request::past::Past;
 use crate::engine::request::review::Review;
 use crate::engine::validate::validate;
 use crate::engine::verdict::{Hook, Judged, Operation, Request, Verdict};
-use crate::kubernetes::{Kind, KindRole, json};
+use crate::kubernetes::json;
 use crate::policy::{Action, Policies, Policy};
 use crate::rules::{self, Finding, Lifecycle, Strongest};
 use crate::workload::{Surroundings, Workload};
@@ -29,9 +29,6 @@ impl Creation {
         surroundings: Surroundings,
         lifecycle: Lifecycle,
     ) -> Self {
-        if !is_asked_about(workload) {
-            return Self { mutated: Verdict::default(), validated: Verdict::default() };
-        }
         let mut request = Request {
             operation: Operation::Create,
             subresource: None,
@@ -74,11 +71,6 @@ impl Creation {
 
 fn action_in(judged: &[Judged], finding: &Finding) -> Option<Action> {
     judged.iter().filter(|judged| judged.finding.is_same(finding)).map(|judged| judged.action).max()
-}
-
-/// Whether admission is asked about a workload: it is not about every kind.
-pub(crate) fn is_asked_about(workload: &Workload) -> bool {
-    Kind::of(&workload.object).is_some_and(|kind| kind.role == KindRole::Workload)
 }
 
 fn read_patched(workload: &Workload, object: &Value, patched: &Value, surroundings: Surroundings) -> Workload {

@@ -50,7 +50,7 @@ pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory
     let known = ModelCache::default();
     let surroundings = Surroundings::new(inventory, &known);
     let creation = Creation::simulate(policies, (workload, object), surroundings, lifecycle);
-    let mut judged = Vec::new();
+    let mut judged = Vec::with_capacity(findings.len());
     for mut finding in findings {
         let action = creation.action_for(policy, &finding);
         if action == Action::Off {
@@ -87,13 +87,14 @@ fn patches(finding: &Finding, workload: &Workload, object: &Value, inventory: &d
             targets.insert(name.clone(), before);
         }
     }
-    let mut patches = Vec::new();
+    let mut patches = Vec::with_capacity(targets.len());
     for (name, before) in targets {
         let mut after = before.clone();
         if patch::apply_fix(&mut after, Some(workload), finding).is_err() {
             continue;
         }
-        let patch = patch::diff(&before, &after);
+        let mut patch = patch::diff(&before, &after);
+        patch.shrink_to_fit(); // A report holds thousands.
         if !patch.is_empty() {
             patches.push(ObjectPatch { object: name, patch });
         }

@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::creation::is_asked_about;
 use crate::engine::findings::fixes::touches_others;
+use crate::engine::request::kind::why_never_patched;
 use crate::engine::request::maker::maker_kind;
 use crate::policy::{Action, Mode, Policies, Policy, Replaces};
 use crate::rules::{self, Applicability, Finding};
@@ -18,8 +18,8 @@ pub(crate) fn why_unapplied(
 ) -> Option<String> {
     let fix = finding.fix.as_ref().filter(|fix| fix.applicability == Applicability::Safe)?;
     let action = policy.action(&finding.rule, finding.severity).0;
-    if !is_asked_about(workload) {
-        return Some(format!("admission is not asked about a {}", workload.object.kind));
+    if let Some(why) = why_never_patched(&workload.object) {
+        return Some(why);
     }
     if let Some(kind) = maker_kind(object) {
         return Some(format!("it is made from a {kind}, which is to be changed instead"));

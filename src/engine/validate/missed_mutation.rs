@@ -5,7 +5,7 @@
 //! next rollout follows the policy's `existing`, and whoever creates it is told what would have it fixed then.
 
 use crate::engine::findings::fixes::{is_delivered_here, may_apply_fix, touches_others};
-use crate::engine::request::kind::RequestKind;
+use crate::engine::request::kind::{RequestKind, why_never_patched};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Operation;
 use crate::patch::ownership::{self, Record};
@@ -35,7 +35,9 @@ pub(crate) fn explain_unmutated(policies: &Policies, policy: &Policy, review: &R
     let is_kept = rules::entry(&finding.rule).is_some_and(|entry| entry.info.fix == FixSafety::SafeOnCreate)
         && policy.derivation.existing != Existing::AtRollout;
     if let Some(fix) = &mut finding.fix {
-        let why = "the mutating webhook gave no answer".to_owned();
-        fix.withheld = Some(Withheld { why, is_adoptable: is_kept });
+        fix.withheld = Some(match why_never_patched(&review.request.target) {
+            Some(why) => Withheld { why, is_adoptable: false },
+            None => Withheld { why: "the mutating webhook gave no answer".to_owned(), is_adoptable: is_kept },
+        });
     }
 }

@@ -3,10 +3,10 @@
 use std::collections::HashSet;
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::pods::{Counted, Pods};
-use crate::kubernetes::{Quantity, Snapshot, plain};
+use crate::kubernetes::{Quantity, Snapshot, plain, text};
 
 /// The memory of a cluster, in bytes. A node that is cordoned, in trouble or kept for the control plane takes no Pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,20 +66,28 @@ impl PodRequest {
             status: Value,
         }
         let Pod { spec, status } = serde_json::from_str(pod).ok()?;
-        let node = spec.get("nodeName").and_then(Value::as_str).unwrap_or_default().to_owned();
-        let pod = json!({"kind": "Pod", "spec": spec, "status": status});
+        Self::of(&Value::from_iter([("kind", "Pod".into()), ("spec", spec), ("status", status)]))
+    }
+
+    /// What a Pod asks for; nothing once it has ended.
+    pub(crate) fn of(pod: &Value) -> Option<Self> {
+        let node = text(pod, "/spec/nodeName").to_owned();
         let none = Snapshot::new();
-        let pods = Pods::read(&pod, &none);
+        let pods = Pods::read(pod, &none);
         (pods.number > 0).then(|| Self { node, bytes: pods.memory(Counted::Requests) })
     }
 }
 
 impl Node {
-    /// Reads a node, given as JSON; nothing where it takes no Pods.
+    /// Reads a node, given as JSON.
     pub(crate) fn read(node: &str) -> Option<Self> {
-        let node: Value = serde_json::from_str(node).ok()?;
+        Self::of(&serde_json::from_str(node).ok()?)
+    }
+
+    /// What a node has for Pods; nothing where it takes none.
+    pub(crate) fn of(node: &Value) -> Option<Self> {
         let mut taints = node.pointer("/spec/taints").and_then(Value::as_array).into_iter().flatten();
-        if taints.any(keeps_away) {
+        if taints.any(keeps_away) || node.pointer("/spec/unschedulable") == Some(&Value::Bool(true)) {
             return None;
         }
         let allocatable = Quantity::parse(&plain(node.pointer("/status/allocatable/memory")?)).ok()?.bytes()?;
@@ -101,6 +109,8 @@ fn keeps_away(taint: &Value) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     fn node(name: &str, memory: &str, taints: &Value) -> Option<Node> {

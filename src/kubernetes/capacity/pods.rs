@@ -5,6 +5,10 @@ use serde_json::Value;
 
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity};
 
+/// The fields of a Pod's spec that say what it asks for, and which quotas count it.
+const COUNTED_BY: [&str; 7] =
+    ["activeDeadlineSeconds", "affinity", "containers", "initContainers", "overhead", "priorityClassName", "resources"];
+
 /// What is counted of the memory of Pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Counted {
@@ -159,12 +163,16 @@ pub(crate) fn take_out_uncounted(object: &mut Value) {
     if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
         metadata.retain(|field, _| ["name", "namespace", "uid"].contains(&field.as_str()));
     }
-    let at = if object.pointer("/spec/template").is_some() { "/spec/template/spec" } else { "/spec" };
+    let is_pod = object.pointer("/spec/template").is_none();
+    let at = if is_pod { "/spec" } else { "/spec/template/spec" };
     if let Some(spec) = object.pointer_mut("/spec").and_then(Value::as_object_mut) {
-        spec.shift_remove("volumeClaimTemplates");
+        spec.retain(|field, _| is_pod || ["replicas", "template"].contains(&field.as_str()));
+    }
+    if let Some(template) = object.pointer_mut("/spec/template").and_then(Value::as_object_mut) {
+        template.shift_remove("metadata");
     }
     let Some(spec) = object.pointer_mut(at).and_then(Value::as_object_mut) else { return };
-    spec.shift_remove("volumes");
+    spec.retain(|field, _| COUNTED_BY.contains(&field.as_str()));
     for field in ["containers", "initContainers"] {
         let containers = spec.get_mut(field).and_then(Value::as_array_mut).into_iter().flatten();
         for container in containers.filter_map(Value::as_object_mut) {

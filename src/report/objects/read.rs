@@ -163,6 +163,7 @@ fn unseen_workload(object: ObjectRef) -> SavedWorkload {
     };
     SavedWorkload {
         object,
+        asked: false,
         file: None,
         line: None,
         labels: BTreeMap::new(),

@@ -76,7 +76,9 @@ impl SavedServer {
         let declared = Self::declared(workload, server);
         let asked = workload.live.iter().filter(|live| live.container == server.name);
         let running = asked.filter_map(|live| declared.as_it_runs(workload, server, live));
-        running.min_by_key(|running| (running.headroom(), running.limit_bytes)).unwrap_or(declared)
+        let worst = running.min_by_key(|running| (running.headroom(), running.limit_bytes));
+        // What was set on a running server saves it only until its next start.
+        worst.filter(|running| running.headroom().is_deadly() || !declared.headroom().is_deadly()).unwrap_or(declared)
     }
 
     /// The same with the limit and the maxmemory that hold now; nothing where the running server did not say its maxmemory.

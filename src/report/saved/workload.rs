@@ -25,6 +25,9 @@ pub struct SavedWorkload {
     pub replicas: Option<u64>,
     /// The memory of its servers; none in a workload of Sentinels alone.
     pub servers: Vec<SavedServer>,
+    /// Whether running servers of it were asked.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub asked: bool,
 }
 
 impl ReportedWorkload {
@@ -45,6 +48,7 @@ impl SavedWorkload {
             topology: workload.topology.name().to_owned(),
             replicas: workload.replicas.value().copied(),
             servers: workload.servers().map(|server| SavedServer::new(workload, server)).collect(),
+            asked: !workload.live.is_empty(),
         }
     }
 }

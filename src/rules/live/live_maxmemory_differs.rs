@@ -71,7 +71,11 @@ impl Rule for LiveMaxmemoryDiffers {
                     let fitting = context.maxmemory_for(workload, container, limit)?;
                     against_limit(server, (runs, declared(container)), (limit, fitting))
                 }
-                None => against_declared(server, runs, declared(container)?),
+                None => {
+                    let limit = server.limit_bytes.or(container.memory.most_bytes());
+                    let fitting = limit.map(|limit| context.maxmemory_for(workload, container, limit).unwrap_or(0));
+                    against_declared(server, (runs, declared(container)?), fitting)
+                }
             }
         });
     }
@@ -96,7 +100,8 @@ fn declared(container: &Container) -> Option<u64> {
     }
 }
 
-fn against_declared(server: &LiveServer, runs: u64, declared: u64) -> Option<Wrong> {
+/// `fitting` is what the limit gives, where there is one: no advice goes above it.
+fn against_declared(server: &LiveServer, (runs, declared): (u64, u64), fitting: Option<u64>) -> Option<Wrong> {
     if runs == declared {
         return None;
     }
@@ -114,7 +119,15 @@ fn against_declared(server: &LiveServer, runs: u64, declared: u64) -> Option<Wro
             (format!("it runs with maxmemory {runs}, and its configuration says {declared}"), Severity::Medium)
         }
     };
+    let advised = if declared == 0 { runs } else { declared };
+    let is_lowered = declared > 0 && (runs == 0 || declared < runs);
     let fix = match declared {
+        _ if !is_lowered && fitting.is_some_and(|fitting| advised > fitting) => {
+            format!(
+                "write a {MAXMEMORY} into its configuration that fits the memory limit: {} does not",
+                size::directive(advised)
+            )
+        }
         0 => {
             format!("write `{MAXMEMORY} {}` into its configuration, or the next start loses it", size::directive(runs))
         }
@@ -159,7 +172,7 @@ fn set(server: &LiveServer, maxmemory: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::LiveMaxmemoryDiffers;
-    use crate::rules::testing::{finds, passes};
+    use crate::rules::testing::{advises, finds, passes};
 
     const SET: &str = "{args: [--maxmemory, 768mb], resources: {limits: {memory: 1Gi}}}\n---\n";
 
@@ -192,5 +205,12 @@ mod tests {
         passes::<LiveMaxmemoryDiffers>(&runs("2Gi", 1536));
         passes::<LiveMaxmemoryDiffers>(&runs("2Gi", 1200));
         passes::<LiveMaxmemoryDiffers>(&runs("512Mi", 300));
+    }
+
+    #[test]
+    fn nobody_is_told_to_raise_maxmemory_above_what_the_limit_holds() {
+        let fitting = with("info: {used_memory: 1000, maxmemory: 104857600}");
+        advises::<LiveMaxmemoryDiffers>(&fitting, "CONFIG SET maxmemory 768mb");
+        advises::<LiveMaxmemoryDiffers>(&fitting.replace("768mb", "2gb"), "fits the memory limit: 2048mb does not");
     }
 }

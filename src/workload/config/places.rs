@@ -1,6 +1,6 @@
 //! From the places of the grammar to places in objects: every line and word traced back to where somebody wrote it.
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 
 use serde_json::Value;
 
@@ -17,7 +17,7 @@ pub(crate) struct Places {
     /// The server's container.
     container: Place,
     /// The files that are an object's, by their path in the container.
-    files: BTreeMap<String, File>,
+    files: HashMap<String, Box<File>>,
     /// Where the command line stands in the manifest, if it stands there, and how long its lists are.
     written: Option<Written>,
     command_words: usize,
@@ -38,13 +38,13 @@ struct File {
 impl Places {
     /// The places of one way to start, whose words stand at `written`.
     pub(crate) fn new(start: &Startup, (way, written): (&Way, Option<Written>), loaded: &Loaded) -> Self {
-        let mut files = BTreeMap::new();
+        let mut files = HashMap::new();
         for path in &loaded.files {
             if !files.contains_key(path)
                 && let Some(source) = start.source_of(way, path)
             {
                 let lines = lines_of(&source.text);
-                files.insert(path.clone(), File { place: source.place, lines });
+                files.insert(path.clone(), Box::new(File { place: source.place, lines }));
             }
         }
         let container = Place::new(ObjectRef::of(start.pod.object), start.at.clone());

@@ -1,6 +1,9 @@
 //! `plimsoll audit` of saved objects. Clusters are audited in `tests/it/cluster`, running servers in `tests/it/live`.
 
-use crate::support::command::plimsoll;
+use serde_json::json;
+
+use crate::support::command::{piped, plimsoll};
+use crate::support::statefulset::statefulset;
 
 /// The finding says `deny`, and what runs goes on: both have to be told.
 #[test]
@@ -15,4 +18,39 @@ fn all_namespaces_of_a_dump_win_over_one() {
     let audit = |more: &[&str]| plimsoll(&[&["audit", "--from-dump", "tests/fixtures/stored"], more].concat()).out;
     assert!(!audit(&["-n", "elsewhere"]).contains("StatefulSet shop/cart"));
     assert_eq!(audit(&["-n", "elsewhere", "-A"]), audit(&[]));
+}
+
+#[test]
+fn labels_select_among_saved_workloads() {
+    let dump = json!(["cart", "ledger"].map(|name| statefulset(name).namespace("shop").label("team", name).build()));
+    let audit = |selector| piped(&["audit", "--from-dump", "-", "-l", selector], dump.to_string());
+    let selected = audit("team notin (cart)").out;
+    assert!(selected.contains("shop/ledger") && !selected.contains("shop/cart"), "{selected}");
+    assert!(audit("team in (cart").err.contains("is no label selector"));
+}
+
+#[test]
+fn saved_nodes_count_where_all_namespaces_were_saved() {
+    let status = json!({"allocatable": {"memory": "4Gi"}});
+    let node = json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "a"}, "status": status});
+    let dump = json!([node, statefulset("web").image("nginx").request("1Gi").build_pod()]).to_string();
+    let nodes = |scope| piped(&["audit", "--from-dump", "-", "-o", "json", scope], dump.clone()).json()["nodes"].take();
+    assert_eq!(nodes("-A")["requested_bytes"], 1 << 30);
+    assert!(nodes("--namespace=shop").is_null());
+}
+
+#[test]
+fn what_is_saved_and_not_judged_is_named() {
+    let answer =
+        plimsoll(&["audit", "--strict", "--from-dump", "tests/fixtures/cases/operators/opstree-replication.yaml"]);
+    assert!(answer.code == 1 && answer.err.contains("not looked into yet"), "{}", answer.err);
+}
+
+#[test]
+fn nothing_is_said_to_be_left_of_a_quota_that_nobody_counted() {
+    let (metadata, spec) = (json!({"name": "team", "namespace": "shop"}), json!({"hard": {"memory": "4Gi"}}));
+    let quota = json!({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": metadata, "spec": spec});
+    let dump = json!([quota, statefulset("cart").namespace("shop").build()]);
+    let said = piped(&["audit", "--from-dump", "-"], dump.to_string()).out;
+    assert!(said.contains("has not counted its use yet"), "{said}");
 }

@@ -55,10 +55,31 @@ fn what_is_not_judged_as_it_stands_is_named_once() {
 }
 
 #[test]
-fn a_replication_controller_is_judged_though_admission_is_not_asked() {
-    let answer = run("check", "kinds/replicationcontroller.yaml");
-    says(&answer, &["ReplicationController shop/cart", "memory-limit-missing", "audit"]);
-    is_silent_on(&answer, &["  mutate", "  deny", "  warn"]);
+fn check_and_the_webhooks_agree_on_every_kind_of_workload() {
+    for (version, kind, is_patched) in [
+        ("apps/v1", "Deployment", true),
+        ("apps/v1", "DaemonSet", true),
+        ("apps/v1", "ReplicaSet", false),
+        ("v1", "ReplicationController", false),
+    ] {
+        for (args, action, result) in
+            [(["--port", "none"], "  deny", " refused\n"), (["--port", "1"], "  mutate", "changed on its way")]
+        {
+            let mut object = statefulset("cart").namespace("shop").args(&args).build_as(kind);
+            object["apiVersion"] = json!(version);
+            let [checked, tried] = ["check", "try"].map(|command| piped(&[command, "-"], object.to_string()).out);
+            let expected = is_patched || action == "  deny";
+            assert_eq!([checked.contains(action), tried.contains(result)], [expected; 2], "{checked}{tried}");
+            assert!(!tried.contains("gave no answer"), "{tried}");
+        }
+    }
+}
+
+#[test]
+fn no_patch_is_promised_for_a_version_that_is_not_served() {
+    let answer = run("check", "kinds/apps-v1beta1.yaml");
+    says(&answer, &["once the apiVersion is apps/v1"]);
+    is_silent_on(&answer, &["  mutate"]);
 }
 
 #[test]

@@ -174,3 +174,11 @@ fn bytes_of_all_kinds() {
     survives("anchors", "&a ".repeat(100_000).as_bytes());
     survives("comments", "# x\n".repeat(200_000).as_bytes());
 }
+
+#[test]
+fn a_device_without_end_is_refused() {
+    for command in [&["check"][..], &["report"], &["policy", "check"], &["audit", "--from-dump"]] {
+        let answer = piped(&[command, &["/dev/zero"]].concat(), "");
+        assert!(answer.code != 0 && answer.err.contains("/dev/zero"), "{command:?}: {}", answer.err);
+    }
+}

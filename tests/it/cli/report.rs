@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use crate::support::command::{Answer, conforms, piped, plimsoll, root};
 use crate::support::policy::file_with_only;
+use crate::support::said;
 use crate::support::statefulset::{StatefulSet, headless_service, statefulset};
 
 /// All other rules are off.
@@ -143,5 +144,25 @@ fn the_saved_examples_keep_the_contract() {
     for name in ["monday.json", "friday.json"] {
         let text = fs::read_to_string(root().join("tests/fixtures/reports").join(name)).unwrap();
         conforms(&serde_json::from_str(&text).unwrap(), "check.schema.json");
+    }
+}
+
+#[test]
+fn what_a_server_said_is_fixed_only_where_it_was_asked_again() {
+    let folder = tempfile::tempdir().unwrap();
+    let audit = |name: &str, megabytes: Option<u64>| {
+        let path = folder.path().join(name).to_str().unwrap().to_owned();
+        let server = megabytes.map(|megabytes| said::serve(json!({"info": {"maxmemory": megabytes << 20}})));
+        let live = server.map(|address| format!("--live-address=shop/cart={address}"));
+        let mut words = vec!["audit", "--from-dump", "tests/fixtures/stored", "-o", "json", "--output-file", &path];
+        words.extend(live.as_deref());
+        assert_eq!(plimsoll(&words).out, "");
+        path
+    };
+    let drifted = audit("drifted", Some(100));
+    for (megabytes, status) in [(Some(768), "fixed"), (None, "unseen")] {
+        let mut changes = diff(&drifted, &audit(status, megabytes)).0;
+        changes.retain(|(status, _)| status != "unchanged");
+        assert_eq!(changes, expected(&[(status, "cart")]));
     }
 }

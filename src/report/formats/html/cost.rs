@@ -6,7 +6,7 @@ use super::amount::amount;
 use super::workload::Story;
 use crate::policy::Action;
 use crate::report::page::counted;
-use crate::report::saved::{SavedFinding, SavedNamespace, SavedReport, SavedServer};
+use crate::report::saved::{Headroom, SavedFinding, SavedNamespace, SavedReport, SavedServer};
 use crate::rules::Applicability;
 
 pub(super) fn cost(report: &SavedReport, stories: &[Story]) -> Markup {
@@ -60,7 +60,10 @@ fn memory_to_add(stories: &[Story]) -> Markup {
         @if missing > 0 {
             li {
                 strong { (amount(missing)) } " more memory, over " (pods) @if pods == 1 { " Pod" } @else { " Pods" }
-                ", would hold every peak as it is configured. A lower maxmemory costs none, and holds less data."
+                ", would hold the peak of each server that has a maxmemory. A lower maxmemory costs none, and holds less data."
+                @if stories.iter().any(|story| story.headroom == Some(Headroom::Unbounded)) {
+                    " No amount is enough for a server without one."
+                }
             }
         }
     }

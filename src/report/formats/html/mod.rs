@@ -75,7 +75,7 @@ fn about(report: &SavedReport) -> Markup {
     html! {
         time datetime=(report.time) { (report.time.strftime("%-d %B %Y, %H:%M UTC")) }
         " · " (counted(summary.workloads, "workload")) " among " (counted(summary.objects, "object"))
-        @if summary.unreadable > 0 { " · " strong { (summary.unreadable) " could not be read" } }
+        @if summary.unreadable > 0 { " · " strong { (summary.unreadable) " of the files or kinds could not be read" } }
         @if summary.not_judged > 0 { " · " (summary.not_judged) " not judged" }
         " · Plimsoll " (env!("CARGO_PKG_VERSION"))
     }

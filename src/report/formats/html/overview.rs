@@ -14,8 +14,10 @@ const MAX_NAMED: usize = 10;
 pub(super) fn headline(stories: &[Story]) -> String {
     let deadly = count(stories, Headroom::is_deadly);
     let of = counted(stories.len(), "workload");
+    let unknown = count(stories, |headroom| headroom == Headroom::Unknown);
     match deadly {
         0 if stories.is_empty() => "no workload".to_owned(),
+        0 if unknown > 0 => format!("for {unknown} of {of} this report can't tell whether the memory is enough"),
         0 => format!("none of {of} is known to be killed as its data grow"),
         1 => format!("1 of {of} will be killed as its data grow"),
         deadly => format!("{deadly} of {of} will be killed as their data grow"),
