@@ -313,10 +313,7 @@ impl Interpreter<'_> {
                 runner.outcome.hide(Needs::thing("a script without a syntax error ({})").with(&broken.message));
             }
             let may_end = runner.dialect == Dialect::Posix && parsed.bash_only.is_some() && runner.is_inner_shell();
-            if super::needs_bash::needs_bash(&parsed.list) {
-                // Others end at its syntax: what comes up is bash, unless something else comes up then.
-                runner.dialect = Dialect::Bash;
-            }
+            runner.settle_dialect(&parsed.list, &state);
             let end = if may_end {
                 runner.run_or_end_midway(state, |runner, state| runner.run_list(&parsed.list, state))?
             } else {

@@ -373,3 +373,10 @@ fn what_a_function_hides_comes_back_on_each_path() {
     let outcome = world.run_apart("bash", "A=x; f() { [ $X ] && A=y; local A=1; }; f; exec redis-server \"$A\"");
     assert_eq!(started(&outcome), ["redis-server <Word>"]);
 }
+
+#[test]
+fn what_starts_before_the_syntax_of_bash_may_be_started_by_any_shell() {
+    starts("sh", "A=1; A+=2\nL=(a)\nexec redis-server $A", &["redis-server 12"]);
+    let found = started(&run("sh", "A=1; A+=2; exec redis-server $A\nL=(a)"));
+    assert!(found.iter().any(|start| start != "redis-server 12"), "{found:?}");
+}
