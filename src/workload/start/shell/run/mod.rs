@@ -22,7 +22,6 @@ mod known;
 mod lists;
 mod loops;
 pub(crate) mod names;
-mod needs_bash;
 mod parameters;
 pub(crate) mod paths;
 mod pipes;

@@ -289,9 +289,7 @@ impl Interpreter<'_> {
         inner.shadowed.clear();
         inner.parameters = parameters;
         let conditions = std::mem::take(&mut self.conditions);
-        let before = self.dialect;
         let end = self.run_process(is_exec, inner, |runner, inner| runner.run_script(text, inner));
-        self.dialect = before;
         self.conditions = conditions;
         Self::leave_subshell(&mut state, end?);
         Some(state)
@@ -313,7 +311,6 @@ impl Interpreter<'_> {
                 runner.outcome.hide(Needs::thing("a script without a syntax error ({})").with(&broken.message));
             }
             let may_end = runner.dialect == Dialect::Posix && parsed.bash_only.is_some() && runner.is_inner_shell();
-            runner.settle_dialect(&parsed.list, &state);
             let end = if may_end {
                 runner.run_or_end_midway(state, |runner, state| runner.run_list(&parsed.list, state))?
             } else {

@@ -374,9 +374,9 @@ fn what_a_function_hides_comes_back_on_each_path() {
     assert_eq!(started(&outcome), ["redis-server <Word>"]);
 }
 
+/// dash runs the lines above it, and bash behaves otherwise where it is called `sh`.
 #[test]
-fn what_starts_before_the_syntax_of_bash_may_be_started_by_any_shell() {
-    starts("sh", "A=1; A+=2\nL=(a)\nexec redis-server $A", &["redis-server 12"]);
-    let found = started(&run("sh", "A=1; A+=2; exec redis-server $A\nL=(a)"));
-    assert!(found.iter().any(|start| start != "redis-server 12"), "{found:?}");
+fn an_array_does_not_make_bash_of_sh() {
+    starts("sh", "A=1; A+=2; exec redis-server \"$A\"\nL=(a)", &["redis-server <Any>"]);
+    starts("sh", "L=(a); A='b c'; echo > /data/$A && exec redis-server \"${L[@]}\"", &["redis-server a"]);
 }
