@@ -1,5 +1,7 @@
 //! The patch of a workload: on a rollout all Safe fixes of its policy, else only what is ours put back.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use super::fixes::Fixes;
@@ -113,10 +115,11 @@ fn take_back(policies: &Policies, review: Review) -> Verdict {
     Verdict { patch: patch::diff(received, &object), ..Verdict::default() }
 }
 
-/// Not what an operator would write again; nor a container without a name: the API server refuses it, and what is ours in it could
-/// not be told again.
+/// Not what an operator would write again; nor containers whose names a mark could not tell apart: the API server refuses them.
 fn may_be_patched(workload: &Workload) -> bool {
-    workload.operator.is_none() && workload.containers.iter().all(|container| !container.name.is_empty())
+    let mut seen = BTreeSet::new();
+    let mut names = workload.containers.iter().map(|container| &container.name);
+    workload.operator.is_none() && names.all(|name| !name.is_empty() && !name.contains('/') && seen.insert(name))
 }
 
 /// The directives that a new workload would be given if all that it is configured by could be seen: a ConfigMap may come a

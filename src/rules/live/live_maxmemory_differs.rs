@@ -66,17 +66,13 @@ impl Rule for LiveMaxmemoryDiffers {
             let container = workload.container_of(server)?;
             let resized =
                 server.limit_bytes.filter(|limit| container.memory.limit_bytes().is_some_and(|was| was != *limit));
-            match resized {
-                Some(limit) => {
-                    let fitting = context.maxmemory_for(workload, container, limit)?;
-                    against_limit(server, (runs, declared(container)), (limit, fitting))
-                }
-                None => {
-                    let limit = server.limit_bytes.or(container.memory.most_bytes());
-                    let fitting = limit.map(|limit| context.maxmemory_for(workload, container, limit).unwrap_or(0));
-                    against_declared(server, (runs, declared(container)?), fitting)
-                }
+            if let Some(limit) = resized {
+                let fitting = context.maxmemory_for(workload, container, limit)?;
+                return against_limit(server, (runs, declared(container)), (limit, fitting));
             }
+            let limit = server.limit_bytes.or(container.memory.most_bytes());
+            let fitting = limit.map(|limit| context.maxmemory_for(workload, container, limit).unwrap_or(0));
+            against_declared(server, (runs, declared(container)?), fitting)
         });
     }
 }

@@ -353,3 +353,13 @@ fn a_redis_behind_a_script_in_a_foreign_image_is_seen_once_the_script_is() {
     assert!(asked.contains(&wanted), "{asked:?}");
     denies(&namespace.apply(&object, None).1, "maxmemory-above-ratio: ");
 }
+
+#[test]
+fn containers_that_a_mark_could_not_tell_apart_are_not_patched() {
+    for names in [["a", ""], ["a", "b/c"], ["a", "a"]] {
+        let mut object = cache(&[], "1Gi");
+        let container = |name| json!({"name": name, "image": "redis:7.4", "resources": {"limits": {"memory": "1Gi"}}});
+        object["spec"]["template"]["spec"]["containers"] = json!(names.map(container));
+        assert_eq!(*namespace("baseline").apply(&object, None).0, object);
+    }
+}
