@@ -3,6 +3,7 @@
 
 use std::fs::File;
 use std::net::SocketAddr;
+use std::ops::Range;
 use std::os::fd::AsFd as _;
 use std::path::Path;
 use std::process::Command;
@@ -64,8 +65,8 @@ fn prepare(node: &Node, at: usize, mut attack: Attack) -> Bytes {
     review(&namespace, &attack.set.to_string())
 }
 
-/// Sends honest reviews at their pace until it is over; how long each took, the slowest last.
-async fn send_honest(client: Arc<Client>, over: Arc<Notify>) -> Vec<Duration> {
+/// Sends honest reviews at their pace until it is over; when each was sent, and how long it took.
+async fn send_honest(client: Arc<Client>, over: Arc<Notify>) -> Vec<(Instant, Duration)> {
     let mut pace = interval(Duration::from_secs(1) / HONEST);
     pace.set_missed_tick_behavior(MissedTickBehavior::Skip);
     let waiting = Arc::new(Semaphore::new(MAX_WAITING));
@@ -89,24 +90,17 @@ async fn send_honest(client: Arc<Client>, over: Arc<Notify>) -> Vec<Duration> {
             let (status, _, answer) = read(answer).await;
             let answer = String::from_utf8_lossy(&answer);
             assert!(answer.contains("refuses port"), "{status}: {answer}");
-            began.elapsed()
+            (began, began.elapsed())
         });
     }
-    let mut took = sent.join_all().await;
-    took.sort();
-    took
+    sent.join_all().await
 }
 
-/// Sends each so many times at once, one after the other.
-async fn attack(
-    client: Arc<Client>,
-    bodies: Vec<(&'static str, usize, Bytes)>,
-    before_each: impl Fn(&str) + Send,
-) -> Vec<Duration> {
-    let over = Arc::new(Notify::new());
-    let sending = tokio::spawn(send_honest(Arc::clone(&client), Arc::clone(&over)));
+/// Sends each so many times at once, one after the other, and then lets connections hang. Returns when each attack ran.
+async fn attack(client: Arc<Client>, bodies: Vec<(&'static str, usize, Bytes)>, pod: &Value) -> Vec<Phase> {
+    let mut phases = Vec::new();
     for (name, count, body) in bodies {
-        before_each(name);
+        let began = Instant::now();
         let mut sent = JoinSet::new();
         for _ in 0..count {
             let (client, body) = (Arc::clone(&client), body.clone());
@@ -115,14 +109,35 @@ async fn attack(
         for answer in sent.join_all().await {
             assert!(answer["response"]["uid"] == "u", "{name}: {answer}");
         }
+        phases.push(Phase { name, peak: peak(pod), time: began..Instant::now() });
     }
     for stall in stalls() {
-        before_each(stall.name);
+        let began = Instant::now();
         let _open = stall.open(&client).await;
         client.validate(honest()).await;
+        phases.push(Phase { name: stall.name, peak: peak(pod), time: began..Instant::now() });
     }
-    over.notify_one();
-    sending.await.unwrap()
+    phases
+}
+
+/// One attack as it ran.
+struct Phase {
+    name: &'static str,
+    time: Range<Instant>,
+    /// The most that the Pod had taken by its end, in MiB.
+    peak: u64,
+}
+
+impl Phase {
+    fn print(&self, honest: &[(Instant, Duration)]) {
+        let Self { name, time, peak } = self;
+        let mut took: Vec<Duration> =
+            honest.iter().filter(|(sent, _)| time.contains(sent)).map(|(_, took)| *took).collect();
+        took.sort();
+        let [median, late] = [50, 99].map(|percent| took.get(took.len() * percent / 100).copied().unwrap_or_default());
+        let (count, lasted) = (took.len(), time.end - time.start);
+        println!("{name}: {count} honest reviews in {lasted:.1?}, p50 {median:.0?}, p99 {late:.0?}; {peak} MiB");
+    }
 }
 
 /// Runs it in the network of the node, to its end or until it panics.
@@ -162,19 +177,20 @@ fn a_pod_survives_what_is_sent_to_it() {
     let address = pod["status"]["podIP"].as_str().unwrap().parse().unwrap();
     let authority = std::fs::read_to_string(certificate.join("ca.crt")).unwrap();
     let client = Client { address: SocketAddr::new(address, 9443), name: "plimsoll.plimsoll-system.svc", authority };
-    let began = Instant::now();
-    let took =
-        in_network(node, attack(Arc::new(client), bodies, |name| println!("{:>4} MiB before {name}", peak(&pod))));
-    let lasted = began.elapsed();
+    let (client, over, began) = (Arc::new(client), Arc::new(Notify::new()), Instant::now());
+    // On threads of their own, or honest reviews would wait for the sender of the attacks.
+    let (phases, honest) = std::thread::scope(|scope| {
+        let sending = scope.spawn(|| in_network(node, send_honest(Arc::clone(&client), Arc::clone(&over))));
+        let phases = in_network(node, attack(Arc::clone(&client), bodies, &pod));
+        over.notify_one();
+        (phases, sending.join().unwrap())
+    });
+    let all = Phase { name: "all", time: began..Instant::now(), peak: peak(&pod) };
 
     let pod = node.cluster.try_get("pod", SYSTEM, "attacked").unwrap();
     assert_eq!(pod["status"]["containerStatuses"][0]["restartCount"], 0, "{}", pod["status"]);
-    let took = took.unwrap();
-    let (median, late) = (took[took.len() / 2], took[took.len() * 99 / 100]);
-    println!(
-        "{} honest reviews in {lasted:.1?}: p50 {median:?}, p99 {late:?}, slowest {:?}; {} MiB",
-        took.len(),
-        took[took.len() - 1],
-        peak(&pod)
-    );
+    let honest = honest.unwrap();
+    for phase in phases.unwrap().iter().chain([&all]) {
+        phase.print(&honest);
+    }
 }
