@@ -129,14 +129,14 @@ struct Phase {
 }
 
 impl Phase {
-    fn print(&self, honest: &[(Instant, Duration)]) {
+    fn describe(&self, honest: &[(Instant, Duration)]) -> String {
         let Self { name, time, peak } = self;
         let mut took: Vec<Duration> =
             honest.iter().filter(|(sent, _)| time.contains(sent)).map(|(_, took)| *took).collect();
         took.sort();
         let [median, late] = [50, 99].map(|percent| took.get(took.len() * percent / 100).copied().unwrap_or_default());
         let (count, lasted) = (took.len(), time.end - time.start);
-        println!("{name}: {count} honest reviews in {lasted:.1?}, p50 {median:.0?}, p99 {late:.0?}; {peak} MiB");
+        format!("{name}: {count} honest reviews in {lasted:.1?}, p50 {median:.0?}, p99 {late:.0?}; {peak} MiB")
     }
 }
 
@@ -191,6 +191,6 @@ fn a_pod_survives_what_is_sent_to_it() {
     assert_eq!(pod["status"]["containerStatuses"][0]["restartCount"], 0, "{}", pod["status"]);
     let honest = honest.unwrap();
     for phase in phases.unwrap().iter().chain([&all]) {
-        phase.print(&honest);
+        println!("{}", phase.describe(&honest));
     }
 }
