@@ -151,6 +151,8 @@ fn lower_requests(object: &mut Value, mark: &mut Mark) {
         let at_request = at.join("resources/requests/memory");
         let Some((request, _)) = read_amount(object, &at_request) else { continue };
         let Some((limit, value)) = read_amount(object, &at.join("resources/limits/memory")) else { continue };
+        // A limit of 0 is none, and gives no request: the user's own stands again.
+        let value = entry.was.clone().filter(|_| limit.bytes() == Some(0)).unwrap_or(value);
         if request > limit && edit::set(object, &at_request, value.clone()).is_ok() {
             entry.set = value;
         }

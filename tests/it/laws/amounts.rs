@@ -6,7 +6,7 @@ use plimsoll::engine::Hook;
 use serde_json::{Value, json};
 
 use crate::support::namespace::Namespace;
-use crate::support::statefulset::statefulset;
+use crate::support::statefulset::{StatefulSet, statefulset};
 
 const AMOUNTS: [Option<&str>; 5] = [None, Some("0"), Some("256Mi"), Some("1Gi"), Some("1024Mi")];
 
@@ -35,7 +35,17 @@ fn apply_twice(namespace: &mut Namespace, object: &Value, old: Option<&Arc<Value
 
 #[test]
 fn every_change_of_amounts_is_patched_once() {
-    let manifests = with_all_amounts(&statefulset("cache").namespace("shop").build());
+    change_all_amounts(statefulset("cache"));
+}
+
+/// A first limit then raises the request with it.
+#[test]
+fn so_it_is_where_the_user_wrote_a_maxmemory() {
+    change_all_amounts(statefulset("cache").args(&["--maxmemory", "700mb"]));
+}
+
+fn change_all_amounts(set: StatefulSet) {
+    let manifests = with_all_amounts(&set.namespace("shop").build());
     for manifest in &manifests {
         let mut namespace = Namespace::new("baseline");
         let stored = apply_twice(&mut namespace, manifest, None);
