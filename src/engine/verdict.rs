@@ -105,10 +105,12 @@ pub struct ObjectPatch {
 }
 
 impl ObjectPatch {
-    /// Whether it changes the Pod template of a workload, whose Pods then restart.
+    /// Whether it changes the Pod template of a workload that has Pods, which then restart.
     #[must_use]
     pub fn restarts(&self, workload: &Workload) -> bool {
         let mut paths = self.patch.iter().map(|operation| operation.path().as_str());
-        self.object == workload.object && paths.any(|path| path.starts_with(workload.template.as_str()))
+        self.object == workload.object
+            && workload.replicas.value() != Some(&0)
+            && paths.any(|path| path.starts_with(workload.template.as_str()))
     }
 }

@@ -141,8 +141,7 @@ impl Report {
     pub fn find_restarts(&mut self) {
         for ReportedWorkload { workload, findings, .. } in &mut self.workloads {
             for found in findings {
-                found.restarts = workload.replicas.value() != Some(&0)
-                    && found.judged.patches.iter().any(|patch| patch.restarts(workload));
+                found.restarts = found.judged.patches.iter().any(|patch| patch.restarts(workload));
             }
         }
     }

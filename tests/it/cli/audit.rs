@@ -54,3 +54,12 @@ fn nothing_is_said_to_be_left_of_a_quota_that_nobody_counted() {
     let said = piped(&["audit", "--from-dump", "-"], dump.to_string()).out;
     assert!(said.contains("has not counted its use yet"), "{said}");
 }
+
+#[test]
+fn a_fix_restarts_nothing_where_no_pod_runs() {
+    for replicas in [0, 1] {
+        let set = statefulset("cart").namespace("shop").request("256Mi").replicas(replicas).build();
+        let said = piped(&["audit", "--from-dump", "-"], set.to_string()).out;
+        assert_eq!(said.contains("restarts its Pods"), replicas > 0, "{said}");
+    }
+}
