@@ -244,19 +244,28 @@ mod tests {
     use super::*;
     use crate::kubernetes::MemoryLookups;
 
-    #[tokio::test]
-    async fn panics_and_computations_without_end_are_counted() {
-        let resources = Resources::new(Arc::new(MemoryLookups::default()), Arc::new(Metrics::new()), 0);
-        let call = Call {
-            resources: &resources,
+    fn resources() -> Resources {
+        Resources::new(Arc::new(MemoryLookups::default()), Arc::new(Metrics::new()), 1 << 20)
+    }
+
+    /// A validation that has a minute left.
+    fn call<'a>(resources: &'a Resources, request: &'a AdmissionRequest<'a>) -> Call<'a> {
+        Call {
+            resources,
             hook: Hook::Validate,
-            request: &serde_json::from_str("{}").unwrap(),
+            request,
             body_bytes: 0,
             time: Duration::from_mins(1),
             deadline: Instant::now() + Duration::from_mins(1),
             policies: Policies::profile("baseline").unwrap(),
             budget: EndingBudget::default(),
-        };
+        }
+    }
+
+    #[tokio::test]
+    async fn panics_and_computations_without_end_are_counted() {
+        let (resources, request) = (resources(), serde_json::from_str("{}").unwrap());
+        let call = call(&resources, &request);
         assert!(matches!(call.compute(|| panic!("an error in a rule")).await, Err::<(), _>(NoVerdict::Panic)));
         let (release, held) = std::sync::mpsc::channel::<()>();
         let hurried = Call { deadline: Instant::now() + Duration::from_millis(10), ..call };
@@ -265,5 +274,20 @@ mod tests {
         release.send(()).unwrap();
         let metrics = resources.metrics.render();
         assert!(metrics.contains("plimsoll_panics_total 1") && metrics.contains("plimsoll_timeouts_total 1"));
+    }
+
+    #[tokio::test]
+    async fn who_waited_until_no_time_is_left_for_look_ups_is_told_to_ask_again() {
+        let request = r#"{
+            "kind": {"group": "apps", "version": "v1", "kind": "StatefulSet"}, "namespace": "shop", "operation": "CREATE",
+            "object": {
+                "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "a", "namespace": "shop"},
+                "spec": {"template": {"spec": {"containers": [{"name": "a", "image": "redis:7"}]}}}
+            }
+        }"#;
+        let (resources, request) = (resources(), serde_json::from_str(request).unwrap());
+        assert!(matches!(call(&resources, &request).verdict().await, Ok(Some(_))));
+        let waited = Call { time: Duration::from_mins(7), ..call(&resources, &request) };
+        assert!(matches!(waited.verdict().await, Err(NoVerdict::Unanswered(Unanswered::Busy))));
     }
 }
