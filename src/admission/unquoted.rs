@@ -1,5 +1,5 @@
 //! Structs and booleans that are read without an error that quotes the input. Where serde finds a string instead, its error holds
-//! all of it, escaped: a body of 16 MB made one of 100 MB.
+//! all of it, escaped: one body of 16 MB took the process to 279 MiB.
 
 use std::fmt;
 use std::marker::PhantomData;

@@ -96,7 +96,7 @@ fn declared(container: &Container) -> Option<u64> {
     }
 }
 
-/// `fitting` is what the limit gives, where there is one: no advice goes above it.
+/// `fitting` is what the limit gives, where there is one: nobody is told to raise maxmemory above it.
 fn against_declared(server: &LiveServer, (runs, declared): (u64, u64), fitting: Option<u64>) -> Option<Wrong> {
     if runs == declared {
         return None;

@@ -40,7 +40,7 @@ rule! {
     /// facts.
     ///
     /// ## Sources
-    /// Sources and servers of Redis 6.2 to 8.8, Valkey 7.2 to 9.1 and KeyDB 6.3; 692 cases, each with the answers of real servers.
+    /// Sources or servers of Redis 6.2 to 8.8, Valkey 7.2 to 9.1 and KeyDB 6.3; 692 cases, each with the answers of real servers.
     pub(crate) struct ConfigNotAccepted = RuleInfo {
         id: "config-not-accepted",
         group: "memory",
