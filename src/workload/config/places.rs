@@ -1,6 +1,6 @@
 //! From the places of the grammar to places in objects: every line and word traced back to where somebody wrote it.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 use serde_json::Value;
 
@@ -17,7 +17,7 @@ pub(crate) struct Places {
     /// The server's container.
     container: Place,
     /// The files that are an object's, by their path in the container.
-    files: HashMap<String, Box<File>>,
+    files: BTreeMap<String, Box<File>>,
     /// Where the command line stands in the manifest, if it stands there, and how long its lists are.
     written: Option<Written>,
     command_words: usize,
@@ -38,7 +38,7 @@ struct File {
 impl Places {
     /// The places of one way to start, whose words stand at `written`.
     pub(crate) fn new(start: &Startup, (way, written): (&Way, Option<Written>), loaded: &Loaded) -> Self {
-        let mut files = HashMap::new();
+        let mut files = BTreeMap::new();
         for path in &loaded.files {
             if !files.contains_key(path)
                 && let Some(source) = start.source_of(way, path)
