@@ -49,9 +49,11 @@ impl Check {
         let mut report = report_workloads(manifests.objects, workloads, &policies, outputs.detail());
         report.unreadable = [manifests.diagnostics.clone(), refused].concat();
         report.passed_over = manifests.count_passed_over();
+        let is_whole = !manifests.absent;
+        drop(manifests); // The report says all, and a format may take as much memory again.
         report.exceptions = exceptions(&policies, &report, self.policies.files());
         outputs.write_findings(&report, self.threshold.gate())?;
-        Ok(ExitCode::from(self.threshold.code(&report, !manifests.absent)))
+        Ok(ExitCode::from(self.threshold.code(&report, is_whole)))
     }
 }
 

@@ -1,6 +1,6 @@
 //! Files into objects, document by document.
 
-use std::collections::BTreeSet;
+use std::collections::HashSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
@@ -60,7 +60,7 @@ impl Manifests {
     pub(crate) fn read_chosen(paths: &[PathBuf], choose: Choice) -> Self {
         let mut manifests = Self::default();
         let mut inputs = Vec::new();
-        let mut seen = BTreeSet::new();
+        let mut seen = HashSet::new();
         for path in paths {
             let is_stdin = path.as_os_str() == "-";
             let (found, errors) = if is_stdin { (vec![path.clone()], Vec::new()) } else { files::list_files(path) };

@@ -1,6 +1,6 @@
 //! Reading all that a file or standard input holds: devices may have no end.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
@@ -12,7 +12,16 @@ const MAX_STREAM: u64 = 256 << 20;
 /// # Errors
 /// When it can't be read, or is a device that goes on and on.
 pub(crate) fn read_file(path: &Path) -> io::Result<Vec<u8>> {
-    if fs::metadata(path)?.is_file() { fs::read(path) } else { read_stream(File::open(path)?, MAX_STREAM) }
+    let file = File::open(path)?;
+    let metadata = file.metadata()?;
+    if !metadata.is_file() || metadata.len() == 0 {
+        return read_stream(file, MAX_STREAM);
+    }
+    // With its size known a file takes one read, and there may be very many.
+    let mut bytes = Vec::new();
+    bytes.try_reserve_exact(usize::try_from(metadata.len()).unwrap_or(usize::MAX))?;
+    file.take(metadata.len()).read_to_end(&mut bytes)?;
+    Ok(bytes)
 }
 
 /// All bytes of standard input.

@@ -11,6 +11,7 @@ mod misread;
 mod parse;
 mod part;
 mod path;
+mod simple;
 mod span;
 mod syntax_error;
 mod text;

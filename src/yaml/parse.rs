@@ -10,6 +10,7 @@ use super::diagnostic::Diagnostic;
 use super::misread::find_duplicates;
 use super::part::{Part, says_nothing};
 use super::path::Path;
+use super::simple::read_simple;
 use super::span::{Position, Span};
 use super::syntax_error::SyntaxError;
 use super::tree::{MAX_DEPTH, TWICE, Tree};
@@ -75,7 +76,7 @@ fn not_utf8(bytes: &[u8], valid: usize) -> SyntaxError {
 
 fn parse_values<const LENIENT: bool>(text: &str, file: &str) -> Result<Vec<Value>, SyntaxError> {
     if !text.trim_start().starts_with(['{', '[']) {
-        return parse_yaml::<LENIENT>(text);
+        return read_simple(text).map_or_else(|| parse_yaml::<LENIENT>(text), |value| Ok(vec![value]));
     }
     let values: Result<Vec<Tree<LENIENT>>, _> = serde_json::Deserializer::from_str(text).into_iter().collect();
     match values {
@@ -157,4 +158,38 @@ fn listed(value: &mut Value) -> Option<Vec<Value>> {
         }
     }
     Some(items)
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    const WORD: &str = "[-+.0-9_eExXob]{0,5}|[0-9]{18,21}|[-+.]{0,2}(?i:y|n|yes|no|on|off|true|false|null|inf|nan|~)|\
+                        [0-9]{1,3}(Mi|m|:30|.4.2)|[a-c]|<<|[ -~\t\u{a0}\u{feff}]{0,4}";
+    const LINE: &str =
+        "( {2})?(- )?(K|a|b|'K'): (V|V|'V'|\"V\"|\\[V, K\\]|\\{K: V\\}|[|>]-?\n    V|&a V|\\*a|!!str V|V # c|)\n";
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(20_000))]
+
+        #[test]
+        fn a_simple_document_is_read_as_any_other(
+            lines in proptest::string::string_regex(&format!("({LINE}){{1,2}}")).unwrap(),
+            words in proptest::array::uniform2(proptest::string::string_regex(WORD).unwrap()),
+        ) {
+            let text = lines.replace('K', &words[0]).replace('V', &words[1]);
+            if let Some(value) = read_simple(&text) {
+                prop_assert_eq!(parse_yaml::<false>(&text).ok(), Some(vec![value]), "{:?}", text);
+            }
+        }
+    }
+
+    #[test]
+    fn usual_manifests_are_simple() {
+        for text in include_str!("../../benches/check/redis.yaml").split("---\n") {
+            assert_eq!(parse_yaml::<false>(text).ok(), Some(vec![read_simple(text).unwrap()]));
+        }
+    }
 }

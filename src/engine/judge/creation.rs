@@ -40,13 +40,14 @@ impl Creation {
         let mut review = Review::with_model(Hook::Mutate, &request, surroundings, workload.clone());
         review.lifecycle = lifecycle;
         let mutated = mutate(policies, review);
-        let mut model = workload.clone();
+        let mut model = None;
         let mut patched = object.clone();
         if !mutated.patch.is_empty() && json_patch::patch(&mut patched, &mutated.patch).is_ok() {
-            model = read_patched(workload, object, &patched, surroundings);
+            model = Some(read_patched(workload, object, &patched, surroundings));
             request.object = Arc::new(patched);
         }
-        let mut review = Review::with_model(Hook::Validate, &request, surroundings, model);
+        let mut review =
+            Review::with_model(Hook::Validate, &request, surroundings, model.unwrap_or_else(|| workload.clone()));
         // What is denied when it is created is told of what runs too.
         review.lifecycle = Lifecycle::Creating;
         review.past = Past::nothing();

@@ -17,7 +17,7 @@ use super::findings::evaluate::evaluate;
 use super::request::maker::{as_its_maker_leaves_it, maker_kind};
 use super::request::past::describe_old_claims;
 use super::verdict::{Judged, ObjectPatch};
-use crate::kubernetes::{Inventory, ObjectRef, Seen};
+use crate::kubernetes::{Inventory, ObjectRef};
 use crate::patch::{self, ownership};
 use crate::policy::{Action, Exception, Policies, Target};
 use crate::rules::{Applicability, Context, Door, Edit, Finding, Fix, Lifecycle};
@@ -76,13 +76,13 @@ fn patches(finding: &Finding, workload: &Workload, object: &Value, inventory: &d
     let Some(fix) = finding.fix.as_ref().filter(|fix| fix.applicability != Applicability::Display) else {
         return Vec::new();
     };
-    let mut targets: BTreeMap<ObjectRef, Value> = BTreeMap::new();
+    let mut targets: BTreeMap<ObjectRef, &Value> = BTreeMap::new();
     for edit in &fix.edits {
         let name = match edit {
             Edit::Set { object: Some(object), .. } => object,
             _ => &finding.workload,
         };
-        let before = if *name == finding.workload { Some(object.clone()) } else { found(inventory, name) };
+        let before = if *name == finding.workload { Some(object) } else { inventory.object(name).found() };
         if let Some(before) = before {
             targets.insert(name.clone(), before);
         }
@@ -93,18 +93,11 @@ fn patches(finding: &Finding, workload: &Workload, object: &Value, inventory: &d
         if patch::apply_fix(&mut after, Some(workload), finding).is_err() {
             continue;
         }
-        let mut patch = patch::diff(&before, &after);
+        let mut patch = patch::diff(before, &after);
         patch.shrink_to_fit(); // A report holds thousands.
         if !patch.is_empty() {
             patches.push(ObjectPatch { object: name, patch });
         }
     }
     patches
-}
-
-fn found(inventory: &dyn Inventory, name: &ObjectRef) -> Option<Value> {
-    match inventory.object(name) {
-        Seen::Found(object) => Some(object.clone()),
-        Seen::Absent | Seen::Unknown(_) => None,
-    }
 }
