@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 
 use super::difference::{DiffStatus, Difference};
-use super::saved::{BySeverity, SavedReport, SavedServer};
+use super::saved::{BySeverity, Headroom, SavedReport};
 
 /// One report among those before and after it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,8 +25,8 @@ pub struct TrendPoint {
 impl TrendPoint {
     /// The points of reports in the order of their time.
     #[must_use]
-    pub fn of_all(reports: &[SavedReport]) -> Vec<Self> {
-        let mut points = Vec::with_capacity(reports.len());
+    pub fn of_all<'a>(reports: impl IntoIterator<Item = &'a SavedReport>) -> Vec<Self> {
+        let mut points = Vec::new();
         let mut before: Option<&SavedReport> = None;
         for report in reports {
             let difference = before.map(|before| Difference::new(before, report));
@@ -46,6 +46,5 @@ impl TrendPoint {
 }
 
 fn deadly(report: &SavedReport) -> usize {
-    let dies = |server: &SavedServer| server.headroom().is_deadly();
-    report.workloads.iter().filter(|workload| workload.servers.iter().any(dies)).count()
+    report.workloads.iter().filter(|workload| workload.headroom().is_some_and(Headroom::is_deadly)).count()
 }

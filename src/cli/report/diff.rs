@@ -33,7 +33,7 @@ impl Diff {
     pub(super) fn run(&self) -> Result<ExitCode, Failure> {
         let (old, new) = (read_report(&self.old)?, read_report(&self.new)?);
         let difference = Difference::new(&old, &new);
-        print(|page| difference.write(self.output, page))?;
+        print(|page| difference.write(self.output, self.gate.gate(), page))?;
         Ok(ExitCode::from(exit_code(difference.highest_new(self.gate.gate()), 0)))
     }
 }

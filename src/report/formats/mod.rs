@@ -88,20 +88,40 @@ pub enum DifferenceFormat {
     Sarif,
     /// For the log of GitHub Actions: an annotation for each finding that is new or worse.
     Github,
+    /// For GitLab: a Code Quality report of what is new or worse.
+    Gitlab,
+    /// For CI servers that show tests: a case for each finding that is new or worse.
+    Junit,
+    /// For spreadsheets: a line for each finding that is new or worse.
+    Csv,
+    /// For people with a browser: the page of the later report, with the trend of both.
+    Html,
 }
 
 impl Difference<'_> {
-    /// Writes it in a format.
+    /// Writes it in a format. `gate` says what counts as a failure.
     ///
     /// # Errors
     /// When the page can't be written to.
-    pub fn write(&self, format: DifferenceFormat, page: &mut Page<'_>) -> io::Result<()> {
+    pub fn write(&self, format: DifferenceFormat, gate: Gate, page: &mut Page<'_>) -> io::Result<()> {
         match format {
             DifferenceFormat::Text => self.write_text(page),
             DifferenceFormat::Json => write_json(page.out, &self.to_json()),
             DifferenceFormat::Markdown => markdown::write_difference(page.out, self),
             DifferenceFormat::Sarif => write_json(page.out, &sarif::log_of_difference(self)),
             DifferenceFormat::Github => github::annotate(page.out, self.added()),
+            DifferenceFormat::Gitlab => write_json(page.out, &gitlab::issues(&self.report_added())),
+            DifferenceFormat::Junit => junit::write(page.out, &self.report_added(), gate),
+            DifferenceFormat::Csv => csv::write(page.out, &self.report_added()),
+            DifferenceFormat::Html => html::write(page.out, self.new, &TrendPoint::of_all([self.old, self.new])),
         }
+    }
+
+    /// The later report with only the findings that are new or worse.
+    fn report_added(&self) -> SavedReport {
+        let SavedReport { workloads, summary, time, unread, .. } = self.new;
+        let added =
+            SavedReport::of_findings(self.added().cloned().collect(), workloads.clone(), summary.objects, *time);
+        SavedReport { unread: unread.clone(), ..added }
     }
 }

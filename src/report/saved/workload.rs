@@ -31,13 +31,23 @@ pub struct SavedWorkload {
 }
 
 impl ReportedWorkload {
-    /// What its most endangered server is left; nothing where it has none.
+    /// What its most endangered server is left; nothing where it runs none.
     pub(in crate::report) fn headroom(&self) -> Option<Headroom> {
-        self.workload.servers().map(|server| SavedServer::new(&self.workload, server).headroom()).min()
+        let is_running = self.workload.replicas.value() != Some(&0);
+        self.workload
+            .servers()
+            .filter(|_| is_running)
+            .map(|server| SavedServer::new(&self.workload, server).headroom())
+            .min()
     }
 }
 
 impl SavedWorkload {
+    /// What its most endangered server is left; nothing where it runs none.
+    pub(in crate::report) fn headroom(&self) -> Option<Headroom> {
+        self.servers.iter().map(SavedServer::headroom).min().filter(|_| self.replicas != Some(0))
+    }
+
     pub(super) fn new(reported: &ReportedWorkload) -> Self {
         let workload = &reported.workload;
         Self {

@@ -166,3 +166,22 @@ fn what_a_server_said_is_fixed_only_where_it_was_asked_again() {
         assert_eq!(changes, expected(&[(status, "cart")]));
     }
 }
+
+#[test]
+fn lists_of_a_difference_hold_only_what_is_new() {
+    let folder = tempfile::tempdir().unwrap();
+    let one = save(folder.path(), "one", &[unbounded("a").build()]);
+    let two = save(folder.path(), "two", &[unbounded("a").build(), headless_service("b"), unbounded("b").build()]);
+    for format in ["gitlab", "junit", "csv"] {
+        let out = plimsoll(&["report", "diff", &one, &two, "-o", format]).out;
+        assert!(out.contains(RULES[0]) && !out.contains(RULES[1]), "{format}: {out}");
+    }
+    assert!(plimsoll(&["report", "diff", &one, &two, "-o", "html"]).out.contains("Over time"));
+}
+
+#[test]
+fn a_workload_without_replicas_is_not_killed() {
+    let folder = tempfile::tempdir().unwrap();
+    let saved = save(folder.path(), "one", &[unbounded("a").build(), unbounded("b").replicas(0).build()]);
+    assert!(plimsoll(&["report", &saved, "-o", "html"]).out.contains("1 of 2 workloads will be killed"));
+}

@@ -40,7 +40,7 @@ pub(super) fn overview(report: &SavedReport, stories: &[Story]) -> Markup {
         (
             "none",
             stories.iter().filter(|story| story.headroom.is_none()).count(),
-            "run no server, such as Sentinels alone",
+            "run no server: Sentinels alone, or no replicas",
         ),
     ];
     let tiles = tiles.into_iter().filter(|(class, number, _)| *class != "none" || *number > 0);

@@ -16,7 +16,7 @@ use crate::rules::Severity;
 /// A workload with all that is told of it.
 pub(super) struct Story<'a> {
     pub(super) workload: &'a SavedWorkload,
-    /// What its most endangered server is left; nothing where it has none.
+    /// What its most endangered server is left; nothing where it runs none.
     pub(super) headroom: Option<Headroom>,
     findings: Vec<&'a SavedFinding>,
     rollout: Option<&'a SavedRollout>,
@@ -29,7 +29,7 @@ pub(super) fn stories(report: &SavedReport) -> (Vec<Story<'_>>, Vec<&SavedFindin
     let rollouts: HashMap<&ObjectRef, &SavedRollout> = rollouts.map(|rollout| (&rollout.workload, rollout)).collect();
     let mut stories = Vec::with_capacity(workloads.len());
     for WorkloadFindings { workload, findings } in workloads {
-        let headroom = workload.servers.iter().map(SavedServer::headroom).min();
+        let headroom = workload.headroom();
         let rollout = rollouts.get(&workload.object).copied();
         stories.push(Story { workload, headroom, findings, rollout });
     }
@@ -92,7 +92,7 @@ impl Story<'_> {
 
 /// The state of a workload, with a class for its colour.
 fn state(headroom: Option<Headroom>) -> Markup {
-    let Some(headroom) = headroom else { return html! { span.headroom { "no server in it" } } };
+    let Some(headroom) = headroom else { return html! { span.headroom { "runs no server" } } };
     let class = match headroom {
         Headroom::Unbounded | Headroom::Overfull => "deadly",
         Headroom::Tight | Headroom::NoLimit => "tight",
