@@ -36,6 +36,8 @@ pub(crate) struct Connection {
 #[derive(Debug)]
 struct State {
     requests: usize,
+    /// Whether its last request got an answer, and no HTTP error.
+    was_answered: bool,
     /// Its place among the idle ones, while it is one.
     idle: Option<u64>,
 }
@@ -59,7 +61,7 @@ impl Connections {
             Arc::clone(&self.places).acquire_owned().await.ok()?
         };
         let ended = Arc::new(Notify::new());
-        let state = Mutex::new(State { requests: 0, idle: Some(self.begin_idling(&ended)) });
+        let state = Mutex::new(State { requests: 0, was_answered: false, idle: Some(self.begin_idling(&ended)) });
         Some(Arc::new(Connection { address, connections: Arc::clone(self), _place: place, ended, state }))
     }
 
@@ -91,6 +93,16 @@ impl Connection {
     /// Waits until it has to make room for another one.
     pub(crate) async fn has_to_end(&self) {
         self.ended.notified().await;
+    }
+
+    /// Whether its last request got an answer, and no HTTP error.
+    pub(crate) fn was_answered(&self) -> bool {
+        self.lock().was_answered
+    }
+
+    /// Records what its last request got.
+    pub(crate) fn set_answered(&self, was_answered: bool) {
+        self.lock().was_answered = was_answered;
     }
 
     /// Tells it to make room.

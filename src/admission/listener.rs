@@ -27,6 +27,7 @@ use super::config::Limits;
 use super::connections::{Connection, Connections};
 use super::metrics::Metrics;
 use super::open_requests::OpenRequests;
+use super::slow_lane::SlowLane;
 
 /// HTTP/2 streams of one connection; the API server multiplexes everything over one.
 const MAX_STREAMS: u32 = 250;
@@ -45,6 +46,7 @@ pub(crate) struct Listener {
     /// A place for each connection that may be open.
     pub(crate) connections: Arc<Connections>,
     pub(crate) requests: Arc<OpenRequests>,
+    pub(crate) lane: Arc<SlowLane>,
     pub(crate) limits: Limits,
     /// True, or closed, once the server stops.
     pub(crate) stop: watch::Receiver<bool>,
@@ -95,7 +97,7 @@ impl Listener {
         acceptor: &TlsAcceptor,
     ) -> Option<TlsStream<TcpStream>> {
         let mut stop = self.stop.clone();
-        let handshake = timeout(self.limits.handshake_timeout, acceptor.accept(stream));
+        let handshake = timeout(self.limits.handshake_timeout, self.lane.drive(connection, acceptor.accept(stream)));
         tokio::select! {
             _ = stop.wait_for(|stop| *stop) => None,
             () = connection.has_to_end() => None,
@@ -133,15 +135,17 @@ impl Listener {
         let service = service_fn(move |mut request: Request<Incoming>| {
             request.extensions_mut().insert(Arc::clone(&of_requests));
             let (charge, answer) = (requests.open(&of_requests), router.call(request));
+            let place = Arc::clone(&of_requests);
             async move {
                 let (head, body) = answer.await?.into_parts();
+                place.set_answered(head.status.is_success());
                 Ok::<_, Infallible>(Response::from_parts(head, charge.count_answer(body).await))
             }
         });
         let mut connection = std::pin::pin!(builder.serve_connection(TokioIo::new(stream), service));
         let mut stop = self.stop.clone();
         tokio::select! {
-            result = self.requests.pace(connection.as_mut()) => {
+            result = self.lane.drive(&place, self.requests.pace(connection.as_mut())) => {
                 if let Err(error) = result {
                     tracing::debug!(%error, "connection ended");
                 }

@@ -32,6 +32,7 @@ mod request;
 mod review;
 mod router;
 mod server;
+mod slow_lane;
 mod start_error;
 mod tls;
 mod tls_error;

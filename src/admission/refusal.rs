@@ -52,7 +52,8 @@ impl Refusal {
 impl IntoResponse for Refusal {
     fn into_response(self) -> Response {
         let status = self.status();
-        tracing::warn!(status = status.as_u16(), refusal = %self, "request refused");
+        // Anybody can cause thousands a second, and a full log pipe would stop the thread. A metric counts them.
+        tracing::debug!(status = status.as_u16(), refusal = %self, "request refused");
         let content_type = HeaderValue::from_static("text/plain; charset=utf-8");
         let mut response = (status, [(CONTENT_TYPE, content_type)], format!("{self}\n")).into_response();
         if matches!(self, Self::Busy) {

@@ -55,6 +55,7 @@ impl Server {
             metrics,
             connections: Arc::clone(&connections),
             requests: Arc::default(),
+            lane: Arc::default(),
             limits: limits.clone(),
             stop: reviews_stop,
         };
@@ -64,6 +65,7 @@ impl Server {
             router: probes_and_metrics(Arc::clone(&state)),
             connections: Connections::new(MAX_PLAIN_CONNECTIONS),
             requests: Arc::default(),
+            lane: Arc::default(),
             stop: probes_stop,
             ..reviews.clone()
         };
@@ -150,6 +152,7 @@ pub(crate) async fn serve_probes<H: Health>(
         metrics: Arc::new(Metrics::new()),
         connections: Connections::new(MAX_PLAIN_CONNECTIONS),
         requests: Arc::default(),
+        lane: Arc::default(),
         limits: Limits::default(),
         stop,
     };
