@@ -32,8 +32,8 @@ struct Cluster {
 fn main() -> io::Result<()> {
     let Some(control_plane) = control_plane::shared("an audit of a real API server") else { return Ok(()) };
     // Nothing may happen beside the audit: no Pods, no revisions.
-    if let Some(controllers) = Process::child("kube-controller-manager") {
-        controllers.terminate();
+    if control_plane::has_controllers() {
+        Process::await_child("kube-controller-manager").terminate();
     }
     let cluster = Cluster { control_plane, api_server: ApiServer::connect(control_plane) };
     writeln!(io::stdout(), "| cluster | wall s | CPU s | API server CPU s | calls | MB read | peak MB |")?;

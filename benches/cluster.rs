@@ -74,8 +74,8 @@ fn main() -> io::Result<()> {
     }
     let Some(cluster) = control_plane::shared("a create on a real API server") else { return Ok(()) };
     // Nothing may happen beside the creates: no Pods, no revisions.
-    if let Some(controllers) = Process::child("kube-controller-manager") {
-        controllers.terminate();
+    if control_plane::has_controllers() {
+        Process::await_child("kube-controller-manager").terminate();
     }
     let (set, surroundings) = release(include_str!("../tests/fixtures/releases/wrapped-sentinel.yaml"));
     let plain = include_str!("check/redis.yaml").replace("namespace: NAMESPACE, ", "").replace("NAME", "plain");
@@ -107,7 +107,25 @@ fn main() -> io::Result<()> {
             write_rows(&mut output, &format!("{name} | {clients}"), &costs)?;
         }
     }
-    Ok(())
+    measure_crowd(&mut output, (cluster, &plimsoll), &load, (&plain, &around_plain[0]))
+}
+
+/// The review of a ConfigMap lists the workloads of its namespace: here a thousand, which name another one.
+fn measure_crowd(
+    output: &mut impl Write,
+    (cluster, plimsoll): (&ControlPlane, &Webhook),
+    load: &Load,
+    (set, config_map): (&Value, &Value),
+) -> io::Result<()> {
+    let namespace = &cluster.namespace("crowded");
+    load.create(&Work { namespace, object: set, clients: 8, count: 1000 });
+    plimsoll.cover(namespace);
+    let process = Process::await_child("plimsoll");
+    let cost = load.measure(&Work { namespace, object: config_map, clients: 4, count: 100 }, Some(&process));
+    let [ours, theirs] = [cost.hook, cost.api_server].map(|time| time / cost.creates());
+    let (median, peak) = (cost.percentile(50), process.peak_memory() / 1_000_000);
+    writeln!(output, "\nfour ConfigMaps at once beside 1,000 StatefulSets: p50 {median:.0?}")?;
+    writeln!(output, "hook CPU {ours:.0?}, API server CPU {theirs:.0?}, peak of the hook {peak} MB")
 }
 
 /// What the creates with each of [`Hook::ALL`] cost, all rounds together.

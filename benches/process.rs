@@ -28,6 +28,17 @@ impl Process {
         None
     }
 
+    /// The same of one that was just started: it has the name of its wrapper for a moment.
+    pub(crate) fn await_child(name: &str) -> Self {
+        let began = Instant::now();
+        loop {
+            if let Some(child) = Self::child(name) {
+                return child;
+            }
+            assert!(began.elapsed() < Duration::from_mins(1), "{name} does not run");
+        }
+    }
+
     /// The processor time that it has used.
     pub(crate) fn cpu_time(&self) -> Duration {
         let Some(fields) = fields(self.id) else { return Duration::ZERO };

@@ -77,7 +77,7 @@ pub(crate) struct Load {
 pub(crate) struct Work<'a> {
     /// The namespace.
     pub(crate) namespace: &'a str,
-    /// The StatefulSet; each gets a name of its own.
+    /// The StatefulSet or ConfigMap; each gets a name of its own.
     pub(crate) object: &'a Value,
     /// Clients at once, each with one request in flight.
     pub(crate) clients: usize,
@@ -111,11 +111,12 @@ impl Load {
             hook: hook.map(Process::cpu_time).unwrap_or_default().saturating_sub(hook_time),
             look_ups: self.look_ups() - look_ups,
         };
-        self.send(Method::DELETE, &path(work.namespace), Vec::new());
+        self.send(Method::DELETE, &path(work), Vec::new());
         cost
     }
 
-    fn create(&self, work: &Work<'_>) -> Vec<Duration> {
+    /// Creates the objects; how long each took.
+    pub(crate) fn create(&self, work: &Work<'_>) -> Vec<Duration> {
         let first = self.created.get();
         self.created.set(first + work.count);
         let each = work.count / work.clients;
@@ -154,7 +155,7 @@ async fn create_in_turn(client: Client, work: &Work<'_>, numbers: std::ops::Rang
         object["metadata"]["namespace"] = json!(work.namespace);
         object["metadata"]["name"] = json!(format!("{base}-{number}"));
         let body = serde_json::to_vec(&object).unwrap();
-        let (latency, _) = send(&client, Method::POST, &path(work.namespace), body).await;
+        let (latency, _) = send(&client, Method::POST, &path(work), body).await;
         latencies.push(latency);
     }
     latencies
@@ -170,6 +171,9 @@ async fn send(client: &Client, method: Method, path: &str, body: Vec<u8>) -> (Du
     (latency, answer.unwrap_or_else(|error| panic!("{path}: {error}")))
 }
 
-fn path(namespace: &str) -> String {
+fn path(Work { namespace, object, .. }: &Work<'_>) -> String {
+    if object["kind"] == "ConfigMap" {
+        return format!("/api/v1/namespaces/{namespace}/configmaps");
+    }
     format!("/apis/apps/v1/namespaces/{namespace}/statefulsets")
 }
