@@ -46,7 +46,8 @@ struct OfObject {
 /// A model with all that it was read from.
 #[derive(Debug)]
 struct KnownModel {
-    object: Value,
+    /// Shared by its models before and after look-ups.
+    object: Arc<Value>,
     answers: Vec<Answer>,
     reading: Reading,
     starts: Option<Arc<Starts>>,
@@ -87,8 +88,12 @@ impl ModelCache {
         let bytes = (MAX_MODEL_BYTES - left) * SHARE_OF_MODEL
             + source.config_bytes
             + starts.as_ref().map_or(0, |starts| starts.bytes);
-        let known = KnownModel { object: object.clone(), answers, reading: reading.clone(), starts, bytes };
-        self.lock().insert(ObjectRef::of(object), known);
+        let name = ObjectRef::of(object);
+        let models = self.lock().models_of(&name);
+        let same = models.first().filter(|last| json::equal(&last.object, object));
+        let object = same.map_or_else(|| Arc::new(object.clone()), |last| Arc::clone(&last.object));
+        let known = KnownModel { object, answers, reading: reading.clone(), starts, bytes };
+        self.lock().insert(name, known);
     }
 
     fn lock(&self) -> MutexGuard<'_, Known> {

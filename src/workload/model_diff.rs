@@ -2,13 +2,13 @@
 
 use serde_json::{Map, Value};
 
-use crate::kubernetes::{Kind, ObjectRef, json, list};
+use crate::kubernetes::{Kind, ObjectRef, json, list, text};
 
 /// The fields of a container that say nothing of what it runs, but for the command of a probe without its numbers.
 pub(super) const RESOURCE_FIELDS: [&str; 4] = ["resources", "livenessProbe", "readinessProbe", "startupProbe"];
 
-/// The fields of an object's metadata that an API server changes with every update.
-const BOOKKEEPING: [&str; 3] = ["generation", "managedFields", "resourceVersion"];
+/// The fields of an object's metadata that an API server sets between the two hooks, or changes with every update.
+const BOOKKEEPING: [&str; 5] = ["creationTimestamp", "generation", "managedFields", "resourceVersion", "uid"];
 
 /// In what two versions of an object differ.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,14 +23,14 @@ pub(super) enum Likeness {
 
 /// In what two versions of an object differ.
 pub(super) fn compare(before: &Value, after: &Value) -> Likeness {
-    compare_at(Level::Object, before, after)
+    compare_at(if text(after, "/kind") == "Pod" { Level::Pod } else { Level::Object }, before, after)
 }
 
 /// Whether the containers of two versions of a workload start alike, as far as the object goes: scripts see the Pod template and
 /// which volumes are claims, and of amounts only what an environment variable says.
 pub(super) fn start_alike(before: &Value, after: &Value) -> bool {
     let template = Kind::of(&ObjectRef::of(after)).and_then(|kind| kind.template).unwrap_or_default();
-    let level = if template.is_empty() { Level::Object } else { Level::Below };
+    let level = if template.is_empty() { Level::Pod } else { Level::Below };
     let (Some(old), Some(new)) = (json::at(before, template), json::at(after, template)) else { return false };
     let claims = [before, after].map(|object| json::at(object, "/spec/volumeClaimTemplates"));
     claims[0] == claims[1]
@@ -56,6 +56,11 @@ pub(super) fn has_resource_field(container: &Value) -> bool {
 enum Level {
     Object,
     Metadata,
+    /// Those of a workload. Ours are not read: the mark comes with every patch.
+    Annotations,
+    /// A Pod is its own template, so that its scripts may read any annotation.
+    Pod,
+    PodMetadata,
     Container,
     Amount,
     ProbeCommand,
@@ -66,8 +71,9 @@ impl Level {
     /// Whether the model says the same whatever stands in a field.
     fn leaves_out(self, key: &str) -> bool {
         match self {
-            Self::Object => key == "status",
-            Self::Metadata => BOOKKEEPING.contains(&key),
+            Self::Object | Self::Pod => key == "status",
+            Self::Metadata | Self::PodMetadata => BOOKKEEPING.contains(&key),
+            Self::Annotations => key.starts_with("plimsoll.dev/"),
             Self::Container | Self::Amount | Self::ProbeCommand | Self::Below => false,
         }
     }
@@ -76,6 +82,8 @@ impl Level {
     fn of_field(self, key: &str, value: &Value) -> Self {
         match (self, key) {
             (Self::Object, "metadata") => Self::Metadata,
+            (Self::Pod, "metadata") => Self::PodMetadata,
+            (Self::Metadata, "annotations") => Self::Annotations,
             (Self::Container, _) if RESOURCE_FIELDS.contains(&key) => Self::Amount,
             // It may change the server's configuration.
             (Self::Amount, "exec") | (Self::ProbeCommand, _) => Self::ProbeCommand,
@@ -88,6 +96,9 @@ impl Level {
 
     /// What it means that only one version has this value.
     fn difference(self, value: &Value) -> Likeness {
+        if let (Self::Annotations, Value::Object(annotations)) = (self, value) {
+            return compare_maps(self, annotations, &Map::new());
+        }
         let runs_command = value.as_object().is_some_and(|probe| json::get(probe, "exec").is_some());
         if self == Self::Amount && !runs_command { Likeness::Amounts } else { Likeness::Other }
     }
@@ -243,5 +254,18 @@ mod tests {
         after = before.clone();
         after["spec"]["template"]["metadata"]["annotations"]["generation"] = json!("y");
         assert_eq!(compare(&before, &after), Likeness::Other);
+    }
+
+    #[test]
+    fn our_own_annotations_are_read_only_of_a_pod() {
+        for (kind, key, likeness) in [
+            ("StatefulSet", "plimsoll.dev/applied", Likeness::Same),
+            ("StatefulSet", "argocd.argoproj.io/tracking-id", Likeness::Other),
+            ("Pod", "plimsoll.dev/applied", Likeness::Other),
+        ] {
+            let before = json!({"kind": kind, "metadata": {}});
+            let after = json!({"kind": kind, "metadata": {"annotations": {key: "a"}}});
+            assert_eq!((compare(&before, &after), compare(&after, &before)), (likeness, likeness), "{kind} {key}");
+        }
     }
 }

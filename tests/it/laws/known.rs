@@ -29,6 +29,10 @@ fn versions(object: &Value) -> Vec<Value> {
     change("args", json!(["--maxmemory", "9mb"]));
     change("env", json!([{"name": "REDIS_EXTRA_FLAGS", "value": "--maxmemory 11mb"}]));
     change("image", json!("redis:6.0"));
+    let mut marked = object.clone();
+    marked["metadata"]["annotations"]["plimsoll.dev/applied"] = json!(r#"{"v":1}"#);
+    marked["metadata"]["uid"] = json!("u");
+    versions.push(marked);
     let mut relabelled = object.clone();
     relabelled["metadata"]["labels"]["example.com/team"] = json!("a");
     relabelled["metadata"]["resourceVersion"] = json!("17");
