@@ -17,7 +17,7 @@ use super::metrics::Metrics;
 use super::no_verdict::{NoVerdict, Unanswered};
 use super::policy_review::{decide_unparsed, is_policy_object, policy_review_verdict, read_changed_policy};
 use super::queue::NamespaceQueues;
-use super::request::{Scale, may_concern_redis, read_request};
+use super::request::{Scale, has_long_name, may_concern_redis, read_request};
 use crate::engine::{Hook, Request, Resolution, Step, Verdict, WorkloadCache};
 use crate::kubernetes::{KindRole, Lookup, Lookups, Seen, Snapshot, json};
 use crate::policy::Policies;
@@ -90,6 +90,9 @@ impl Call<'_> {
             return self.review_scale(claim).await;
         }
         let Some(request) = self.parse(|| read_request(request)).await? else { return Ok(None) };
+        if has_long_name(&request) {
+            return Err(NoRoom::Ever.into());
+        }
         self.decide(request).await.map(Some)
     }
 

@@ -91,6 +91,17 @@ impl Scale {
     }
 }
 
+/// Whether a request gives its object, or the Service of that, a name that no object can have. Mutating webhooks are asked before that is
+/// checked, and every finding holds the name.
+pub(crate) fn has_long_name(request: &Request) -> bool {
+    const MAX_BYTES: usize = 1024;
+    let objects = [Some(&request.object), request.old.as_ref()].into_iter().flatten();
+    let mut names = objects.map(|object| ObjectRef::of(object)).chain([request.target.clone()]);
+    kubernetes::text(&request.object, "/spec/serviceName").len() > MAX_BYTES
+        || names
+            .any(|name| name.api_version.len() + name.kind.len() + name.namespace.len() + name.name.len() > MAX_BYTES)
+}
+
 fn read_operation(request: &AdmissionRequest<'_>) -> Option<Operation> {
     match &*request.operation {
         "CREATE" => Some(Operation::Create),

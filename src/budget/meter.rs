@@ -27,6 +27,14 @@ pub struct Meter {
     state: Cell<State>,
 }
 
+/// What a reading had left at some point.
+#[derive(Debug, Clone, Copy)]
+pub struct Balance {
+    work: usize,
+    memory: usize,
+    is_spent: bool,
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
     Open,
@@ -67,6 +75,27 @@ impl Meter {
     #[must_use]
     pub fn is_cut_short(&self) -> bool {
         self.state.get() == State::CutShort
+    }
+
+    /// What is left now.
+    pub fn balance(&self) -> Balance {
+        Balance { work: self.work.get(), memory: self.memory.get(), is_spent: self.is_spent() }
+    }
+
+    /// Goes on where another reading stood, whose results this one takes over. The review does not pay for them again.
+    pub fn resume(&self, balance: Balance) {
+        self.work.set(balance.work);
+        self.memory.set(balance.memory);
+        if balance.is_spent {
+            self.give_up();
+        }
+    }
+
+    /// Ends the reading: nothing fits any more.
+    pub fn give_up(&self) {
+        if !self.is_spent() {
+            self.state.set(State::Spent);
+        }
     }
 
     /// Bytes of memory that are left.
@@ -130,8 +159,7 @@ impl Meter {
     fn take(&self, left: &Cell<usize>, amount: usize) -> bool {
         match left.get().checked_sub(amount) {
             Some(rest) => left.set(rest),
-            None if !self.is_spent() => self.state.set(State::Spent),
-            None => {}
+            None => self.give_up(),
         }
         !self.is_spent()
     }

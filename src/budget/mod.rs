@@ -7,5 +7,5 @@
 mod meter;
 mod review;
 
-pub use self::meter::{Meter, NEEDS};
+pub use self::meter::{Balance, Meter, NEEDS};
 pub use self::review::Budget;

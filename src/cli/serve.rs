@@ -104,12 +104,13 @@ impl Serve {
             lookups: Arc::new(ClusterLookups::new(client).with_quotas(quotas)),
             limits: self.limits(),
         };
+        let memory_budget = config.limits.memory_budget;
         let mut server = Server::start(config).await.map_err(|error| match error {
             StartError::Tls(error) => Failure::Usage(error.to_string()),
             error @ StartError::Listen { .. } => Failure::Run(error.to_string()),
         })?;
         let metrics = server.metrics_addr().map(|address| address.to_string()).unwrap_or_default();
-        tracing::info!(listen = %server.addr(), metrics, "serving");
+        tracing::info!(listen = %server.addr(), metrics, memory_budget, "serving");
         if let Some(watch) = watch {
             server.follow(watch);
         }

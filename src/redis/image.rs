@@ -11,6 +11,9 @@ const HUB: [&str; 6] = ["library", "docker.io", "index.docker.io", "registry-1.d
 const ARCHITECTURES: [&str; 10] =
     ["amd64", "arm32v5", "arm32v6", "arm32v7", "arm64v8", "i386", "mips64le", "ppc64le", "riscv64", "s390x"];
 
+/// The name of an image has 255 characters at most, and so no more segments than this.
+const MAX_SEGMENTS: usize = 128;
+
 /// An image's name taken apart.
 struct Image<'a> {
     host: Option<&'a str>,
@@ -60,7 +63,8 @@ pub fn is_official_image(image: &str) -> bool {
 
 fn read_image(image: &str) -> Image<'_> {
     let path = image.split('@').next().unwrap_or(image);
-    let mut folders: Vec<&str> = path.split('/').collect();
+    let mut folders: Vec<&str> = path.rsplitn(MAX_SEGMENTS, '/').collect();
+    folders.reverse();
     let last = folders.pop().unwrap_or_default();
     let (name, tag) = last.split_once(':').map_or((last, None), |(name, tag)| (name, Some(tag)));
     let is_host = |folder: &&str| folder.contains(['.', ':']) || *folder == "localhost";

@@ -15,6 +15,7 @@ mod flavours;
 mod image;
 mod live;
 mod live_workload;
+mod long_names;
 mod model;
 mod model_cache;
 mod model_diff;

@@ -4,6 +4,9 @@
 use super::start::base_name;
 use crate::kubernetes::Pointer;
 
+/// Bytes of a command that is searched for a time limit. No budget counts this, and it is done again after each fix.
+const MAX_BYTES: usize = 4096;
+
 /// The time limit inside a probe's command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InnerTimeout {
@@ -37,6 +40,9 @@ pub(super) enum Inner {
 
 /// The time limit inside a command whose words stand at `at`.
 pub(super) fn find_inner_timeout(command: &[String], at: &Pointer) -> Inner {
+    if command.iter().map(|word| 1 + word.len()).sum::<usize>() > MAX_BYTES {
+        return Inner::Unread;
+    }
     let tokens = read_tokens(command);
     // Several commands with a limit each take their time one after the other: how long in all is not known.
     let is_repeated = |token: &Token| token.is_command && matches!(token.text, "for" | "while" | "until");

@@ -11,6 +11,7 @@ use super::detect::{detect_role, needs_of_role};
 use super::disruption::read_disruption_budgets;
 use super::fact::Fact;
 use super::flavours::{Flavour, Flavours};
+use super::long_names::has_long_name;
 use super::model::{Container, Delivery, Workload};
 use super::needs::Needs;
 use super::network::read_governing_service;
@@ -85,6 +86,7 @@ impl Reading {
             template,
             template_at,
             volumes: Pod::volumes_of(template),
+            claim_templates: Pod::claim_templates_of(object),
             inventory: &recorder,
             beside: inventory,
             meter: Meter::new(inventory.budget()),
@@ -95,10 +97,7 @@ impl Reading {
             start_again(&pod, known)
         } else {
             let followed = follow_starts(&pod);
-            if !pod.meter.is_spent() {
-                let processes = followed.iter().map(|start| start.process.clone()).collect();
-                source.starts = Some(Arc::new(Starts::keep(processes, (inventory, &recorder))));
-            }
+            source.starts = Some(Arc::new(Starts::keep(&followed, pod.meter.balance(), (inventory, &recorder))));
             followed
         };
         let room = pod.meter.room();
@@ -126,6 +125,9 @@ struct StartedContainer<'a> {
 
 /// Follows the starts of the containers.
 fn follow_starts<'a>(pod: &'a Pod<'a>) -> Vec<Startup<'a>> {
+    if has_long_name(pod.template) {
+        pod.meter.give_up();
+    }
     let prepared = Prepared::of_pod(pod, &Flavours);
     let declared = declared_containers(pod).into_iter().take(MAX_CONTAINERS);
     declared.map(|container| Startup::follow(pod, container, &prepared)).collect()
@@ -134,7 +136,9 @@ fn follow_starts<'a>(pod: &'a Pod<'a>) -> Vec<Startup<'a>> {
 /// The same starts, known from another reading.
 fn start_again<'a>(pod: &'a Pod<'a>, known: &Starts) -> Vec<Startup<'a>> {
     let declared = declared_containers(pod).into_iter().zip(&known.processes);
-    declared.map(|(container, process)| Startup::again(pod, container, (process.clone(), &Flavours))).collect()
+    let starts = declared.map(|(container, kept)| Startup::again(pod, container, kept.clone(), &Flavours)).collect();
+    pod.meter.resume(known.balance);
+    starts
 }
 
 /// The reading of an object of this name whose containers start so, without its references.

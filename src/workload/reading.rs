@@ -22,7 +22,7 @@ pub enum Reading {
 pub(super) struct Source {
     /// All that was looked up.
     pub(super) asked: Vec<Lookup>,
-    /// How its containers start, where that was followed to the end.
+    /// How its containers start, as far as the budget went.
     pub(super) starts: Option<Arc<Starts>>,
     /// The memory that its configurations took, in bytes. Includes and scripts make much of little text.
     pub(super) config_bytes: usize,

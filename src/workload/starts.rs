@@ -8,7 +8,10 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::model_diff::start_alike;
+use super::start::Startup;
 use super::start::entrypoint::Process;
+use super::start::environment::Environment;
+use crate::budget::Balance;
 use crate::kubernetes::{Inventory, Lookup, Recorder, Seen, json};
 
 /// What a look-up saw, to be kept.
@@ -18,7 +21,9 @@ pub(super) type Answer = (Lookup, Seen<Vec<Arc<Value>>>);
 #[derive(Debug)]
 pub(super) struct Starts {
     /// Of each container that was declared, in order.
-    pub(super) processes: Vec<Process>,
+    pub(super) processes: Vec<(Environment, Process)>,
+    /// What following them left of the budget.
+    pub(super) balance: Balance,
     /// What was looked up.
     answers: Vec<Answer>,
     /// What of that the model needs.
@@ -29,14 +34,15 @@ pub(super) struct Starts {
 
 impl Starts {
     /// Keeps how containers start. `asked` is all that was looked up so far, `needed` what of it the model needs.
-    pub(super) fn keep(processes: Vec<Process>, (asked, needed): (&Recorder, &Recorder)) -> Self {
-        let bytes = processes.iter().map(Process::size).sum();
+    pub(super) fn keep(followed: &[Startup], balance: Balance, (asked, needed): (&Recorder, &Recorder)) -> Self {
+        let bytes = followed.iter().map(|start| start.environment.size() + start.process.size()).sum();
+        let processes = followed.iter().map(|start| (start.environment.clone(), start.process.clone())).collect();
         let mut answers = Vec::new();
         for lookup in asked.references() {
             let seen = asked.answer(&lookup);
             answers.push((lookup, seen));
         }
-        Self { processes, answers, needed: needed.references(), bytes }
+        Self { processes, balance, answers, needed: needed.references(), bytes }
     }
 
     /// Whether the containers of `after` start so, where this was followed from `before`, an object of the same name.

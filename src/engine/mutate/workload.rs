@@ -80,6 +80,10 @@ fn fix_rollout(capacity: &Capacity, review: &Review, workload: Workload, mut rol
     if let Some(model) = model {
         record_rollout(&mut object, &model, past.object.as_deref(), *surroundings);
     }
+    if Mark::of(&object).entries.len() < mark.entries.len() {
+        // The mark is too large to be read again, so the next update would take our values away.
+        return Verdict { unsettled: true, ..Verdict::default() };
+    }
     let mut news: Vec<&Finding> = fixed.applied.iter().collect();
     news.retain(|finding| !stands_as_before(finding, &object, &carried, &mark));
     fixes.tell_beside(&news, &request.target, patched(patch::diff(received, &object), &news, gitops))

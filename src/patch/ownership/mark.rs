@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
-use crate::kubernetes::{Pointer, Quantity, json};
+use crate::kubernetes::{Pointer, Quantity, json, tree_bytes};
 use crate::patch::edit;
 use crate::rules::maxmemory::size;
 use crate::rules::{Derived, OwnedValue, OwnedValues};
@@ -20,6 +20,8 @@ use crate::rules::{Derived, OwnedValue, OwnedValues};
 pub const ANNOTATION: &str = "plimsoll.dev/applied";
 
 const VERSION: u64 = 1;
+/// The memory of a mark that is read: some 200 values. Anybody can write one, and a review's budget counts it as a mere text.
+const MAX_TREE_BYTES: usize = 256 << 10;
 
 /// The member that holds no value of ours, but what held at the last rollouts.
 const RECORD: &str = "revisions";
@@ -119,6 +121,9 @@ pub(crate) fn write_record(object: &mut Value, record: Option<Value>) {
 /// What an object's mark says, without its version.
 fn read_members(object: &Value) -> Option<Map<String, Value>> {
     let text = json::at(object, "/metadata/annotations")?.get(ANNOTATION)?.as_str()?;
+    if text.len() > MAX_TREE_BYTES / 4 || tree_bytes(text) > MAX_TREE_BYTES {
+        return None;
+    }
     let mut members: Map<String, Value> = serde_json::from_str(text).ok()?;
     (members.shift_remove("v")?.as_u64() == Some(VERSION)).then_some(members)
 }

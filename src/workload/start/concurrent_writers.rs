@@ -11,7 +11,7 @@ use super::entrypoint::{CommandLine, Process};
 use super::environment::Environment;
 use super::filesystem::Mounts;
 use super::images::directory_of;
-use super::pod::{Pod, WORK_OF_FIELD};
+use super::pod::{Pod, WORK_OF_FIELD, WORK_OF_LOOKUP};
 use super::shell::run::call::Call;
 use super::shell::run::clients::is_unrelated;
 use super::shell::run::interpreter::{Interpreter, Touched};
@@ -20,6 +20,7 @@ use super::shell::run::shared::Shared;
 use super::shell::run::start::Outcome;
 use super::shell::run::state::State;
 use super::shell::text::Text;
+use crate::budget::Meter;
 use crate::kubernetes::{Lookup, Seen, list, plain, said, text};
 use crate::workload::image::image_name;
 use crate::workload::needs::Needs;
@@ -48,13 +49,15 @@ pub(super) fn follow_beside(world: &ContainerWorld, process: &mut Process) {
     }
 }
 
-/// The containers that run at the same time.
+/// The containers that run at the same time, as far as the budget goes: past it no configuration is known anyway.
 fn others<'a>(world: &ContainerWorld<'_, 'a>) -> impl Iterator<Item = &'a Value> {
     let template = world.mounts.pod.template;
     let sidecars = list(template, "/spec/initContainers").iter();
     let sidecars = sidecars.filter(|container| text(container, "/restartPolicy") == "Always");
     let own = world.mounts.container;
-    list(template, "/spec/containers").iter().chain(sidecars).filter(move |other| !std::ptr::eq(*other, own))
+    let meter = &world.mounts.pod.meter;
+    let all = list(template, "/spec/containers").iter().chain(sidecars);
+    all.filter(move |other| !std::ptr::eq(*other, own)).take_while(|_| meter.work(WORK_OF_LOOKUP))
 }
 
 fn follow_post_start(world: &ContainerWorld) -> (Touched, Outcome) {
@@ -73,7 +76,7 @@ fn follow_post_start(world: &ContainerWorld) -> (Touched, Outcome) {
 /// What the probes of a container, and the other containers of its Pod, may set while its server runs.
 fn changed_beside(world: &ContainerWorld, is_sentinel: bool) -> Option<Needs> {
     let (pod, container) = (world.mounts.pod, world.mounts.container);
-    let says_set = |script: &str| says_config_set(script) || (is_sentinel && says_quorum_set(script));
+    let says_set = |script: &str| says_config_set(script, &pod.meter) || (is_sentinel && says_quorum_set(script));
     let has_setter = scripts_of(pod).any(|(_, script)| says_set(script));
     let sets = |said: &[String]| {
         says_set(&said.join(" "))
@@ -175,18 +178,18 @@ pub(crate) fn reads_beside(world: &ContainerWorld, path: &str) -> Option<&'stati
 }
 
 /// Whether a text holds `config set`, in whatever case and quotes, or a client library's call: `config_set(`, `configSet(`.
-fn says_config_set(script: &str) -> bool {
+fn says_config_set(script: &str, meter: &Meter) -> bool {
     let text = script.as_bytes();
     let found = memmem::find_iter(text, b"onfig").chain(memmem::find_iter(text, b"ONFIG"));
     // Most scripts hold no such word at all.
-    found.into_iter().any(|at| {
+    found.take_while(|_| meter.work(WORK_OF_FIND)).any(|at| {
         let rest = script.get(at + "onfig".len()..).unwrap_or_default();
-        let mut words = rest.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+        let next = rest.trim_start_matches(|letter: char| !letter.is_ascii_alphanumeric());
+        let Some((word, setting)) = next.split_at_checked("set".len()) else { return false };
         let is_apart = rest.starts_with([' ', '\t', '"', '\'', '_', '(']);
-        let is_set = words.next().is_some_and(|word| word.eq_ignore_ascii_case("set"));
-        let at = rest.as_bytes().windows(3).position(|word| word.eq_ignore_ascii_case(b"set")).unwrap_or_default();
-        let sets = (is_apart && is_set) || rest.starts_with("Set(");
-        sets && !rest.get(at + 3..).is_some_and(is_unrelated)
+        let is_set =
+            word.eq_ignore_ascii_case("set") && !setting.starts_with(|letter: char| letter.is_ascii_alphanumeric());
+        ((is_apart && is_set) || rest.starts_with("Set(")) && !is_unrelated(setting)
     })
 }
 
@@ -198,20 +201,23 @@ fn says_quorum_set(script: &str) -> bool {
 
 /// The scripts in the ConfigMaps of a Pod, by their names. None is looked up for this alone.
 fn scripts_of<'a>(pod: &Pod<'a>) -> impl Iterator<Item = (&'a str, &'a str)> {
-    let maps = pod.volumes.iter().filter_map(|(_, volume)| {
-        let name = text(volume, "/configMap/name");
+    let volumes = pod.volumes.values().take_while(|_| pod.meter.work(WORK_OF_FIELD));
+    let names = volumes.map(|volume| text(volume, "/configMap/name"));
+    let maps = names.filter(|name| !name.is_empty() && pod.meter.work(WORK_OF_LOOKUP)).filter_map(|name| {
         match pod.beside.first(&Lookup::Object(pod.config_map_ref(name))) {
-            Seen::Found(map) if !name.is_empty() => map.get("data")?.as_object(),
+            Seen::Found(map) => map.get("data")?.as_object(),
             _ => None,
         }
     });
-    let files = maps.flatten().filter_map(|(name, script)| Some((name.as_str(), script.as_str()?)));
-    files.filter(|(name, script)| !name.ends_with(".conf") && pod.meter.work(WORK_OF_FIND + script.len() / SEARCHED))
+    let files = maps.flatten().take_while(|_| pod.meter.work(WORK_OF_FIND));
+    let files = files.filter_map(|(name, script)| Some((name.as_str(), script.as_str()?)));
+    files.filter(|(name, script)| !name.ends_with(".conf") && pod.meter.work(script.len() / SEARCHED))
 }
 
 /// The scripts that words name, and those that these name in turn.
 fn scripts_behind<'a>(pod: &Pod<'a>, said: &[String]) -> Vec<(&'a str, &'a str)> {
-    let mut left: Vec<(&str, &str)> = scripts_of(pod).collect();
+    let search: usize = said.iter().map(|word| WORK_OF_FIELD + word.len() / SEARCHED).sum();
+    let mut left: Vec<(&str, &str)> = scripts_of(pod).take_while(|_| pod.meter.work(search)).collect();
     let mut behind: Vec<(&str, &str)> = left.extract_if(.., |(name, _)| says(said, name)).collect();
     let mut read = 0;
     while let Some((_, script)) = behind.get(read) {
@@ -280,7 +286,7 @@ mod tests {
             "c.ConfigSet(ctx, a)",
             "$redis->config('SET', 'a', 1)",
         ] {
-            assert!(says_config_set(script), "{script}");
+            assert!(says_config_set(script, &Meter::default()), "{script}");
         }
         for script in [
             "redis-cli config get save",
@@ -292,7 +298,7 @@ mod tests {
             "redis-cli config set notify-keyspace-events Ex",
             "r.config_set('timeout', 0)",
         ] {
-            assert!(!says_config_set(script), "{script}");
+            assert!(!says_config_set(script, &Meter::default()), "{script}");
         }
     }
 }

@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::environment::Environment;
 use super::filesystem::{Found, Mounts};
 use super::images::Images;
+use super::pod::WORK_OF_FIELD;
 use super::shell::run::content::Content;
 use super::shell::run::paths::normalise;
 use super::shell::run::world::{Known, Seen, World};
@@ -80,7 +81,8 @@ impl ContainerWorld<'_, '_> {
     /// `vault.hashicorp.com/agent-inject`.
     fn is_injected(&self) -> bool {
         let annotations = json::at(self.mounts.pod.template, "/metadata/annotations").and_then(Value::as_object);
-        annotations.is_some_and(|annotations| annotations.keys().any(|key| key.contains("inject")))
+        let mut keys = annotations.into_iter().flat_map(|annotations| annotations.keys());
+        keys.any(|key| !self.meter().work(WORK_OF_FIELD + key.len()) || key.contains("inject"))
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::pod::Pod;
+use super::pod::{Pod, WORK_OF_FIELD};
 use super::shell::text::{Shape, Text, Unknown};
 use crate::kubernetes::{Quantity, Seen, field, json, list, member, plain, text};
 use crate::workload::needs::Needs;
@@ -35,6 +35,10 @@ impl Environment {
         let links = json::at(pod.template, "/spec/enableServiceLinks");
         let mut environment = Self { has_services: links != Some(&Value::Bool(false)), ..Self::default() };
         for from in list(container, "/envFrom") {
+            if !take_variable(pod, 0) {
+                environment.hide(pod, &Needs::Budget);
+                break;
+            }
             environment.add_source(pod, from);
         }
         let mut bytes = 0;
@@ -53,6 +57,11 @@ impl Environment {
             environment.values.insert(name, if bytes > MAX_WORDS_BYTES { too_long() } else { value });
         }
         environment
+    }
+
+    /// The memory that it takes, in bytes.
+    pub(crate) fn size(&self) -> usize {
+        self.values.iter().map(|(name, value)| VARIABLE + name.len() + value.size()).sum()
     }
 
     /// The value of a variable, where it can be seen.
@@ -109,6 +118,8 @@ impl Environment {
         let mut expanded = Text::default();
         let mut bytes = word.len();
         let mut rest = word;
+        // Behind the last `)` no reference ends: to search there for each `$(` would take quadratic time.
+        let unclosed = word.rsplit(')').next().map_or(0, str::len);
         while let Some(at) = rest.find('$') {
             expanded.push_str(rest.get(..at).unwrap_or_default());
             let behind = rest.get(at + 1..).unwrap_or_default();
@@ -117,7 +128,8 @@ impl Environment {
                 rest = after;
                 continue;
             }
-            let named = behind.strip_prefix('(').and_then(|inner| inner.split_once(')'));
+            let named =
+                behind.strip_prefix('(').filter(|inner| inner.len() > unclosed).and_then(|inner| inner.split_once(')'));
             let Some((name, after)) = named else {
                 expanded.push_str("$");
                 rest = behind;
@@ -177,7 +189,7 @@ impl Environment {
 
     /// A source that can't be seen may set any name, those of earlier sources too.
     fn hide(&mut self, pod: &Pod, needs: &Needs) {
-        pod.meter.work(self.values.len());
+        pod.meter.work(WORK_OF_FIELD * self.values.len());
         let hidden = Text::any(needs.clone());
         for value in self.values.values_mut() {
             value.clone_from(&hidden);

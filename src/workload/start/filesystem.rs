@@ -7,7 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
 use super::environment::Environment;
-use super::pod::{Pod, WORK_OF_FIELD};
+use super::pod::{Pod, WORK_OF_FIELD, WORK_OF_LOOKUP};
 use super::shell::run::paths::normalise;
 use super::user::User;
 use crate::kubernetes::{ObjectRef, Place, Pointer, Seen, field, json, list, member, text};
@@ -52,8 +52,10 @@ impl<'a> Mounts<'a> {
             let expression = text(mount, "/subPathExpr");
             let sub_path = if expression.is_empty() {
                 Some(text(mount, "/subPath").to_owned())
+            } else if pod.meter.is_spent() {
+                None
             } else {
-                environment.expand(expression).known().map(str::to_owned)
+                environment.expand(expression).known().filter(|path| pod.meter.keep(path.len())).map(str::to_owned)
             };
             let sub_path = sub_path.map(|path| path.trim_matches('/').to_owned());
             by_path.push((text(mount, "/mountPath").trim_end_matches('/'), mount, sub_path));
@@ -91,7 +93,7 @@ impl<'a> Mounts<'a> {
 
     /// The mount that a path lies under: its index, the mount, and the rest of the path.
     pub(crate) fn mount<'p>(&self, path: &'p str) -> Option<(usize, &'a Value, &'p str)> {
-        self.pod.meter.work(self.by_path.len() + path.len());
+        self.pod.meter.work(WORK_OF_FIELD / 4 * self.by_path.len() + path.len());
         let mut longest = 0;
         let mut found = None;
         for (index, (mount_path, mount, _)) in self.by_path.iter().enumerate() {
@@ -113,6 +115,9 @@ impl<'a> Mounts<'a> {
 
     /// What is at a path.
     pub(crate) fn find(&self, path: &str) -> Found<'a> {
+        if !self.pod.meter.work(WORK_OF_LOOKUP) {
+            return Found::Unknown(Needs::Budget);
+        }
         let path = normalise(path);
         let Some((mount, inner)) = self.place_in_volume(&path) else {
             let is_mounted = self.mount(&path).is_some();
@@ -226,6 +231,9 @@ impl<'a> Mounts<'a> {
         let volume = self.volume(text(mount, "/name"))?;
         let source = member(volume, "configMap").filter(|_| inner.is_empty())?;
         let items = list(source, "/items");
+        if !self.pod.meter.work(4 * WORK_OF_FIELD * items.len()) {
+            return None;
+        }
         if !items.is_empty() {
             return Some(items.iter().map(|item| text(item, "/path").to_owned()).collect());
         }
@@ -289,7 +297,9 @@ impl<'a> Mounts<'a> {
         }
         // Where paths collide the last source wins, as seen under a kubelet.
         for source in list(projected, "/sources").iter().rev() {
-            self.pod.meter.work(WORK_OF_FIELD);
+            if !self.pod.meter.work(WORK_OF_LOOKUP) {
+                return Found::Unknown(Needs::Budget);
+            }
             if let Some(config_map) = member(source, "configMap") {
                 match self.find_in_config_map(text(config_map, "/name"), config_map, inner) {
                     Found::Missing => {}

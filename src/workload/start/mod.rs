@@ -81,9 +81,9 @@ impl<'a> Startup<'a> {
     pub(crate) fn again(
         pod: &'a Pod<'a>,
         (at, container): (Pointer, &'a Value),
-        (process, images): (Process, &'static dyn Images),
+        (environment, process): (Environment, Process),
+        images: &'static dyn Images,
     ) -> Self {
-        let environment = Environment::read(pod, container);
         let mounts = Mounts::of_manifest(pod, container, &environment);
         Self { pod, container, at, environment, process, mounts, images }
     }

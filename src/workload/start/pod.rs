@@ -1,7 +1,7 @@
 //! The Pod template that containers are read from, with the objects around it.
 
 use std::cell::RefCell;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use serde_json::Value;
 
@@ -12,6 +12,8 @@ use crate::workload::needs::Needs;
 
 /// Work of looking at a field of an object.
 pub(super) const WORK_OF_FIELD: usize = 32;
+/// Work of finding an object that was looked up.
+pub(super) const WORK_OF_LOOKUP: usize = 500;
 
 /// Texts up to this size are copied as often as they are read.
 const SMALL: usize = 256;
@@ -25,7 +27,9 @@ pub(crate) struct Pod<'a> {
     /// Where the template stands in the object.
     pub(crate) template_at: Pointer,
     /// The volumes of the template, by name.
-    pub(crate) volumes: Vec<(&'a str, &'a Value)>,
+    pub(crate) volumes: BTreeMap<&'a str, &'a Value>,
+    /// The indices of the object's claim templates, by name.
+    pub(crate) claim_templates: BTreeMap<&'a str, usize>,
     /// The objects around it. Whatever is looked up here is something that the model needs.
     pub(crate) inventory: &'a dyn Inventory,
     /// The same objects, for what counts only where it is there for another reason: the model does not need it.
@@ -37,22 +41,25 @@ pub(crate) struct Pod<'a> {
 }
 
 impl<'a> Pod<'a> {
-    /// The volumes of a template, by name.
-    pub(crate) fn volumes_of(template: &'a Value) -> Vec<(&'a str, &'a Value)> {
-        list(template, "/spec/volumes").iter().map(|volume| (text(volume, "/name"), volume)).collect()
+    /// The volumes of a template, by name; the first of each name.
+    pub(crate) fn volumes_of(template: &'a Value) -> BTreeMap<&'a str, &'a Value> {
+        list(template, "/spec/volumes").iter().rev().map(|volume| (text(volume, "/name"), volume)).collect()
+    }
+
+    /// The indices of the claim templates of a StatefulSet, by name; the first of each name.
+    pub(crate) fn claim_templates_of(object: &'a Value) -> BTreeMap<&'a str, usize> {
+        let templates = list(object, "/spec/volumeClaimTemplates").iter().enumerate().rev();
+        templates.map(|(index, template)| (text(template, "/metadata/name"), index)).collect()
     }
 
     /// The volume of this name.
     pub(crate) fn volume(&self, name: &str) -> Option<&'a Value> {
-        self.meter.work(self.volumes.len());
-        self.volumes.iter().find(|(volume, _)| *volume == name).map(|(_, volume)| *volume)
+        self.volumes.get(name).copied()
     }
 
     /// Whether a claim template of a StatefulSet has this name: it wins over a volume.
     pub(crate) fn has_claim_template(&self, name: &str) -> bool {
-        let templates = list(self.object, "/spec/volumeClaimTemplates");
-        self.meter.work(WORK_OF_FIELD * templates.len());
-        templates.iter().any(|template| text(template, "/metadata/name") == name)
+        self.claim_templates.contains_key(name)
     }
 
     /// A text of an object, as scripts read it; unknown where there is no room for it.

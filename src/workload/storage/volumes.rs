@@ -46,7 +46,7 @@ impl Volumes<'_> {
     /// The claim template of a StatefulSet with this name, and where it stands. It wins over a volume of the same name.
     fn claim_template(&self, name: &str) -> Option<(Pointer, &Value)> {
         let templates = list(self.start.pod.object, "/spec/volumeClaimTemplates");
-        let index = templates.iter().position(|template| text(template, "/metadata/name") == name)?;
+        let index = *self.start.pod.claim_templates.get(name)?;
         Some((Pointer::new("/spec/volumeClaimTemplates").key(index), templates.get(index)?))
     }
 

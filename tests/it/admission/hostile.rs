@@ -6,14 +6,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use plimsoll::kubernetes::Snapshot;
+use plimsoll::admission::Reviewer;
+use plimsoll::engine::Hook;
+use plimsoll::kubernetes::{MemoryLookups, Snapshot};
+use plimsoll::policy::Policies;
 use plimsoll::workload::Workload;
 use serde_json::Value;
 use tokio::task::JoinSet;
 
 use crate::support::attacks::attacks;
 use crate::support::client::{Client, post};
-use crate::support::floods::{floods, honest};
+use crate::support::floods::{floods, honest, review};
+use crate::support::growths::grown_pairs;
 use crate::support::serving::Serving;
 use crate::support::stalls::stalls;
 
@@ -110,5 +114,19 @@ fn what_takes_too_much_to_read_is_soon_given_up() {
         let took = began.elapsed();
         assert!(took < MAX_READING, "{}: {took:?}", attack.name);
         assert!(workload.is_none_or(|workload| !workload.is_cut_short), "{}: no review ended", attack.name);
+    }
+}
+
+#[tokio::test]
+async fn no_two_things_that_grow_multiply() {
+    for (name, attack) in grown_pairs() {
+        let lookups = MemoryLookups::new(attack.surroundings.into_iter().map(Arc::new).collect());
+        let reviewer = Reviewer::new(Policies::profile("baseline").unwrap(), Arc::new(lookups));
+        let body = review("shop", &attack.set.to_string());
+        for hook in [Hook::Mutate, Hook::Validate] {
+            let answer = reviewer.answer(hook, &body, 2 * MAX_READING).await.expect(&name);
+            let answer = String::from_utf8_lossy(&answer);
+            assert!(!answer.contains("takes more time") && !answer.contains("internal error"), "{name}: {answer}");
+        }
     }
 }

@@ -37,18 +37,18 @@ const BUDGET: &str = "--memory-budget=64Mi";
 const AT_ONCE: usize = 8;
 
 /// A Pod like those of the shipped Deployment, which no Service leads to.
-fn start_pod(node: &Node) -> Value {
+fn start_pod(node: &Node, name: &str, limit: &str, options: &[&str]) -> Value {
     let deployment = node.cluster.try_get("deployment", SYSTEM, "plimsoll").unwrap();
     let mut spec = deployment["spec"]["template"]["spec"].clone();
     let container = &mut spec["containers"][0];
     for which in ["requests", "limits"] {
-        container["resources"][which]["memory"] = json!(LIMIT);
+        container["resources"][which]["memory"] = json!(limit);
     }
-    container["args"].as_array_mut().unwrap().push(json!(BUDGET));
-    let metadata = json!({"name": "attacked", "namespace": SYSTEM});
+    container["args"].as_array_mut().unwrap().extend(options.iter().map(|option| json!(option)));
+    let metadata = json!({"name": name, "namespace": SYSTEM});
     let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec});
     node.cluster.kubectl(&["create", "-f", "-"], &pod.to_string()).done();
-    node.await_pod_ready(SYSTEM, "attacked")
+    node.await_pod_ready(SYSTEM, name)
 }
 
 /// Creates what an object names in a namespace of its own; its review there.
@@ -168,7 +168,7 @@ fn a_pod_survives_what_is_sent_to_it() {
     let Some(node) = shared("a_pod_survives_what_is_sent_to_it") else { return };
     let _alone = BUSY.write().unwrap_or_else(PoisonError::into_inner);
     let certificate: &Path = install(&node.cluster);
-    let pod = start_pod(node);
+    let pod = start_pod(node, "attacked", LIMIT, &[BUDGET]);
     let mut bodies = floods();
     bodies.extend(
         attacks().into_iter().enumerate().map(|(at, attack)| (attack.name, AT_ONCE, prepare(node, at, attack))),
@@ -193,4 +193,15 @@ fn a_pod_survives_what_is_sent_to_it() {
     for phase in phases.unwrap().iter().chain([&all]) {
         println!("{}", phase.describe(&honest));
     }
+}
+
+#[test]
+fn the_memory_budget_is_half_of_the_limit() {
+    let Some(node) = shared("the_memory_budget_is_half_of_the_limit") else { return };
+    let _alone = BUSY.write().unwrap_or_else(PoisonError::into_inner);
+    install(&node.cluster);
+    start_pod(node, "limited", "300Mi", &[]);
+    let log = node.cluster.kubectl(&["logs", "limited", "-n", SYSTEM], "").done();
+    node.cluster.kubectl(&["delete", "pod", "limited", "-n", SYSTEM, "--wait=false"], "").done();
+    assert!(log.contains(&format!(r#""memory_budget":{}"#, 150 << 20)), "{log}");
 }

@@ -66,7 +66,6 @@ fn lines(count: usize, line: impl Fn(usize) -> String) -> String {
 }
 
 /// A Redis as people write it, to compare with.
-#[allow(dead_code, reason = "the tests need none")]
 pub(crate) fn honest() -> Attack {
     let script = "set -e\ncp /c/a /data/redis.conf\nif [ -n \"$EXTRA\" ]; then echo \"$EXTRA\" >> /data/redis.conf; fi\n\
                   exec redis-server /data/redis.conf --maxmemory 768mb";

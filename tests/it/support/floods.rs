@@ -65,6 +65,12 @@ pub(crate) fn floods() -> Vec<(&'static str, usize, Bytes)> {
             let review = review(TENANT, &format!(r#"{set},"oldObject":{set}"#));
             String::from_utf8_lossy(&review).replace("CREATE", "UPDATE").into()
         }),
+        ("a mark of 2 MB of small lists", 4, {
+            let mut set = statefulset("a").namespace(TENANT).build();
+            let mark = format!(r#"{{"v":1,"a":[{}0]}}"#, "[0],".repeat(500_000));
+            set["metadata"]["annotations"] = json!({"plimsoll.dev/applied": mark});
+            review(TENANT, &set.to_string())
+        }),
         ("variables that double", 4, set(&json!({"env": variables, "args": ["--requirepass", "$(A39)"]}))),
         ("arguments that repeat a variable", 4, {
             set(&json!({"env": variables[..11], "args": vec!["$(A10)"; 2_000]}))

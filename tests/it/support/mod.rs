@@ -5,6 +5,7 @@ pub(crate) mod client;
 pub(crate) mod command;
 pub(crate) mod control_plane;
 pub(crate) mod floods;
+pub(crate) mod growths;
 pub(crate) mod left_out;
 pub(crate) mod namespace;
 pub(crate) mod plain;
