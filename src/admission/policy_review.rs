@@ -9,7 +9,9 @@ use crate::policy::{GROUP, Reviewed};
 
 /// Errors of a policy that one denial lists; more of them are mostly one error repeated.
 const MAX_LISTED: usize = 50;
-/// Bytes of a policy or an exception.
+/// Bytes of an exception, which tenants may write: each wrong word in it takes a search for the right one.
+const MAX_EXCEPTION_BYTES: usize = 16 * 1024;
+/// Bytes of a policy.
 const MAX_POLICY_BYTES: usize = 256 * 1024;
 
 pub(crate) fn is_policy_object(request: &AdmissionRequest<'_>) -> bool {
@@ -23,8 +25,9 @@ pub(crate) fn decide_unparsed(hook: Hook, request: &AdmissionRequest<'_>) -> Opt
     if hook == Hook::Mutate || !is_applied || is_status {
         return Some(Verdict::default());
     }
-    if request.object.is_some_and(|raw| raw.get().len() > MAX_POLICY_BYTES) {
-        let denial = Some(format!("a {} takes at most {MAX_POLICY_BYTES} bytes", &*request.kind.kind));
+    let most = if &*request.kind.kind == "RedisPolicy" { MAX_POLICY_BYTES } else { MAX_EXCEPTION_BYTES };
+    if request.object.is_some_and(|raw| raw.get().len() > most) {
+        let denial = Some(format!("a {} takes at most {most} bytes", &*request.kind.kind));
         return Some(Verdict { denial, ..Verdict::default() });
     }
     None

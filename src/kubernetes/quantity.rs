@@ -20,13 +20,17 @@ pub struct BadQuantity;
 const NANO: i128 = 1_000_000_000;
 /// Beyond this many digits a number is larger than any that fits.
 const MAX_DIGITS: usize = 30;
+const MAX_BYTES: usize = 128;
 
 impl Quantity {
     /// Reads a quantity. Fractions below a nano unit are rounded away from zero, as Go does.
     ///
     /// # Errors
-    /// On an unknown suffix, blanks, separators, or two signs.
+    /// On an unknown suffix, blanks, separators, two signs, or more than 128 bytes: an API server stores none so long.
     pub fn parse(text: &str) -> Result<Self, BadQuantity> {
+        if text.len() > MAX_BYTES {
+            return Err(BadQuantity);
+        }
         let (negative, rest) = match text.as_bytes().first() {
             None => return Err(BadQuantity),
             Some(b'-') => (true, text.get(1..).unwrap_or_default()),

@@ -159,13 +159,15 @@ impl Loader<'_> {
         for part in path.split('/').filter(|part| !part.is_empty()) {
             if !part.contains(['*', '?', '[']) {
                 for folder in &mut found {
-                    *folder = format!("{folder}/{part}");
+                    folder.extend(["/", part]);
                 }
                 continue;
             }
             let mut next = Vec::new();
             for folder in found {
-                match self.files.list(&folder) {
+                // A name may be tried at each of its bytes, and a match gets the rest of the path.
+                let cost = |name: &String| folder.len() + path.len() + name.len() * part.len();
+                match self.files.list(&folder).filter(|names| self.files.take_room(names.iter().map(cost).sum())) {
                     Some(names) => {
                         let fitting = names.iter().filter(|name| fits(part, name));
                         next.extend(fitting.map(|name| format!("{folder}/{name}")));

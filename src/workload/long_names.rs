@@ -10,6 +10,11 @@ pub(super) fn has_long_name(template: &Value) -> bool {
     template.get("spec").is_some_and(|spec| holds_long_name("spec", spec))
 }
 
+/// As much of a name of another object as a model keeps.
+pub(super) fn shorten_name(name: &str) -> String {
+    name[..name.floor_char_boundary(MAX_BYTES)].to_owned()
+}
+
 fn holds_long_name(field: &str, value: &Value) -> bool {
     match value {
         Value::String(text) => text.len() > MAX_BYTES && is_name(field),

@@ -69,6 +69,14 @@ impl Workload {
         self.containers.iter().filter(|container| container.role.is_redis())
     }
 
+    /// About how much memory it takes with its findings, in bytes.
+    #[must_use]
+    pub fn size(&self) -> usize {
+        const CONTAINER: usize = 8 << 10;
+        let configs = self.containers.iter().filter_map(|container| container.config.as_ref());
+        self.containers.len() * CONTAINER + configs.map(Config::size).sum::<usize>()
+    }
+
     /// A place in the workload's own object.
     #[must_use]
     pub fn place(&self, at: Pointer) -> Place {

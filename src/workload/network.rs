@@ -1,10 +1,16 @@
 //! The governing Service of a StatefulSet.
 
+use std::collections::BTreeMap;
+
 use serde_json::Value;
 
 use super::fact::Fact;
+use super::long_names::shorten_name;
 use super::needs::Needs;
 use crate::kubernetes::{Inventory, ObjectRef, Seen, json, list, member, text};
+
+/// Ports that are kept of those which stand in the way of a headless Service. One is enough for that.
+const MAX_PORTS: usize = 16;
 
 /// The governing Service of a StatefulSet.
 #[derive(Debug, Clone)]
@@ -66,13 +72,17 @@ fn read_service(reference: ObjectRef, found: &Value, workload: &Value) -> Servic
         mapped_ports: Vec::new(),
         unresolved_ports: Vec::new(),
     };
+    let named = read_named_ports(workload);
     for port in list(found, "/spec/ports") {
+        if service.mapped_ports.len() + service.unresolved_ports.len() == MAX_PORTS {
+            break;
+        }
         let Some(number) = member(port, "port").and_then(Value::as_i64) else { continue };
         match member(port, "targetPort") {
-            Some(Value::String(name)) if !name.is_empty() => match find_port(workload, name) {
+            Some(Value::String(name)) if !name.is_empty() => match named.get(name.as_str()).copied() {
                 Some(target) if target == number => {}
                 Some(target) => service.mapped_ports.push(format!("{number} -> {target}")),
-                None => service.unresolved_ports.push(name.clone()),
+                None => service.unresolved_ports.push(shorten_name(name)),
             },
             Some(Value::Number(target)) if target.as_i64().is_some_and(|target| target != number && target != 0) => {
                 service.mapped_ports.push(format!("{number} -> {target}"));
@@ -88,7 +98,7 @@ fn exposure(service: &Value) -> Option<String> {
     match text(service, "/spec/type") {
         "" | "ClusterIP" if list(service, "/spec/externalIPs").is_empty() => None,
         "" | "ClusterIP" => Some("has externalIPs".to_owned()),
-        name => Some(format!("is of type {name}")),
+        name => Some(format!("is of type {}", shorten_name(name))),
     }
 }
 
@@ -99,10 +109,10 @@ fn variable_in_use(service: &Value, workload: &Value) -> Option<String> {
     (ip != "None" && json::mentions(workload, &variable)).then(|| format!("gives its Pods ${variable}"))
 }
 
-/// The number of a named port of the Pod template.
-fn find_port(workload: &Value, name: &str) -> Option<i64> {
+/// The numbers of the ports of the Pod template, by name; the first of each name.
+fn read_named_ports(workload: &Value) -> BTreeMap<&str, i64> {
     let containers = list(workload, "/spec/template/spec/containers").iter();
     let containers = containers.chain(list(workload, "/spec/template/spec/initContainers"));
-    let mut ports = containers.flat_map(|container| list(container, "/ports"));
-    ports.find(|port| text(port, "/name") == name)?.get("containerPort")?.as_i64()
+    let ports = containers.flat_map(|container| list(container, "/ports"));
+    ports.rev().filter_map(|port| Some((text(port, "/name"), member(port, "containerPort")?.as_i64()?))).collect()
 }

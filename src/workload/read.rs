@@ -39,6 +39,8 @@ use crate::kubernetes::{
 
 /// Containers that are read of an object: no Pod of that size ever ran.
 const MAX_CONTAINERS: usize = 256;
+/// Servers and Sentinels that are judged of one Pod. Rules, fixes and messages work for each, and no budget counts that.
+const MAX_REDIS_CONTAINERS: usize = 16;
 
 impl Workload {
     /// Reads a StatefulSet, Deployment, DaemonSet or Pod, or a `ReplicaSet` or `ReplicationController` that nobody controls.
@@ -144,7 +146,8 @@ fn start_again<'a>(pod: &'a Pod<'a>, known: &Starts) -> Vec<Startup<'a>> {
 /// The reading of an object of this name whose containers start so, without its references.
 fn read_workload(pod: &Pod, name: ObjectRef, starts: Vec<Startup>) -> Reading {
     let is_too_large = declared_containers(pod).len() > starts.len();
-    let mut containers: Vec<StartedContainer> = starts.into_iter().map(StartedContainer::read).collect();
+    let mut found = 0;
+    let mut containers: Vec<_> = starts.into_iter().map(|start| StartedContainer::read(start, &mut found)).collect();
     // What comes behind these may be Redis.
     if let Some(last) = containers.last_mut().filter(|last| is_too_large && !last.role.is_redis()) {
         last.role = Role::Unknown;
@@ -166,7 +169,7 @@ fn read_workload(pod: &Pod, name: ObjectRef, starts: Vec<Startup>) -> Reading {
         template: pod.template_at.clone(),
         strategy: (name.kind == "Deployment").then(|| read_strategy(pod.object)),
         governing: read_governing_service(pod.object, pod.namespace, pod.inventory),
-        sentinels: find_sentinels(&name.name, &containers, number),
+        sentinels: find_sentinels(&name.name, &containers, number.filter(|_| found <= MAX_REDIS_CONTAINERS)),
         watched_by: None,
         disruption_budgets: read_disruption_budgets(pod, number),
         gitops: gitops_tool(pod.object),
@@ -205,8 +208,15 @@ fn declared_containers<'a>(pod: &Pod<'a>) -> Vec<(Pointer, &'a Value)> {
 }
 
 impl<'a> StartedContainer<'a> {
-    fn read(start: Startup<'a>) -> Self {
-        let role = detect_role(start.container, &start.process);
+    /// `found` counts the servers and Sentinels of its Pod.
+    fn read(mut start: Startup<'a>, found: &mut usize) -> Self {
+        let mut role = detect_role(start.container, &start.process);
+        *found += usize::from(role.is_redis());
+        if role.is_redis() && *found > MAX_REDIS_CONTAINERS {
+            role = Role::Unknown;
+            let needs = Needs::thing("a Pod with at most {} servers and Sentinels");
+            start.process.unseen = Some(needs.with(MAX_REDIS_CONTAINERS.to_string()));
+        }
         let read = role.is_redis().then(|| read_config(&start, role == Role::Sentinel));
         Self { start, role, read }
     }

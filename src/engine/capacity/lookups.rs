@@ -71,8 +71,8 @@ fn is_refused_by_quotas(request: &Request, workload: &Workload, inventory: &dyn 
         *raised.pointer_mut(at.as_str())? = Value::from(Quantity::of_bytes(limit).to_string());
         Some(raised)
     });
-    let raised: Vec<Value> = raised.collect();
-    !raised.is_empty()
+    let mut raised = raised.peekable();
+    raised.peek().is_some()
         && workload.redis_containers().all(|redis| redis.memory.limit_bytes().is_some())
-        && raised.iter().all(|raised| namespace.refusal(object, raised).is_some())
+        && raised.all(|raised| namespace.refusal(object, &raised).is_some())
 }

@@ -4,6 +4,8 @@
 //! and all Pods of this one with those that surge, each as large as it is or will be. What can't be seen holds nothing but
 //! what runs already.
 
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -25,6 +27,8 @@ pub(super) struct Namespace<'a> {
     stored: Option<&'a Value>,
     /// The other workloads.
     others: Vec<&'a Value>,
+    /// What these take of a quota's resource, once it was added up: each fix asks.
+    taken: RefCell<BTreeMap<(String, &'static str), u64>>,
 }
 
 impl<'a> Namespace<'a> {
@@ -55,7 +59,7 @@ impl<'a> Namespace<'a> {
                 others.extend(objects.filter(|object| ObjectRef::of(object) != *workload));
             }
         }
-        Some(Self { inventory, quotas, limit_ranges, unseen, stored, others })
+        Some(Self { inventory, quotas, limit_ranges, unseen, stored, others, taken: RefCell::default() })
     }
 
     /// Why Pods of the object `after` a fix might not be made, where those `before` it ask for less.
@@ -99,7 +103,8 @@ impl<'a> Namespace<'a> {
         let surge = count_surge(object, number);
         let at_once = number.saturating_add(surge);
         let each = running.map_or(0, |running| counted(&running, quota, bound)).max(counted(&pods, quota, bound));
-        let others = self.taken_by_others(quota, bound);
+        let key = (quota.name.clone(), bound.resource);
+        let others = *self.taken.borrow_mut().entry(key).or_insert_with(|| self.taken_by_others(quota, bound));
         if at_once.saturating_mul(each).saturating_add(others) <= bound.hard {
             return None;
         }

@@ -1,10 +1,12 @@
 //! What a finding quotes of other objects than the one under review. Who writes a workload may name a ConfigMap in it that he
 //! may not read: he hears where something is wrong there, and none of its text.
 
+use std::cell::Cell;
+
 use serde_json::Value;
 
 use crate::engine::request::review::Review;
-use crate::kubernetes::{Inventory, KindRole};
+use crate::kubernetes::{Inventory, KindRole, json};
 use crate::rules::Finding;
 use crate::workload::{Needs, Workload};
 
@@ -16,6 +18,8 @@ const SIGNS: [char; 9] = [' ', '/', '`', ',', ';', ':', '(', ')', '='];
 const MIN_WORD: usize = 5;
 /// Parts of a name that are looked for in the object.
 const MAX_PARTS: usize = 16;
+/// Bytes that are searched for one answer: a usual object a thousand times.
+const MAX_SEARCHED: usize = 64 << 20;
 /// The working directory of the official images, which no object has to name.
 const DATA: &str = "data";
 
@@ -23,6 +27,8 @@ const DATA: &str = "data";
 pub(crate) struct Quotes<'a> {
     own: &'a Value,
     has_foreign_text: bool,
+    /// How often the object may still be searched.
+    searches: Cell<usize>,
 }
 
 impl<'a> Quotes<'a> {
@@ -43,7 +49,14 @@ impl<'a> Quotes<'a> {
             lookup.kind().is_some_and(|kind| kind.role == KindRole::Configuration)
                 && inventory.look(lookup).found().is_some()
         });
-        Self { own, has_foreign_text }
+        Self { own, has_foreign_text, searches: Cell::new(MAX_SEARCHED / json::size(own)) }
+    }
+
+    /// Whether the object under review spells a word. After too many searches nothing counts as its own.
+    fn is_own(&self, word: &str) -> bool {
+        let left = self.searches.get();
+        self.searches.set(left.saturating_sub(1));
+        left > 0 && contains(self.own, word)
     }
 
     /// Takes out of a finding all that only other objects say. Numbers, and names of our own, stay.
@@ -56,7 +69,7 @@ impl<'a> Quotes<'a> {
             }
         }
         // Wherever it stands: a variable or a script may have it from elsewhere.
-        if let Some(quoted) = finding.quoted.take().filter(|quoted| !contains(self.own, quoted))
+        if let Some(quoted) = finding.quoted.take().filter(|quoted| !self.is_own(quoted))
             && let Some((before, after)) = finding.message.rsplit_once(&format!("{quoted}:"))
         {
             finding.message = format!("{before}{HIDDEN}:{after}");
@@ -80,7 +93,7 @@ impl<'a> Quotes<'a> {
 
     /// The same for whoever is told the subject too: it may be a word of a configuration.
     pub(crate) fn hide_with_subject(&self, finding: &mut Finding) {
-        if let Some(quoted) = finding.quoted.as_deref().filter(|quoted| !contains(self.own, quoted)) {
+        if let Some(quoted) = finding.quoted.as_deref().filter(|quoted| !self.is_own(quoted)) {
             finding.subject = finding.subject.replace(quoted, HIDDEN);
         }
         self.hide(finding);
@@ -99,7 +112,7 @@ impl<'a> Quotes<'a> {
             }
             end += part.len();
             let (word, so_far) = (part.trim_end_matches(SIGNS), name[..end].trim_matches(SIGNS));
-            let is_own = so_far == DATA || contains(self.own, if word.len() < MIN_WORD { so_far } else { word });
+            let is_own = so_far == DATA || self.is_own(if word.len() < MIN_WORD { so_far } else { word });
             shown.push_str(&if word.is_empty() || is_own { part.to_owned() } else { hide(part) });
         }
         shown
@@ -136,7 +149,7 @@ mod tests {
     #[test]
     fn what_a_fact_needs_keeps_our_words_and_loses_names() {
         let own = json!({"kind": "StatefulSet", "metadata": {"name": "cart"}});
-        let quotes = Quotes { own: &own, has_foreign_text: true };
+        let quotes = Quotes { own: &own, has_foreign_text: true, searches: Cell::new(usize::MAX) };
         let workload = ObjectRef::new("apps/v1", "StatefulSet", "shop", "cart");
         let identity =
             Identity { rule: UNKNOWN_FACT.into(), workload: workload.clone(), subject: "maxmemory_policy".to_owned() };
@@ -149,5 +162,11 @@ mod tests {
         let shown = "the text of /…/… after the value that maxmemory-policy gets at the start";
         assert_eq!(finding.message, format!("maxmemory-policy could not be seen: it needs {shown}"));
         assert_eq!(finding.needs.unwrap().to_string(), shown);
+    }
+
+    #[test]
+    fn after_too_many_searches_everything_is_hidden() {
+        let quotes = Quotes { own: &Value::from("backups"), has_foreign_text: true, searches: Cell::new(1) };
+        assert_eq!(["backups"; 2].map(|name| quotes.without_foreign(name)), ["backups", HIDDEN]);
     }
 }

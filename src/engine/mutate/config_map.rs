@@ -93,7 +93,7 @@ fn policy_lines(policy: &Policy, workload: &Workload, key: &str) -> Vec<Line> {
 fn maxmemory_line(policy: &Policy, review: &Review, stored: &Value, object: &Value) -> Option<(Line, Workload)> {
     let lines = patch::lines(stored);
     let [RelatedWorkload { object: reader, .. }] = review.related.as_slice() else { return None };
-    if lines.is_empty() && is_ready(reader) {
+    if review.has_unread || (lines.is_empty() && is_ready(reader)) {
         return None;
     }
     let without_lines = Layered::with(review.surroundings.inventory, Arc::new(object.clone()));

@@ -10,6 +10,9 @@ use crate::engine::verdict::Request;
 use crate::kubernetes::{Inventory, Kind, Layered, Lookup, ObjectRef, Seen, controller, json, list, member};
 use crate::workload::{Role, Surroundings, Workload};
 
+/// The memory of the workloads that one review judges, in bytes: a hundred usual ones.
+const MAX_BYTES: usize = 2 << 20;
+
 /// A Redis workload that the object under review belongs to.
 pub(crate) struct RelatedWorkload {
     /// Its model, with the object as it would be after this request.
@@ -66,24 +69,29 @@ fn reads_config_map(object: &Value, name: &str) -> bool {
     })
 }
 
-/// Those of the candidates that are Redis workloads and have to do with the object under review.
+/// Those of the candidates that are Redis workloads and have to do with the object under review, and whether some were not
+/// read since they take too much together.
 pub(crate) fn related(
     kind: RequestKind,
     request: &Request,
     surroundings: Surroundings,
     candidates: &[Arc<Value>],
-) -> Vec<RelatedWorkload> {
+) -> (Vec<RelatedWorkload>, bool) {
     let after = Layered::with(surroundings.inventory, Arc::clone(&request.object));
     let after = surroundings.with(&after);
     let own = Lookup::Object(ObjectRef::of(&request.object));
-    let mut related = Vec::new();
+    let (mut related, mut bytes) = (Vec::new(), 0);
     for object in candidates {
         let Some(workload) = after.read_workload(object) else { continue };
+        if bytes > MAX_BYTES || workload.is_cut_short {
+            return (related, true);
+        }
+        bytes += workload.size();
         if kind == RequestKind::Claim || workload.references.contains(&own) || hides_its_start(&workload, &after) {
             related.push(RelatedWorkload { workload, object: Arc::clone(object) });
         }
     }
-    related
+    (related, false)
 }
 
 /// Whether it takes a look at more objects to know what a workload runs, and so what it reads.

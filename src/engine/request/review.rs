@@ -33,6 +33,8 @@ pub(crate) struct Review<'a> {
     pub(crate) old: Option<Workload>,
     /// The workloads that a ConfigMap, Service or claim belongs to.
     pub(crate) related: Vec<RelatedWorkload>,
+    /// Whether more may belong to it, which could not be listed or were too many.
+    pub(crate) has_unread: bool,
     /// The controllers of a Pod, the nearest first.
     pub(crate) owners: Vec<ObjectRef>,
     /// What was there before.
@@ -74,7 +76,7 @@ impl<'a> Review<'a> {
                 review.old = review.read_old();
             }
         } else if let Some(candidates) = candidates {
-            review.related = related::related(review.kind, request, surroundings, candidates);
+            (review.related, review.has_unread) = related::related(review.kind, request, surroundings, candidates);
         }
         if review.kind == RequestKind::Child {
             review.owners = related::owners(request, &surroundings);
@@ -113,6 +115,7 @@ impl<'a> Review<'a> {
             new: None,
             old: None,
             related: Vec::new(),
+            has_unread: kind.is_judged_by_workloads(),
             owners: Vec::new(),
             lifecycle: past.lifecycle,
             past,

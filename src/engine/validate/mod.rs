@@ -32,6 +32,9 @@ use crate::policy::{Action, Exception, Policies, Policy, Target};
 use crate::rules::{Context, Door, Finding};
 use crate::workload::Workload;
 
+/// Findings that one denial lists.
+const MAX_DENIAL_LINES: usize = 50;
+
 pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
     let mut extra = Vec::new();
     let findings = match review.kind {
@@ -75,7 +78,24 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
     }
     let mut verdict = verdict(judged, extra, &review.request.target);
     verdict.audit_annotations.extend(left.map(|left| ("existing".to_owned(), left.clone())));
+    if review.has_unread {
+        tell_of_unread(policies, review, &mut verdict);
+    }
     verdict
+}
+
+/// Says that not all workloads around an object were judged. It comes first, since the last warnings may not fit.
+fn tell_of_unread(policies: &Policies, review: &Review, verdict: &mut Verdict) {
+    verdict.audit_annotations.insert("unchecked".to_owned(), "workloads".to_owned());
+    let policy = policies.of(&Target::namespace(&review.request.target.namespace));
+    // A claim or Service of which no workload is known is likely a stranger's.
+    let concerns_redis = review.kind == RequestKind::ConfigMap || !review.related.is_empty();
+    if concerns_redis && policies.mode(policy).cap() >= Action::Warn {
+        verdict
+            .warnings
+            .insert(0, "it was not checked with all workloads that may use it; run `plimsoll audit`".to_owned());
+        verdict.warnings = message::fit(std::mem::take(&mut verdict.warnings));
+    }
 }
 
 /// Whether a fix is left out for the sake of data that may be running.
@@ -92,7 +112,10 @@ fn forget_withheld(finding: &mut Finding) {
 fn verdict(judged: Vec<Judged>, extra: Vec<String>, target: &ObjectRef) -> Verdict {
     let counts = |judged: &&Judged| judged.suppressed_by.is_none();
     let of = |action: Action| judged.iter().filter(counts).filter(move |judged| judged.action == action);
-    let denied: Vec<String> = of(Action::Deny).map(|judged| message::denial_line(&judged.finding, target)).collect();
+    let listed = of(Action::Deny).take(MAX_DENIAL_LINES);
+    let mut denied: Vec<String> = listed.map(|judged| message::denial_line(&judged.finding, target)).collect();
+    let more = of(Action::Deny).count() - denied.len();
+    denied.extend((more > 0).then(|| format!("and {more} more")));
     let warned: Vec<&Finding> = of(Action::Warn).map(|judged| &judged.finding).collect();
     let mut warnings = message::warnings(&warned, target);
     warnings.extend(extra);

@@ -10,10 +10,15 @@ use serde_json::{Value, json};
 use super::directive::Directive;
 use super::list::insert;
 use super::tail::{Form, Tail};
-use crate::kubernetes::Pointer;
+use crate::kubernetes::{Pointer, text};
 use crate::patch::container_path;
 use crate::patch::edit::{self, TreeError};
 use crate::workload::{OVERLAY_ANNOTATION, OVERLAY_FOLDER, Overlay, Workload, is_overlay_volume, overlay_volume_name};
+
+/// Lines of the winning file that may be ours. Anybody can write more into its annotation.
+const MAX_LINES: usize = 16;
+/// Volumes whose name is compared with ours: a long one takes a hash.
+const MAX_HASHED: usize = 16;
 
 /// Ends the winning file in a directive, in an overlay that is made where there is none. Returns whether that changed
 /// anything.
@@ -55,7 +60,7 @@ fn new_text(overlay: &Overlay, directive: Directive) -> String {
 fn with_line(text: &str, directive: Directive) -> String {
     let lines = text.split_once('\n').map_or("", |(_, lines)| lines);
     let mut names = vec![directive];
-    for line in lines.lines() {
+    for line in lines.lines().rev().take(MAX_LINES) {
         let name = line.split_once(' ').map_or(line, |(name, _)| name);
         names.push(Directive { name, value: "" });
     }
@@ -168,8 +173,7 @@ fn remove(object: &mut Value, mount: &Pointer) {
     };
     let volumes = template.join("spec/volumes");
     let Some(list) = volumes.find(object).and_then(Value::as_array) else { return };
-    let names = list.iter().filter_map(|volume| volume.get("name")?.as_str());
-    let Some(theirs) = names.into_iter().find(|name| overlay_volume_name(name) == ours).map(str::to_owned) else {
+    let Some(theirs) = find_users_volume(list, &ours).map(str::to_owned) else {
         return;
     };
     if let Some(index) = position(list, &ours) {
@@ -210,8 +214,15 @@ fn is_mounted(spec: &Value, volume: &Value) -> bool {
 fn is_swapped(object: &Value, mount: &Pointer) -> bool {
     let name = mount.key("name").find(object).and_then(Value::as_str).unwrap_or_default();
     let volumes = container_path::template(object).join("spec/volumes").find(object).and_then(Value::as_array);
-    let mut names = volumes.into_iter().flatten().filter_map(|volume| volume.get("name")?.as_str());
-    names.any(|user| overlay_volume_name(user) == name)
+    volumes.is_some_and(|volumes| find_users_volume(volumes, name).is_some())
+}
+
+/// The name of the volume in whose place ours stands. Ours begins as that does.
+fn find_users_volume<'a>(volumes: &'a [Value], ours: &str) -> Option<&'a str> {
+    const KEPT: usize = 32;
+    let names = volumes.iter().map(|volume| text(volume, "/name"));
+    let alike = names.filter(|name| ours.starts_with(name.get(..KEPT).unwrap_or(name)));
+    alike.take(MAX_HASHED).find(|name| overlay_volume_name(name) == ours)
 }
 
 fn annotation_at(object: &Value) -> Pointer {

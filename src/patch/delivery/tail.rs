@@ -3,6 +3,9 @@
 
 use super::directive::Directive;
 
+/// Bytes at the end of a text in which a directive is sought. Our directives are short, and the text may have a million.
+const MAX_BYTES: usize = 1024;
+
 /// How directives are written one behind the other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Form {
@@ -90,10 +93,8 @@ impl Form {
 
     /// The last directive of a text, and what stands before it.
     fn split_last(self, text: &str) -> Option<(&str, Directive<'_>)> {
-        let start = match self {
-            Self::Words => last_option(text)?,
-            Self::Lines => text.strip_suffix('\n')?.rfind('\n').map_or(0, |end| end + 1),
-        };
+        let mut starts = (0..text.len()).rev().take(MAX_BYTES);
+        let start = starts.find(|start| self.begins_at(text.as_bytes(), *start))?;
         let (before, last) = text.split_at_checked(start)?;
         let (before, last) = match self {
             Self::Words => (before.trim_end(), last.strip_prefix("--")?),
@@ -102,17 +103,15 @@ impl Form {
         let (name, value) = last.split_once(' ')?;
         Some((before, Directive { name, value }))
     }
-}
 
-/// Where the last word starts that is an option.
-fn last_option(text: &str) -> Option<usize> {
-    for (index, _) in text.rmatch_indices("--") {
-        let before = text.get(..index)?;
-        if before.is_empty() || before.ends_with(' ') {
-            return Some(index);
+    /// Whether an option or a line begins at this byte of a text.
+    fn begins_at(self, text: &[u8], start: usize) -> bool {
+        let (before, rest) = text.split_at(start);
+        match self {
+            Self::Words => rest.starts_with(b"--") && matches!(before, [] | [.., b' ']),
+            Self::Lines => matches!(before, [] | [.., b'\n']),
         }
     }
-    None
 }
 
 #[cfg(test)]

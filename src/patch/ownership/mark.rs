@@ -22,6 +22,9 @@ pub const ANNOTATION: &str = "plimsoll.dev/applied";
 const VERSION: u64 = 1;
 /// The memory of a mark that is read: some 200 values. Anybody can write one, and a review's budget counts it as a mere text.
 const MAX_TREE_BYTES: usize = 256 << 10;
+/// Directives of a mark that is read, and of one container in it. An update compares each with all others of its container.
+const MAX_DIRECTIVES: usize = 64;
+const MAX_OF_CONTAINER: usize = 8;
 
 /// The member that holds no value of ours, but what held at the last rollouts.
 const RECORD: &str = "revisions";
@@ -74,7 +77,15 @@ impl Mark {
     #[must_use]
     pub fn of(object: &Value) -> Self {
         let members = read_members(object).unwrap_or_default();
-        Self { entries: members.into_iter().filter_map(|(key, value)| parse_entry(&key, value)).collect() }
+        let mark = Self { entries: members.into_iter().filter_map(|(key, value)| parse_entry(&key, value)).collect() };
+        if mark.has_too_many_directives() { Self::default() } else { mark }
+    }
+
+    fn has_too_many_directives(&self) -> bool {
+        let directives = self.entries.iter().filter(|(_, entry)| entry.is_directive());
+        let containers: Vec<&String> = directives.map(|(key, _)| &key.container).collect();
+        containers.len() > MAX_DIRECTIVES
+            || containers.chunk_by(PartialEq::eq).any(|of_one| of_one.len() > MAX_OF_CONTAINER)
     }
 
     /// Writes the mark into an object, or takes it out where nothing is ours. The record in it stays.

@@ -42,9 +42,9 @@ impl Record {
     /// The record in an object's mark, as far as it can be read.
     #[must_use]
     pub fn of(object: &Value) -> Option<Self> {
-        let member = read_record(object)?;
+        let member = read_record(object).filter(|member| member.to_string().len() <= MAX_BYTES)?;
         let seen = member.get("seen")?.as_array()?;
-        let revisions = seen.iter().filter_map(Revision::parse).collect();
+        let revisions = seen.iter().take(MAX_REVISIONS).filter_map(Revision::parse).collect();
         Some(Self { template: member.get("template")?.as_str()?.to_owned(), revisions })
     }
 

@@ -38,6 +38,15 @@ pub struct Config {
 }
 
 impl Config {
+    /// About how much memory it takes with the findings of its problems, in bytes.
+    pub(crate) fn size(&self) -> usize {
+        const WORD: usize = 128;
+        const PROBLEM: usize = 2 << 10;
+        let lines = self.directives.ways.iter().flat_map(|way| &way.loaded.applied);
+        let words: usize = lines.flat_map(|line| &line.words).map(|word| WORD + word.bytes().len()).sum();
+        words + self.problems.iter().map(|problem| PROBLEM + problem.message.len()).sum::<usize>()
+    }
+
     /// The effective value of a directive as redis.conf would write it (`768mb`, `allkeys-lru`), with the place that it
     /// comes from; unset where nobody writes it. An alias is as good as the name. A password reads `(redacted)`.
     #[must_use]

@@ -34,6 +34,14 @@ impl FlagsVariable {
 /// The value of a variable: the text of the file that the variable `file` names, else its own. Nothing where the manifest
 /// gives neither.
 pub(super) fn read_variable(start: &Startup, files: &WayFiles, name: &str, file: Option<&str>) -> Option<Text> {
+    /// The memory of a text that is split into words of one letter, for each of its bytes.
+    const SPLIT: usize = 64;
+    let value = find_value(start, files, name, file)?;
+    let meter = files.world.meter();
+    Some(if meter.lend(SPLIT * value.size()) { value } else { Text::any(Needs::Budget) })
+}
+
+fn find_value(start: &Startup, files: &WayFiles, name: &str, file: Option<&str>) -> Option<Text> {
     let environment = &start.environment;
     // A Secret that can't be seen is taken to set passwords, and not where a file of options is.
     let Some(file) = file.filter(|file| environment.contains_key(file)) else { return environment.given(name) };

@@ -2,8 +2,12 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, Pointer, text, words};
+use crate::kubernetes::{ObjectRef, Pointer, list, text};
+use crate::workload::long_names::shorten_name;
 use crate::workload::resources::Amount;
+
+/// There are four access modes. Of a list that repeats them over and over none is read.
+const MAX_MODES: usize = 8;
 
 /// What is claimed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,13 +28,19 @@ impl Claim {
         let storage_at = at.join("resources/requests/storage");
         let got = got.and_then(|got| Amount::read(got, storage_at.clone()));
         let asked = spec.pointer("/resources/requests/storage").and_then(|asked| Amount::read(asked, storage_at));
+        let modes = Some(list(spec, "/accessModes")).filter(|modes| modes.len() <= MAX_MODES).unwrap_or_default();
         let class = text(spec, "/storageClassName");
         Self {
             object,
             // Of two that are equal the last is taken: as it was written.
             storage: got.into_iter().chain(asked).max_by_key(|amount| amount.bytes),
-            access_modes: words(spec, "/accessModes").into_iter().filter(|mode| !mode.is_empty()).collect(),
-            storage_class: (!class.is_empty()).then(|| class.to_owned()),
+            access_modes: modes
+                .iter()
+                .filter_map(Value::as_str)
+                .filter(|mode| !mode.is_empty())
+                .map(shorten_name)
+                .collect(),
+            storage_class: (!class.is_empty()).then(|| shorten_name(class)),
         }
     }
 

@@ -209,6 +209,12 @@ fn objects() -> Vec<Attack> {
         .into();
     let fields = json!({"command": ["sh", "/c/s0.sh"], "volumeMounts": [{"name": "cfg", "mountPath": "/c"}], "livenessProbe": {"exec": {"command": ["sh", "/c/s0.sh"]}}});
     attacks.push(with_container("5,000 scripts that name each other", fields, vec![config_map("cfg", &scripts)]));
+    let fields = json!({"image": "bitnami/redis:7.4", "envFrom": [{"configMapRef": {"name": "cfg"}}]});
+    let policy = config_map("cfg", &json!({"REDIS_RDB_POLICY": "a ".repeat(450_000)}));
+    attacks.push(with_container("a variable that an image splits into words", fields, vec![policy]));
+    let mut files = small.clone();
+    files["a"] = json!(format!("include /c/*/{}", "x".repeat(100_000)));
+    attacks.push(configured("5,000 matches with a long path behind each", &files));
     attacks.push(with_container("100,000 arguments", json!({"args": vec!["a"; 100_000]}), Vec::new()));
     let options: Vec<String> = (0..20_000).map(|at| format!("--no-such-{at}")).collect();
     attacks.push(with_container("20,000 unknown options", json!({"args": options}), Vec::new()));

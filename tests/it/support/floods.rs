@@ -34,10 +34,10 @@ pub(crate) fn set_in(namespace: &str, container: &Value) -> Bytes {
     review(namespace, &set.to_string())
 }
 
-/// The review of an update of an exception whose new and stored spec are lists of so many numbers.
+/// The review of an update of a policy whose new and stored spec are lists of so many numbers.
 fn update_policy(new: usize, stored: usize) -> Bytes {
     let [new, stored] = [new, stored].map(|count| format!(r#"{{"spec":[{}0]}}"#, "0,".repeat(count)));
-    let kind = r#"{"group":"plimsoll.dev","version":"v1alpha1","kind":"RedisPolicyException"}"#;
+    let kind = r#"{"group":"plimsoll.dev","version":"v1alpha1","kind":"RedisPolicy"}"#;
     let head = format!(r#""uid":"u","kind":{kind},"namespace":"{TENANT}","operation":"UPDATE""#);
     wrap_request(&format!(r#"{head},"object":{new},"oldObject":{stored}"#))
 }

@@ -52,7 +52,7 @@ const OF_POD: [Growth; 12] = [
     ("a long name", |parts| parts.set["metadata"]["name"] = json!("a".repeat(LONG))),
     ("a long Service name", |parts| parts.set["spec"]["serviceName"] = json!("a".repeat(LONG))),
     ("a mark", |parts| {
-        let entries = (0..150).map(|at| (name("redis/d", at), json!({"via": "args", "set": "1"})));
+        let entries = (0..64).map(|at| (format!("p{}/d{at}", at / 8), json!({"via": "args", "set": "1"})));
         let mark = entries.chain([("v".to_owned(), json!(1))]).collect::<Value>().to_string();
         parts.set["metadata"]["annotations"] = json!({"plimsoll.dev/applied": mark});
     }),
@@ -81,7 +81,11 @@ const OF_POD: [Growth; 12] = [
     ("replicas", |parts| parts.set["spec"]["replicas"] = json!(1_000_000)),
 ];
 
-const OF_FILES: [Growth; 4] = [
+const OF_FILES: [Growth; 6] = [
+    ("a long pattern", |parts| parts.files["a"] = json!(format!("include /c/*[{}]", "b".repeat(LONG)))),
+    ("a long path behind a pattern", |parts| {
+        parts.files["a"] = json!(format!("include /c/*{}", "/x".repeat(LONG / 2)))
+    }),
     ("scripts", |parts| {
         let mut files = keys(MANY * 8, ".sh", "sh s1.sh");
         files["a"] = parts.files["a"].take();

@@ -1,0 +1,97 @@
+//! Rules, fixes and messages work for each server, workload and value of a mark. Each of these has a bound, and what is past it
+//! is said.
+
+use std::sync::Arc;
+
+use plimsoll::engine::{Hook, Verdict};
+use plimsoll::kubernetes::{Quantity, Seen, Snapshot};
+use plimsoll::patch::Mark;
+use plimsoll::workload::Workload;
+use serde_json::{Value, json};
+
+use crate::support::namespace::Namespace;
+use crate::support::statefulset::{config_map, in_namespace, statefulset};
+
+const UNCHECKED: &str = "it was not checked with all workloads";
+
+/// A workload of so many servers without a maxmemory.
+fn servers(count: usize) -> Value {
+    let mut set = statefulset("a").namespace("shop").args(&[]).build();
+    let containers = &mut set["spec"]["template"]["spec"]["containers"];
+    let mut all = vec![containers[0].clone(); count];
+    for (at, server) in all.iter_mut().enumerate() {
+        server["name"] = json!(format!("r{at}"));
+    }
+    *containers = all.into();
+    set
+}
+
+/// The verdict on a ConfigMap that gets a wrong line, beside these workloads.
+fn break_config_map(workloads: &Seen<Vec<Arc<Value>>>) -> Verdict {
+    let mut namespace = Namespace::with_only("production", &["config-not-accepted"]);
+    namespace.snapshot.insert_workloads("shop", workloads);
+    let [old, new] = ["port 1", "port none"].map(|text| Arc::new(in_namespace(config_map("conf", text), "shop")));
+    namespace.decide(Hook::Validate, &Namespace::request(&new, Some(&old)))
+}
+
+fn readers(count: usize) -> Seen<Vec<Arc<Value>>> {
+    let sets = (0..count).map(|at| statefulset(&format!("s{at}")).namespace("shop").args(&["/conf/redis.conf"]));
+    let source = json!({"configMap": {"name": "conf"}});
+    Seen::Found(sets.map(|set| Arc::new(set.volume("conf", "/conf", source.clone()).build())).collect())
+}
+
+#[test]
+fn servers_past_the_bound_are_unknown_and_the_others_stay_fixed() {
+    let mut namespace = Namespace::with_only("baseline", &["maxmemory-missing"]);
+    let (stored, _) = namespace.apply(&servers(20), None);
+    assert_eq!(Mark::of(&stored).entries.len(), 16);
+    assert_eq!(namespace.apply(&servers(20), Some(&stored)).0, stored);
+    let model = Workload::read(&stored, &Snapshot::new()).unwrap().to_json().to_string();
+    assert!(model.contains("a Pod with at most 16 servers"), "{model}");
+}
+
+#[test]
+fn workloads_that_were_not_read_are_told_of() {
+    let is_told = |verdict: &Verdict| verdict.warnings.iter().any(|warning| warning.starts_with(UNCHECKED));
+    assert!(!is_told(&break_config_map(&readers(100))));
+    assert!(is_told(&break_config_map(&Seen::Unknown("an answer".to_owned()))));
+    let crowded = break_config_map(&readers(1000));
+    assert!(is_told(&crowded) && crowded.audit_annotations.contains_key("unchecked"));
+    assert!((100..500).contains(&crowded.judged.len()), "{}", crowded.judged.len());
+}
+
+#[test]
+fn a_denial_lists_the_first_findings() {
+    let mut namespace = Namespace::with_only("production", &["config-not-accepted"]);
+    let options: Vec<String> = (0..60).flat_map(|at| [format!("--no{at}"), "1".to_owned()]).collect();
+    let set = statefulset("a").namespace("shop").image("redis:7.0.15").container("args", json!(options)).build();
+    let denial = namespace.apply(&set, None).1.denial.unwrap();
+    assert!(denial.ends_with("\nand 10 more"), "{denial}");
+}
+
+#[test]
+fn a_mark_with_more_than_we_write_is_none() {
+    for (containers, each, read) in [(8, 8, 64), (1, 9, 0), (65, 1, 0)] {
+        let mut mark = json!({"v": 1});
+        for at in 0..containers * each {
+            mark[format!("r{}/d{at}", at % containers)] = json!({"via": "args", "set": "1"});
+        }
+        let object = json!({"metadata": {"annotations": {"plimsoll.dev/applied": mark.to_string()}}});
+        assert_eq!(Mark::of(&object).entries.len(), read, "{containers} of {each}");
+    }
+}
+
+#[test]
+fn no_mark_is_written_that_could_not_be_read() {
+    let mut set = servers(1);
+    let server = &mut set["spec"]["template"]["spec"]["containers"][0];
+    (server["name"], server["resources"]["requests"]["memory"]) = (json!("a".repeat(70_000)), json!("1Mi"));
+    let mut namespace = Namespace::with_only("baseline", &["memory-request-below-limit"]);
+    let verdict = namespace.decide(Hook::Mutate, &Namespace::request(&Arc::new(set), None));
+    assert!(verdict.patch.is_empty() && verdict.unsettled);
+}
+
+#[test]
+fn a_long_quantity_is_none() {
+    assert!(Quantity::parse(&format!("{}1Gi", "0".repeat(200))).is_err());
+}
