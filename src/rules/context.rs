@@ -144,7 +144,7 @@ pub struct OwnedValue {
     pub path: String,
     /// For a maxmemory: what we set, and the limit that it was derived from, both in bytes.
     pub maxmemory: Option<(u64, u64)>,
-    /// Whether it does not stand: a directive that waits until nobody else says anything.
+    /// Whether the object lacks it: a directive that waits until nobody else says anything.
     pub is_waiting: bool,
 }
 

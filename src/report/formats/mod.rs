@@ -9,6 +9,7 @@ mod junit;
 mod markdown;
 mod sarif;
 
+use std::collections::HashSet;
 use std::io;
 
 use clap::ValueEnum;
@@ -119,9 +120,11 @@ impl Difference<'_> {
 
     /// The later report with only the findings that are new or worse.
     fn report_added(&self) -> SavedReport {
-        let SavedReport { workloads, summary, time, unread, .. } = self.new;
-        let added =
-            SavedReport::of_findings(self.added().cloned().collect(), workloads.clone(), summary.objects, *time);
+        let SavedReport { summary, time, unread, .. } = self.new;
+        // Of the other workloads a format would say that nothing was found.
+        let named: HashSet<_> = self.added().map(|finding| &finding.workload).collect();
+        let workloads = self.new.workloads.iter().filter(|saved| named.contains(&saved.object)).cloned().collect();
+        let added = SavedReport::of_findings(self.added().cloned().collect(), workloads, summary.objects, *time);
         SavedReport { unread: unread.clone(), ..added }
     }
 }

@@ -141,6 +141,7 @@ fn more(workload: &Workload, added: u64) -> String {
     let replicas = workload.replicas.value().copied();
     let all = size::rounded_up(added.saturating_mul(replicas.unwrap_or(1)));
     match replicas {
+        Some(0) => format!("{} more to schedule for each replica", size::rounded_up(added)),
         None | Some(1) => format!("{all} more to schedule"),
         Some(replicas) => format!("{all} more to schedule over {replicas} replicas"),
     }

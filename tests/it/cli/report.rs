@@ -174,7 +174,7 @@ fn lists_of_a_difference_hold_only_what_is_new() {
     let two = save(folder.path(), "two", &[unbounded("a").build(), headless_service("b"), unbounded("b").build()]);
     for format in ["gitlab", "junit", "csv"] {
         let out = plimsoll(&["report", "diff", &one, &two, "-o", format]).out;
-        assert!(out.contains(RULES[0]) && !out.contains(RULES[1]), "{format}: {out}");
+        assert!(out.contains(RULES[0]) && !out.contains(RULES[1]) && !out.contains("nothing found"), "{format}: {out}");
     }
     assert!(plimsoll(&["report", "diff", &one, &two, "-o", "html"]).out.contains("Over time"));
 }
