@@ -69,7 +69,11 @@ pub(crate) fn ask_knowing(
     };
     let mut fetch = |lookup: &Lookup| inventory.answer(lookup);
     let known = WorkloadCache::default();
-    let mutation = Resolution::new(policies.clone(), Hook::Mutate, request.clone(), Snapshot::new());
+    let mut seen = Snapshot::new();
+    if let Some(budget) = inventory.budget() {
+        seen.draw_on(budget.clone()); // It is a part of the review that asks.
+    }
+    let mutation = Resolution::new(policies.clone(), Hook::Mutate, request.clone(), seen);
     let mut mutation = mutation.knowing(known.clone());
     for lookup in references {
         mutation.record(lookup.clone(), fetch(lookup));

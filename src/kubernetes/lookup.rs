@@ -17,6 +17,12 @@ pub enum Lookup {
 }
 
 impl Lookup {
+    /// About how much memory it takes with what is said of its answer, in bytes.
+    pub(crate) fn size(&self) -> usize {
+        let name = if let Self::Object(object) = self { object.name.len() } else { 0 };
+        2 * (size_of::<Self>() + self.namespace().len() + name)
+    }
+
     /// The namespace that it looks into.
     #[must_use]
     pub fn namespace(&self) -> &str {

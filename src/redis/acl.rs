@@ -1,21 +1,22 @@
 //! `user` directives, as far as a wrong one keeps a server from starting.
 
+use std::collections::BTreeSet;
+
 use super::line::split_line;
 
 /// The users that are declared.
 #[derive(Debug, Default)]
 pub(crate) struct Users {
-    names: Vec<Vec<u8>>,
+    names: BTreeSet<Vec<u8>>,
 }
 
 impl Users {
     /// Takes a `user` line; the text says what is wrong with it. Passwords are never quoted.
     pub(crate) fn user(&mut self, words: &[Vec<u8>]) -> Result<(), String> {
         let (name, rules) = words.split_first().ok_or("it takes a name")?;
-        if self.names.contains(name) {
+        if !self.names.insert(name.clone()) {
             return Err("a user is declared once only".to_owned());
         }
-        self.names.push(name.clone());
         let mut all_keys = false;
         let mut all_channels = false;
         for rule in merged(rules)? {

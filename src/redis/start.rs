@@ -87,11 +87,11 @@ fn users(loaded: &Loaded, files: &dyn Files) -> Option<Problem> {
     }
     let path = aclfile.words.first()?.text()?;
     match files.read(path) {
-        FileSeen::Text(text) => {
+        FileSeen::Text(text) if files.take_room(4 * text.len()) => {
             let message = acl::check_file(&text).err()?;
             Some(problem(Some(aclfile), format!("aclfile: {message}")))
         }
         FileSeen::Missing => Some(problem(Some(aclfile), "aclfile: there is no such file".to_owned())),
-        FileSeen::Folder | FileSeen::Unknown => None,
+        FileSeen::Text(_) | FileSeen::Folder | FileSeen::Unknown => None,
     }
 }

@@ -19,6 +19,8 @@ fn holds_long_name(field: &str, value: &Value) -> bool {
     match value {
         Value::String(text) => text.len() > MAX_BYTES && is_name(field),
         Value::Array(items) => items.iter().any(|item| holds_long_name(field, item)),
+        // The path of a probe is a URL, which nobody reads here.
+        Value::Object(_) if field == "httpGet" => false,
         Value::Object(fields) => fields.iter().any(|(field, value)| holds_long_name(field, value)),
         Value::Null | Value::Bool(_) | Value::Number(_) => false,
     }

@@ -72,9 +72,10 @@ impl Workload {
     /// About how much memory it takes with its findings, in bytes.
     #[must_use]
     pub fn size(&self) -> usize {
-        const CONTAINER: usize = 8 << 10;
+        const SERVER: usize = 8 << 10;
         let configs = self.containers.iter().filter_map(|container| container.config.as_ref());
-        self.containers.len() * CONTAINER + configs.map(Config::size).sum::<usize>()
+        let servers: usize = configs.map(|config| SERVER + config.size()).sum();
+        servers + 2 * size_of_val(&*self.containers) + self.references.iter().map(Lookup::size).sum::<usize>()
     }
 
     /// A place in the workload's own object.

@@ -77,7 +77,8 @@ impl ModelCache {
         for lookup in source.asked {
             let seen = inventory.answer(&lookup);
             let objects = if let Seen::Found(objects) = &seen { objects.as_slice() } else { &[] };
-            let Some(after) = objects.iter().try_fold(left, |left, object| json::left_after(object, left)) else {
+            let Some(before) = left.checked_sub(lookup.size()) else { return };
+            let Some(after) = objects.iter().try_fold(before, |left, object| json::left_after(object, left)) else {
                 return;
             };
             left = after;
@@ -85,8 +86,9 @@ impl ModelCache {
         }
         let Some(left) = json::left_after(object, left) else { return };
         let starts = source.starts.filter(|starts| starts.bytes <= left);
+        let model_bytes = if let Reading::Workload(workload) = reading { workload.size() } else { 0 };
         let bytes = (MAX_MODEL_BYTES - left) * SHARE_OF_MODEL
-            + source.config_bytes
+            + source.config_bytes.max(model_bytes)
             + starts.as_ref().map_or(0, |starts| starts.bytes);
         let name = ObjectRef::of(object);
         let models = self.lock().models_of(&name);
@@ -235,5 +237,13 @@ mod tests {
         let known = ModelCache::default();
         let _ = Surroundings::new(&with_config(&"hz 1\n".repeat(2000)), &known).read(&set("a", "1Gi"));
         assert!(known.lock().bytes > 200_000, "{}", known.lock().bytes);
+    }
+
+    #[test]
+    fn containers_count_however_little_is_written_of_them() {
+        let (known, mut object) = (ModelCache::default(), set("a", "1Gi"));
+        object["spec"]["template"]["spec"]["containers"].as_array_mut().unwrap().resize(250, json!({}));
+        let _ = Surroundings::new(&Snapshot::new(), &known).read(&object);
+        assert!(known.lock().bytes > 250 * size_of::<crate::workload::Container>(), "{}", known.lock().bytes);
     }
 }

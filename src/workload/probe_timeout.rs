@@ -5,7 +5,9 @@ use super::start::base_name;
 use crate::kubernetes::Pointer;
 
 /// Bytes of a command that is searched for a time limit. No budget counts this, and it is done again after each fix.
-const MAX_BYTES: usize = 4096;
+const MAX_BYTES: usize = 64 << 10;
+/// Time limits in it that are compared: each takes a copy of the command.
+const MAX_LIMITS: usize = 16;
 
 /// The time limit inside a probe's command.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -50,7 +52,7 @@ pub(super) fn find_inner_timeout(command: &[String], at: &Pointer) -> Inner {
         return Inner::Unread;
     }
     let mut shortest: Option<InnerTimeout> = None;
-    let mut is_unread = false;
+    let (mut is_unread, mut limits) = (false, 0);
     for (index, token) in tokens.iter().enumerate().filter(|(_, token)| token.is_command) {
         let behind = tokens.get(index + 1..).unwrap_or_default();
         let limit = match base_name(token.text) {
@@ -58,6 +60,10 @@ pub(super) fn find_inner_timeout(command: &[String], at: &Pointer) -> Inner {
             script if script.starts_with("ping_") && script.ends_with(".sh") => behind.first(),
             _ => continue,
         };
+        limits += 1;
+        if limits > MAX_LIMITS {
+            return Inner::Unread;
+        }
         match limit.filter(|limit| !limit.is_command).and_then(|limit| limit.read_timeout(command, at)) {
             None => is_unread = true,
             Some(limit) if limit.seconds == 0 => {} // It turns the limit off.

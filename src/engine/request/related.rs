@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::kind::RequestKind;
 use crate::engine::verdict::Request;
 use crate::kubernetes::{Inventory, Kind, Layered, Lookup, ObjectRef, Seen, controller, json, list, member};
-use crate::workload::{Role, Surroundings, Workload};
+use crate::workload::{Needs, Role, Surroundings, Workload};
 
 /// The memory of the workloads that one review judges, in bytes: a hundred usual ones.
 const MAX_BYTES: usize = 2 << 20;
@@ -70,7 +70,7 @@ fn reads_config_map(object: &Value, name: &str) -> bool {
 }
 
 /// Those of the candidates that are Redis workloads and have to do with the object under review, and whether some were not
-/// read since they take too much together.
+/// read since they take too much, alone or together.
 pub(crate) fn related(
     kind: RequestKind,
     request: &Request,
@@ -80,18 +80,19 @@ pub(crate) fn related(
     let after = Layered::with(surroundings.inventory, Arc::clone(&request.object));
     let after = surroundings.with(&after);
     let own = Lookup::Object(ObjectRef::of(&request.object));
-    let (mut related, mut bytes) = (Vec::new(), 0);
+    let (mut related, mut bytes, mut has_unread) = (Vec::new(), 0, false);
     for object in candidates {
         let Some(workload) = after.read_workload(object) else { continue };
         if bytes > MAX_BYTES || workload.is_cut_short {
             return (related, true);
         }
         bytes += workload.size();
+        has_unread |= workload.unknown.iter().any(|unknown| unknown.needs == Needs::Budget);
         if kind == RequestKind::Claim || workload.references.contains(&own) || hides_its_start(&workload, &after) {
             related.push(RelatedWorkload { workload, object: Arc::clone(object) });
         }
     }
-    (related, false)
+    (related, has_unread)
 }
 
 /// Whether it takes a look at more objects to know what a workload runs, and so what it reads.

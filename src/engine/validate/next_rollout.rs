@@ -9,7 +9,7 @@ use crate::engine::request::related::RelatedWorkload;
 use crate::engine::request::review::Review;
 use crate::engine::simulate::ask;
 use crate::engine::verdict::Judged;
-use crate::kubernetes::{Layered, ObjectRef};
+use crate::kubernetes::{Layered, ObjectRef, json};
 use crate::policy::{Action, Policies};
 
 /// What `kubectl rollout restart` changes.
@@ -17,6 +17,8 @@ const RESTARTED: &str = "kubectl.kubernetes.io/restartedAt";
 
 /// A ConfigMap may be read by a thousand workloads: more than this are not asked about.
 const MAX_WORKLOADS: usize = 8;
+/// The memory of one of them, in bytes. It is copied a dozen times, and the review drew memory for its own object only.
+const MAX_BYTES: usize = 256 << 10;
 
 /// A warning for each workload with findings that its next rollout does not pass by.
 pub(crate) fn warn_of_next_rollouts(policies: &Policies, review: &Review, judged: &[Judged]) -> Vec<String> {
@@ -26,7 +28,7 @@ pub(crate) fn warn_of_next_rollouts(policies: &Policies, review: &Review, judged
     for RelatedWorkload { workload, object } in &review.related {
         let news = judged.iter().filter(|judged| judged.finding.workload == workload.object && is_told(judged));
         let rules: BTreeSet<&str> = news.map(|judged| judged.finding.rule.as_str()).collect();
-        if rules.is_empty() {
+        if rules.is_empty() || json::left_after(object, MAX_BYTES).is_none() {
             continue;
         }
         asked += 1;

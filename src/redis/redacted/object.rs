@@ -96,12 +96,14 @@ fn end_of_name(line: &str, at: usize) -> usize {
 }
 
 fn redact_url(text: &str) -> String {
-    let Some((before, rest)) = text.split_once("://") else { return text.to_owned() };
-    let host = rest.find(['/', ' ', '\'', '"']).unwrap_or(rest.len());
-    match rest.get(..host).and_then(|authority| authority.rfind('@')) {
-        Some(at) => format!("{before}://{HIDDEN}{}", rest.get(at..).map(redact_url).unwrap_or_default()),
-        None => format!("{before}://{}", redact_url(rest)),
+    let (mut redacted, mut left) = (String::new(), text);
+    while let Some((before, rest)) = left.split_once("://") {
+        let host = rest.find(['/', ' ', '\'', '"']).unwrap_or(rest.len());
+        let user_ends = rest[..host].rfind('@');
+        redacted.extend([before, "://", user_ends.map_or("", |_| HIDDEN)]);
+        left = &rest[user_ends.unwrap_or(0)..];
     }
+    redacted + left
 }
 
 #[cfg(test)]
@@ -149,5 +151,10 @@ mod tests {
             "replicas": 2,
         });
         assert_eq!(redact_value(&plain), plain);
+    }
+
+    #[test]
+    fn any_number_of_urls_fits_the_stack() {
+        assert!(!redact_url(&"redis://:pw@a/".repeat(100_000)).contains("pw"));
     }
 }

@@ -56,16 +56,25 @@ pub(crate) struct Process {
 }
 
 impl Process {
-    /// The memory that it takes, in bytes: command lines and written files.
+    /// The memory that it takes, in bytes: command lines, paths and written files.
     pub(crate) fn size(&self) -> usize {
-        let ways = self.ways.iter().map(|way| way.argv.iter().map(String::len).sum::<usize>() + way.files.size());
-        self.argv.iter().map(String::len).sum::<usize>() + ways.sum::<usize>()
+        let ways = self.ways.iter().map(|way| {
+            let spoiled = way.spoiled.iter().flat_map(|(path, who)| [path, who]);
+            let texts = way.argv.iter().chain(&way.directory).chain(&way.input).chain(spoiled);
+            size_of::<Way>() + measure(texts) + way.files.size()
+        });
+        size_of::<Self>() + measure(self.argv.iter().chain(&self.runs).chain(&self.searched)) + ways.sum::<usize>()
     }
 
     /// Whether every way to start that was found starts a Sentinel.
     pub(crate) fn starts_sentinel(&self) -> bool {
         self.scripted && !self.ways.is_empty() && self.ways.iter().all(Way::is_sentinel)
     }
+}
+
+/// The memory of texts, in bytes.
+fn measure<'a>(texts: impl Iterator<Item = &'a String>) -> usize {
+    texts.map(|text| json::NODE_BYTES + text.len()).sum()
 }
 
 /// Where words stand in a manifest: in its `command` and `args`, one behind the other.

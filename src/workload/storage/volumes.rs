@@ -64,7 +64,8 @@ impl Volumes<'_> {
             return Some(VolumeSource::Claim(name.to_owned(), self.find_claim(name)));
         }
         if let Some(ephemeral) = source_of(volume, "ephemeral") {
-            let index = self.start.pod.volumes.iter().position(|(volume, _)| *volume == name)?;
+            let index =
+                list(self.start.pod.template, "/spec/volumes").iter().position(|one| std::ptr::eq(one, volume))?;
             let at = self.start.pod.template_at.join("spec/volumes").key(index);
             let spec = ephemeral.pointer("/volumeClaimTemplate/spec").unwrap_or(&Value::Null);
             let claim = Claim::read(own_ref(), &at.join("ephemeral/volumeClaimTemplate/spec"), spec, None);

@@ -95,3 +95,13 @@ fn no_mark_is_written_that_could_not_be_read() {
 fn a_long_quantity_is_none() {
     assert!(Quantity::parse(&format!("{}1Gi", "0".repeat(200))).is_err());
 }
+
+#[test]
+fn long_probes_hide_nothing() {
+    let script = format!("timeout 1 redis-cli ping # {}", "x".repeat(5000));
+    let set = statefulset("a").args(&["--maxmemory", "9gb"]);
+    let set = set.container("livenessProbe", json!({"exec": {"command": ["sh", "-c", script]}}));
+    let set = set.container("readinessProbe", json!({"httpGet": {"port": 80, "path": "/a".repeat(600)}})).build();
+    let server = Workload::read(&set, &Snapshot::new()).unwrap().containers.remove(0);
+    assert!(server.config.unwrap().maxmemory.is_known() && server.probes.liveness.unwrap().inner.is_some());
+}

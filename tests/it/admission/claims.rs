@@ -165,3 +165,13 @@ fn a_workload_is_judged_by_the_claim_that_is_stored() {
         Request { subresource: Some("scale".to_owned()), ..Namespace::request(&Arc::new(scaled), Some(&stored)) };
     assert_eq!(namespace.decide(Hook::Validate, &request).warnings, [""; 0]);
 }
+
+#[test]
+fn an_ephemeral_claim_is_found_where_it_is_written() {
+    let spec = json!({"resources": {"requests": {"storage": "1Mi"}}});
+    let set = statefulset("a").args(&["--maxmemory", "512mb", "--appendonly", "yes"]);
+    let set = set.volume("tmp", "/tmp", json!({"emptyDir": {}}));
+    let set = set.volume("data", "/data", json!({"ephemeral": {"volumeClaimTemplate": {"spec": spec}}})).build();
+    let judged = Namespace::with_only("production", &["volume-too-small"]).judge(&set);
+    assert_eq!(judged[0].finding.at.at.find(&set), Some(&json!("1Mi")));
+}

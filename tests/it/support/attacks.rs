@@ -76,7 +76,7 @@ pub(crate) fn honest() -> Attack {
 
 /// Each attack that is known.
 pub(crate) fn attacks() -> Vec<Attack> {
-    [growing_scripts(), looping_scripts(), files(), objects()].concat()
+    [growing_scripts(), looping_scripts(), tools(), files(), objects()].concat()
 }
 
 /// Scripts that are long, or make much of little.
@@ -174,6 +174,29 @@ fn looping_scripts() -> Vec<Attack> {
     ]
 }
 
+/// Tools that make much of a long text, `$a`, or that are given a long program.
+fn tools() -> Vec<Attack> {
+    let with_text = |name, line: &str| scripted(name, &format!("a={}\n{line}\nredis-server", "a".repeat(20_000)));
+    let often = |line: String| format!("for i in `seq 200`; do {line}; done");
+    vec![
+        with_text("sed with a long replacement", "echo $a | sed s/a/$a/g"),
+        with_text(
+            "awk that prints a line 12,000 times",
+            &format!("echo $a | awk '{{print {}}}'", "$0 ".repeat(12_000)),
+        ),
+        with_text(
+            "sed with 1,500 expressions",
+            &often(format!("echo a | sed -E '{}'", "s/(.{30}){9}//;".repeat(1500))),
+        ),
+        with_text("cut with 15,000 ranges", &often(format!("echo $a | cut -c {}1", "1,".repeat(15_000)))),
+        with_text("a long working directory", "mkdir -p /tmp/$a; cd /tmp/$a; ls `seq 3000`"),
+        with_text(
+            "a replacement in 512 pieces",
+            &format!("x=,,,,,,,,,,`hostname`; {}y=${{x//,/$a}}", "x=$x$x; ".repeat(9)),
+        ),
+    ]
+}
+
 /// Configurations that take long to read.
 fn files() -> Vec<Attack> {
     vec![
@@ -186,6 +209,10 @@ fn files() -> Vec<Attack> {
         configured(
             "20,000 Sentinels' directives",
             &json!({"a": lines(20_000, |at| format!("sentinel monitor m{at} h 1 2"))}),
+        ),
+        configured(
+            "an ACL file of 45,000 users",
+            &json!({"a": "aclfile /c/b", "b": lines(45_000, |at| format!("user u{at}"))}),
         ),
         configured("20,000 users", &json!({"a": lines(20_000, |at| format!("user u{at} on nopass ~* +@all"))})),
     ]

@@ -38,12 +38,12 @@ const OF_SERVER: [Growth; 14] = [
         parts.server["livenessProbe"] = json!({"exec": {"command": ["sh", "-c", "config ".repeat(LONG / 7)]}});
     }),
     ("a probe with timeouts", |parts| {
-        let script = "timeout 1 redis-cli ping;".repeat(LONG / 25);
+        let script = "timeout 1 redis-cli ping;".repeat(MANY * 4);
         parts.server["readinessProbe"] = json!({"exec": {"command": ["sh", "-c", script]}});
     }),
     ("reads", |parts| run_first(parts, "for i in $(seq 200); do cat /c/$i /c/* /data/$i > /data/f$i; done")),
     ("ways to start", |parts| {
-        run_first(parts, "for i in $(seq 30); do [ -e $A$i ] && exec redis-server /c/a --hz $i; done")
+        run_first(parts, "for i in $(seq 30); do [ -e $A$i ] && exec redis-server /c/a --hz $i; done");
     }),
     ("a long image", |parts| parts.server["image"] = json!(format!("{}redis:7.4", "a/".repeat(LONG / 2)))),
 ];
@@ -68,7 +68,7 @@ const OF_POD: [Growth; 12] = [
     ("clients", |parts| add(&mut parts.pod["containers"], 100, |at| container(&name("c", at), "redis-cli $A"))),
     ("init containers", |parts| add(&mut parts.pod["initContainers"], 16, |at| container(&name("i", at), "ls /c/*"))),
     ("volumes", |parts| {
-        add(&mut parts.pod["volumes"], MANY, |at| json!({"name": name("v", at), "configMap": {"name": "cfg"}}))
+        add(&mut parts.pod["volumes"], MANY, |at| json!({"name": name("v", at), "configMap": {"name": "cfg"}}));
     }),
     ("items", |parts| {
         let item = |at| json!({"key": "a", "path": if at + 1 == MANY { "a".to_owned() } else { name("", at) }});
@@ -76,7 +76,7 @@ const OF_POD: [Growth; 12] = [
     }),
     ("annotations", |parts| parts.set["spec"]["template"]["metadata"]["annotations"] = keys(MANY * 3, "", "v")),
     ("claims", |parts| {
-        add(&mut parts.set["spec"]["volumeClaimTemplates"], MANY, |at| json!({"metadata": {"name": name("v", at)}}))
+        add(&mut parts.set["spec"]["volumeClaimTemplates"], MANY, |at| json!({"metadata": {"name": name("v", at)}}));
     }),
     ("replicas", |parts| parts.set["spec"]["replicas"] = json!(1_000_000)),
 ];
@@ -84,7 +84,7 @@ const OF_POD: [Growth; 12] = [
 const OF_FILES: [Growth; 6] = [
     ("a long pattern", |parts| parts.files["a"] = json!(format!("include /c/*[{}]", "b".repeat(LONG)))),
     ("a long path behind a pattern", |parts| {
-        parts.files["a"] = json!(format!("include /c/*{}", "/x".repeat(LONG / 2)))
+        parts.files["a"] = json!(format!("include /c/*{}", "/x".repeat(LONG / 2)));
     }),
     ("scripts", |parts| {
         let mut files = keys(MANY * 8, ".sh", "sh s1.sh");

@@ -193,7 +193,8 @@ fn replace(pattern: &Pattern, value: &Text, place: ReplacePlace, with: &Text) ->
         return pattern.replace(value, place, with);
     };
     let can_hold = |piece: &Piece| matches!(piece, Piece::Unknown(unknown) if unknown.shape.may_hold(letter));
-    if place != ReplacePlace::All || value.pieces().iter().any(can_hold) {
+    let may_outgrow = value.size().saturating_mul(with.size()) > MAX_OUTPUT;
+    if may_outgrow || place != ReplacePlace::All || value.pieces().iter().any(can_hold) {
         return pattern.replace(value, place, with);
     }
     let mut replaced = Text::default();
@@ -241,7 +242,7 @@ fn cut(text: &str, offset: i64, length: Option<Option<i64>>) -> Option<String> {
         None => size,
         Some(None) => return None,
         Some(Some(length)) if length < 0 => size + length,
-        Some(Some(length)) => (start + length).min(size),
+        Some(Some(length)) => start.saturating_add(length).min(size),
     };
     if end < start {
         return None;

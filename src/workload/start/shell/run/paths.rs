@@ -13,6 +13,9 @@ pub(super) enum Path {
     Unknown(Needs),
 }
 
+/// Bytes of a working directory that is followed: it is copied for each relative path.
+const MAX_DIRECTORY: usize = 1024;
+
 /// The absolute path that a word names.
 pub(super) fn absolute(text: &Text, state: &State) -> Path {
     let Some(known) = text.known() else {
@@ -21,8 +24,10 @@ pub(super) fn absolute(text: &Text, state: &State) -> Path {
     };
     match (&state.directory, known.starts_with('/')) {
         (_, true) => Path::Known(normalise(known).into_owned()),
-        (Some(directory), false) => Path::Known(normalise(&format!("{directory}/{known}")).into_owned()),
-        (None, false) => Path::Unknown(Needs::thing("the working directory, where {} is").with(known)),
+        (Some(directory), false) if directory.len() <= MAX_DIRECTORY => {
+            Path::Known(normalise(&format!("{directory}/{known}")).into_owned())
+        }
+        (_, false) => Path::Unknown(Needs::thing("the working directory, where {} is").with(known)),
     }
 }
 

@@ -37,6 +37,9 @@ impl Interpreter<'_> {
             return;
         }
         for word in call.arguments() {
+            if self.is_exhausted() {
+                return;
+            }
             if let Path::Known(path) = absolute(word, state) {
                 self.note(&path);
                 self.outcome.searched.insert(path);

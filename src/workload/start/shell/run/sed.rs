@@ -4,7 +4,6 @@ use super::call::Call;
 use super::content::Content;
 use super::interpreter::Interpreter;
 use super::paths::{Path, absolute};
-use super::spending::WORK_OF_SEARCH;
 use super::state::{State, Status};
 use super::world::Seen;
 use crate::workload::needs::Needs;
@@ -13,8 +12,7 @@ use crate::workload::start::shell::tools::sed::{Program, SedCall};
 
 impl Interpreter<'_> {
     pub(super) fn run_sed(&mut self, call: &Call, mut state: State) -> State {
-        self.world.meter().work(WORK_OF_SEARCH);
-        let Some(sed) = SedCall::read(call.arguments()) else {
+        let Some(sed) = Some(call.arguments()).filter(|words| self.compile(words)).and_then(SedCall::read) else {
             // Which of its words are files is not known.
             return self.forget_words("sed", call, state);
         };
@@ -99,7 +97,7 @@ impl Interpreter<'_> {
             self.forget_file(&path, &Needs::thing("replace_in_file"), &mut state);
             return state;
         };
-        self.world.meter().work(WORK_OF_SEARCH);
+        self.compile(call.arguments());
         let path = path.clone();
         // The images have GNU's sed, where `\s` is a blank.
         let pattern = pattern.replace("\\s", "[[:space:]]");

@@ -2,12 +2,14 @@
 
 use super::interpreter::Interpreter;
 use super::state::State;
-use crate::workload::start::shell::text::Text;
+use crate::workload::start::shell::text::{Piece, Text};
 use crate::workload::start::shell::tools::symbols::Symbol;
 
 /// Work of a search whatever it goes through, and how often a hard one looks at each byte.
-pub(super) const WORK_OF_SEARCH: usize = 20_000;
+const WORK_OF_SEARCH: usize = 20_000;
 const HARD_SEARCH: usize = 64;
+/// Work of a byte of a tool's words, and of one of its expressions on one line.
+const WORK_OF_STEP: usize = 32;
 
 impl Interpreter<'_> {
     /// Whether its budget is used up: nothing is known then.
@@ -36,7 +38,16 @@ impl Interpreter<'_> {
         // Alternatives and repeated groups are followed all at once.
         let is_hard = |word: &Text| word.known_start().contains(['|', '{', ')']);
         let rounds = if words.iter().any(is_hard) { HARD_SEARCH } else { 1 };
-        self.world.meter().work(WORK_OF_SEARCH + rounds * text.size()) && self.read_through([text])
+        let steps = (words.len() + count_expressions(words)) * count_bytes(text, b"\n");
+        self.compile(words)
+            && self.world.meter().work(WORK_OF_STEP * steps + rounds * text.size())
+            && self.read_through([text])
+    }
+
+    /// Takes the work of reading the expressions in the words of a tool; whether the budget has room for it.
+    pub(super) fn compile(&self, words: &[Text]) -> bool {
+        let bytes: usize = words.iter().map(Text::size).sum();
+        self.world.meter().work(WORK_OF_SEARCH * count_expressions(words) + WORK_OF_STEP * bytes)
     }
 
     /// A second path from here.
@@ -57,4 +68,18 @@ impl Interpreter<'_> {
     pub(super) fn join_all(&self, paths: Vec<State>) -> Option<State> {
         paths.into_iter().rev().fold(None, |end, one| self.join(Some(one), end))
     }
+}
+
+/// About how many expressions the words of a tool hold. A counted repetition takes as long as one more.
+fn count_expressions(words: &[Text]) -> usize {
+    1 + words.len() / 4 + words.iter().map(|word| count_bytes(word, b";\n{")).sum::<usize>()
+}
+
+/// How often any of these bytes stands in what is known of a text.
+fn count_bytes(text: &Text, wanted: &[u8]) -> usize {
+    let counts = text.pieces().iter().map(|piece| match piece {
+        Piece::Known(known) => known.bytes().filter(|byte| wanted.contains(byte)).count(),
+        Piece::Unknown(_) => 0,
+    });
+    counts.sum()
 }

@@ -88,9 +88,8 @@ impl Program {
         let mut output = Text::default();
         let mut size = 0;
         for (index, line) in lines_of(input).iter().enumerate() {
-            // An item may be the whole line.
-            size += (line.text.size() + 1) * self.items.len().max(1);
-            if size > 16 * MAX_OUTPUT {
+            size += self.measure_printed(&line.text);
+            if size > 4 * MAX_OUTPUT {
                 return None;
             }
             match self.guard.holds(line, index + 1) {
@@ -110,6 +109,16 @@ impl Program {
             }
         }
         Some(output)
+    }
+
+    /// The most bytes that are printed for a line: a field may be all of it.
+    fn measure_printed(&self, line: &Text) -> usize {
+        let whole = line.size() + 1;
+        let sizes = self.items.iter().flatten().map(|item| match item {
+            Item::Literal(text) => text.len() + 1,
+            Item::Field(_) | Item::LastField => whole,
+        });
+        sizes.sum::<usize>().max(whole)
     }
 
     fn print(&self, output: &mut Text, line: &Text, needs: &Needs) {

@@ -8,6 +8,9 @@ use crate::workload::start::shell::tools::filtered::Filtered;
 use crate::workload::start::shell::tools::lines::{Line, is_one_line, lines_of};
 use crate::workload::start::shell::tools::unseen::unseen;
 
+/// Each character of a text is compared with all ranges.
+const MAX_RANGES: usize = 16;
+
 fn read(arguments: &[Text]) -> Option<Options> {
     Options::read(arguments, "sn", "dfcb", None)
 }
@@ -57,7 +60,7 @@ fn read_ranges(list: &str) -> Option<Ranges> {
             Some((first, "")) => (number(first)?, usize::MAX),
             Some((first, last)) => (number(first)?, number(last)?),
         };
-        if first == 0 || first > last {
+        if first == 0 || first > last || ranges.len() == MAX_RANGES {
             return None;
         }
         ranges.push((first, last));

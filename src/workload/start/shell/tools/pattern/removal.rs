@@ -63,6 +63,8 @@ impl Pattern {
             // Since bash 5.2 an `&` there is what was matched.
             _ if with.may_hold('&') || with.may_hold('\\') => None,
             (_, Some(literal)) if literal.is_empty() => None,
+            // Each known piece is bounded by itself, and there may be hundreds.
+            (None, _) if place == ReplacePlace::All && text.size().saturating_mul(with.size()) > MAX_OUTPUT => None,
             (Some(_), Some(literal)) => Some(replace_in_pieces(&literal, text, place, with)),
             (Some(known), _) => self.replace_in(known, place, with),
             (_, Some(literal)) if self.is_apart_from(text, place) => {

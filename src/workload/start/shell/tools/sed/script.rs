@@ -8,6 +8,7 @@ use crate::workload::start::shell::tools::symbols::{Symbol, symbols_of, text_of}
 
 /// The longest script that is read, in symbols, and the deepest nesting of groups.
 const MAX_LENGTH: usize = 1 << 15;
+const MAX_COMMANDS: usize = 64;
 const MAX_DEPTH: usize = 8;
 
 /// The commands of a script, and whether an unknown piece of it may make it a mistake.
@@ -42,6 +43,7 @@ impl Reader<'_> {
                 Some('#') => {
                     self.line()?;
                 }
+                _ if self.count >= MAX_COMMANDS => return None,
                 _ => commands.push(self.command()?),
             }
         }

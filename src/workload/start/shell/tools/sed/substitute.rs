@@ -3,6 +3,7 @@
 use crate::workload::needs::Needs;
 use crate::workload::start::shell::text::{Piece, Shape, Text, Unknown};
 use crate::workload::start::shell::tools::regex::{Found, Match, Regex};
+use crate::workload::start::shell::tools::unseen::MAX_OUTPUT;
 
 /// How often one substitution may look at a line, on an average.
 const MAX_ROUNDS: usize = 8;
@@ -89,6 +90,7 @@ impl Substitution {
         let (mut from, mut copied, mut count, mut steps) = (0, 0, 0, 0_usize);
         let mut is_changed = false;
         let mut last_end = None;
+        let mut room = MAX_OUTPUT;
         while from <= line.len() {
             let found = match self.regex.find_at(line, from) {
                 Found::Nowhere => break,
@@ -106,6 +108,7 @@ impl Substitution {
                 count += 1;
                 if count >= self.which {
                     output.push_str(line.get(copied..start)?);
+                    room = room.checked_sub(self.measure_replacement(end - start))?;
                     self.push_replacement(&mut output, line, &found)?;
                     copied = end;
                     is_changed = true;
@@ -119,6 +122,16 @@ impl Substitution {
         }
         output.push_str(line.get(copied..)?);
         Some(Replaced { text: output, is_changed })
+    }
+
+    /// The most bytes that replace a match of this length, and one for each part.
+    fn measure_replacement(&self, matched: usize) -> usize {
+        let sizes = self.replacement.iter().map(|part| match part {
+            Part::Known(known) => known.len(),
+            Part::Unknown(_) => size_of::<Piece>(),
+            Part::Whole | Part::Group(_) => matched,
+        });
+        self.replacement.len() + sizes.sum::<usize>()
     }
 
     fn push_replacement(&self, output: &mut Text, line: &str, found: &Match) -> Option<()> {
