@@ -173,6 +173,10 @@ pub(crate) fn reads_beside(world: &ContainerWorld, path: &str) -> Option<&'stati
         if said.iter().any(|word| names(word)) || scripts_behind(pod, &said).iter().any(|(_, script)| names(script)) {
             return Some(name);
         }
+        // The configuration may be known by now, so a search that the budget ended must not count as one that found nothing.
+        if pod.meter.is_spent() && !list(world.mounts.container, command).is_empty() {
+            return Some(name);
+        }
     }
     None
 }

@@ -105,3 +105,20 @@ fn long_probes_hide_nothing() {
     let server = Workload::read(&set, &Snapshot::new()).unwrap().containers.remove(0);
     assert!(server.config.unwrap().maxmemory.is_known() && server.probes.liveness.unwrap().inner.is_some());
 }
+
+#[test]
+fn no_overlay_is_made_where_a_hook_was_not_searched_to_its_end() {
+    let mut files = in_namespace(config_map("conf", "port 6379"), "shop");
+    for at in 0..500 {
+        files["data"][format!("s{at}.sh")] = json!(":");
+    }
+    let mut namespace = Namespace::with_only("baseline", &["maxmemory-missing"]);
+    namespace.snapshot.insert_object(Arc::new(files));
+    for (bytes, is_fixed) in [(1, true), (60_000, false)] {
+        let hook = json!({"preStop": {"exec": {"command": ["echo", "x".repeat(bytes)]}}});
+        let set = statefulset("a").namespace("shop").args(&[]).container("lifecycle", hook);
+        let set = set.command(&["sh", "-c", "set -e\nexec redis-server /conf/redis.conf"]);
+        let set = set.volume("conf", "/conf", json!({"configMap": {"name": "conf"}})).build();
+        assert_eq!(!Mark::of(&namespace.apply(&set, None).0).entries.is_empty(), is_fixed, "{bytes}");
+    }
+}
