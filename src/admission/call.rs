@@ -15,7 +15,9 @@ use super::lookup_memory::LookupMemory;
 use super::memory::{Claim, MemoryBudget, NoRoom};
 use super::metrics::Metrics;
 use super::no_verdict::{NoVerdict, Unanswered};
-use super::policy_review::{decide_unparsed, is_policy_object, policy_review_verdict, read_changed_policy};
+use super::policy_review::{
+    decide_unparsed, is_policy_object, policy_review_verdict, read_changed_policy, refuse_large_exception,
+};
 use super::queue::NamespaceQueues;
 use super::request::{Scale, has_long_name, may_concern_redis, read_request};
 use crate::engine::{Hook, Request, Resolution, Step, Verdict, WorkloadCache};
@@ -108,6 +110,9 @@ impl Call<'_> {
         let Some(object) = self.parse(|| read_changed_policy(self.request)).await? else {
             return Ok(Verdict::default());
         };
+        if let Some(verdict) = refuse_large_exception(&object) {
+            return Ok(verdict);
+        }
         let policies = self.policies.clone();
         self.compute(move || policies.review(&object)).await.map(policy_review_verdict)
     }

@@ -9,10 +9,10 @@ use crate::policy::{GROUP, Reviewed};
 
 /// Errors of a policy that one denial lists; more of them are mostly one error repeated.
 const MAX_LISTED: usize = 50;
-/// Bytes of an exception, which tenants may write: each wrong word in it takes a search for the right one.
-const MAX_EXCEPTION_BYTES: usize = 16 * 1024;
-/// Bytes of a policy.
+/// Bytes of a policy or an exception.
 const MAX_POLICY_BYTES: usize = 256 * 1024;
+/// Bytes of the spec of an exception, which tenants may write: each wrong word in it takes a search for the right one.
+const MAX_EXCEPTION_BYTES: usize = 16 * 1024;
 
 pub(crate) fn is_policy_object(request: &AdmissionRequest<'_>) -> bool {
     request.object.is_some() && &*request.kind.group == GROUP
@@ -25,9 +25,8 @@ pub(crate) fn decide_unparsed(hook: Hook, request: &AdmissionRequest<'_>) -> Opt
     if hook == Hook::Mutate || !is_applied || is_status {
         return Some(Verdict::default());
     }
-    let most = if &*request.kind.kind == "RedisPolicy" { MAX_POLICY_BYTES } else { MAX_EXCEPTION_BYTES };
-    if request.object.is_some_and(|raw| raw.get().len() > most) {
-        let denial = Some(format!("a {} takes at most {most} bytes", &*request.kind.kind));
+    if request.object.is_some_and(|raw| raw.get().len() > MAX_POLICY_BYTES) {
+        let denial = Some(format!("a {} takes at most {MAX_POLICY_BYTES} bytes", &*request.kind.kind));
         return Some(Verdict { denial, ..Verdict::default() });
     }
     None
@@ -39,6 +38,15 @@ pub(crate) fn read_changed_policy(request: &AdmissionRequest<'_>) -> Result<Opti
     // A stored object, valid or not, must not keep anybody from labelling or deleting it.
     let is_same = old.is_some_and(|old| old.get("spec") == object.get("spec"));
     Ok((!is_same && !is_being_deleted(&object)).then_some(object))
+}
+
+/// The denial of an exception whose spec is too large to be reviewed.
+pub(crate) fn refuse_large_exception(object: &Value) -> Option<Verdict> {
+    if object["kind"] != "RedisPolicyException" || object["spec"].to_string().len() <= MAX_EXCEPTION_BYTES {
+        return None;
+    }
+    let denial = Some(format!("the spec of a RedisPolicyException takes at most {MAX_EXCEPTION_BYTES} bytes"));
+    Some(Verdict { denial, ..Verdict::default() })
 }
 
 /// A denial with a line for each error in the policy.

@@ -226,4 +226,24 @@ mod tests {
         let answer: Value = serde_json::from_slice(&answer.unwrap()).unwrap();
         assert_eq!(answer["response"]["allowed"], false, "{answer}");
     }
+
+    #[tokio::test]
+    async fn a_large_exception_is_refused_only_where_its_spec_changes() {
+        let kind = json!({"group": "plimsoll.dev", "version": "v1alpha1", "kind": "RedisPolicyException"});
+        let large = json!({"kind": "RedisPolicyException", "spec": {"reason": "a".repeat(20_000)}});
+        let created = applied(Hook::Validate, json!({"kind": kind, "object": large}), json!({}), None).await;
+        assert!(created.to_string().contains("at most 16384 bytes"), "{created}");
+        let update = json!({"kind": kind, "object": large, "oldObject": large, "operation": "UPDATE"});
+        assert_eq!(applied(Hook::Validate, update, json!({}), None).await["allowed"], true);
+    }
+
+    #[tokio::test]
+    async fn an_object_with_a_name_that_none_can_have_is_not_read() {
+        let kind = json!({"group": "apps", "version": "v1", "kind": "StatefulSet"});
+        let name = "redis".repeat(300);
+        for object in [json!({"metadata": {"name": name}}), json!({"spec": {"serviceName": name}})] {
+            let answer = applied(Hook::Mutate, json!({"kind": kind, "object": object}), json!({}), None).await;
+            assert!(answer.to_string().contains("takes more memory than one review may"), "{answer}");
+        }
+    }
 }
