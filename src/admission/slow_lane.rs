@@ -1,7 +1,7 @@
 //! Connections that are new, or whose last request was refused, are served one at a time.
 //!
 //! A review is woken a dozen times, and each time it waits for all tasks that are ready. Hundreds of connections that flood the
-//! port would all be ready. In the lane only one of them is, and the connection of an API server does not wait there.
+//! port would all be ready. In the lane only one of them is, and an API server's waits there only after a refusal.
 
 use std::pin::pin;
 use std::task::Poll;

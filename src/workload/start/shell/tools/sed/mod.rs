@@ -250,6 +250,7 @@ mod tests {
 
     #[test]
     fn says_which_programs_may_write_other_files() {
+        assert!(read(&[&format!("{}w /data/a", "p;".repeat(100))]).may_write_others, "behind what is read");
         for script in ["w file", "s/a/b/w file", "s/a/b/gw file", "/a/{N;W file\n}", "1e date", "s/a/date/e"] {
             assert!(read(&["-n", script]).may_write_others, "{script}");
         }

@@ -6,7 +6,7 @@ use crate::workload::start::shell::text::{Shape, Text, Unknown};
 use crate::workload::start::shell::tools::regex::{Regex, Syntax};
 use crate::workload::start::shell::tools::symbols::{Symbol, symbols_of, text_of};
 
-/// The longest script that is read, in symbols, and the deepest nesting of groups.
+/// The longest script that is read, in symbols and in commands, and the deepest nesting of groups.
 const MAX_LENGTH: usize = 1 << 15;
 const MAX_COMMANDS: usize = 64;
 const MAX_DEPTH: usize = 8;
