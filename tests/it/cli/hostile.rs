@@ -42,6 +42,38 @@ fn ten_thousand_containers() {
     );
 }
 
+/// The fields of a workload that get a value of a wrong type.
+const PATHS: &[&str] = &[
+    "",
+    "/kind",
+    "/metadata",
+    "/metadata/annotations",
+    "/metadata/ownerReferences",
+    "/metadata/name",
+    "/metadata/namespace",
+    "/spec",
+    "/spec/replicas",
+    "/spec/serviceName",
+    "/spec/selector",
+    "/spec/template",
+    "/spec/template/spec",
+    "/spec/template/spec/volumes",
+    "/spec/template/spec/containers",
+    "/spec/template/spec/containers/0",
+    "/spec/template/spec/containers/0/name",
+    "/spec/template/spec/containers/0/image",
+    "/spec/template/spec/containers/0/args",
+    "/spec/template/spec/containers/0/env",
+    "/spec/template/spec/containers/0/resources",
+    "/spec/template/spec/containers/0/resources/limits",
+    "/spec/template/spec/containers/0/resources/limits/memory",
+    "/spec/template/spec/containers/0/livenessProbe",
+    "/spec/template/spec/containers/0/livenessProbe/exec/command",
+    "/spec/template/spec/containers/0/livenessProbe/timeoutSeconds",
+    "/spec/template/spec/containers/0/volumeMounts",
+    "/spec/template/spec/volumes/0/configMap",
+];
+
 #[test]
 fn absurd_types_everywhere() {
     let absurd = [
@@ -53,36 +85,6 @@ fn absurd_types_everywhere() {
         json!([null, "x", 1]),
         json!({"a": {}}),
         json!(true),
-    ];
-    let paths = [
-        "",
-        "/kind",
-        "/metadata",
-        "/metadata/annotations",
-        "/metadata/ownerReferences",
-        "/metadata/name",
-        "/metadata/namespace",
-        "/spec",
-        "/spec/replicas",
-        "/spec/serviceName",
-        "/spec/selector",
-        "/spec/template",
-        "/spec/template/spec",
-        "/spec/template/spec/volumes",
-        "/spec/template/spec/containers",
-        "/spec/template/spec/containers/0",
-        "/spec/template/spec/containers/0/name",
-        "/spec/template/spec/containers/0/image",
-        "/spec/template/spec/containers/0/args",
-        "/spec/template/spec/containers/0/env",
-        "/spec/template/spec/containers/0/resources",
-        "/spec/template/spec/containers/0/resources/limits",
-        "/spec/template/spec/containers/0/resources/limits/memory",
-        "/spec/template/spec/containers/0/livenessProbe",
-        "/spec/template/spec/containers/0/livenessProbe/exec/command",
-        "/spec/template/spec/containers/0/livenessProbe/timeoutSeconds",
-        "/spec/template/spec/containers/0/volumeMounts",
-        "/spec/template/spec/volumes/0/configMap",
     ];
     let sane = json!({
         "apiVersion": "apps/v1", "kind": "StatefulSet",
@@ -98,7 +100,7 @@ fn absurd_types_everywhere() {
         }}},
     });
     let mut all = Vec::new();
-    for path in paths {
+    for path in PATHS {
         for value in &absurd {
             let mut object = sane.clone();
             *object.pointer_mut(path).unwrap() = value.clone();

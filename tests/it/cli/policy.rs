@@ -181,16 +181,18 @@ fn policy_test_says_what_does_not_come_out() {
     assert!(stdout.contains("StatefulSet payments/ledger: expect.yaml does not say"), "{stdout}");
 }
 
+/// Runs `policy test` on a folder, which is called `DIR` in the errors.
+fn test_folder(folder: &tempfile::TempDir) -> (i32, String, String) {
+    let (code, stdout, stderr) = run(&mut plimsoll(&["policy", "test", folder.path().to_str().unwrap()]));
+    (code, stdout, stderr.replace(folder.path().to_str().unwrap(), "DIR"))
+}
+
 #[test]
 fn what_is_expected_is_checked_as_policies_are() {
     let folder = folder_of_ledger(&["evicting"]);
     let case = folder.path().join("cases/evicting");
     fs::remove_file(case.join("expect.yaml")).unwrap();
-    let from = |name: &str| fs::read_to_string(fixtures().join(name)).unwrap();
-    let test = || {
-        let (code, stdout, stderr) = run(&mut plimsoll(&["policy", "test", folder.path().to_str().unwrap()]));
-        (code, stdout, stderr.replace(folder.path().to_str().unwrap(), "DIR"))
-    };
+    let test = || test_folder(&folder);
     let wrong = |expected: &str, message: &str| {
         fs::write(case.join("expect.yaml"), expected).unwrap();
         assert_eq!(test(), (2, String::new(), format!("plimsoll: {message}\n")), "{expected}");
@@ -233,7 +235,15 @@ fn what_is_expected_is_checked_as_policies_are() {
             "{at}:5:3: workloads[1]: StatefulSet payments/ledger is listed twice; write one entry with all that is expected"
         ),
     );
+}
+
+#[test]
+fn a_case_holds_one_file_of_expectations_and_notes_what_is_not_updated() {
+    let folder = folder_of_ledger(&["evicting"]);
+    let case = folder.path().join("cases/evicting");
     fs::remove_file(case.join("expect.yaml")).unwrap();
+    let from = |name: &str| fs::read_to_string(fixtures().join(name)).unwrap();
+    let test = || test_folder(&folder);
     fs::write(case.join("expect.yml"), from("cases/evicting/expect.yaml")).unwrap();
     assert_eq!(test().0, 0, "{:?}", test());
     fs::write(case.join("before.yaml"), from("cases/evicting/objects.yaml").replace("name: ledger", "name: leger"))

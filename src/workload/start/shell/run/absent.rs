@@ -42,8 +42,7 @@ impl Interpreter<'_> {
 
     /// Whether a program is that of busybox, which knows few long options.
     pub(super) fn may_refuse_options(&self, call: &Call, state: &State) -> bool {
-        let is_long = |word: &Text| word.known_start().starts_with("--") && word.known() != Some("--");
-        call.arguments().iter().any(is_long) && self.lacks_program("bash", state)
+        call.arguments().iter().any(is_long_option) && self.lacks_program("bash", state)
     }
 
     /// Whether the image is known to lack a program, and nothing has installed it.
@@ -121,6 +120,10 @@ impl Interpreter<'_> {
         self.touched.written.extend(touched.written.iter().cloned());
         (end, touched)
     }
+}
+
+fn is_long_option(word: &Text) -> bool {
+    word.known_start().starts_with("--") && word.known() != Some("--")
 }
 
 fn takes_both(redirect: &Redirect) -> bool {

@@ -119,31 +119,25 @@ impl Interpreter<'_> {
             Operation::Case { is_upper, is_all } if is_bash => {
                 Some(change_case(&parameter.name, &value.unwrap_or_default(), *is_upper, *is_all))
             }
-            Operation::Indirect if is_bash => {
-                let named = value.unwrap_or_default();
-                match named.known() {
-                    Some(name) if !name.is_empty() => {
-                        let value = match special(name, state, self.dialect) {
-                            Some(text) => text,
-                            None => match state.value(name, self.world) {
-                                Value::Text(text) => Some(text),
-                                Value::Unset => None,
-                                Value::Array(list) => element_at(&list, Some(0), name),
-                                Value::AnyArray(needs) => Some(Text::any(needs)),
-                            },
-                        };
-                        Some(value.unwrap_or_default())
-                    }
-                    _ => Some(
-                        Unknown::new(
-                            shape_of_named(&named),
-                            Needs::thing("the variable that {} names").with(&parameter.name),
-                        )
-                        .into(),
-                    ),
-                }
-            }
+            Operation::Indirect if is_bash => Some(self.indirect(&parameter.name, &value.unwrap_or_default(), state)),
             _ => Some(Text::any(Needs::answer("what braces make of {}").with(&parameter.name))),
+        }
+    }
+
+    /// `${!NAME}`, where `named` is the value of `parameter`.
+    fn indirect(&self, parameter: &str, named: &Text, state: &State) -> Text {
+        let Some(name) = named.known().filter(|name| !name.is_empty()) else {
+            let needs = Needs::thing("the variable that {} names").with(parameter);
+            return Unknown::new(shape_of_named(named), needs).into();
+        };
+        if let Some(text) = special(name, state, self.dialect) {
+            return text.unwrap_or_default();
+        }
+        match state.value(name, self.world) {
+            Value::Text(text) => text,
+            Value::Unset => Text::default(),
+            Value::Array(list) => element_at(&list, Some(0), name).unwrap_or_default(),
+            Value::AnyArray(needs) => Text::any(needs),
         }
     }
 
@@ -192,9 +186,8 @@ fn replace(pattern: &Pattern, value: &Text, place: ReplacePlace, with: &Text) ->
     let Some(letter) = letter.and_then(|literal| literal.chars().next()) else {
         return pattern.replace(value, place, with);
     };
-    let can_hold = |piece: &Piece| matches!(piece, Piece::Unknown(unknown) if unknown.shape.may_hold(letter));
     let may_outgrow = value.size().saturating_mul(with.size()) > MAX_OUTPUT;
-    if may_outgrow || place != ReplacePlace::All || value.pieces().iter().any(can_hold) {
+    if may_outgrow || place != ReplacePlace::All || value.pieces().iter().any(|piece| may_hold(piece, letter)) {
         return pattern.replace(value, place, with);
     }
     let mut replaced = Text::default();
@@ -209,14 +202,21 @@ fn replace(pattern: &Pattern, value: &Text, place: ReplacePlace, with: &Text) ->
     replaced
 }
 
+fn may_hold(piece: &Piece, letter: char) -> bool {
+    matches!(piece, Piece::Unknown(unknown) if unknown.shape.may_hold(letter))
+}
+
 fn length_of(is_longest: bool) -> Length {
     if is_longest { Length::Longest } else { Length::Shortest }
 }
 
 /// What is certain of a variable whose name is known in part: the kubelet sets those of Services to names and numbers.
 fn shape_of_named(name: &Text) -> Shape {
-    let is_of_service = |piece: &Piece| matches!(piece, Piece::Known(known) if known.contains("_SERVICE_PORT") || known.contains("_SERVICE_HOST"));
-    if name.pieces().iter().any(is_of_service) { Shape::Field } else { Shape::Any }
+    if name.pieces().iter().any(names_service) { Shape::Field } else { Shape::Any }
+}
+
+fn names_service(piece: &Piece) -> bool {
+    matches!(piece, Piece::Known(known) if known.contains("_SERVICE_PORT") || known.contains("_SERVICE_HOST"))
 }
 
 /// A known value after an edit; one that is not known, or an edit that can't be made, gives an unknown.

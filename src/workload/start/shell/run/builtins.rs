@@ -40,9 +40,10 @@ impl Interpreter<'_> {
     }
 
     fn run_builtin_of_shell(&mut self, name: &str, call: Call, state: State) -> Result<Option<State>, NotBuiltin> {
-        let done = |state: State| Ok(Some(State { status: Status::Success, ..state }));
         match name {
-            ":" | "true" | "wait" | "umask" | "ulimit" | "hash" | "bg" | "jobs" | "times" => done(state),
+            ":" | "true" | "wait" | "umask" | "ulimit" | "hash" | "bg" | "jobs" | "times" => {
+                Ok(Some(State { status: Status::Success, ..state }))
+            }
             "false" => Ok(Some(State { status: Status::Failure, ..state })),
             "exit" => Ok(self.exit_with(&call, state)),
             "return" => {
@@ -250,8 +251,8 @@ impl Interpreter<'_> {
     fn run_trap(&mut self, call: &Call, mut state: State) -> State {
         state.status = Status::Success;
         self.note_paths_in(call.words.get(1).map(Text::known_start).unwrap_or_default());
-        let ends = |word: &Text| word.known().is_some_and(ends_container);
-        if call.rest.is_none() && call.words.len() > 2 && call.words.iter().skip(2).all(ends) {
+        let is_at_end = call.words.iter().skip(2).all(|word| word.known().is_some_and(ends_container));
+        if call.rest.is_none() && call.words.len() > 2 && is_at_end {
             let text = call.words.get(1).map(Text::known_start).unwrap_or_default();
             if mentions_server(text) {
                 self.outcome.hide(Needs::thing("a trap that starts a server"));

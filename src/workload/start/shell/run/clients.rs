@@ -70,8 +70,7 @@ impl Interpreter<'_> {
 
     /// A client can change the configuration of a server that runs, or end it.
     pub(super) fn run_client(&mut self, call: &Call, mut state: State) -> State {
-        let is_end = |word: &Text| word.known().is_some_and(|word| word.eq_ignore_ascii_case("shutdown"));
-        if call.rest.is_none() && call.arguments().iter().any(is_end) {
+        if call.rest.is_none() && call.arguments().iter().any(is_shutdown) {
             state.has_server = false;
             return self.end_unknown("redis-cli", state);
         }
@@ -100,6 +99,10 @@ impl Interpreter<'_> {
         }
         self.end_unknown(name, state)
     }
+}
+
+fn is_shutdown(word: &Text) -> bool {
+    word.known().is_some_and(|word| word.eq_ignore_ascii_case("shutdown"))
 }
 
 /// Whether `xargs` is told to start a client.

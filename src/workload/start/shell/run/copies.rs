@@ -119,10 +119,7 @@ impl Interpreter<'_> {
 
     fn copy_file(&mut self, source: &Text, target: &str, copy: &Copy, state: &mut State) -> Status {
         let Path::Known(from) = absolute(source, state) else {
-            self.forget_known(target, "a copy of a file that is not known", state);
-            if copy.is_move {
-                self.forget_file(&absolute(source, state), &Needs::thing("a move"), state);
-            }
+            self.copy_unknown(source, target, copy, state);
             return Status::Unknown;
         };
         if copy.if_there == IfThere::Replaced {
@@ -137,14 +134,8 @@ impl Interpreter<'_> {
             return Status::Failure;
         }
         let seen = self.look(&from, state);
-        if copy.if_there == IfThere::Kept {
-            let there = state.files.look(target, self.world);
-            if !matches!(there, Seen::Missing) {
-                if !matches!(there, Seen::File(_)) {
-                    self.forget_known(target, "a copy that is made where there is none", state);
-                }
-                return Status::Success;
-            }
+        if copy.if_there == IfThere::Kept && self.keep_existing(target, state) {
+            return Status::Success;
         }
         match seen {
             Seen::File(_) if copy.keeps_links && self.world.is_link(&from) => {
@@ -181,6 +172,26 @@ impl Interpreter<'_> {
                     self.forget_file(&Path::Known(from), &Needs::thing("a move that may fail"), state);
                 }
                 Status::Unknown
+            }
+        }
+    }
+
+    /// Copies or moves a file whose path is not known.
+    fn copy_unknown(&mut self, source: &Text, target: &str, copy: &Copy, state: &mut State) {
+        self.forget_known(target, "a copy of a file that is not known", state);
+        if copy.is_move {
+            self.forget_file(&absolute(source, state), &Needs::thing("a move"), state);
+        }
+    }
+
+    /// `cp -n`: whether something is or may be at the target, which is then not written.
+    fn keep_existing(&mut self, target: &str, state: &mut State) -> bool {
+        match state.files.look(target, self.world) {
+            Seen::Missing => false,
+            Seen::File(_) => true,
+            Seen::Folder | Seen::Unknown(_) => {
+                self.forget_known(target, "a copy that is made where there is none", state);
+                true
             }
         }
     }

@@ -8,6 +8,30 @@ use crate::workload::start::shell::dialect::Dialect;
 use crate::workload::start::shell::syntax::{Argument, AssignedValue, Assignment};
 use crate::workload::start::shell::text::{Shape, Text};
 
+/// What a declaration gives its variables, by its program and the options read so far.
+#[derive(Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "independent options of a command")]
+struct Attributes {
+    is_local: bool,
+    is_exported: bool,
+    /// `export -n` and `declare +x`
+    is_unexported: bool,
+    is_read_only: bool,
+}
+
+impl Attributes {
+    fn read_option(&mut self, program: &str, option: &str) {
+        self.is_exported |= option.starts_with('-') && option.contains('x');
+        self.is_unexported |= option.starts_with('+') && option.contains('x');
+        if program == "export" && option.contains('n') {
+            self.is_exported = false;
+            self.is_unexported = true;
+        }
+        self.is_read_only |= program != "export" && option.starts_with('-') && option.contains('r');
+        self.is_local &= !option.contains('g');
+    }
+}
+
 impl Interpreter<'_> {
     pub(super) fn run_declare(&mut self, program: &str, arguments: &[Argument], mut state: State) -> Option<State> {
         if program == "local" && state.shadowed.is_empty() {
@@ -19,19 +43,21 @@ impl Interpreter<'_> {
             return Some(state);
         }
         state.status = Status::Success;
-        let mut is_local = program != "export" && program != "readonly" && !state.shadowed.is_empty();
-        let mut is_exported = program == "export";
-        let mut is_read_only = program == "readonly";
-        let mut is_kept = false;
+        let mut attributes = Attributes {
+            is_local: program != "export" && program != "readonly" && !state.shadowed.is_empty(),
+            is_exported: program == "export",
+            is_unexported: false,
+            is_read_only: program == "readonly",
+        };
         for argument in arguments {
             match argument {
                 Argument::Assignment(assignment) => {
-                    if is_local {
+                    if attributes.is_local {
                         state.make_local(&assignment.name);
                     }
                     self.assign_argument(assignment, &mut state)?;
-                    self.mark_exported(&assignment.name, is_exported, &mut state);
-                    if is_read_only {
+                    self.mark_exported(&assignment.name, attributes.is_exported, &mut state);
+                    if attributes.is_read_only {
                         self.mark_read_only(&assignment.name, &mut state);
                     }
                 }
@@ -43,29 +69,12 @@ impl Interpreter<'_> {
                         };
                         match text.known() {
                             Some(option) if option.starts_with(['-', '+']) => {
-                                is_exported |= option.starts_with('-') && option.contains('x');
-                                is_kept |= option.starts_with('+') && option.contains('x');
-                                if program == "export" && option.contains('n') {
-                                    (is_exported, is_kept) = (false, true);
-                                }
-                                is_read_only |= program != "export" && option.starts_with('-') && option.contains('r');
-                                is_local &= !option.contains('g');
-                                if option.contains(['n', 'i', 'A', 'u', 'l'])
-                                    && program != "export"
-                                    && program != "readonly"
-                                {
+                                attributes.read_option(program, option);
+                                if changes_values(program, option) {
                                     state.hide_variables(&Needs::thing("a declaration with options"));
                                 }
                             }
-                            Some(word) => {
-                                self.declare_word(word, (is_local, is_exported), &mut state);
-                                if is_kept {
-                                    self.keep_from_programs(word, &mut state);
-                                }
-                                if is_read_only {
-                                    self.mark_read_only(word, &mut state);
-                                }
-                            }
+                            Some(word) => self.declare_word(word, attributes, &mut state),
                             None => self.declare_unknown(&text, &mut state),
                         }
                     }
@@ -93,12 +102,12 @@ impl Interpreter<'_> {
         self.assign(assignment, state)
     }
 
-    fn declare_word(&mut self, word: &str, (is_local, is_exported): (bool, bool), state: &mut State) {
+    fn declare_word(&mut self, word: &str, attributes: Attributes, state: &mut State) {
         let (name, value) = word.split_once('=').map_or((word, None), |(name, value)| (name, Some(value)));
         if self.dialect == Dialect::Posix && !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_') {
             self.may_fail(state); // dash ends at what is no name.
         }
-        if is_local {
+        if attributes.is_local {
             state.make_local(name);
             if value.is_none() {
                 // dash keeps the value from outside, bash has none.
@@ -113,7 +122,13 @@ impl Interpreter<'_> {
         if let Some(value) = value {
             state.set(name, Value::Text(Text::from(value)), self.world);
         }
-        self.mark_exported(name, is_exported, state);
+        self.mark_exported(name, attributes.is_exported, state);
+        if attributes.is_unexported {
+            self.keep_from_programs(word, state);
+        }
+        if attributes.is_read_only {
+            self.mark_read_only(word, state);
+        }
     }
 
     fn declare_unknown(&mut self, text: &Text, state: &mut State) {
@@ -156,6 +171,11 @@ impl Interpreter<'_> {
             variable.is_exported = true;
         }
     }
+}
+
+/// Whether an option changes what later assignments mean: a reference, an integer, a map, a case.
+fn changes_values(program: &str, option: &str) -> bool {
+    option.contains(['n', 'i', 'A', 'u', 'l']) && program != "export" && program != "readonly"
 }
 
 /// Whether a value is one word or none, split or not.

@@ -141,21 +141,8 @@ impl Interpreter<'_> {
             },
             RedirectKind::Duplicate(word) => {
                 let text = self.expand_text(word, state)?;
-                match text.known().map(str::parse::<u32>) {
-                    Some(Ok(from)) => {
-                        let stream = state.streams.get(from);
-                        if let Stream::Input(_) = stream {
-                            // What is read through one of the two is gone for the other.
-                            state
-                                .streams
-                                .open
-                                .insert(from, Stream::Unknown(Needs::answer("what is left of a shared input")));
-                        }
-                        (1, stream, Some(true))
-                    }
-                    Some(Err(_)) if text.known() == Some("-") => (1, Stream::Nowhere, Some(true)),
-                    _ => (1, Stream::Unknown(Needs::thing("a descriptor that is not known")), None),
-                }
+                let (stream, succeeds) = duplicate(&text, state);
+                (1, stream, succeeds)
             }
         };
         let descriptors = match redirect.kind {
@@ -197,7 +184,6 @@ impl Interpreter<'_> {
         if state.options.refuses_unset == Some(false) || (text.is_none() && self.dialect == Dialect::Bash) {
             return text;
         }
-        let is_set = |piece: &Piece| !matches!(piece, Piece::Unknown(unknown) if unknown.shape > Shape::Token);
         let text = text.filter(|text| text.pieces().iter().all(is_set));
         Some(text.unwrap_or_else(|| Text::any(Needs::answer("which variables of a here-document are set"))))
     }
@@ -234,7 +220,6 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Opens a file to be written; a new one is empty at once.
     /// Notes that bash opens a connection: what goes over it may change a server.
     fn note_connection(&mut self, path: &Path, state: &State) {
         if matches!(path, Path::Known(path) if path.starts_with("/dev/tcp/")) && self.has_server(state) {
@@ -242,6 +227,7 @@ impl Interpreter<'_> {
         }
     }
 
+    /// Opens a file to be written; a new one is empty at once.
     pub(super) fn open_output(&mut self, path: Path, is_new: bool, state: &mut State) -> Stream {
         const TWICE: Needs = Needs::thing("a file that is written through two descriptors");
         self.note_connection(&path, state);
@@ -288,6 +274,26 @@ impl Interpreter<'_> {
             Stream::File(_) | Stream::Captured(_) => Text::any(Needs::thing("its input")),
             Stream::Unknown(needs) => Text::any(needs),
         }
+    }
+}
+
+fn is_set(piece: &Piece) -> bool {
+    !matches!(piece, Piece::Unknown(unknown) if unknown.shape > Shape::Token)
+}
+
+/// `>&N` and `>&-`: the stream, and whether opening it succeeds.
+fn duplicate(descriptor: &Text, state: &mut State) -> (Stream, Option<bool>) {
+    match descriptor.known().map(str::parse::<u32>) {
+        Some(Ok(from)) => {
+            let stream = state.streams.get(from);
+            if let Stream::Input(_) = stream {
+                // What is read through one of the two is gone for the other.
+                state.streams.open.insert(from, Stream::Unknown(Needs::answer("what is left of a shared input")));
+            }
+            (stream, Some(true))
+        }
+        Some(Err(_)) if descriptor.known() == Some("-") => (Stream::Nowhere, Some(true)),
+        _ => (Stream::Unknown(Needs::thing("a descriptor that is not known")), None),
     }
 }
 

@@ -50,10 +50,13 @@ impl Interpreter<'_> {
 
     /// Notes the paths in a text that other programs read: `--file=/etc/redis/redis.conf`, a command that runs later.
     pub(super) fn note_paths_in(&mut self, text: &str) {
-        let ends = |letter: char| letter.is_whitespace() || "'\"`=:;,|&<>()".contains(letter);
-        for path in text.split(ends).filter(|word| word.len() > 1 && word.starts_with('/')) {
+        for path in text.split(ends_path).filter(|word| word.len() > 1 && word.starts_with('/')) {
             self.note(path);
             self.outcome.searched.insert(path.trim_end_matches('/').to_owned());
         }
     }
+}
+
+fn ends_path(letter: char) -> bool {
+    letter.is_whitespace() || "'\"`=:;,|&<>()".contains(letter)
 }

@@ -10,9 +10,7 @@ use super::world::Seen;
 impl Interpreter<'_> {
     /// A server or Sentinel is started. The shell goes on behind it only when it ends, or runs in the background.
     pub(super) fn start_server(&mut self, call: &Call, state: State) -> Option<State> {
-        let ends_at_once =
-            |word: &&str| matches!(*word, "--version" | "-v" | "--help" | "-h" | "--test-memory" | "--check-system");
-        if call.known_arguments().is_some_and(|words| words.first().is_some_and(ends_at_once)) {
+        if call.known_arguments().is_some_and(|words| words.first().is_some_and(|option| ends_at_once(option))) {
             return Some(self.end_unknown("redis-server", state));
         }
         let detaches = self.detaches(call, &state);
@@ -68,13 +66,18 @@ impl Interpreter<'_> {
         let Path::Known(path) = absolute(file, state) else { return false };
         let Seen::File(content) = state.files.look(&path, self.world) else { return false };
         self.world.meter().work(content.size());
-        let says_so = |text: &str| {
-            text.lines().any(|line| {
-                let mut words = line.split_whitespace();
-                words.next().is_some_and(|word| word.eq_ignore_ascii_case("daemonize"))
-                    && words.next().is_some_and(|word| word.eq_ignore_ascii_case("yes"))
-            })
-        };
-        content.parts().iter().any(|part| part.text.known().is_some_and(says_so))
+        content.parts().iter().any(|part| part.text.known().is_some_and(sets_daemonize))
     }
+}
+
+fn sets_daemonize(text: &str) -> bool {
+    text.lines().any(|line| {
+        let mut words = line.split_whitespace();
+        words.next().is_some_and(|word| word.eq_ignore_ascii_case("daemonize"))
+            && words.next().is_some_and(|word| word.eq_ignore_ascii_case("yes"))
+    })
+}
+
+fn ends_at_once(option: &str) -> bool {
+    matches!(option, "--version" | "-v" | "--help" | "-h" | "--test-memory" | "--check-system")
 }

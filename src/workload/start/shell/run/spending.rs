@@ -35,9 +35,7 @@ impl Interpreter<'_> {
 
     /// Takes the work of a tool that searches a text for what its words say; whether the budget has room for it.
     pub(super) fn search(&self, words: &[Text], text: &Text) -> bool {
-        // Alternatives and repeated groups are followed all at once.
-        let is_hard = |word: &Text| word.known_start().contains(['|', '{', ')']);
-        let rounds = if words.iter().any(is_hard) { HARD_SEARCH } else { 1 };
+        let rounds = if words.iter().any(is_hard_pattern) { HARD_SEARCH } else { 1 };
         let steps = (words.len() + count_expressions(words)) * count_bytes(text, b"\n");
         self.compile(words)
             && self.world.meter().work(WORK_OF_STEP * steps + rounds * text.size())
@@ -68,6 +66,11 @@ impl Interpreter<'_> {
     pub(super) fn join_all(&self, paths: Vec<State>) -> Option<State> {
         paths.into_iter().rev().fold(None, |end, one| self.join(Some(one), end))
     }
+}
+
+/// Alternatives and repeated groups are followed all at once.
+fn is_hard_pattern(word: &Text) -> bool {
+    word.known_start().contains(['|', '{', ')'])
 }
 
 /// About how many expressions the words of a tool hold. A counted repetition takes as long as one more.

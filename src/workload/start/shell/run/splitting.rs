@@ -191,8 +191,7 @@ impl Splitter {
     }
 
     fn split_known(&mut self, known: &str) {
-        let is_blank = |letter: char| matches!(letter, ' ' | '\t' | '\n');
-        for (at, part) in known.split(is_blank).enumerate() {
+        for (at, part) in known.split([' ', '\t', '\n']).enumerate() {
             if at > 0 {
                 self.flush();
                 self.is_open = false;

@@ -36,8 +36,8 @@ pub(crate) struct Start {
 impl Start {
     /// Whether it is certain to be a Sentinel.
     pub(super) fn is_sentinel(&self) -> bool {
-        let is_program = |word: &Text| word.known().is_some_and(|word| word.ends_with("-sentinel"));
-        self.words.first().is_some_and(is_program) || self.words.iter().any(|word| word.known() == Some("--sentinel"))
+        self.words.first().and_then(Text::known).is_some_and(|program| program.ends_with("-sentinel"))
+            || self.words.iter().any(|word| word.known() == Some("--sentinel"))
     }
 }
 

@@ -55,15 +55,16 @@ fn join_variables(one: &State, two: &State, world: &dyn World) -> Vec<(String, V
     for name in differing(&one.variables, &two.variables) {
         let (first, second) = (one.value(name, world), two.value(name, world));
         let value = join_values(name, first, &second);
-        let is_exported = |state: &State| {
-            state.variables.get(name).map_or_else(|| world.variable(name).known().is_some(), |found| found.is_exported)
-        };
-        let is_exported = is_exported(one) || is_exported(two);
+        let is_exported = is_exported(name, one, world) || is_exported(name, two, world);
         let is_read_only = |state: &State| state.variables.get(name).is_some_and(|found| found.is_read_only);
         let is_read_only = is_read_only(one) || is_read_only(two);
         joined.push((name.clone(), Variable { value, is_exported, is_read_only }));
     }
     joined
+}
+
+fn is_exported(name: &str, state: &State, world: &dyn World) -> bool {
+    state.variables.get(name).map_or_else(|| world.variable(name).known().is_some(), |found| found.is_exported)
 }
 
 fn join_values(name: &str, one: Value, two: &Value) -> Value {

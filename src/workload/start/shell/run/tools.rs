@@ -254,15 +254,19 @@ impl Interpreter<'_> {
         if !self.read_through([&input]) {
             return self.end_unknown("envsubst", state);
         }
-        let value = |name: &str| match (state.variables.get(name), state.value(name, self.world)) {
+        let done = tools::filters::envsubst(call.arguments(), &input, &|name| self.exported_value(name, &state));
+        let end = self.print_and_succeed(&done.output, state);
+        State { status: Status::of(done.status), ..end }
+    }
+
+    /// The value of a variable as a program sees it.
+    fn exported_value(&self, name: &str, state: &State) -> Option<Text> {
+        match (state.variables.get(name), state.value(name, self.world)) {
             (Some(variable), _) if !variable.is_exported => None,
             (_, Value::Text(text)) => Some(text),
             (_, Value::Unset) => None,
             (_, Value::Array(_) | Value::AnyArray(_)) => Some(Text::any(Needs::thing("an array"))),
-        };
-        let done = tools::filters::envsubst(call.arguments(), &input, &value);
-        let end = self.print_and_succeed(&done.output, state);
-        State { status: Status::of(done.status), ..end }
+        }
     }
 
     fn run_filter(&mut self, name: &str, call: &Call, state: State) -> State {

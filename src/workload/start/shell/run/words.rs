@@ -154,8 +154,6 @@ impl Interpreter<'_> {
                 Part::Arithmetic(word) => {
                     let text = self.arithmetic_text(word, state)?;
                     let ifs = state.value("IFS", self.world);
-                    let splits_numbers =
-                        |ifs: &str| ifs.contains(|letter: char| letter == '-' || letter.is_ascii_digit());
                     // A number is one word, known or not.
                     let is_whole =
                         matches!(ifs, Value::Text(ifs) if ifs.known().is_some_and(|ifs| !splits_numbers(ifs)));
@@ -166,22 +164,7 @@ impl Interpreter<'_> {
                     });
                 }
                 Part::Process(list) => {
-                    let mut inner = self.fork(state);
-                    // `<(…)` and `>(…)` alike: one of the two goes to the command, the other is not looked at.
-                    for descriptor in [0, 1] {
-                        let stream = Stream::Unknown(Needs::thing("a command that runs beside another"));
-                        if let Some(Stream::File(path)) = inner.streams.open.insert(descriptor, stream) {
-                            self.forget_file(
-                                &Path::Known(path),
-                                &Needs::thing("a command that runs beside another"),
-                                &mut inner,
-                            );
-                        }
-                    }
-                    let end = self.run_subshell(inner, |runner, inner| runner.run_list(list, inner));
-                    if let Some(end) = end {
-                        state.files = end.files;
-                    }
+                    self.substitute_process(list, state);
                     fragments.push(Fragment::Kept {
                         text: Text::any(Needs::thing("the output of a command")),
                         is_quoted: true,
@@ -190,6 +173,22 @@ impl Interpreter<'_> {
             }
         }
         Some(fragments)
+    }
+
+    /// Runs the commands of a process substitution for what they do to files.
+    fn substitute_process(&mut self, list: &List, state: &mut State) {
+        let mut inner = self.fork(state);
+        // `<(…)` and `>(…)` alike: one of the two goes to the command, the other is not looked at.
+        for descriptor in [0, 1] {
+            let stream = Stream::Unknown(Needs::thing("a command that runs beside another"));
+            if let Some(Stream::File(path)) = inner.streams.open.insert(descriptor, stream) {
+                self.forget_file(&Path::Known(path), &Needs::thing("a command that runs beside another"), &mut inner);
+            }
+        }
+        let end = self.run_subshell(inner, |runner, inner| runner.run_list(list, inner));
+        if let Some(end) = end {
+            state.files = end.files;
+        }
     }
 
     /// Characters that the script itself holds.
@@ -289,6 +288,10 @@ impl Interpreter<'_> {
             Dialect::Posix => content.join(&Text::default(), &Needs::answer("what `$(< FILE)` gives in this shell")),
         })
     }
+}
+
+fn splits_numbers(ifs: &str) -> bool {
+    ifs.contains(|letter: char| letter == '-' || letter.is_ascii_digit())
 }
 
 /// The file that a command substitution holds nothing but a redirection from.

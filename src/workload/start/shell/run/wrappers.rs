@@ -137,12 +137,14 @@ impl Wrapper {
             return Behind::Script(at + 1);
         }
         let options = call.words.get(1..at).unwrap_or_default();
-        let resets =
-            |word: &Text| matches!((self.name, word.known()), ("setpriv", Some("--reset-env")) | ("chpst", Some("-e")));
-        if self.name == "sudo" || options.iter().any(resets) {
+        if self.name == "sudo" || options.iter().any(|word| self.resets_environment(word)) {
             return Behind::Cleared { at, set: Vec::new() };
         }
         Behind::Command(at)
+    }
+
+    fn resets_environment(&self, word: &Text) -> bool {
+        matches!((self.name, word.known()), ("setpriv", Some("--reset-env")) | ("chpst", Some("-e")))
     }
 }
 
@@ -189,8 +191,7 @@ fn behind_env(call: &Call) -> Behind {
 
 /// `su USER -c SCRIPT`
 fn behind_su(call: &Call) -> Behind {
-    let is_login = |word: &Text| matches!(word.known(), Some("-" | "-l" | "--login"));
-    if call.arguments().iter().any(is_login) {
+    if call.arguments().iter().any(is_login_option) {
         return Behind::Unknown;
     }
     let at = call.words.iter().position(|word| matches!(word.known(), Some("-c" | "--command")));
@@ -198,4 +199,8 @@ fn behind_su(call: &Call) -> Behind {
         Some(at) => Behind::Script(at + 1),
         None => Behind::Unknown,
     }
+}
+
+fn is_login_option(word: &Text) -> bool {
+    matches!(word.known(), Some("-" | "-l" | "--login"))
 }

@@ -84,26 +84,11 @@ impl Printer {
             CommandKind::Declare { assignments, program, arguments } => {
                 self.assignments(assignments);
                 self.push(program);
-                for argument in arguments {
-                    self.push(" ");
-                    match argument {
-                        Argument::Word(word) => self.word(word, Place::Bare),
-                        Argument::Assignment(assignment) => self.assignment(assignment),
-                    }
-                }
+                self.arguments(arguments);
             }
             CommandKind::Group(list) => self.block("{", list, "}"),
             CommandKind::Subshell(list) => self.block("(", list, ")"),
-            CommandKind::If { branches, otherwise } => {
-                for (number, (condition, body)) in branches.iter().enumerate() {
-                    self.block(if number == 0 { "if" } else { "elif" }, condition, "then");
-                    self.block("", body, "");
-                }
-                if let Some(otherwise) = otherwise {
-                    self.block("else", otherwise, "");
-                }
-                self.push("fi");
-            }
+            CommandKind::If { branches, otherwise } => self.branches(branches, otherwise.as_deref()),
             CommandKind::Loop { is_until, condition, body } => {
                 self.block(if *is_until { "until" } else { "while" }, condition, "");
                 self.block("do", body, "done");
@@ -145,6 +130,27 @@ impl Printer {
         }
         for redirect in &command.redirects {
             self.redirect(redirect);
+        }
+    }
+
+    fn branches(&mut self, branches: &[(Vec<Item>, Vec<Item>)], otherwise: Option<&[Item]>) {
+        for (number, (condition, body)) in branches.iter().enumerate() {
+            self.block(if number == 0 { "if" } else { "elif" }, condition, "then");
+            self.block("", body, "");
+        }
+        if let Some(otherwise) = otherwise {
+            self.block("else", otherwise, "");
+        }
+        self.push("fi");
+    }
+
+    fn arguments(&mut self, arguments: &[Argument]) {
+        for argument in arguments {
+            self.push(" ");
+            match argument {
+                Argument::Word(word) => self.word(word, Place::Bare),
+                Argument::Assignment(assignment) => self.assignment(assignment),
+            }
         }
     }
 
