@@ -257,7 +257,7 @@ spec:
                 type: object
                 properties:
                   memory-quantity-invalid:
-                    description: A memory request or limit is no amount of memory
+                    description: A memory request or limit is not an amount of memory
                     x-kubernetes-preserve-unknown-fields: true
                   memory-limit-missing:
                     description: A Redis server has no memory limit
@@ -314,7 +314,7 @@ spec:
                     description: Persistent data is on storage that ends with its Pod
                     x-kubernetes-preserve-unknown-fields: true
                   dir-off-volume:
-                    description: The data directory lies outside every mounted volume
+                    description: The data directory is outside every mounted volume
                     x-kubernetes-preserve-unknown-fields: true
                   volume-too-small:
                     description: The claim is too small for two copies of the data set
@@ -379,7 +379,7 @@ spec:
                       description: What is wrong where it does not hold, on one line.
                       type: string
                     messageExpression:
-                      description: A CEL expression that makes a better message; where it fails, `message` stands.
+                      description: A CEL expression that makes a better message; where it fails, `message` is used.
                       type: string
                     severity:
                       description: "How bad it is: medium where unset. info: Worth knowing. low: Costs you when something else breaks. medium: An outage under load, failover or repair. high: An outage or data loss is a matter of time."

@@ -21,7 +21,7 @@ pub(crate) fn parse_selector(text: &str) -> Result<Selector, String> {
     for requirement in requirements.map(str::trim) {
         let Some(expression) = parse_requirement(requirement) else {
             return Err(format!(
-                "{requirement:?} is no label selector: write KEY=VALUE, KEY!=VALUE, KEY in (A,B), KEY or !KEY"
+                "{requirement:?} is not a label selector: write KEY=VALUE, KEY!=VALUE, KEY in (A,B), KEY or !KEY"
             ));
         };
         expressions.push(expression);

@@ -123,7 +123,10 @@ impl Expression {
     /// The text that it makes.
     pub(crate) fn text(&self, context: &Context) -> Result<String, String> {
         let value = self.run(context)?;
-        value.downcast_ref::<CelString>().map(|text| text.inner().to_owned()).ok_or_else(|| "it is no text".to_owned())
+        value
+            .downcast_ref::<CelString>()
+            .map(|text| text.inner().to_owned())
+            .ok_or_else(|| "it is not a string".to_owned())
     }
 
     /// Whether it reads what could not be seen under this name.

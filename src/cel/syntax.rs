@@ -47,7 +47,7 @@ fn in_words(said: &str, before: &str, example: &str) -> String {
         (Some("or"), _) => "for `or`, write `||`".to_owned(),
         (Some(_), "not") => "for `not`, write `!`".to_owned(),
         (Some("<EOF>"), _) => "unexpected end of expression".to_owned(),
-        (Some(input), _) => format!("`{input}` can't stand here"),
+        (Some(input), _) => format!("unexpected `{input}`"),
         _ => match said.strip_prefix("missing '").and_then(|rest| rest.split('\'').next()) {
             Some(missing) => format!("`{missing}` is missing here"),
             None => said.replace("<EOF>", "end"),

@@ -64,7 +64,7 @@ fn messages_speak_of_the_schema() {
     refuses("workload == 1", "column 1: there is no `workload`; the one variable is `box`");
     refuses("box.unt == 'a'", "column 4: there is no field `unt`; not `unt` but size or unit or parts");
     refuses("box.size > 1", "column 4: `box.size` can be null here; write `has(box.size) && …` before it");
-    refuses("quantity('1Gi') > 1", "column 10: `1Gi` is no amount; write it as '512Mi' or '2Gi'");
+    refuses("quantity('1Gi') > 1", "column 10: `1Gi` is not a quantity; write it as '512Mi' or '2Gi'");
     let nested = "box.parts.all(a, box.parts.all(b, box.parts.all(c, [a.name, b.name].all(x, x == c.name))))";
     refuses(nested, "column 72: loops are nested more than 3 deep");
 }

@@ -25,7 +25,7 @@ impl Explain {
             return Ok(ExitCode::SUCCESS);
         }
         if let Some((policy, _)) = self.rule.strip_prefix("custom/").and_then(|rest| rest.split_once('/')) {
-            let what = "is a custom rule: what it checks stands in spec.customRules of RedisPolicy";
+            let what = "is a custom rule: what it checks is in spec.customRules of RedisPolicy";
             return Err(Failure::Usage(format!("`{}` {what} {policy}", self.rule)));
         }
         let Some(entry) = rules::entry(&self.rule) else {

@@ -34,7 +34,7 @@ enum Format {
 }
 
 impl Values {
-    /// Prints a document for each workload that holds values of ours.
+    /// Prints a document for each workload that holds values set by Plimsoll.
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let mut is_empty = true;
         for given in self.workload.read()? {
@@ -108,7 +108,7 @@ fn describe_words(container: &Map<String, Value>, via: &str, owned: &Mark) -> Ve
         let place = path.strip_prefix("env:").unwrap_or("args");
         let set = entry.set.as_str().unwrap_or_default();
         let words = format!("container {name}: end its {place} in `--{} {set}` by hand", key.path);
-        described.push(format!("{words}: what may be a password stands there too, and is not shown"));
+        described.push(format!("{words}: the value may also contain a password, so it is not shown"));
     }
     described
 }

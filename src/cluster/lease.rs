@@ -67,7 +67,7 @@ impl Lease {
                 _ => {}
             }
         }
-        tracing::warn!(lease = self.name, "this replica leads no longer");
+        tracing::warn!(lease = self.name, "this replica no longer leads");
     }
 
     /// Gives it up, so that nobody has to wait for its end.

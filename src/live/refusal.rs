@@ -21,7 +21,7 @@ pub(crate) enum Refusal {
     #[error("its data set to be loaded")]
     Loading,
     /// Any other error.
-    #[error("an answer to {0} that is no error")]
+    #[error("an answer to {0} that is not an error")]
     Refused(&'static str),
     /// No answer in time.
     #[error("an answer within {0:?} (--live-timeout)")]

@@ -62,12 +62,12 @@ fn misplaced_in(object: &Value, at: &Pointer) -> Vec<Misplaced> {
     };
     let mut found = Vec::new();
     for key in keys(object, at).filter(|key| RESOURCE_FIELDS.contains(&key.as_str())) {
-        let message = format!("`{key}` is no field of {whose}");
+        let message = format!("`{key}` is not a field of {whose}");
         found.push(Misplaced { at: at.key(key), message, help: belongs(key) });
     }
     let resources = at.key("resources");
     for key in keys(object, &resources).filter(|key| !FIELDS.contains(&key.as_str())) {
-        let message = format!("`resources.{key}` is no field of {whose}");
+        let message = format!("`resources.{key}` is not a field of {whose}");
         found.push(Misplaced { at: resources.key(key), message, help: belongs(key) });
     }
     found

@@ -107,7 +107,7 @@ impl<'a> ManifestWorkload<'a> {
     /// The words in its annotation that are no rule's id.
     pub(crate) fn unknown_rules(&self) -> impl Iterator<Item = Diagnostic> {
         engine::unknown_words(self.object()).map(|word| {
-            let message = format!("{}: annotation {IGNORE} names `{word}`, which is no rule", self.workload.object);
+            let message = format!("{}: annotation {IGNORE} names `{word}`, which is not a rule", self.workload.object);
             self.document.diagnostic(message)
         })
     }

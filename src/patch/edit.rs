@@ -73,7 +73,7 @@ fn object<'a>(value: &'a mut Value, at: &Pointer) -> Result<&'a mut Map<String, 
     if value.is_null() {
         *value = Value::Object(Map::new());
     }
-    value.as_object_mut().ok_or_else(|| error(at, "something on the way is no object"))
+    value.as_object_mut().ok_or_else(|| error(at, "a parent field is not an object"))
 }
 
 /// An index as RFC 6901 has it: digits without a leading zero.

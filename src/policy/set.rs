@@ -184,7 +184,8 @@ impl Policies {
         let notices = rules::NOTICES.iter().map(|notice| notice.id);
         let known: Vec<&str> = own.chain(notices).chain(self.custom_rules()).collect();
         let is_known = known.contains(&id);
-        (!is_known).then(|| format!("there is no rule `{id}`{} (`plimsoll rules` lists ours)", hint(id, &known)))
+        (!is_known)
+            .then(|| format!("there is no rule `{id}`{} (`plimsoll rules` lists the built-in ones)", hint(id, &known)))
     }
 
     /// The names of the policies, highest priority first; the fallback is not among them.

@@ -169,7 +169,7 @@ impl Answers {
             (Some(_), Knowledge::Version) if self.all_accepting.and(server.line).is_empty() => {
                 refused.map(|refused| Refused {
                     message: format!(
-                        "{} (in some of the versions that {} may stand for)",
+                        "{} (in some of the versions that {} may refer to)",
                         refused.message,
                         server.name()
                     ),

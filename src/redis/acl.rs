@@ -98,7 +98,7 @@ fn merged(rules: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, String> {
 }
 
 fn check(rule: &[u8], all_keys: &mut bool, all_channels: &mut bool) -> Result<(), String> {
-    const SYNTAX: &str = "a rule that is no rule of an ACL";
+    const SYNTAX: &str = "an invalid ACL rule";
     let lower = rule.to_ascii_lowercase();
     match lower.as_slice() {
         b"on"
@@ -128,8 +128,8 @@ fn check(rule: &[u8], all_keys: &mut bool, all_channels: &mut bool) -> Result<()
                 let hex = hash.len() == 64 && hash.iter().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
                 if hex { Ok(()) } else { Err("a password's hash has 64 lower-case hex digits".to_owned()) }
             }
-            Some((b'~' | b'%', _)) if *all_keys => Err("a pattern behind `~*` has no effect".to_owned()),
-            Some((b'&', _)) if *all_channels => Err("a pattern behind `&*` has no effect".to_owned()),
+            Some((b'~' | b'%', _)) if *all_keys => Err("a pattern after `~*` has no effect".to_owned()),
+            Some((b'&', _)) if *all_channels => Err("a pattern after `&*` has no effect".to_owned()),
             Some((b'%', pattern)) => {
                 let flags = pattern.split(|byte| *byte == b'~').next().unwrap_or_default();
                 let fits =

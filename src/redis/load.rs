@@ -357,7 +357,7 @@ impl Loader<'_> {
 
     fn sentinel(&mut self, words: Vec<Vec<u8>>, line: &Line) -> Result<(), Refused> {
         if self.loaded.mode == Mode::Server {
-            let message = "a sentinel directive, while the server is no Sentinel".to_owned();
+            let message = "a sentinel directive, but the server is not a Sentinel".to_owned();
             return Err(Refused { certain: true, ..Refused::value(message) });
         }
         sentinel::check(&words, &self.loaded)?;

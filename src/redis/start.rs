@@ -45,7 +45,7 @@ fn comment_in_bind(loaded: &Loaded) -> Option<Problem> {
     let bind = loaded.last("bind")?;
     let wrong =
         bind.words.iter().find(|word| word.bytes().first() == Some(&b'#') || word.bytes().starts_with(b"--"))?;
-    Some(problem(Some(bind), format!("bind: `{wrong}` is no address; a comment needs a line of its own")))
+    Some(problem(Some(bind), format!("bind: `{wrong}` is not an address; a comment needs a line of its own")))
 }
 
 fn tls(loaded: &Loaded) -> Option<Problem> {

@@ -97,7 +97,9 @@ fn describe_present_value(workload: &Workload, applied: &AppliedValue) -> String
     let directive = || describe_directive(workload, &applied.key);
     match (&applied.entry.via, &applied.now) {
         _ if applied.entry.set.is_null() => format!("{}; it is given at the next rollout", directive()),
-        (Some(_), _) => format!("drifted: {}; ours is back at the next rollout without that", directive()),
+        (Some(_), _) => {
+            format!("drifted: {}; Plimsoll sets its value again at the next rollout without that", directive())
+        }
         (None, Some(value)) => format!("drifted: {}", show_value(&applied.key, value)),
         (None, None) => "drifted: removed".to_owned(),
     }

@@ -26,7 +26,7 @@ impl<'de> Deserialize<'de> for QuantityParam {
         let bytes = Quantity::parse(&text).ok().and_then(Quantity::bytes);
         match bytes {
             Some(bytes) if bytes > 0 => Ok(Self { bytes }),
-            _ => Err(de::Error::custom(format!("`{text}` is no amount of memory; write it as `512Mi`"))),
+            _ => Err(de::Error::custom(format!("`{text}` is not an amount of memory; write it as `512Mi`"))),
         }
     }
 }

@@ -30,7 +30,7 @@ pub(crate) enum ClientError {
     Http(#[from] hyper::Error),
     #[error("the webhook answered {status}: {text}")]
     Refused { status: StatusCode, text: String },
-    #[error("the webhook's answer is no JSON: {0}")]
+    #[error("the webhook's answer is not JSON: {0}")]
     NotJson(#[from] serde_json::Error),
 }
 

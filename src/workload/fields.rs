@@ -66,7 +66,7 @@ pub struct WorkloadView<'a> {
 pub(crate) struct ContainerView<'a> {
     /// The container's name.
     pub(crate) name: &'a str,
-    /// `server`, `sentinel`, `exporter`, `client`, `proxy` or `other`; `unknown`, which is unseen, where that can't be told.
+    /// `server`, `sentinel`, `exporter`, `client`, `proxy` or `other`; `unknown`, which is unseen, where that is not known.
     #[schemars(extend("enum" = ["server", "sentinel", "exporter", "client", "proxy", "other", "unknown"]))]
     pub(crate) role: &'static str,
     /// Its memory.
@@ -94,7 +94,7 @@ pub(crate) struct OriginView<'a> {
     /// The JSON pointer in that object.
     #[schemars(regex(pattern = "^(/.*)?$"))]
     pub(crate) at: &'a str,
-    /// The line inside the value there, from 1; null where the value is no text of several lines.
+    /// The line inside the value there, from 1; null where the value is not a multi-line string.
     #[schemars(range(min = 1))]
     pub(crate) line: Option<u32>,
 }
@@ -121,7 +121,7 @@ pub(crate) struct ObjectView<'a> {
 pub(crate) struct StorageView<'a> {
     /// The directory of the RDB and AOF files; null where it is not known and no volume is mounted that could hold it.
     pub(crate) directory: Option<&'a str>,
-    /// The volume that it lies in; null where that is the container's own file system.
+    /// The volume that it is on; null where that is the container's own file system.
     pub(crate) volume: Option<&'a str>,
     /// `claim-template`, `claim`, `ephemeral-claim`, `empty-dir`, `host-path`, `other` or `none`.
     #[schemars(extend("enum" = [

@@ -290,7 +290,7 @@ fn read_replicas(kind: &str, object: &Value) -> Fact<u64> {
     let needs = if replicas.as_str().is_some_and(is_to_be_filled_in) {
         Needs::thing("the number that is filled in before it is applied")
     } else {
-        Needs::thing("a whole number in spec.replicas: Kubernetes refuses what stands there")
+        Needs::thing("a whole number in spec.replicas: Kubernetes refuses the current value")
     };
     replicas.as_u64().map_or(Fact::Unknown(needs), Fact::Set)
 }

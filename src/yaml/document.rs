@@ -169,7 +169,7 @@ mod tests {
         ] {
             let expected = format!(
                 "x.yaml:2:{column}: a[0].expression: YAML reads what starts with `!` as a tag and leaves it out; put \
-                 the expression in quotes, or write it as a block behind `|`"
+                 the expression in quotes, or write it as a block after `|`"
             );
             told(text, &[&expected]);
             assert_eq!(only(text).value["a"][0]["expression"], meant);
@@ -214,13 +214,13 @@ mod tests {
     #[test]
     fn what_yaml_does_not_take_is_told_in_the_words_of_its_author() {
         let told = |text: &str| read_documents("x.yaml", text).errors[0].to_string();
-        let quote = "put the expression in quotes, or write it as a block behind `|`";
+        let quote = "put the expression in quotes, or write it as a block after `|`";
         assert!(told("a:\n- expression: x ? y : z\n").ends_with(quote));
         assert!(told("a:\n- expression: 'a' + x\n").ends_with(quote), "{}", told("a:\n- expression: 'a' + x\n"));
         assert!(told("a:\n- messageExpression: \"a\" + x\n").ends_with(quote));
         assert!(told("a:\n- expression: ['a'].exists(x, true)\n").ends_with(quote));
         assert!(told("message: note: it breaks\n").contains("put the text of `message` in quotes"));
-        assert!(told("a: 1\n b: 2\n").contains("`b` can't stand here"));
+        assert!(told("a: 1\n b: 2\n").contains("unexpected `b`"));
         assert!(told("a: 1\n b: 2\n").starts_with("x.yaml:2:"));
         assert!(told("a:\n\tb: 2\n").contains("not with tabs"));
         assert!(told("a: .nan\n").contains("no numbers that a field can take"));

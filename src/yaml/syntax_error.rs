@@ -94,14 +94,14 @@ fn explain(written: &str, said: &str) -> (String, Option<String>) {
         return ("YAML is indented with blanks, not with tabs".to_owned(), None);
     }
     if said.contains("recursive references") {
-        return ("an alias to the value that it stands in".to_owned(), None);
+        return ("an alias to the value that contains it".to_owned(), None);
     }
     let lower = written.to_ascii_lowercase();
     if said.contains("non-finite float") && !lower.contains(".nan") && !lower.contains(".inf") {
         return ("the number is too large".to_owned(), None);
     }
     if said.contains("non-finite float") {
-        return ("`.nan` and `.inf` are no numbers that a field can take".to_owned(), None);
+        return ("`.nan` and `.inf` are not numbers that a field can take".to_owned(), None);
     }
     if said.contains("alias replay limit") {
         return ("its aliases expand to too much".to_owned(), None);
@@ -115,7 +115,7 @@ fn explain(written: &str, said: &str) -> (String, Option<String>) {
 /// What to do with a text that YAML misreads.
 pub(crate) fn quote(key: &str) -> String {
     if matches!(key, "expression" | "messageExpression") {
-        "put the expression in quotes, or write it as a block behind `|`".to_owned()
+        "put the expression in quotes, or write it as a block after `|`".to_owned()
     } else {
         format!("put the text of `{key}` in quotes")
     }
@@ -141,7 +141,7 @@ fn explain_field(key: &str, line: &str, said: &str) -> (String, Option<String>) 
         return (message, Some(quote(key)));
     }
     if said.starts_with("mapping values are not allowed") {
-        let message = format!("`{key}` can't stand here: the line above holds a value already");
+        let message = format!("unexpected `{key}`: the line above already has a value");
         return (message, Some(format!("indent `{key}` as the fields beside it")));
     }
     (said.to_owned(), None)

@@ -209,7 +209,7 @@ impl Checker<'_> {
     }
 
     fn member(&mut self, node: &IdedExpr, call: &CallExpr, scope: &Scope) -> Result<Checked, CheckError> {
-        let Some(target) = call.target.as_deref() else { return refuse(node.id, "this is no call") };
+        let Some(target) = call.target.as_deref() else { return refuse(node.id, "this is not a call") };
         let text = Type::Text(0);
         match (call.func_name.as_str(), call.args.as_slice()) {
             ("size", []) => self.size(target, scope),
@@ -272,7 +272,7 @@ impl Checker<'_> {
     /// An amount that is written out has to be one.
     fn check_amount(&self, node: &IdedExpr) -> Result<(), CheckError> {
         match text(node).filter(|text| (self.language.parse_amount)(text).is_none()) {
-            Some(text) => refuse(node.id, format!("`{text}` is no amount; write it as '512Mi' or '2Gi'")),
+            Some(text) => refuse(node.id, format!("`{text}` is not a quantity; write it as '512Mi' or '2Gi'")),
             None => Ok(()),
         }
     }

@@ -119,7 +119,7 @@ impl Checker<'_> {
             Expr::Comprehension(comprehension) => self.comprehension(node.id, comprehension, scope),
             Expr::Map(_) => refuse(node.id, "maps are not taken; the model has none"),
             Expr::Struct(_) => refuse(node.id, "messages are not taken; the model has none"),
-            Expr::Unspecified => refuse(node.id, "this is no expression"),
+            Expr::Unspecified => refuse(node.id, "this is not an expression"),
         }
     }
 

@@ -81,7 +81,7 @@ pub(crate) fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Res
 
 /// As kubectl reads it: a number with its unit, or seconds.
 pub(super) fn parse_timeout(text: &str) -> Result<Timeout, String> {
-    let wrong = || format!("`{text}` is no time; write 5s, 2m or 1h");
+    let wrong = || format!("`{text}` is not a duration; write 5s, 2m or 1h");
     let seconds = text.parse::<u32>().map(|seconds| Duration::from_secs(seconds.into()));
     let time = match seconds {
         Ok(time) => time,

@@ -39,7 +39,7 @@ enum LogLevel {
 }
 
 impl LogArgs {
-    /// Only our own lines are logged: those of libraries might quote an object.
+    /// Only Plimsoll's own lines are logged: those of libraries might quote an object.
     pub(crate) fn start(&self) {
         let level = match self.log_level {
             LogLevel::Error => LevelFilter::ERROR,

@@ -21,7 +21,7 @@ pub(crate) struct PolicyArgs {
     profile: String,
     /// A file with RedisPolicy objects to judge by instead (docs/policies.md); may be repeated.
     ///
-    /// Several may also stand together, separated by commas. Where none of them matches a workload, baseline holds.
+    /// Several may also be given at once, separated by commas. Where none of them matches a workload, baseline holds.
     #[arg(long, env = "PLIMSOLL_POLICY", value_name = "FILE", value_delimiter = ',', conflicts_with = "profile")]
     policy: Vec<PathBuf>,
     /// The most that any policy may do.

@@ -117,7 +117,7 @@ impl Case {
         for expected in &self.expected {
             match workloads.iter().find(|object| expected.names(&ObjectRef::of(object))) {
                 Some(object) => wrong.extend(expected.compare(&self.outcome(policies, object))),
-                None => wrong.push(format!("{}: is no Redis workload among the manifests", expected.title())),
+                None => wrong.push(format!("{}: is not a Redis workload among the manifests", expected.title())),
             }
         }
         for name in workloads.iter().map(|object| ObjectRef::of(object)) {

@@ -33,7 +33,8 @@ pub(crate) fn install(
 ) -> Result<bool, TreeError> {
     let template = &workload.template;
     let volumes = template.join("spec/volumes");
-    let list = volumes.find(object).and_then(Value::as_array).ok_or_else(|| edit::error(&volumes, "it is no list"))?;
+    let list =
+        volumes.find(object).and_then(Value::as_array).ok_or_else(|| edit::error(&volumes, "it is not a list"))?;
     let mount = overlay.mount.find(object).filter(|mount| mount.is_object());
     let mount = mount.ok_or_else(|| edit::error(&overlay.mount, "there is no such mount"))?;
     let name = overlay_volume_name(&overlay.volume);

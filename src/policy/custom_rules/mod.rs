@@ -43,7 +43,7 @@ pub(crate) struct RawCustomRule {
     pub(crate) expression: String,
     /// What is wrong where it does not hold, on one line.
     pub(crate) message: String,
-    /// A CEL expression that makes a better message; where it fails, `message` stands.
+    /// A CEL expression that makes a better message; where it fails, `message` is used.
     pub(crate) message_expression: Option<String>,
     /// How bad it is: medium where unset.
     pub(crate) severity: Option<Severity>,

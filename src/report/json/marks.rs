@@ -14,7 +14,7 @@ impl ToJson for Marks {
             workloads.push(json!({
                 "workload": workload.object,
                 "unreadable": workload.is_unreadable,
-                "ours": values,
+                "owned": values,
             }));
         }
         json!({"version": VERSION, "workloads": workloads})

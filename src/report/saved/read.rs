@@ -8,7 +8,7 @@ use super::{SavedReport, VERSION};
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     /// It is something else, or is cut off.
-    #[error("is no report of `plimsoll check` or `plimsoll audit` with `-o json`")]
+    #[error("is not a report of `plimsoll check` or `plimsoll audit` with `-o json`")]
     Other(#[from] serde_json::Error),
     /// This program does not know its shape.
     #[error("has version {0} of the format; this Plimsoll reads version {VERSION}")]

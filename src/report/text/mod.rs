@@ -138,7 +138,7 @@ impl Page<'_> {
     }
 
     fn config(&mut self, model: &Model, config: &Config, stored: Option<&Storage>) -> io::Result<()> {
-        let bytes = |bytes: &u64| if *bytes == 0 { "0, which is no limit".to_owned() } else { size(*bytes) };
+        let bytes = |bytes: &u64| if *bytes == 0 { "0, which means no limit".to_owned() } else { size(*bytes) };
         self.line(2, "maxmemory", &model.show(&config.maxmemory, bytes, "unset"))?;
         self.line(2, "policy", &model.show(&config.maxmemory_policy, Clone::clone, "unset, so noeviction"))?;
         let persistence = match &config.persistence {
@@ -220,7 +220,7 @@ fn memory(memory: &Memory) -> String {
 fn malformed(memory: &Memory) -> String {
     let wrong = memory.malformed.iter().map(|wrong| {
         let name = if wrong.is_limit { "limit" } else { "request" };
-        let why = if wrong.wrong == Wrong::Open { "is to be filled in" } else { "is no amount of memory" };
+        let why = if wrong.wrong == Wrong::Open { "is to be filled in" } else { "is not an amount of memory" };
         format!("{name} {}, which {why}", wrong.text)
     });
     let request = memory.request.iter().map(|amount| format!("request {}", amount.text));

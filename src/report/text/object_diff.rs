@@ -25,7 +25,7 @@ pub(super) fn write_diff(page: &mut Page<'_>, change: &ObjectChange) -> io::Resu
     let (old, new) = (texts(&before), texts(&after));
     let groups = group_diff_ops(capture_diff_slices(Algorithm::Patience, &old, &new), CONTEXT);
     if groups.iter().flatten().all(|operation| operation.tag() == DiffTag::Equal) {
-        return write_wrapped(page, INDENT, DIM, "(what changes stands beside a password: not shown)");
+        return write_wrapped(page, INDENT, DIM, "(the change is next to a password: not shown)");
     }
     groups.iter().try_for_each(|group| write_hunk(page, &changed_lines(group, &before, &after)))
 }
@@ -97,7 +97,7 @@ mod tests {
     #[test]
     fn a_change_beside_a_password_is_only_mentioned() {
         let text = |seconds: u8| json!({"probe": format!("REDISCLI_AUTH=hunter2 timeout {seconds} redis-cli ping")});
-        assert_eq!(diff(&text(1), &text(5)), "    (what changes stands beside a password: not shown)\n");
+        assert_eq!(diff(&text(1), &text(5)), "    (the change is next to a password: not shown)\n");
         assert!(ObjectChange::between(&text(1), &text(1)).is_none());
     }
 

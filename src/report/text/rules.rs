@@ -12,7 +12,7 @@ use crate::rules::{RuleInfo, Severity};
 
 /// What the short words of the table stand for.
 const LEGEND: &str = "\
-fix      S safe, S¹ safe on CREATE or where the value is ours,
+fix      S safe, S¹ safe on CREATE or where Plimsoll set the value,
          U unsafe, D a human must choose
 doors    A admission (a: warns at most), F files, C cluster
 actions  M mutate, otherwise deny; m mutate, otherwise warn; d deny; w warn;

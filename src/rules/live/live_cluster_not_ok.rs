@@ -34,7 +34,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: `CLUSTER NODES` on the node shows whom it can't reach.
+    /// A human must choose: `CLUSTER NODES` on the node shows which nodes it can't reach.
     ///
     /// ## Sources
     /// Redis, "Redis cluster specification".

@@ -16,7 +16,7 @@ rule! {
     /// `keyspace_hits` and `keyspace_misses` of `INFO`, once at least 10,000 keys were asked for. Both count from the server's start.
     ///
     /// ## Why it matters
-    /// Each miss of a cache is a question to what stands behind it. Where a server holds queues or locks, misses are its normal life.
+    /// Each miss of a cache is a request to the backend. Where a server holds queues or locks, misses are its normal life.
     ///
     /// ## Fails
     /// ```yaml

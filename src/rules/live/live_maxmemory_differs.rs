@@ -21,7 +21,7 @@ rule! {
     ///
     /// ## Why it matters
     /// What was set by hand is gone at the next start. Above its share of the limit that holds now the server is killed before
-    /// it evicts anything, and below it memory lies idle that was paid for.
+    /// it evicts anything, and below it memory that was paid for goes unused.
     ///
     /// ## Fails
     /// ```yaml

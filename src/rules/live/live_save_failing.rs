@@ -35,7 +35,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: the server's log names the cause. To let writes go on without a save is no fix.
+    /// A human must choose: the server's log names the cause. Allowing writes without a save is not a fix.
     ///
     /// ## Sources
     /// Redis, "Redis persistence" and "INFO", section persistence.

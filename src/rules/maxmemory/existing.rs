@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-/// What becomes of a server that runs without a maxmemory of ours, at a rollout that its user makes anyway.
+/// What becomes of a server that runs without a maxmemory set by Plimsoll, at a rollout that its user makes anyway.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Existing {

@@ -36,17 +36,13 @@ impl Ratio {
 impl TryFrom<f64> for Ratio {
     type Error = String;
 
-    #[expect(
-        clippy::cast_possible_truncation,
-        clippy::cast_sign_loss,
-        reason = "the value lies between 0 and 1,000,000"
-    )]
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the value is between 0 and 1,000,000")]
     fn try_from(ratio: f64) -> Result<Self, String> {
         let millionths = (ratio * f64::from(Self::ONE)).round();
         if millionths >= 1.0 && ratio <= 1.0 {
             Ok(Self { millionths: millionths as u32 })
         } else {
-            Err(format!("a ratio lies above 0 and is at most 1, found {ratio}; the guide's is 0.75"))
+            Err(format!("a ratio must be above 0 and at most 1, found {ratio}; the guide's is 0.75"))
         }
     }
 }

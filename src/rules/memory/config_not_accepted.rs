@@ -35,7 +35,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose what was meant. What some version takes that the tag may stand for, versions that are older or
+    /// A human must choose what was meant. What some version takes that the tag may refer to, versions that are older or
     /// newer than what is known, placeholders and files that a script edits are never refused: they are reported as unknown
     /// facts.
     ///

@@ -44,7 +44,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A maxmemory of ours follows the limit both ways, with the rollout that the user has asked for anyway. One that the
+    /// A maxmemory set by Plimsoll follows the limit both ways, with the rollout that the user has asked for anyway. One that the
     /// user wrote is the user's to change.
     ///
     /// ## Sources

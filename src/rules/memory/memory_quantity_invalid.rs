@@ -1,4 +1,4 @@
-//! A memory request or limit that is no amount of memory.
+//! A memory request or limit that is not an amount of memory.
 
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
@@ -11,7 +11,7 @@ use crate::workload::{Malformed, Workload, Wrong};
 const MAX_SHOWN: usize = 32;
 
 rule! {
-    /// A memory request or limit is no amount of memory
+    /// A memory request or limit is not an amount of memory
     ///
     /// ## What it checks
     /// The memory requests and limits of Redis servers and Sentinels, and of their whole Pod, are Kubernetes quantities of at

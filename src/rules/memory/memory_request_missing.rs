@@ -32,7 +32,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Safe on CREATE where a limit stands: the request becomes the limit. Unsafe on a running server: it restarts, and
+    /// Safe on CREATE where a limit is set: the request becomes the limit. Unsafe on a running server: it restarts, and
     /// may then fit no node.
     ///
     /// ## Sources

@@ -8,14 +8,14 @@ use crate::rules::registry::{Rule, rule};
 use crate::workload::{Persistence, Workload};
 
 rule! {
-    /// The data directory lies outside every mounted volume
+    /// The data directory is outside every mounted volume
     ///
     /// ## What it checks
     /// A server with RDB or AOF that mounts a claim writes into a mounted volume: its `dir`, else the directory in which its
-    /// image starts it, lies in one. A directory that can't be seen is not judged.
+    /// image starts it, is in one. A directory that can't be seen is not judged.
     ///
     /// ## Why it matters
-    /// The claim is there and stays empty. The data set lies in the container's own file system and is gone when the
+    /// The claim is there and stays empty. The data set is in the container's own file system and is gone when the
     /// container is replaced, while everything looks as if it were kept.
     ///
     /// ## Fails
@@ -83,7 +83,7 @@ impl Rule for DirOffVolume {
             // Where the directory lies in a volume, none is missed.
             let Some(mount) = storage.missed.first() else { continue };
             let message =
-                format!("container {}: the data directory {directory} lies in no mounted volume", server.name);
+                format!("container {}: the data directory {directory} is not on a mounted volume", server.name);
             let fix = Fix::display(&format!("mount the volume at {directory}, or set dir to where it is mounted"));
             let finding = Self::finding(workload, &server.name, workload.place(mount.clone()), message);
             findings.push(finding.quoting(Some(directory.clone())).fix(fix));
@@ -107,12 +107,12 @@ mod tests {
 
     #[test]
     fn a_claim_beside_the_directory_is_told() {
-        let expected = "container redis: the data directory /data lies in no mounted volume";
+        let expected = "container redis: the data directory /data is not on a mounted volume";
         let text = deployment("volumeMounts: [{name: data, mountPath: /redis}]", CLAIM);
         finds::<DirOffVolume>(&text, expected);
         shows::<DirOffVolume>(&text);
         let moved = deployment("args: [--dir, /tmp], volumeMounts: [{name: data, mountPath: /data}]", CLAIM);
-        finds::<DirOffVolume>(&moved, "the data directory /tmp lies");
+        finds::<DirOffVolume>(&moved, "the data directory /tmp is not on");
     }
 
     #[test]

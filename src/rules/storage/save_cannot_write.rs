@@ -12,10 +12,10 @@ rule! {
     ///
     /// ## What it checks
     /// A server with save points, also those that redis-server has by default, or an append-only file can write to its data
-    /// directory. High where the directory lies on a read-only mount. Medium where that depends on the cluster:
-    /// - it lies in the container's own file system while `readOnlyRootFilesystem` is set: some runtimes mount a volume of their own
+    /// directory. High where the directory is on a read-only mount. Medium where that depends on the cluster:
+    /// - it is in the container's own file system while `readOnlyRootFilesystem` is set: some runtimes mount a volume of their own
     ///   where the image declares one;
-    /// - `runAsUser` names a user, it lies on a claim, and neither an `fsGroup` nor another container hands the volume over: most
+    /// - `runAsUser` names a user, it is on a claim, and neither an `fsGroup` nor another container hands the volume over: most
     ///   drivers make volumes that belong to root.
     ///
     /// ## Why it matters

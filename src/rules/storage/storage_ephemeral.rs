@@ -23,7 +23,7 @@ rule! {
     /// Persistent data is on storage that ends with its Pod
     ///
     /// ## What it checks
-    /// The data directory of a server with an append-only file or save points that somebody wrote lies on a volume that
+    /// The data directory of a server with an append-only file or save points that somebody wrote is on a volume that
     /// outlives the Pod: not on an emptyDir, a claim that is made for the Pod, or the container's own file system. Where a
     /// claim is mounted beside the directory `dir-off-volume` speaks; a directory that can't be seen is not judged.
     ///

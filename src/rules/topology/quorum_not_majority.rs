@@ -69,7 +69,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: the quorum stands in a script or file that Sentinel itself rewrites.
+    /// A human must choose: the quorum is set in a script or file that Sentinel itself rewrites.
     ///
     /// ## Sources
     /// Redis, "High availability with Redis Sentinel".

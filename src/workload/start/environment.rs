@@ -107,7 +107,7 @@ impl Environment {
     pub(crate) fn read_word(&self, word: &Value) -> Text {
         match word {
             Value::Bool(_) => {
-                Unknown::new(Shape::Word, Needs::thing("a text in quotes, where true or false stands")).into()
+                Unknown::new(Shape::Word, Needs::thing("a quoted string instead of true or false")).into()
             }
             word => self.expand(&plain(word)),
         }

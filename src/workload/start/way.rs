@@ -192,7 +192,7 @@ impl WayFiles<'_, '_, '_> {
     pub(crate) fn needs(&self, unseen: &redis::Unseen) -> Needs {
         match unseen.what {
             UnseenPart::File => self.read_text(&unseen.path).err().unwrap_or(Needs::Budget),
-            UnseenPart::Input => Needs::answer("what stands on standard input"),
+            UnseenPart::Input => Needs::answer("what is on standard input"),
             UnseenPart::Names => Needs::thing("the files of {}").with(&unseen.path),
             UnseenPart::Include => Needs::thing("the final text of this include"),
             UnseenPart::MoreFiles => Needs::thing("fewer or smaller configuration files"),

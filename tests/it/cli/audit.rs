@@ -26,7 +26,7 @@ fn labels_select_among_saved_workloads() {
     let audit = |selector| piped(&["audit", "--from-dump", "-", "-l", selector], dump.to_string());
     let selected = audit("team notin (cart)").out;
     assert!(selected.contains("shop/ledger") && !selected.contains("shop/cart"), "{selected}");
-    assert!(audit("team in (cart").err.contains("is no label selector"));
+    assert!(audit("team in (cart").err.contains("is not a label selector"));
 }
 
 #[test]

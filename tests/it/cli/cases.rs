@@ -189,7 +189,7 @@ fn amounts_that_stand_in_the_wrong_place_are_named() {
     for (line, field) in [("17:21", "memory"), ("18:18", "cpu")] {
         says(
             &answer,
-            &[&format!("{line}: StatefulSet shop/basket: `resources.{field}` is no field of container redis")],
+            &[&format!("{line}: StatefulSet shop/basket: `resources.{field}` is not a field of container redis")],
         );
     }
 }

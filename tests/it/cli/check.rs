@@ -215,7 +215,7 @@ fn an_annotation_suppresses_what_it_names() {
     object["metadata"]["annotations"] = json!({"plimsoll.dev/ignore": "governing-service-mising"});
     let answer = check(&[object], &[]);
     exits(&answer, 12);
-    assert!(answer.err.contains("`governing-service-mising`, which is no rule"), "{}", answer.err);
+    assert!(answer.err.contains("`governing-service-mising`, which is not a rule"), "{}", answer.err);
 }
 
 const EXCEPTIONS: &str = "\

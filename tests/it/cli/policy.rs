@@ -177,7 +177,7 @@ fn policy_test_says_what_does_not_come_out() {
     expect("workloads:\n- {kind: Deployment, name: web}\n");
     let (code, stdout, _) = test();
     assert_eq!(code, 1);
-    assert!(stdout.contains("Deployment web: is no Redis workload among the manifests"), "{stdout}");
+    assert!(stdout.contains("Deployment web: is not a Redis workload among the manifests"), "{stdout}");
     assert!(stdout.contains("StatefulSet payments/ledger: expect.yaml does not say"), "{stdout}");
 }
 
@@ -225,8 +225,8 @@ fn what_is_expected_is_checked_as_policies_are() {
         &format!("{ledger}  denied: [custom/payments/eviction-on-ledgr]\n  patched:\n  - maxmemory-mising\n"),
         &format!(
             "{at}:5:12: workloads[0].denied[0]: there is no rule `custom/payments/eviction-on-ledgr`; did you mean \
-             `custom/payments/eviction-on-ledger`? (`plimsoll rules` lists ours)\nplimsoll: {at}:7:5: workloads[0].patched[0]: \
-             there is no rule `maxmemory-mising`; did you mean `maxmemory-missing`? (`plimsoll rules` lists ours)"
+             `custom/payments/eviction-on-ledger`? (`plimsoll rules` lists the built-in ones)\nplimsoll: {at}:7:5: workloads[0].patched[0]: \
+             there is no rule `maxmemory-mising`; did you mean `maxmemory-missing`? (`plimsoll rules` lists the built-in ones)"
         ),
     );
     wrong(
@@ -306,7 +306,7 @@ fn why_says_what_was_written_and_whether_it_holds() {
     assert!(stdout.contains("holds; the limit is 2Gi now, and maxmemory follows it at the next rollout"), "{stdout}");
     let (_, stdout, _) = why(stored("1Gi", "768mb"), &["-", "-o", "json"]);
     let json: Value = serde_json::from_str(&stdout).unwrap();
-    assert_eq!(json["workloads"][0]["ours"][0]["holds"], true);
+    assert_eq!(json["workloads"][0]["owned"][0]["holds"], true);
     assert!(!stdout.contains("secret"));
 }
 

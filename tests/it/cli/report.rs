@@ -127,7 +127,7 @@ fn what_is_no_report_is_refused() {
     fs::write(&newer, r#"{"version": 2, "anything": []}"#).unwrap();
     for (file, said) in [
         ("nowhere.json", "nowhere.json: "),
-        ("README.md", "README.md is no report of `plimsoll check` or `plimsoll audit` with `-o json`"),
+        ("README.md", "README.md is not a report of `plimsoll check` or `plimsoll audit` with `-o json`"),
         (newer.to_str().unwrap(), "has version 2 of the format; this Plimsoll reads version 1"),
     ] {
         let answer = plimsoll(&["report", file]);

@@ -37,7 +37,7 @@ fn who_hangs_lies_or_refuses_costs_itself_alone() {
         (liar(b"$99999999999\r\n", false), "too long"),
         (liar(b"-LOADING Redis is loading the dataset in memory\r\n", false), "its data set to be loaded"),
         (liar(b"-ERR unknown command 'INFO'\r\n", false), "the command INFO"),
-        (liar(b"-\x1b[2J\r\n", false), "an answer to INFO that is no error"),
+        (liar(b"-\x1b[2J\r\n", false), "an answer to INFO that is not an error"),
     ];
     let mut addresses: Vec<String> = liars.iter().map(|(address, _)| address.clone()).collect();
     addresses.push(full.address());

@@ -63,7 +63,7 @@ fn all_diagnostics_are_told_in_one_pass() {
             "mine.yaml:11: spec.exemptUsers[0]: `*` would exempt everybody; use mode: observe for that",
             "mine.yaml:13: spec.rules.probe-delay-short.otherwise: `mutate` is not allowed; write one of deny, warn, audit, off",
             "mine.yaml:15: spec.rules.memory-limit-missing.severities.hi: there is no severity `hi`; write one of info, low, medium, high",
-            "mine.yaml:16: spec.rules.memory-limit-missing.params: `512MiB` is no amount of memory; write it as `512Mi`",
+            "mine.yaml:16: spec.rules.memory-limit-missing.params: `512MiB` is not an amount of memory; write it as `512Mi`",
             "mine.yaml:17: spec.rules.config-not-accepted: `refuse` is not allowed; write one of mutate, deny, warn, audit, off",
         ],
     );
@@ -221,7 +221,7 @@ fn a_diagnostic_in_an_expression_has_the_line_of_the_file() {
         ),
         &[
             "mine.yaml:11: spec.customRules[0].expression: line 3, column 9: there is no field `quorun`; did you mean `quorum`?",
-            "mine.yaml:14: spec.customRules[1].expression: YAML reads what starts with `!` as a tag and leaves it out; put the expression in quotes, or write it as a block behind `|`",
+            "mine.yaml:14: spec.customRules[1].expression: YAML reads what starts with `!` as a tag and leaves it out; put the expression in quotes, or write it as a block after `|`",
         ],
     );
 }

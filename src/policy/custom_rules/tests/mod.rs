@@ -81,7 +81,7 @@ fn types_are_checked() {
     refuses("workload.kind == 'Pod' ? 1 : 'b'", "must be a bool");
     refuses("1u == 1", "without `u`");
     refuses("1.5 * 2 == 3.0", "found double and int");
-    refuses("quantity('1 GiB') > 3", "`1 GiB` is no amount");
+    refuses("quantity('1 GiB') > 3", "`1 GiB` is not a quantity");
     refuses("'3' in [1, 2]", "string is never in a list of int");
     refuses("workload.name.startsWith(3)", "this takes string, found int");
     refuses("workload.containers.map(c, c.name) == [1]", "never equals");

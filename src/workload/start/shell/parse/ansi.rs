@@ -25,7 +25,7 @@ impl Parser<'_> {
         if let Some(end) = bytes.iter().position(|byte| *byte == 0) {
             bytes.truncate(end);
         }
-        let text = String::from_utf8(bytes).map_err(|_| self.unread("`$'…'` with bytes that are no UTF-8"))?;
+        let text = String::from_utf8(bytes).map_err(|_| self.unread("`$'…'` with bytes that are not UTF-8"))?;
         parts.push(Part::AnsiQuoted(text));
         Ok(())
     }

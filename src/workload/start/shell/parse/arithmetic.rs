@@ -144,7 +144,7 @@ impl Parser<'_> {
         let written = self.reader.since(start);
         let is_escaped = written.starts_with('\\') && matches!(self.reader.peek(), Some('(' | ')'));
         if is_escaped || written.starts_with("${") && !has_pairs(written) {
-            self.differs("parentheses that are no pairs in arithmetic")?;
+            self.differs("unbalanced parentheses in arithmetic")?;
         }
         Ok(())
     }

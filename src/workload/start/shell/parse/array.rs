@@ -24,7 +24,7 @@ impl Parser<'_> {
             elements.push(self.element()?);
         }
         if self.is_at_word() {
-            return Err(self.unread("a word right behind an array"));
+            return Err(self.unread("a word right after an array"));
         }
         Ok(elements)
     }

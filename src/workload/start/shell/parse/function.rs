@@ -60,7 +60,7 @@ impl Parser<'_> {
             return Err(if self.is_bash() {
                 self.unexpected()
             } else {
-                self.unread("a function that is no compound command")
+                self.unread("a function whose body is not a compound command")
             });
         }
         let body = Arc::new(self.command()?);

@@ -190,19 +190,19 @@ impl Parser<'_> {
     pub(super) fn unexpected(&self) -> SyntaxError {
         if let Some(reserved) = self.reserved() {
             let is_certain = reserved != "]]" || self.is_bash();
-            return SyntaxError { is_certain, ..self.wrong(format!("`{reserved}` can't stand here")) };
+            return SyntaxError { is_certain, ..self.wrong(format!("unexpected `{reserved}`")) };
         }
         let operators = [";;&", ";;", ";&", "&&", "||", "|&", ";", "&", "|", "<", ">", "(", ")"];
         if self.reader.is_at(";&>") || self.reader.is_at(";;&>") {
             return self.unread("`;&>`, in which busybox takes `&>` for a redirection");
         }
         if let Some(operator) = operators.into_iter().find(|operator| self.reader.is_at(operator)) {
-            return self.wrong(format!("`{operator}` can't stand here"));
+            return self.wrong(format!("unexpected `{operator}`"));
         }
         match self.reader.look(0) {
             None => self.wrong("the script ends inside a command"),
             Some('\n') => self.wrong("the line ends inside a command"),
-            Some(_) => self.wrong("a word can't stand here"),
+            Some(_) => self.wrong("unexpected word"),
         }
     }
 

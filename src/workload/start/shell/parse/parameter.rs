@@ -188,7 +188,7 @@ impl Parser<'_> {
     /// Bash finds out only when it gets there, if there is a brace.
     fn no_operation(&self, opening: Opening) -> SyntaxError {
         if self.reader.rest().contains('}') {
-            return self.unread("`${` without a name, or without an operator behind the name");
+            return self.unread("`${` without a name, or without an operator after the name");
         }
         SyntaxError::wrong(opening.line, "`${` without `}`")
     }

@@ -82,7 +82,7 @@ impl Parser<'_> {
         let argument = self.argument()?;
         match argument {
             Argument::Assignment(Assignment { value: AssignedValue::Array(_), .. }) if simple.is_redirected => {
-                return Err(self.wrong("`(` can't stand here"));
+                return Err(self.wrong("unexpected `(`"));
             }
             Argument::Assignment(assignment) if is_declaring => {
                 let argument = self.declared(assignment);

@@ -240,7 +240,7 @@ impl Interpreter<'_> {
     /// dash puts the text of an alias in its place, bash does so when it is told to.
     fn run_alias(&mut self, call: &Call, mut state: State) -> State {
         if call.words.len() > 1 && self.dialect == Dialect::Posix {
-            self.outcome.hide(Needs::answer("what an alias stands for"));
+            self.outcome.hide(Needs::answer("what an alias expands to"));
         }
         state.status = Status::Success;
         state

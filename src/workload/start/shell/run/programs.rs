@@ -141,7 +141,7 @@ impl Interpreter<'_> {
         let Some((dialect, options)) = interpreter_of(&text) else {
             self.outcome.has_script = true;
             if mentions_server(&text) {
-                self.outcome.hide(Needs::answer("what {} does, which is no shell script").with(path));
+                self.outcome.hide(Needs::answer("what {} does, which is not a shell script").with(path));
             }
             return self.run_unknown_program(call, &Needs::thing("{}").with(path), state);
         };

@@ -22,7 +22,7 @@ impl Interpreter<'_> {
         let appends = self.dialect == Dialect::Posix && assignments.iter().any(|assignment| assignment.is_append);
         if appends && !call.words.is_empty() {
             // For dash the assignment is the name of a command.
-            self.outcome.hide(Needs::thing("a command that no `+=` stands before"));
+            self.outcome.hide(Needs::thing("a command without a `+=` before it"));
         }
         if call.words.is_empty() && call.rest.is_none() {
             return self.run_assignments(command, assignments, state);
@@ -68,7 +68,7 @@ impl Interpreter<'_> {
         }
         for assignment in assignments {
             let needs =
-                Needs::thing("the value of {}, which is read before a redirection or behind it").with(&assignment.name);
+                Needs::thing("the value of {}, which is read before a redirection or after it").with(&assignment.name);
             state.set(&assignment.name, Value::Text(Text::any(needs)), self.world);
         }
     }

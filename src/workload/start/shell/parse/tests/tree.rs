@@ -181,9 +181,9 @@ fn lines_before_the_broken_one_are_read() {
         ("\n\nwhile a", "line 3: `while` without `do`"),
         ("case a in b)", "line 1: `case` without `esac`"),
         ("a\n(b", "line 2: `(` without `)`"),
-        ("{ secret_word }; fi", "line 1: `fi` can't stand here"),
-        ("a;;", "line 1: `;;` can't stand here"),
-        ("(a) secret_word", "line 1: a word can't stand here"),
+        ("{ secret_word }; fi", "line 1: unexpected `fi`"),
+        ("a;;", "line 1: unexpected `;;`"),
+        ("(a) secret_word", "line 1: unexpected word"),
         ("a >", "line 1: the script ends inside a command"),
     ] {
         assert_eq!(parse(script, Dialect::Bash).broken.unwrap().to_string(), message, "{script}");

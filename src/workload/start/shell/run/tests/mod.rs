@@ -333,7 +333,7 @@ fn a_server_that_does_not_start_is_followed_by_another() {
 fn options_of_a_shell_that_change_words_leave_them_unknown() {
     starts("bash", "shopt -s nullglob; exec redis-server /cfg/*.none", &["redis-server …"]);
     starts("bash", "shopt -s lastpipe; exec redis-server a", &["redis-server a", "?to know what `shopt` changes"]);
-    starts("sh", "alias s=redis-server; exec redis-server a", &["redis-server a", "?to know what an alias stands for"]);
+    starts("sh", "alias s=redis-server; exec redis-server a", &["redis-server a", "?to know what an alias expands to"]);
     finds("sh", "echo a > /data/r; set -C; echo b > /data/r", "/data/r", "?the text of /data/r after `set -C`");
 }
 
