@@ -4,11 +4,16 @@ use std::collections::BTreeSet;
 
 use kube::core::{Expression, Selector};
 
+/// A requirement that can't be read.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0:?} is not a label selector: write KEY=VALUE, KEY!=VALUE, KEY in (A,B), KEY or !KEY")]
+pub(crate) struct SelectorError(String);
+
 /// Reads `app=redis,tier!=test,zone in (a,b),owner,!legacy`. An empty text selects everything.
 ///
 /// # Errors
 /// With the requirement that can't be read.
-pub(crate) fn parse_selector(text: &str) -> Result<Selector, String> {
+pub(crate) fn parse_selector(text: &str) -> Result<Selector, SelectorError> {
     if text.trim().is_empty() {
         return Ok(Selector::default());
     }
@@ -20,9 +25,7 @@ pub(crate) fn parse_selector(text: &str) -> Result<Selector, String> {
     let mut expressions = Vec::new();
     for requirement in requirements.map(str::trim) {
         let Some(expression) = parse_requirement(requirement) else {
-            return Err(format!(
-                "{requirement:?} is not a label selector: write KEY=VALUE, KEY!=VALUE, KEY in (A,B), KEY or !KEY"
-            ));
+            return Err(SelectorError(requirement.to_owned()));
         };
         expressions.push(expression);
     }

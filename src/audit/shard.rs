@@ -21,14 +21,19 @@ impl Shard {
     }
 }
 
+/// A text that does not name a shard.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("write INDEX/COUNT, the first one being 0/COUNT")]
+pub(crate) struct ShardError;
+
 impl FromStr for Shard {
-    type Err = String;
+    type Err = ShardError;
 
     /// Reads `2/8`: the third of eight.
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, ShardError> {
         let numbers = text.split_once('/').and_then(|(index, count)| Some((index.parse().ok()?, count.parse().ok()?)));
         let shard = numbers.filter(|(index, count)| index < count).map(|(index, count)| Self { index, count });
-        shard.ok_or_else(|| "write INDEX/COUNT, the first one being 0/COUNT".to_owned())
+        shard.ok_or(ShardError)
     }
 }
 

@@ -3,8 +3,8 @@
 use std::fmt;
 
 /// What is wrong with an expression, and where.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Diagnostic {
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub struct Diagnostic {
     pub(crate) at: Option<Place>,
     pub(crate) what: String,
 }

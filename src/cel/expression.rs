@@ -10,6 +10,7 @@ use cel::{Context, ExecutionError, IdedExpr, Value};
 
 use super::checker::{Checker, Use, set_where};
 use super::diagnostic::{Diagnostic, Place};
+use super::eval_error::EvalError;
 use super::language::Language;
 use super::rewrite::rewrite_has;
 use super::syntax::explain_syntax_error;
@@ -112,21 +113,15 @@ impl Expression {
     }
 
     /// Whether the model passes. The error says why it can't be told.
-    pub(crate) fn holds(&self, context: &Context) -> Result<bool, String> {
+    pub(crate) fn holds(&self, context: &Context) -> Result<bool, EvalError> {
         let value = self.run(context)?;
-        value
-            .downcast_ref::<CelBool>()
-            .map(|bool| *bool.inner())
-            .ok_or_else(|| "it is neither true nor false".to_owned())
+        value.downcast_ref::<CelBool>().map(|bool| *bool.inner()).ok_or(EvalError::NotBool)
     }
 
     /// The text that it makes.
-    pub(crate) fn text(&self, context: &Context) -> Result<String, String> {
+    pub(crate) fn text(&self, context: &Context) -> Result<String, EvalError> {
         let value = self.run(context)?;
-        value
-            .downcast_ref::<CelString>()
-            .map(|text| text.inner().to_owned())
-            .ok_or_else(|| "it is not a string".to_owned())
+        value.downcast_ref::<CelString>().map(|text| text.inner().to_owned()).ok_or(EvalError::NotString)
     }
 
     /// Whether it reads what could not be seen under this name.
@@ -134,7 +129,7 @@ impl Expression {
         self.facts.contains(fact)
     }
 
-    fn run<'a, 'v>(&'a self, context: &'a Context<'_, 'v>) -> Result<CowVal<'a, 'v>, String> {
+    fn run<'a, 'v>(&'a self, context: &'a Context<'_, 'v>) -> Result<CowVal<'a, 'v>, EvalError> {
         Value::resolve_val(&self.node, context).map_err(|error| explain_run_error(&error))
     }
 
@@ -186,14 +181,14 @@ fn find_place(text: &str, source: &SourceInfo, node: u64) -> Option<Place> {
 }
 
 /// What went wrong, without any value: it might be a secret.
-fn explain_run_error(error: &ExecutionError) -> String {
+fn explain_run_error(error: &ExecutionError) -> EvalError {
     match error {
-        ExecutionError::NoSuchKey(field) => format!("{field} could not be seen"),
-        ExecutionError::DivisionByZero(_) | ExecutionError::RemainderByZero(_) => "it divides by zero".to_owned(),
-        ExecutionError::Overflow(_, _, _) => "a number is too large".to_owned(),
-        ExecutionError::IndexOutOfBounds(_) => "a list has no such entry".to_owned(),
-        ExecutionError::FunctionError { function, .. } => format!("`{function}` can't read its argument"),
-        _ => "its values don't fit together".to_owned(),
+        ExecutionError::NoSuchKey(field) => EvalError::Unseen(field.to_string()),
+        ExecutionError::DivisionByZero(_) | ExecutionError::RemainderByZero(_) => EvalError::DivisionByZero,
+        ExecutionError::Overflow(_, _, _) => EvalError::Overflow,
+        ExecutionError::IndexOutOfBounds(_) => EvalError::IndexOutOfBounds,
+        ExecutionError::FunctionError { function, .. } => EvalError::Argument(function.clone()),
+        _ => EvalError::Mismatch,
     }
 }
 

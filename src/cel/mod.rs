@@ -5,6 +5,7 @@
 
 mod checker;
 mod diagnostic;
+mod eval_error;
 mod expression;
 mod functions;
 mod language;
@@ -14,7 +15,8 @@ mod syntax;
 mod types;
 mod values;
 
-pub(crate) use self::diagnostic::Diagnostic;
+pub use self::diagnostic::Diagnostic;
+pub use self::eval_error::EvalError;
 pub(crate) use self::expression::Expression;
 pub(crate) use self::functions::Amounts;
 pub(crate) use self::language::Language;

@@ -55,7 +55,7 @@ fn answers(text: &str, unseen: &[&str], expected: Result<bool, &str>) {
     let language = language();
     let expression = Expression::condition(&language, text).unwrap_or_else(|error| panic!("{text}: {error}"));
     let answer = expression.holds(&language.context(&sample(), unseen));
-    assert_eq!(answer, expected.map_err(str::to_owned), "{text}");
+    assert_eq!(answer.map_err(|error| error.to_string()), expected.map_err(str::to_owned), "{text}");
 }
 
 #[test]

@@ -123,7 +123,7 @@ impl Audit {
             workloads.retain(|workload| workload.workload.object.namespace == *namespace);
         }
         if !self.from_dump.is_empty() {
-            let selector = parse_selector(&self.selector).map_err(Failure::Usage)?;
+            let selector = parse_selector(&self.selector).map_err(|error| Failure::Usage(error.to_string()))?;
             workloads.retain(|workload| selector.matches(&workload.labels()));
         }
         workloads.retain(|workload| self.is_in_shard(&workload.workload.object));

@@ -134,21 +134,29 @@ fn end_date(now: Timestamp, days: u16) -> Result<String, Failure> {
     Ok(Offset::UTC.to_datetime(last).date().tomorrow().map_err(wrong)?.to_string())
 }
 
-fn parse_days(text: &str) -> Result<u16, String> {
-    let wrong = || "write it as 14d or 2w".to_owned();
-    let unit = text.chars().last().ok_or_else(wrong)?;
-    let number = text.strip_suffix(unit).filter(|_| matches!(unit, 'd' | 'w')).ok_or_else(wrong)?;
+/// What is wrong with the value of `--for`.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+enum DaysError {
+    #[error("write it as 14d or 2w")]
+    Syntax,
+    #[error("an exception holds for a day at least; write it as 14d or 2w")]
+    TooShort,
+    #[error("that is too long: no policy honours an exception for more than {MOST_EXCEPTION_DAYS} days")]
+    TooLong,
+}
+
+fn parse_days(text: &str) -> Result<u16, DaysError> {
+    let unit = text.chars().last().ok_or(DaysError::Syntax)?;
+    let number = text.strip_suffix(unit).filter(|_| matches!(unit, 'd' | 'w')).ok_or(DaysError::Syntax)?;
     let digits = number.strip_prefix('-').unwrap_or(number);
     if digits.is_empty() || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
-        return Err(wrong());
+        return Err(DaysError::Syntax);
     }
     if number.starts_with('-') || digits.bytes().all(|byte| byte == b'0') {
-        return Err("an exception holds for a day at least; write it as 14d or 2w".to_owned());
+        return Err(DaysError::TooShort);
     }
     let days = number.parse::<u16>().ok().and_then(|number| number.checked_mul(if unit == 'w' { 7 } else { 1 }));
-    days.ok_or_else(|| {
-        format!("that is too long: no policy honours an exception for more than {MOST_EXCEPTION_DAYS} days")
-    })
+    days.ok_or(DaysError::TooLong)
 }
 
 #[cfg(test)]
@@ -227,14 +235,17 @@ mod tests {
 
     #[test]
     fn a_time_that_cannot_be_is_told_with_one_that_can() {
-        assert_eq!(parse_days("-3d").unwrap_err(), "an exception holds for a day at least; write it as 14d or 2w");
         assert_eq!(
-            parse_days("99999999d").unwrap_err(),
+            parse_days("-3d").unwrap_err().to_string(),
+            "an exception holds for a day at least; write it as 14d or 2w"
+        );
+        assert_eq!(
+            parse_days("99999999d").unwrap_err().to_string(),
             "that is too long: no policy honours an exception for more than 3650 days"
         );
         assert_eq!(parse_days("99999w").unwrap_err(), parse_days("99999999d").unwrap_err());
         for wrong in ["", "d", "14", "d14", "1.5d", "--1d", "14h", "14 d"] {
-            assert_eq!(parse_days(wrong).unwrap_err(), "write it as 14d or 2w", "{wrong}");
+            assert_eq!(parse_days(wrong).unwrap_err().to_string(), "write it as 14d or 2w", "{wrong}");
         }
         let parsed = Alone::try_parse_from(["create", "sts/x", "--for", "-3d", "--rule", "a", "--reason", "x"]);
         assert!(parsed.unwrap_err().to_string().contains("a day at least"));

@@ -37,7 +37,7 @@ async fn try_fix(reader: &ClusterReader, workload: &Workload, judged: &Judged) -
         refused = refused.or(reader.try_patch(object, patch).await.err());
     }
     // The workload would be stored, and not all of its Pods made.
-    let refused = refused.or_else(|| fix.no_room.clone());
+    let refused = refused.map(|error| error.to_string()).or_else(|| fix.no_room.clone());
     Some(Repair {
         rule: finding.rule.to_string(),
         workload: finding.workload.clone(),

@@ -161,10 +161,15 @@ impl Serve {
     }
 }
 
+/// A memory budget that is not a quantity, or is too small.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("write an amount of memory, 8Mi or more")]
+struct MemoryBudgetError;
+
 /// An amount as Kubernetes writes it, such as `48Mi`.
-fn parse_bytes(text: &str) -> Result<usize, String> {
+fn parse_bytes(text: &str) -> Result<usize, MemoryBudgetError> {
     let bytes = Quantity::parse(text).ok().and_then(|amount| usize::try_from(amount.bytes()?).ok());
-    bytes.filter(|bytes| *bytes >= MIN_MEMORY_BUDGET).ok_or_else(|| "write an amount of memory, 8Mi or more".to_owned())
+    bytes.filter(|bytes| *bytes >= MIN_MEMORY_BUDGET).ok_or(MemoryBudgetError)
 }
 
 /// The memory limit of the container that this runs in, in bytes; nothing where there is none.

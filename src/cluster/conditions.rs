@@ -70,7 +70,7 @@ pub(crate) fn policy_status(object: &Value, wanted: &PolicyState) -> Status {
 pub(crate) fn exception_status(object: &Value, wanted: &PolicyState) -> Status {
     let active = match wanted.set.is_active(object) {
         Ok(()) => Condition { name: "Active", holds: true, reason: "Honoured", message: "it is honoured".to_owned() },
-        Err(message) => Condition { name: "Active", holds: false, reason: "NotHonoured", message },
+        Err(error) => Condition { name: "Active", holds: false, reason: "NotHonoured", message: error.to_string() },
     };
     Status { conditions: [accepted_condition(object, &wanted.refused), active], mode: None }
 }

@@ -12,26 +12,43 @@ const DRY_RUN: &str = "dryRun=All";
 /// How an API server ends what it says of a field that can't be changed, behind the value.
 const IMMUTABLE: &str = "field is immutable";
 
+/// Why a patch did not pass its dry run.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum DryRunError {
+    /// Its kind is unknown, or its name is invalid.
+    #[error("{0} can't be patched")]
+    NotPatchable(ObjectRef),
+    /// The API server refused it; the message quotes no value.
+    #[error("{0}")]
+    Refused(String),
+    /// No answer came in time.
+    #[error("no answer in time")]
+    Late,
+    /// The request could not be built or sent.
+    #[error("{0}")]
+    Failed(String),
+}
+
 impl ClusterReader {
     /// Tries a patch of an object. It is always a dry run: nothing here can leave that out.
     ///
     /// # Errors
     /// The words with which it is refused, or why nobody answered.
-    pub async fn try_patch(&self, object: &ObjectRef, patch: &[PatchOperation]) -> Result<(), String> {
+    pub async fn try_patch(&self, object: &ObjectRef, patch: &[PatchOperation]) -> Result<(), DryRunError> {
         let kind = Kind::of(object).filter(|_| is_name(&object.name));
         let path = kind.and_then(|kind| collection(kind, &object.api_version, &object.namespace));
-        let path = path.ok_or_else(|| format!("{object} can't be patched"))?;
+        let path = path.ok_or_else(|| DryRunError::NotPatchable(object.clone()))?;
         let request = hyper::Request::patch(format!("{path}/{}?{DRY_RUN}", object.name))
             .header("content-type", "application/json-patch+json")
-            .body(serde_json::to_vec(patch).map_err(|error| error.to_string())?);
-        let answer = self.client.request_text(request.map_err(|error| error.to_string())?);
+            .body(serde_json::to_vec(patch).map_err(|error| DryRunError::Failed(error.to_string()))?);
+        let answer = self.client.request_text(request.map_err(|error| DryRunError::Failed(error.to_string()))?);
         let answer = match self.timeout {
-            Some(timeout) => tokio::time::timeout(timeout, answer).await.map_err(|_| "no answer in time".to_owned())?,
+            Some(timeout) => tokio::time::timeout(timeout, answer).await.map_err(|_| DryRunError::Late)?,
             None => answer.await,
         };
         answer.map(drop).map_err(|error| match error {
-            kube::Error::Api(status) => words_of(&status),
-            error => innermost(&error),
+            kube::Error::Api(status) => DryRunError::Refused(words_of(&status)),
+            error => DryRunError::Failed(innermost(&error)),
         })
     }
 }

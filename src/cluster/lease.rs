@@ -45,7 +45,7 @@ impl Lease {
                 Ok(Ok(true)) => return tracing::info!(lease = self.name, "this replica leads"),
                 Ok(Ok(false)) if !is_logged => tracing::info!(lease = self.name, "another replica leads"),
                 Ok(Err(error)) if !is_logged => {
-                    tracing::warn!(lease = self.name, error, "the Lease can't be taken now");
+                    tracing::warn!(lease = self.name, error = error.to_string(), "the Lease can't be taken now");
                 }
                 _ => {}
             }
@@ -83,9 +83,9 @@ impl Lease {
     }
 
     /// Takes or renews it where that is free to us. Of two who try at once the API server lets one.
-    async fn take(&mut self) -> Result<bool, String> {
+    async fn take(&mut self) -> Result<bool, LeaseError> {
         let params = PostParams::default();
-        let written = match self.api.get_opt(&self.name).await.map_err(|error| describe(&error))? {
+        let written = match self.api.get_opt(&self.name).await? {
             None => self.api.create(&params, &self.held_by(LeaseObject::default(), &self.identity)).await,
             Some(lease) if self.is_free(&lease) => {
                 self.api.replace(&self.name, &params, &self.held_by(lease, &self.identity)).await
@@ -95,7 +95,7 @@ impl Lease {
         match written {
             Ok(_) => Ok(true),
             Err(kube::Error::Api(status)) if status.code == 409 => Ok(false),
-            Err(error) => Err(describe(&error)),
+            Err(error) => Err(error.into()),
         }
     }
 
@@ -135,15 +135,24 @@ fn holder(lease: &LeaseObject) -> &str {
     lease.spec.as_ref().and_then(|spec| spec.holder_identity.as_deref()).unwrap_or_default()
 }
 
-fn describe(error: &kube::Error) -> String {
-    match error {
-        kube::Error::Api(status) if status.code == 403 => {
-            "forbidden; `plimsoll generate rbac --watch` prints the rights".to_owned()
+/// Why a Lease can't be taken.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+enum LeaseError {
+    #[error("forbidden; `plimsoll generate rbac --watch` prints the rights")]
+    Forbidden,
+    #[error("its namespace is missing; create it, or name another with --lease-namespace")]
+    NoNamespace,
+    #[error(transparent)]
+    Api(ApiError),
+}
+
+impl From<kube::Error> for LeaseError {
+    fn from(error: kube::Error) -> Self {
+        match ApiError::from(&error) {
+            ApiError::Answered(403) => Self::Forbidden,
+            ApiError::Answered(404) => Self::NoNamespace,
+            error => Self::Api(error),
         }
-        kube::Error::Api(status) if status.code == 404 => {
-            "its namespace is missing; create it, or name another with --lease-namespace".to_owned()
-        }
-        error => ApiError::from(error).to_string(),
     }
 }
 

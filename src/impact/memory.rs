@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::change::Change;
 use crate::kubernetes::ObjectRef;
-use crate::kubernetes::capacity::{Counted, Pods, ResourceQuota, Scopes};
+use crate::kubernetes::capacity::{Counted, Pods, ResourceQuota, ScopeError, Scopes};
 use crate::manifests::ManifestSet;
 
 /// Of what manifests add up to, where a quota does not say what it has given out.
@@ -38,7 +38,16 @@ pub(crate) struct Quota {
     /// In bytes.
     pub(crate) hard: u64,
     /// What is left, or why that can't be told.
-    pub(crate) left: Result<Remaining, String>,
+    pub(crate) left: Result<Remaining, QuotaError>,
+}
+
+/// Why it is not known what a quota leaves.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum QuotaError {
+    #[error("the cluster has not counted its use yet")]
+    NotCounted,
+    #[error(transparent)]
+    Scope(ScopeError),
 }
 
 /// What a quota leaves under the new policy.
@@ -137,14 +146,10 @@ impl Quota {
         let bound = bounds.into_iter().find(|bound| bound.counted == Counted::Requests)?;
         if bound.used.is_none() && manifests.is_of_cluster() {
             // Not all Pods of a cluster are at hand, so nobody else can count them.
-            return Some(Self {
-                name,
-                hard: bound.hard,
-                left: Err("the cluster has not counted its use yet".to_owned()),
-            });
+            return Some(Self { name, hard: bound.hard, left: Err(QuotaError::NotCounted) });
         }
         let left = scopes.map(|scopes| Remaining::compute(bound.hard, bound.used, &scopes, pods));
-        let left = left.map_err(|error| error.to_string());
+        let left = left.map_err(QuotaError::Scope);
         Some(Self { name, hard: bound.hard, left })
     }
 }

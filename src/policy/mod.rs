@@ -21,4 +21,5 @@ pub(crate) use self::custom_rules::Facts;
 pub use self::exception::Exception;
 pub(crate) use self::exception_state::exception_findings;
 pub use self::profiles::PROFILE_NAMES;
-pub use self::set::{Policies, Refused, Reviewed};
+pub use self::set::{InactiveError, Policies, Refused, Reviewed};
+pub use crate::cel::{Diagnostic, EvalError};

@@ -38,6 +38,20 @@ pub struct Refused {
     pub diagnostics: Vec<Diagnostic>,
 }
 
+/// Why an exception is not in force.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum InactiveError {
+    /// It can't be read.
+    #[error("it has errors")]
+    Invalid,
+    /// No policy lists its namespace.
+    #[error("no policy honours exceptions of namespace {0}")]
+    NotHonoured(String),
+    /// It has ended.
+    #[error("its time is over")]
+    Expired,
+}
+
 /// What there is to say of an object of ours that is being applied.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Reviewed {
@@ -273,14 +287,14 @@ impl Policies {
     ///
     /// # Errors
     /// With the reason, for its status.
-    pub fn is_active(&self, object: &Value) -> Result<(), String> {
-        let Ok(exception) = exception_api::exception(object) else { return Err("it has errors".to_owned()) };
+    pub fn is_active(&self, object: &Value) -> Result<(), InactiveError> {
+        let Ok(exception) = exception_api::exception(object) else { return Err(InactiveError::Invalid) };
         let namespace = &exception.namespace;
         let days = self.honoured_days(namespace);
-        let Some(days) = days else { return Err(format!("no policy honours exceptions of namespace {namespace}")) };
+        let Some(days) = days else { return Err(InactiveError::NotHonoured(namespace.clone())) };
         match self.now {
             Some(now) if now < exception.ends(days, now) => Ok(()),
-            _ => Err("its time is over".to_owned()),
+            _ => Err(InactiveError::Expired),
         }
     }
 }

@@ -117,7 +117,7 @@ fn read_words(directive: &Directive, words: &[Vec<u8>], splits: Option<Quotes>) 
     {
         words = split_line_as(one, quotes).map_err(|_| Refused::arity("unbalanced quotes in its value"))?;
     }
-    value::check(&directive.kind, &words).map_err(Refused::value)?;
+    value::check(&directive.kind, &words).map_err(|error| Refused::value(error.to_string()))?;
     Ok(words)
 }
 

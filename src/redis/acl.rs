@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::line::split_line;
+use super::value_error::ValueError;
 
 /// The users that are declared.
 #[derive(Debug, Default)]
@@ -11,11 +12,11 @@ pub(crate) struct Users {
 }
 
 impl Users {
-    /// Takes a `user` line; the text says what is wrong with it. Passwords are never quoted.
-    pub(crate) fn user(&mut self, words: &[Vec<u8>]) -> Result<(), String> {
-        let (name, rules) = words.split_first().ok_or("it takes a name")?;
+    /// Takes a `user` line; the error says what is wrong with it. Passwords are never quoted.
+    pub(crate) fn user(&mut self, words: &[Vec<u8>]) -> Result<(), ValueError> {
+        let (name, rules) = words.split_first().ok_or_else(|| ValueError::new("it takes a name"))?;
         if !self.names.insert(name.clone()) {
-            return Err("a user is declared once only".to_owned());
+            return Err(ValueError::new("a user is declared once only"));
         }
         let mut all_keys = false;
         let mut all_channels = false;
@@ -26,8 +27,8 @@ impl Users {
     }
 }
 
-/// Checks an ACL file: `user` lines only, no comments, each user once. The text says what is wrong.
-pub(crate) fn check_file(text: &[u8]) -> Result<(), String> {
+/// Checks an ACL file: `user` lines only, no comments, each user once. The error says what is wrong.
+pub(crate) fn check_file(text: &[u8]) -> Result<(), ValueError> {
     let mut users = Users::default();
     for (index, line) in text.split(|byte| *byte == b'\n').enumerate() {
         let line = line.trim_ascii();
@@ -35,12 +36,16 @@ pub(crate) fn check_file(text: &[u8]) -> Result<(), String> {
             continue;
         }
         let number = index + 1;
-        let words = split_line(line).map_err(|_| format!("line {number} has unbalanced quotes"))?;
+        let words = split_line(line).map_err(|_| ValueError::new(format!("line {number} has unbalanced quotes")))?;
         match words.split_first() {
             Some((keyword, rest)) if keyword == b"user" && !rest.is_empty() => {
-                users.user(rest).map_err(|message| format!("line {number}: {message}"))?;
+                users.user(rest).map_err(|error| ValueError::new(format!("line {number}: {error}")))?;
             }
-            _ => return Err(format!("line {number} does not start with `user` and a name; comments are not allowed")),
+            _ => {
+                return Err(ValueError::new(format!(
+                    "line {number} does not start with `user` and a name; comments are not allowed"
+                )));
+            }
         }
     }
     Ok(())
@@ -78,7 +83,7 @@ pub(crate) fn is_unknown_category(rule: &[u8]) -> bool {
 }
 
 /// Selectors in parentheses may be several words; they become one.
-fn merged(rules: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, String> {
+fn merged(rules: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, ValueError> {
     let mut merged: Vec<Vec<u8>> = Vec::new();
     let mut open: Option<Vec<u8>> = None;
     for rule in rules {
@@ -94,10 +99,10 @@ fn merged(rules: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, String> {
             merged.extend(open.take());
         }
     }
-    if open.is_some() { Err("a selector without its closing parenthesis".to_owned()) } else { Ok(merged) }
+    if open.is_some() { Err(ValueError::new("a selector without its closing parenthesis")) } else { Ok(merged) }
 }
 
-fn check(rule: &[u8], all_keys: &mut bool, all_channels: &mut bool) -> Result<(), String> {
+fn check(rule: &[u8], all_keys: &mut bool, all_channels: &mut bool) -> Result<(), ValueError> {
     const SYNTAX: &str = "an invalid ACL rule";
     let lower = rule.to_ascii_lowercase();
     match lower.as_slice() {
@@ -126,18 +131,18 @@ fn check(rule: &[u8], all_keys: &mut bool, all_channels: &mut bool) -> Result<()
         _ => match rule.split_first() {
             Some((b'#' | b'!', hash)) => {
                 let hex = hash.len() == 64 && hash.iter().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
-                if hex { Ok(()) } else { Err("a password's hash has 64 lower-case hex digits".to_owned()) }
+                if hex { Ok(()) } else { Err(ValueError::new("a password's hash has 64 lower-case hex digits")) }
             }
-            Some((b'~' | b'%', _)) if *all_keys => Err("a pattern after `~*` has no effect".to_owned()),
-            Some((b'&', _)) if *all_channels => Err("a pattern after `&*` has no effect".to_owned()),
+            Some((b'~' | b'%', _)) if *all_keys => Err(ValueError::new("a pattern after `~*` has no effect")),
+            Some((b'&', _)) if *all_channels => Err(ValueError::new("a pattern after `&*` has no effect")),
             Some((b'%', pattern)) => {
                 let flags = pattern.split(|byte| *byte == b'~').next().unwrap_or_default();
                 let fits =
                     pattern.contains(&b'~') && !flags.is_empty() && flags.iter().all(|flag| b"rwRW".contains(flag));
-                if fits { Ok(()) } else { Err(SYNTAX.to_owned()) }
+                if fits { Ok(()) } else { Err(ValueError::new(SYNTAX)) }
             }
             Some((b'>' | b'<' | b'~' | b'&' | b'+' | b'-' | b'(', _)) => Ok(()),
-            _ => Err(SYNTAX.to_owned()),
+            _ => Err(ValueError::new(SYNTAX)),
         },
     }
 }

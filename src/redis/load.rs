@@ -249,7 +249,7 @@ impl Loader<'_> {
             }
             ("rename-command", [_, _]) => self.rename(words, origin),
             ("user", [_, ..]) => {
-                self.users.user(&words).map_err(Refused::doubtful)?;
+                self.users.user(&words).map_err(|error| Refused::doubtful(error.to_string()))?;
                 self.apply(Cow::Owned(name.to_owned()), words, origin);
                 Ok(())
             }

@@ -26,6 +26,7 @@ mod settings;
 mod start;
 mod text;
 mod value;
+mod value_error;
 mod versions;
 mod word;
 

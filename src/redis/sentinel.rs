@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::loaded::{Applied, Loaded, Origin};
 use super::refused::Refused;
+use super::value_error::ValueError;
 
 /// A master that a Sentinel watches.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -75,7 +76,7 @@ pub(crate) fn check(words: &[Vec<u8>], loaded: &Loaded) -> Result<(), Refused> {
     let Some(directive) = text.first().map(|word| word.to_ascii_lowercase()) else { return Ok(()) };
     match (directive.as_str(), text.get(1..).unwrap_or_default()) {
         ("monitor", [name, _, port, quorum]) => check_monitor(name, port, quorum, loaded),
-        (directive, values) => check_other(directive, values).map_err(Refused::doubtful),
+        (directive, values) => check_other(directive, values).map_err(|error| Refused::doubtful(error.to_string())),
     }
 }
 
@@ -93,25 +94,25 @@ fn check_monitor(name: &str, port: &str, quorum: &str, loaded: &Loaded) -> Resul
     Ok(())
 }
 
-/// Whether a Sentinel takes another directive than `monitor`; the text says what is wrong.
-fn check_other(directive: &str, values: &[String]) -> Result<(), String> {
+/// Whether a Sentinel takes another directive than `monitor`; the error says what is wrong.
+fn check_other(directive: &str, values: &[String]) -> Result<(), ValueError> {
     match (directive, values) {
         ("down-after-milliseconds" | "failover-timeout", [_, number]) => {
             if atoi(number) > 0 {
                 Ok(())
             } else {
-                Err("it takes milliseconds above 0".to_owned())
+                Err(ValueError::new("it takes milliseconds above 0"))
             }
         }
         ("deny-scripts-reconfig" | "resolve-hostnames" | "announce-hostnames", [value]) => {
             let fits = value.eq_ignore_ascii_case("yes") || value.eq_ignore_ascii_case("no");
-            if fits { Ok(()) } else { Err("it takes yes or no".to_owned()) }
+            if fits { Ok(()) } else { Err(ValueError::new("it takes yes or no")) }
         }
         ("myid", [id]) => {
             if id.len() == 40 {
                 Ok(())
             } else {
-                Err("an id has 40 characters".to_owned())
+                Err(ValueError::new("an id has 40 characters"))
             }
         }
         (
@@ -128,7 +129,7 @@ fn check_other(directive: &str, values: &[String]) -> Result<(), String> {
         | ("current-epoch" | "announce-ip" | "announce-port" | "sentinel-user" | "sentinel-pass", [_])
         | ("known-slave" | "known-replica" | "rename-command", [_, _, _])
         | ("known-sentinel", [_, _, _] | [_, _, _, _]) => Ok(()),
-        _ => Err("not a directive of a Sentinel, or the wrong number of words".to_owned()),
+        _ => Err(ValueError::new("not a directive of a Sentinel, or the wrong number of words")),
     }
 }
 

@@ -4,9 +4,10 @@ use std::net::IpAddr;
 
 use super::kind::ValueKind;
 use super::memory::Bytes;
+use super::value_error::ValueError;
 
-/// Whether the words are a value of this kind; the text says what it takes, never what it found.
-pub(crate) fn check(kind: &ValueKind, words: &[Vec<u8>]) -> Result<(), String> {
+/// Whether the words are a value of this kind; the error says what it takes, never what it found.
+pub(crate) fn check(kind: &ValueKind, words: &[Vec<u8>]) -> Result<(), ValueError> {
     let first = words.first().map_or(&[] as &[u8], Vec::as_slice);
     match kind {
         ValueKind::Bool => one_of(first, &["yes", "no"]),
@@ -21,7 +22,7 @@ pub(crate) fn check(kind: &ValueKind, words: &[Vec<u8>]) -> Result<(), String> {
         ValueKind::SetText => set(first),
         ValueKind::FileName => file_name(first),
         ValueKind::SetFileName => set(first).and_then(|()| file_name(first)),
-        ValueKind::SomeWords if words.is_empty() => Err("it takes at least one value".to_owned()),
+        ValueKind::SomeWords if words.is_empty() => Err(ValueError::new("it takes at least one value")),
         ValueKind::Save => save(words),
         ValueKind::LaxSave => lax_save(words),
         ValueKind::OutputBuffer => output_buffer(words),
@@ -43,11 +44,11 @@ pub(crate) fn check(kind: &ValueKind, words: &[Vec<u8>]) -> Result<(), String> {
     }
 }
 
-fn one_of(word: &[u8], names: &[&str]) -> Result<(), String> {
+fn one_of(word: &[u8], names: &[&str]) -> Result<(), ValueError> {
     if names.iter().any(|name| name.as_bytes().eq_ignore_ascii_case(word)) {
         return Ok(());
     }
-    Err(format!("must be one of {}", names.join(", ")))
+    Err(ValueError::new(format!("must be one of {}", names.join(", "))))
 }
 
 /// A number as redis-server's `string2ll` takes it: no blank, `+`, leading zero or `-0`.
@@ -59,55 +60,61 @@ pub(crate) fn number(word: &[u8]) -> Option<i64> {
     if plain && !leading { text.parse().ok() } else { None }
 }
 
-fn integer(word: &[u8], least: i128, most: i128) -> Result<(), String> {
+fn integer(word: &[u8], least: i128, most: i128) -> Result<(), ValueError> {
     match number(word).map(i128::from) {
         Some(number) if (least..=most).contains(&number) => Ok(()),
-        Some(_) => Err(format!("it takes a number from {least} to {most}")),
-        None => Err(format!("it takes a plain number from {least} to {most}, without sign, unit or leading zero")),
+        Some(_) => Err(ValueError::new(format!("it takes a number from {least} to {most}"))),
+        None => Err(ValueError::new(format!(
+            "it takes a plain number from {least} to {most}, without sign, unit or leading zero"
+        ))),
     }
 }
 
-fn octal(word: &[u8], most: u32) -> Result<(), String> {
+fn octal(word: &[u8], most: u32) -> Result<(), ValueError> {
     let number = std::str::from_utf8(word).ok().and_then(|text| i64::from_str_radix(text.trim_start(), 8).ok());
     match number {
         Some(number) if (0..=i64::from(most)).contains(&number) => Ok(()),
-        _ => Err(format!("it takes an octal number from 0 to {most:o}")),
+        _ => Err(ValueError::new(format!("it takes an octal number from 0 to {most:o}"))),
     }
 }
 
-fn memory(word: &[u8], least: u64, most: u64) -> Result<(), String> {
-    let size =
-        Bytes::parse(word).map_err(|_| "it takes a memory size such as `768mb` (b, k, kb, m, mb, g, gb)".to_owned())?;
-    if (least..=most).contains(&size.0) { Ok(()) } else { Err(format!("it takes a memory size from {least} bytes up")) }
+fn memory(word: &[u8], least: u64, most: u64) -> Result<(), ValueError> {
+    let size = Bytes::parse(word)
+        .map_err(|_| ValueError::new("it takes a memory size such as `768mb` (b, k, kb, m, mb, g, gb)"))?;
+    if (least..=most).contains(&size.0) {
+        Ok(())
+    } else {
+        Err(ValueError::new(format!("it takes a memory size from {least} bytes up")))
+    }
 }
 
 fn without_sign_of_zero(word: &[u8]) -> &[u8] {
     word.strip_prefix(b"-").filter(|size| Bytes::parse(size) == Ok(Bytes(0))).unwrap_or(word)
 }
 
-fn signed_memory(word: &[u8], least: i128) -> Result<(), String> {
+fn signed_memory(word: &[u8], least: i128) -> Result<(), ValueError> {
     match number(word).map(i128::from) {
         Some(number) if number < 0 && number >= least => Ok(()),
         _ => memory(word, 0, i64::MAX.unsigned_abs()),
     }
 }
 
-fn memory_or_percent(word: &[u8]) -> Result<(), String> {
+fn memory_or_percent(word: &[u8]) -> Result<(), ValueError> {
     match word.strip_suffix(b"%") {
         Some(percent) => match number(percent) {
             Some(0..=100) => Ok(()),
-            _ => Err("it takes a memory size, or a percentage from 0% to 100%".to_owned()),
+            _ => Err(ValueError::new("it takes a memory size, or a percentage from 0% to 100%")),
         },
         None => memory(word, 0, i64::MAX.unsigned_abs()),
     }
 }
 
-fn set(word: &[u8]) -> Result<(), String> {
-    if word.is_empty() { Err("it takes a value that is not empty".to_owned()) } else { Ok(()) }
+fn set(word: &[u8]) -> Result<(), ValueError> {
+    if word.is_empty() { Err(ValueError::new("it takes a value that is not empty")) } else { Ok(()) }
 }
 
-fn file_name(word: &[u8]) -> Result<(), String> {
-    if word.contains(&b'/') { Err("it takes a file's name, not a path".to_owned()) } else { Ok(()) }
+fn file_name(word: &[u8]) -> Result<(), ValueError> {
+    if word.contains(&b'/') { Err(ValueError::new("it takes a file's name, not a path")) } else { Ok(()) }
 }
 
 /// As C's `strtoll`: leading blanks and a sign are taken, what follows the digits is left; `None` where no digit is.
@@ -124,29 +131,29 @@ pub(crate) fn leading_number(word: &[u8]) -> (i64, bool) {
     (if negative { -value } else { value }, end == digits.len() && end > 0)
 }
 
-fn save(words: &[Vec<u8>]) -> Result<(), String> {
+fn save(words: &[Vec<u8>]) -> Result<(), ValueError> {
     const TAKES: &str =
         "it takes pairs of seconds (from 1) and changes (from 0), or \"\"; a comment needs a line of its own";
     if words.is_empty() || matches!(words, [one] if one.is_empty()) {
         return Ok(());
     }
     if words.len() % 2 == 1 {
-        return Err(TAKES.to_owned());
+        return Err(ValueError::new(TAKES));
     }
     for (index, word) in words.iter().enumerate() {
         let (number, whole) = leading_number(word);
         if !whole || (index % 2 == 0 && number < 1) || number < 0 {
-            return Err(TAKES.to_owned());
+            return Err(ValueError::new(TAKES));
         }
     }
     Ok(())
 }
 
 /// As before Redis 7.0: a pair counts, and any other number of words is nothing.
-fn lax_save(words: &[Vec<u8>]) -> Result<(), String> {
+fn lax_save(words: &[Vec<u8>]) -> Result<(), ValueError> {
     let [seconds, changes] = words else { return Ok(()) };
     let fits = leading_number(seconds).0 >= 1 && leading_number(changes).0 >= 0;
-    if fits { Ok(()) } else { Err("it takes seconds (from 1) and changes (from 0)".to_owned()) }
+    if fits { Ok(()) } else { Err(ValueError::new("it takes seconds (from 1) and changes (from 0)")) }
 }
 
 /// The classes of clients in `client-output-buffer-limit`.
@@ -160,64 +167,72 @@ pub(crate) fn client_class(word: &[u8]) -> Option<usize> {
     }
 }
 
-fn output_buffer(words: &[Vec<u8>]) -> Result<(), String> {
+fn output_buffer(words: &[Vec<u8>]) -> Result<(), ValueError> {
     if !words.len().is_multiple_of(4) {
-        return Err("it takes a class, a hard limit, a soft limit and seconds".to_owned());
+        return Err(ValueError::new("it takes a class, a hard limit, a soft limit and seconds"));
     }
     for limit in words.chunks(4) {
         let [class, hard, soft, seconds] = limit else { continue };
         if client_class(class).is_none() {
-            return Err("its classes are normal, replica and pubsub".to_owned());
+            return Err(ValueError::new("its classes are normal, replica and pubsub"));
         }
         let (seconds, whole) = leading_number(seconds);
         if Bytes::parse(hard).is_err() || Bytes::parse(soft).is_err() || seconds < 0 || !whole {
-            return Err("its limits are memory sizes such as `256mb`, and then whole seconds".to_owned());
+            return Err(ValueError::new("its limits are memory sizes such as `256mb`, and then whole seconds"));
         }
     }
     Ok(())
 }
 
 /// As before Redis 7.0: sizes that are none read as 0.
-fn lax_output_buffer(words: &[Vec<u8>]) -> Result<(), String> {
+fn lax_output_buffer(words: &[Vec<u8>]) -> Result<(), ValueError> {
     let [class, _, _, seconds] = words else {
-        return Err("it takes a class, a hard limit, a soft limit and seconds".to_owned());
+        return Err(ValueError::new("it takes a class, a hard limit, a soft limit and seconds"));
     };
     if client_class(class).is_none() {
-        return Err("its classes are normal, replica and pubsub".to_owned());
+        return Err(ValueError::new("its classes are normal, replica and pubsub"));
     }
-    if leading_number(seconds).0 < 0 { Err("its seconds start at 0".to_owned()) } else { Ok(()) }
+    if leading_number(seconds).0 < 0 { Err(ValueError::new("its seconds start at 0")) } else { Ok(()) }
 }
 
-fn oom_scores(words: &[Vec<u8>]) -> Result<(), String> {
+fn oom_scores(words: &[Vec<u8>]) -> Result<(), ValueError> {
     // A later class must not be protected better than an earlier one is only a warning of the server's.
     if words.len() == 3 && words.iter().all(|word| matches!(leading_number(word), (-2000..=2000, true))) {
         Ok(())
     } else {
-        Err("it takes three numbers from -2000 to 2000".to_owned())
+        Err(ValueError::new("it takes three numbers from -2000 to 2000"))
     }
 }
 
-fn events(word: &[u8], letters: &str) -> Result<(), String> {
+fn events(word: &[u8], letters: &str) -> Result<(), ValueError> {
     if word.iter().all(|letter| letters.as_bytes().contains(letter)) {
         return Ok(());
     }
-    Err(format!("it takes letters of {letters}"))
+    Err(ValueError::new(format!("it takes letters of {letters}")))
 }
 
-fn replicaof(words: &[Vec<u8>]) -> Result<(), String> {
-    let [host, port] = words else { return Err("it takes a host and a port, or `no one`".to_owned()) };
+fn replicaof(words: &[Vec<u8>]) -> Result<(), ValueError> {
+    let [host, port] = words else { return Err(ValueError::new("it takes a host and a port, or `no one`")) };
     if host.eq_ignore_ascii_case(b"no") && port.eq_ignore_ascii_case(b"one") {
         return Ok(());
     }
     let (number, whole) = leading_number(port);
-    if whole && (0..=65535).contains(&number) { Ok(()) } else { Err("it takes a port from 0 to 65535".to_owned()) }
+    if whole && (0..=65535).contains(&number) {
+        Ok(())
+    } else {
+        Err(ValueError::new("it takes a port from 0 to 65535"))
+    }
 }
 
-fn percentiles(words: &[Vec<u8>]) -> Result<(), String> {
+fn percentiles(words: &[Vec<u8>]) -> Result<(), ValueError> {
     if matches!(words, [one] if one.is_empty()) {
         return Ok(());
     }
-    if words.iter().all(|word| is_percentile(word)) { Ok(()) } else { Err("it takes numbers from 0 to 100".to_owned()) }
+    if words.iter().all(|word| is_percentile(word)) {
+        Ok(())
+    } else {
+        Err(ValueError::new("it takes numbers from 0 to 100"))
+    }
 }
 
 fn is_percentile(word: &[u8]) -> bool {
@@ -225,29 +240,29 @@ fn is_percentile(word: &[u8]) -> bool {
     number.is_some_and(|number| (0.0..=100.0).contains(&number))
 }
 
-fn template(word: &[u8]) -> Result<(), String> {
+fn template(word: &[u8]) -> Result<(), ValueError> {
     const NAMES: [&str; 7] = ["title", "listen-addr", "server-mode", "port", "tls-port", "unixsocket", "config-file"];
     let text = String::from_utf8_lossy(word);
     let mut rest = text.as_ref();
     while let Some((_, behind)) = rest.split_once('{') {
         let Some((name, after)) = behind.split_once('}') else { break };
         if !NAMES.contains(&name) {
-            return Err(format!("its parts are {{{}}}", NAMES.join("}, {")));
+            return Err(ValueError::new(format!("its parts are {{{}}}", NAMES.join("}, {"))));
         }
         rest = after;
     }
     Ok(())
 }
 
-fn host_name(word: &[u8]) -> Result<(), String> {
+fn host_name(word: &[u8]) -> Result<(), ValueError> {
     if word.len() < 256 && word.iter().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.')) {
         Ok(())
     } else {
-        Err("it takes letters, digits, hyphens and dots".to_owned())
+        Err(ValueError::new("it takes letters, digits, hyphens and dots"))
     }
 }
 
-fn address(word: &[u8]) -> Result<(), String> {
+fn address(word: &[u8]) -> Result<(), ValueError> {
     let is_address = std::str::from_utf8(word).is_ok_and(|text| text.parse::<IpAddr>().is_ok());
-    if word.is_empty() || is_address { Ok(()) } else { Err("it takes an IP address".to_owned()) }
+    if word.is_empty() || is_address { Ok(()) } else { Err(ValueError::new("it takes an IP address")) }
 }

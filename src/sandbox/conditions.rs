@@ -8,6 +8,8 @@ use cel::objects::{Key, Map};
 use cel::{Context, Env, ExecutionError, Program};
 use serde_json::Value;
 
+use crate::cel::EvalError;
+
 static ENV: LazyLock<Arc<Env>> = LazyLock::new(|| Arc::new(Env::stdlib()));
 
 /// A condition that a request must meet, or its webhook is not called.
@@ -29,14 +31,14 @@ impl Condition {
     }
 
     /// Whether it is met. The error says why that can't be told.
-    pub(crate) fn holds(&self, subject: &Subject) -> Result<bool, String> {
+    pub(crate) fn holds(&self, subject: &Subject) -> Result<bool, EvalError> {
         let mut context = Context::with_env(Arc::clone(&ENV));
         for (name, value) in &subject.variables {
             context.add_variable_from_value(*name, value.clone());
         }
         match self.program.execute(&context) {
             Ok(cel::Value::Bool(holds)) => Ok(holds),
-            Ok(_) => Err("it is neither true nor false".to_owned()),
+            Ok(_) => Err(EvalError::NotBool),
             Err(error) => Err(describe_error(&error)),
         }
     }
@@ -70,12 +72,12 @@ fn to_cel(json: &Value) -> cel::Value {
 }
 
 /// In words of ours: an error of the interpreter may quote what it read.
-fn describe_error(error: &ExecutionError) -> String {
+fn describe_error(error: &ExecutionError) -> EvalError {
     match error {
-        ExecutionError::NoSuchKey(field) => format!("the object has no `{field}`"),
-        ExecutionError::UndeclaredReference(name) => format!("`{name}` is not known here"),
-        ExecutionError::FunctionError { function, .. } => format!("`{function}` can't read its argument"),
-        _ => "a value is of another type than it expects".to_owned(),
+        ExecutionError::NoSuchKey(field) => EvalError::MissingField(field.to_string()),
+        ExecutionError::UndeclaredReference(name) => EvalError::Undeclared(name.to_string()),
+        ExecutionError::FunctionError { function, .. } => EvalError::Argument(function.clone()),
+        _ => EvalError::UnexpectedType,
     }
 }
 
@@ -85,7 +87,7 @@ mod tests {
     use serde_json::json;
 
     #[track_caller]
-    fn holds(expression: &str, object: &Value) -> Result<bool, String> {
+    fn holds(expression: &str, object: &Value) -> Result<bool, EvalError> {
         let subject = Subject::new(object, None, &json!({"operation": "CREATE"}));
         Condition::parse("some", expression).expect("it is CEL").holds(&subject)
     }
@@ -127,10 +129,10 @@ mod tests {
     #[test]
     fn an_error_is_told_without_what_was_read() {
         let object = json!({"metadata": {"labels": {"app": 5, "pass": "hunter2"}}});
-        assert_eq!(holds("object.spec.replicas == 1", &object), Err("the object has no `spec`".to_owned()));
+        assert_eq!(holds("object.spec.replicas == 1", &object).unwrap_err().to_string(), "the object has no `spec`");
         assert!(holds("authorizer.allowed()", &object).is_err());
         for wrong in ["object.metadata.labels['app'].matches('a')", "object.metadata.labels['pass'] + 1 == 2"] {
-            let why = holds(wrong, &object).expect_err(wrong);
+            let why = holds(wrong, &object).expect_err(wrong).to_string();
             assert!(!why.contains("hunter2") && !why.is_empty(), "{why}");
         }
     }

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::conditions::{Condition, Subject};
 use super::error::SandboxError;
+use crate::cel::EvalError;
 use crate::kubernetes::{Kind, ObjectRef};
 use crate::manifests::{Document, Manifests};
 use crate::policy::Labels;
@@ -186,7 +187,7 @@ impl Hook {
         Called::Yes { webhook: self.registration.name.clone(), note }
     }
 
-    fn note(&self, condition: &Condition, why: &str) -> String {
+    fn note(&self, condition: &Condition, why: &EvalError) -> String {
         let Registration { name, failure_policy, .. } = &self.registration;
         let then = if failure_policy == "Fail" { "refuse the object" } else { "leave the webhook out" };
         let condition = &condition.name;

@@ -54,7 +54,7 @@ pub(crate) fn delivery(start: &Startup, read: &Read, servers: usize) -> Delivery
     if process.scripted {
         return match overlay(start, read, servers) {
             Ok(overlay) => Delivery::Overlay(overlay),
-            Err(why) => Delivery::Display(why),
+            Err(why) => Delivery::Display(why.to_string()),
         };
     }
     args(mounts.container, process)

@@ -24,9 +24,27 @@ pub const OVERLAY_FOLDER: &str = "plimsoll";
 
 const NAME_LIMIT: usize = 63;
 const SUFFIX: &str = "-plimsoll";
-const SEVERAL: &str = "the start script starts the server with different files: write the line into each of them";
-const NO_FILE: &str = "the start script gives the server no configuration file: add the option to the command there";
-const ELSEWHERE: &str = "a start script decides: write the line into the file that it reads last";
+
+/// Why there can't be an overlay, and what to do instead.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum OverlayError {
+    #[error("the start script starts the server with different files: write the line into each of them")]
+    SeveralFiles,
+    #[error("the start script gives the server no configuration file: add the option to the command there")]
+    NoFile,
+    #[error("a start script decides: write the line into the file that it reads last")]
+    Elsewhere,
+    #[error("two servers in one Pod: write the line into the configuration of each")]
+    SeveralServers,
+    #[error("the start script may read {path} itself: write the line there")]
+    ReadByScript { path: String },
+    #[error("the {who} may read {path} itself: write the line there")]
+    ReadByOther { who: &'static str, path: String },
+    #[error("ConfigMap {name} includes files of any folder: write the line into it")]
+    IncludesFolders { name: String },
+    #[error("ConfigMap {name} does not hold {key} as a text: write the line into it")]
+    MissingKey { name: String, key: String },
+}
 
 /// The name of our volume beside the user's: at most 63 characters, cut with a hash.
 #[must_use]
@@ -54,37 +72,37 @@ pub fn is_overlay_volume(volume: &Value) -> bool {
 
 /// The overlay, where its conditions hold: a folder of one ConfigMap, mounted whole into the one server container, that
 /// holds the file which is read last. The folder may be an overlay of ours already.
-pub(crate) fn overlay(start: &Startup, read: &Read, servers: usize) -> Result<Overlay, String> {
+pub(crate) fn overlay(start: &Startup, read: &Read, servers: usize) -> Result<Overlay, OverlayError> {
     let Startup { mounts, at, .. } = start;
     if servers > 1 {
-        return Err("two servers in one Pod: write the line into the configuration of each".to_owned());
+        return Err(OverlayError::SeveralServers);
     }
     let path = last_file(start, read)?;
     if start.process.searched.iter().any(|searched| finds_overlay(searched, &path)) {
-        return Err(format!("the start script may read {path} itself: write the line there"));
+        return Err(OverlayError::ReadByScript { path });
     }
     // What the server is given may be a copy.
     let given = read.ways.iter().filter_map(|way| way.loaded.files.last());
     for path in given.chain([&path]) {
         if let Some(who) = reads_beside(&start.world(), path) {
-            return Err(format!("the {who} may read {path} itself: write the line there"));
+            return Err(OverlayError::ReadByOther { who, path: path.clone() });
         }
     }
-    let (index, mount, rest) = mounts.mount(&path).ok_or(ELSEWHERE)?;
+    let (index, mount, rest) = mounts.mount(&path).ok_or(OverlayError::Elsewhere)?;
     if !text(mount, "/subPath").is_empty() || !text(mount, "/subPathExpr").is_empty() {
-        return Err(ELSEWHERE.to_owned());
+        return Err(OverlayError::Elsewhere);
     }
-    let (volume, key) = winning_file(mounts, text(mount, "/name"), rest).ok_or(ELSEWHERE)?;
+    let (volume, key) = winning_file(mounts, text(mount, "/name"), rest).ok_or(OverlayError::Elsewhere)?;
     let name = text(volume, "/configMap/name");
     if name.is_empty() {
-        return Err(ELSEWHERE.to_owned());
+        return Err(OverlayError::Elsewhere);
     }
     match mounts.pod.config_map(name) {
         Seen::Found(config_map) if includes_folders(config_map) => {
-            return Err(format!("ConfigMap {name} includes files of any folder: write the line into it"));
+            return Err(OverlayError::IncludesFolders { name: name.to_owned() });
         }
         Seen::Found(config_map) if field(config_map, "/data", key).is_some() => {}
-        _ => return Err(format!("ConfigMap {name} does not hold {key} as a text: write the line into it")),
+        _ => return Err(OverlayError::MissingKey { name: name.to_owned(), key: key.to_owned() }),
     }
     Ok(Overlay {
         volume: text(volume, "/name").to_owned(),
@@ -124,17 +142,17 @@ fn finds_overlay(searched: &str, path: &str) -> bool {
 }
 
 /// The mounted file that is read last, which must be the same in all ways to start.
-fn last_file(start: &Startup, read: &Read) -> Result<String, String> {
+fn last_file(start: &Startup, read: &Read) -> Result<String, OverlayError> {
     let mut last: Option<String> = None;
     for (way, loaded) in start.process.ways.iter().zip(&read.ways) {
-        let path = loaded.loaded.files.last().ok_or(NO_FILE)?;
-        let origin = start.origin_of(way, path).ok_or(ELSEWHERE)?;
+        let path = loaded.loaded.files.last().ok_or(OverlayError::NoFile)?;
+        let origin = start.origin_of(way, path).ok_or(OverlayError::Elsewhere)?;
         if last.as_ref().is_some_and(|last| *last != origin) {
-            return Err(SEVERAL.to_owned());
+            return Err(OverlayError::SeveralFiles);
         }
         last = Some(origin);
     }
-    last.ok_or_else(|| ELSEWHERE.to_owned())
+    last.ok_or(OverlayError::Elsewhere)
 }
 
 /// The user's volume behind a mounted one, and the key of the file that is read last, given its path in the folder.

@@ -239,8 +239,17 @@ fn number(version: Option<&String>) -> Option<u64> {
     version?.parse().ok()
 }
 
+/// Why a report was not written or deleted.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{namespace}/{name}: {error}")]
+struct WriteError {
+    namespace: String,
+    name: String,
+    error: ApiError,
+}
+
 /// Makes one change; gives the version that is stored now.
-async fn make(client: &Client, resource: &ApiResource, change: &Change<'_>) -> Result<Option<String>, String> {
+async fn make(client: &Client, resource: &ApiResource, change: &Change<'_>) -> Result<Option<String>, WriteError> {
     let (Change::Apply((namespace, name), _) | Change::Delete((namespace, name))) = change;
     let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, resource);
     let work = async {
@@ -256,6 +265,6 @@ async fn make(client: &Client, resource: &ApiResource, change: &Change<'_>) -> R
     match answer_within(WRITE_TIMEOUT, work).await {
         Ok(version) => Ok(version),
         Err(ApiError::Answered(404)) => Ok(None), // It is gone, or its namespace is.
-        Err(error) => Err(format!("{namespace}/{name}: {error}")),
+        Err(error) => Err(WriteError { namespace: namespace.clone(), name: name.clone(), error }),
     }
 }

@@ -79,13 +79,21 @@ pub(crate) fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Res
     runtime.map_err(|error| Failure::Run(format!("no runtime can be started: {error}")))?.block_on(work)
 }
 
+/// A text that is not a timeout.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("`{0}` is not a duration; write 5s, 2m or 1h")]
+pub(super) struct TimeoutError(String);
+
 /// As kubectl reads it: a number with its unit, or seconds.
-pub(super) fn parse_timeout(text: &str) -> Result<Timeout, String> {
-    let wrong = || format!("`{text}` is not a duration; write 5s, 2m or 1h");
+pub(super) fn parse_timeout(text: &str) -> Result<Timeout, TimeoutError> {
     let seconds = text.parse::<u32>().map(|seconds| Duration::from_secs(seconds.into()));
     let time = match seconds {
         Ok(time) => time,
-        Err(_) => text.parse::<SignedDuration>().ok().and_then(|time| time.try_into().ok()).ok_or_else(wrong)?,
+        Err(_) => text
+            .parse::<SignedDuration>()
+            .ok()
+            .and_then(|time| time.try_into().ok())
+            .ok_or_else(|| TimeoutError(text.to_owned()))?,
     };
     Ok(Timeout((!time.is_zero()).then_some(time)))
 }

@@ -68,12 +68,17 @@ impl Report {
     }
 }
 
-fn parse_group_by(text: &str) -> Result<GroupBy, String> {
+/// A value that `--group-by` does not take.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("it is one of namespace, rule, severity, label=KEY")]
+struct GroupByError;
+
+fn parse_group_by(text: &str) -> Result<GroupBy, GroupByError> {
     match text.split_once('=') {
         None if text == "namespace" => Ok(GroupBy::Namespace),
         None if text == "rule" => Ok(GroupBy::Rule),
         None if text == "severity" => Ok(GroupBy::Severity),
         Some(("label", key)) if !key.is_empty() => Ok(GroupBy::Label(key.to_owned())),
-        _ => Err("it is one of namespace, rule, severity, label=KEY".to_owned()),
+        _ => Err(GroupByError),
     }
 }

@@ -20,7 +20,7 @@ use self::workload::LANGUAGE;
 pub(crate) use self::workload::can_read;
 use super::action::Action;
 use super::api::keywords::UNTYPED;
-use crate::cel::{self, Expression};
+use crate::cel::{self, EvalError, Expression};
 use crate::kubernetes::{LABEL, Pointer, is_rule_name};
 use crate::rules::{Finding, Identity, RuleId, Severity, UNKNOWN_FACT};
 use crate::workload::{Needs, Workload};
@@ -199,12 +199,12 @@ impl CustomRule {
     }
 
     /// What the rule could not tell: it needs what the model needs, or an expression that does not fail.
-    fn unknown(&self, workload: &Workload, why: &str) -> Finding {
+    fn unknown(&self, workload: &Workload, why: &EvalError) -> Finding {
         let read = workload.unknown.iter().filter(|unknown| self.expression.reads(unknown.fact.field()));
         let mut needs: Vec<Needs> = read.map(|unknown| unknown.needs.clone()).collect();
         needs.dedup();
         let needs = if needs.is_empty() {
-            Needs::thing("an expression that can be answered: {}").with(why)
+            Needs::thing("an expression that can be answered: {}").with(why.to_string())
         } else {
             Needs::All(needs.into())
         };
@@ -244,15 +244,15 @@ impl Condition {
     ///
     /// # Errors
     /// What is wrong with it, with the place.
-    pub fn parse(text: &str) -> Result<Self, String> {
-        Expression::condition(&LANGUAGE, text).map(Self).map_err(|diagnostic| diagnostic.to_string())
+    pub fn parse(text: &str) -> Result<Self, cel::Diagnostic> {
+        Expression::condition(&LANGUAGE, text).map(Self)
     }
 
     /// Whether it holds for a workload, the conversion of the model included.
     ///
     /// # Errors
     /// Why that can't be told.
-    pub fn holds(&self, workload: &Workload) -> Result<bool, String> {
+    pub fn holds(&self, workload: &Workload) -> Result<bool, EvalError> {
         let facts = Facts::of(workload);
         self.0.holds(&facts.context())
     }

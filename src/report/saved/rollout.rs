@@ -84,7 +84,7 @@ impl SavedQuota {
             for_each_node_bytes: left.map(|left| left.each_node),
             scopes: left.map(|left| left.scopes.clone()),
             assumes,
-            undecided: quota.left.as_ref().err().cloned(),
+            undecided: quota.left.as_ref().err().map(ToString::to_string),
         }
     }
 }

@@ -33,16 +33,21 @@ impl Ratio {
     }
 }
 
+/// A number outside the range of a ratio.
+#[derive(Debug, PartialEq, thiserror::Error)]
+#[error("a ratio must be above 0 and at most 1, found {0}; the guide's is 0.75")]
+pub struct RatioError(f64);
+
 impl TryFrom<f64> for Ratio {
-    type Error = String;
+    type Error = RatioError;
 
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the value is between 0 and 1,000,000")]
-    fn try_from(ratio: f64) -> Result<Self, String> {
+    fn try_from(ratio: f64) -> Result<Self, RatioError> {
         let millionths = (ratio * f64::from(Self::ONE)).round();
         if millionths >= 1.0 && ratio <= 1.0 {
             Ok(Self { millionths: millionths as u32 })
         } else {
-            Err(format!("a ratio must be above 0 and at most 1, found {ratio}; the guide's is 0.75"))
+            Err(RatioError(ratio))
         }
     }
 }

@@ -32,7 +32,7 @@ fn says(text: &str, model: &Value, expected: Result<bool, &str>) {
     let said = expression.holds(&LANGUAGE.context(model, &unseen));
     match (said, expected) {
         (Ok(said), Ok(expected)) => assert_eq!(said, expected, "{text}"),
-        (Err(said), Err(part)) => assert!(said.contains(part), "{text}: {said}"),
+        (Err(said), Err(part)) => assert!(said.to_string().contains(part), "{text}: {said}"),
         (said, expected) => panic!("{text}: {said:?} is not {expected:?}"),
     }
 }
