@@ -9,7 +9,7 @@ use cel::common::value::CowVal;
 use cel::{Context, ExecutionError, IdedExpr, Value};
 
 use super::checker::{Checker, Use, set_where};
-use super::diagnostic::{Diagnostic, Place};
+use super::compile_error::{CompileError, TextPosition};
 use super::eval_error::EvalError;
 use super::language::Language;
 use super::rewrite::rewrite_has;
@@ -48,20 +48,20 @@ impl fmt::Debug for Expression {
 
 impl Expression {
     /// Reads and checks a condition.
-    pub(crate) fn condition(language: &Language, text: &str) -> Result<Self, Diagnostic> {
+    pub(crate) fn condition(language: &Language, text: &str) -> Result<Self, CompileError> {
         Self::compile(language, text, Use::Condition, None)
     }
 
     /// Reads and checks a message, which is asked for only where `condition` is false.
-    pub(crate) fn message(language: &Language, text: &str, condition: &Self) -> Result<Self, Diagnostic> {
+    pub(crate) fn message(language: &Language, text: &str, condition: &Self) -> Result<Self, CompileError> {
         Self::compile(language, text, Use::Message, Some(condition))
     }
 
     /// The parser goes down the stack with every mark, and is not ours: it gets a thread with a stack of its own, and where
     /// it panics that is an error of the expression.
-    fn compile(language: &Language, text: &str, used_for: Use, condition: Option<&Self>) -> Result<Self, Diagnostic> {
+    fn compile(language: &Language, text: &str, used_for: Use, condition: Option<&Self>) -> Result<Self, CompileError> {
         check_size(language, text)?;
-        let failed = || Diagnostic::whole("it can't be read");
+        let failed = || CompileError::whole("it can't be read");
         thread::scope(|scope| {
             let parser = thread::Builder::new().stack_size(STACK);
             let reading = parser
@@ -71,21 +71,22 @@ impl Expression {
         })
     }
 
-    fn parse(language: &Language, text: &str, used_for: Use, condition: Option<&Self>) -> Result<Self, Diagnostic> {
+    fn parse(language: &Language, text: &str, used_for: Use, condition: Option<&Self>) -> Result<Self, CompileError> {
         let parsed = language.parser().parse_with_source_info(text);
         let (mut node, source) =
             parsed.map_err(|errors| explain_syntax_error(text, &errors, language.schema.example))?;
         let set = condition.map(|condition| condition.set_where_false.clone()).unwrap_or_default();
         let mut checker = Checker::new(language, used_for);
-        let checked = checker
-            .check(&node, set)
-            .map_err(|error| Diagnostic { at: find_place(text, &source, error.node), what: error.message(used_for) })?;
+        let checked = checker.check(&node, set).map_err(|error| CompileError {
+            at: find_place(text, &source, error.node),
+            what: error.message(used_for),
+        })?;
         match (used_for, &checked.ty) {
             (Use::Condition, Type::Bool) | (Use::Message, Type::Text(_)) => {}
             (Use::Condition, ty) => {
-                return Err(Diagnostic::whole(format!("must be a bool, found {ty}")));
+                return Err(CompileError::whole(format!("must be a bool, found {ty}")));
             }
-            (Use::Message, ty) => return Err(Diagnostic::whole(format!("a message is a string, this is {ty}"))),
+            (Use::Message, ty) => return Err(CompileError::whole(format!("a message is a string, this is {ty}"))),
         }
         if checked.cost > COST {
             return Err(explain_cost(language, checked.cost));
@@ -99,14 +100,14 @@ impl Expression {
 
     /// Runs it on the samples: it may not fail over the types of its values. A message is asked for only where its
     /// condition is false.
-    fn try_on_samples(&self, language: &Language, condition: Option<&Self>) -> Result<(), Diagnostic> {
+    fn try_on_samples(&self, language: &Language, condition: Option<&Self>) -> Result<(), CompileError> {
         for sample in (language.schema.samples)() {
             let context = language.context(&sample.model, &sample.unseen);
             let is_asked = condition.is_none_or(|condition| condition.holds(&context) == Ok(false));
             if is_asked && self.error(&context).is_some_and(|error| is_of_types(&error)) {
                 let variable = language.schema.variable;
                 let what = format!("its values don't fit together on a {variable} {}", sample.name);
-                return Err(Diagnostic::whole(what));
+                return Err(CompileError::whole(what));
             }
         }
         Ok(())
@@ -138,20 +139,20 @@ impl Expression {
     }
 }
 
-fn explain_cost(language: &Language, cost: u64) -> Diagnostic {
+fn explain_cost(language: &Language, cost: u64) -> CompileError {
     let variable = language.schema.variable;
     let rounds = match language.schema.list_of_objects() {
         Some((name, most)) => format!(", where each over {name} counts {most} rounds,"),
         None => String::new(),
     };
-    Diagnostic::whole(format!(
+    CompileError::whole(format!(
         "it could take {cost} steps on a large {variable}; at most {COST} are allowed: put fewer loops within one \
          another{rounds} or make several rules of it"
     ))
 }
 
-fn check_size(language: &Language, text: &str) -> Result<(), Diagnostic> {
-    let refuse = |what: String| Err(Diagnostic::whole(what));
+fn check_size(language: &Language, text: &str) -> Result<(), CompileError> {
+    let refuse = |what: String| Err(CompileError::whole(what));
     if text.trim().is_empty() {
         let example = language.schema.example;
         return refuse(format!("it is empty; write what has to hold, such as has({example})"));
@@ -175,9 +176,9 @@ fn starts_token(before: char, letter: char) -> bool {
 }
 
 /// The place of a node.
-fn find_place(text: &str, source: &SourceInfo, node: u64) -> Option<Place> {
+fn find_place(text: &str, source: &SourceInfo, node: u64) -> Option<TextPosition> {
     let start = usize::try_from(source.offset_for(node)?.0).ok()?;
-    Some(Place::after(text, start))
+    Some(TextPosition::after(text, start))
 }
 
 /// What went wrong, without any value: it might be a secret.

@@ -4,7 +4,7 @@
 //! amounts are read comes in as [`Amounts`]. Nothing here knows Redis.
 
 mod checker;
-mod diagnostic;
+mod compile_error;
 mod eval_error;
 mod expression;
 mod functions;
@@ -15,12 +15,14 @@ mod syntax;
 mod types;
 mod values;
 
-pub use self::diagnostic::Diagnostic;
+pub use self::compile_error::CompileError;
 pub use self::eval_error::EvalError;
 pub(crate) use self::expression::Expression;
 pub(crate) use self::functions::Amounts;
 pub(crate) use self::language::Language;
-pub(crate) use self::schema::{Field, Kind, NAME, Sample, Schema, field, nullable, one_of, unseen_as, unseen_with};
+pub(crate) use self::schema::{
+    Field, FieldType, NAME, Sample, Schema, field, nullable, one_of, unseen_as, unseen_with,
+};
 
 #[cfg(test)]
 mod tests;

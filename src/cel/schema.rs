@@ -31,7 +31,7 @@ pub(crate) struct Sample {
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Field {
     pub(crate) name: &'static str,
-    pub(crate) kind: Kind,
+    pub(crate) kind: FieldType,
     /// Whether it is null where unset.
     pub(crate) nullable: bool,
     /// The fact under whose name the model says that it could not be seen, where that is not the field's own name.
@@ -48,7 +48,7 @@ pub(crate) struct Field {
 
 /// What a field holds.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) enum Kind {
+pub(crate) enum FieldType {
     Bool,
     /// A whole number; what lies beyond 2^63-1 counts as that.
     Int,
@@ -59,7 +59,7 @@ pub(crate) enum Kind {
     /// A number or a name, such as a probe's port.
     Either,
     /// A list of at most so many entries: what is longer counts as unseen.
-    List(&'static Kind, u64),
+    List(&'static FieldType, u64),
     Object(&'static [Field]),
 }
 
@@ -69,12 +69,12 @@ pub(crate) const NAME: u64 = 253;
 pub(crate) const WORD: u64 = 32;
 
 /// A field that is never null.
-pub(crate) const fn field(name: &'static str, kind: Kind, example: &'static str) -> Field {
+pub(crate) const fn field(name: &'static str, kind: FieldType, example: &'static str) -> Field {
     Field { name, kind, nullable: false, fact: None, unseen_word: None, secret: false, words: &[], example }
 }
 
 /// A field that is null where unset.
-pub(crate) const fn nullable(name: &'static str, kind: Kind, example: &'static str) -> Field {
+pub(crate) const fn nullable(name: &'static str, kind: FieldType, example: &'static str) -> Field {
     Field { nullable: true, ..field(name, kind, example) }
 }
 
@@ -97,7 +97,7 @@ impl Schema {
     /// A list of objects, with the most entries that are looked at: loops over it make an expression dear.
     pub(crate) fn list_of_objects(&self) -> Option<(&'static str, u64)> {
         self.fields.iter().find_map(|field| match field.kind {
-            Kind::List(Kind::Object(_), most) => Some((field.name, most)),
+            FieldType::List(FieldType::Object(_), most) => Some((field.name, most)),
             _ => None,
         })
     }
@@ -110,7 +110,7 @@ impl Field {
     }
 }
 
-impl Kind {
+impl FieldType {
     /// The name in documentation.
     #[cfg(test)]
     pub(crate) fn name(self) -> &'static str {

@@ -1,19 +1,19 @@
 //! What the parser did not take, in the words of somebody who writes expressions.
 
-use super::diagnostic::{Diagnostic, Place};
+use super::compile_error::{CompileError, TextPosition};
 
 /// The first thing that the parser did not take; `example` is a field that `has` may take.
-pub(crate) fn explain_syntax_error(text: &str, errors: &cel::ParseErrors, example: &str) -> Diagnostic {
-    let Some(error) = errors.errors.first() else { return Diagnostic::whole("it can't be read") };
+pub(crate) fn explain_syntax_error(text: &str, errors: &cel::ParseErrors, example: &str) -> CompileError {
+    let Some(error) = errors.errors.first() else { return CompileError::whole("it can't be read") };
     let said = error.msg.lines().next().unwrap_or_default();
     let said = said.strip_prefix("Syntax error: ").unwrap_or(said);
     // The list of all that could stand there helps nobody.
     let said = said.split(" expecting ").next().unwrap_or_default().trim();
     let number = |number: isize| usize::try_from(number).ok().filter(|number| *number > 0);
     let at = number(error.pos.0).zip(number(error.pos.1.max(1)));
-    let at = at.and_then(|(line, column)| Place::of_line(text, line, column));
+    let at = at.and_then(|(line, column)| TextPosition::of_line(text, line, column));
     let before: String = text.chars().take(at.map_or(0, |place| place.characters)).collect();
-    Diagnostic { at, what: format!("not valid CEL: {}", in_words(said, &before, example)) }
+    CompileError { at, what: format!("not valid CEL: {}", in_words(said, &before, example)) }
 }
 
 fn in_words(said: &str, before: &str, example: &str) -> String {

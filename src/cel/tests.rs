@@ -3,19 +3,19 @@
 use serde_json::{Value, json};
 
 use super::{
-    Amounts, Expression, Field, Kind, Language, NAME, Sample, Schema, field, nullable, unseen_as, unseen_with,
+    Amounts, Expression, Field, FieldType, Language, NAME, Sample, Schema, field, nullable, unseen_as, unseen_with,
 };
 
 const PARTS: &[Field] = &[
-    field("name", Kind::Text(NAME), ""),
-    unseen_as("hidden", field("colour", Kind::Text(NAME), "")),
-    nullable("weight", Kind::Int, ""),
+    field("name", FieldType::Text(NAME), ""),
+    unseen_as("hidden", field("colour", FieldType::Text(NAME), "")),
+    nullable("weight", FieldType::Int, ""),
 ];
 
 const FIELDS: &[Field] = &[
-    nullable("size", Kind::Int, ""),
-    unseen_with("size", nullable("unit", Kind::Word, "")),
-    field("parts", Kind::List(&Kind::Object(PARTS), 8), ""),
+    nullable("size", FieldType::Int, ""),
+    unseen_with("size", nullable("unit", FieldType::Word, "")),
+    field("parts", FieldType::List(&FieldType::Object(PARTS), 8), ""),
 ];
 
 struct Dozens;

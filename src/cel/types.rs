@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::schema::{Field, Kind, NAME, WORD};
+use super::schema::{Field, FieldType, NAME, WORD};
 
 /// The type of an expression.
 #[derive(Debug, Clone, PartialEq)]
@@ -29,15 +29,15 @@ impl Type {
         if field.nullable { Self::Nullable(Box::new(Self::of_kind(field.kind))) } else { Self::of_kind(field.kind) }
     }
 
-    fn of_kind(kind: Kind) -> Self {
+    fn of_kind(kind: FieldType) -> Self {
         match kind {
-            Kind::Bool => Self::Bool,
-            Kind::Int => Self::Int,
-            Kind::Text(most) => Self::Text(most),
-            Kind::Word => Self::Text(WORD),
-            Kind::Either => Self::Either,
-            Kind::List(of, most) => Self::List(Box::new(Self::of_kind(*of)), most),
-            Kind::Object(fields) => Self::Object(fields),
+            FieldType::Bool => Self::Bool,
+            FieldType::Int => Self::Int,
+            FieldType::Text(most) => Self::Text(most),
+            FieldType::Word => Self::Text(WORD),
+            FieldType::Either => Self::Either,
+            FieldType::List(of, most) => Self::List(Box::new(Self::of_kind(*of)), most),
+            FieldType::Object(fields) => Self::Object(fields),
         }
     }
 

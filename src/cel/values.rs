@@ -12,7 +12,7 @@ use cel::common::types::{CelBool, CelInt, CelList, CelMap, CelMapKey, CelNull, C
 use cel::common::value::{CowVal, Val};
 use serde_json::Value;
 
-use super::schema::{Field, Kind, NAME, WORD};
+use super::schema::{Field, FieldType, NAME, WORD};
 
 static NULL: Value = Value::Null;
 
@@ -30,16 +30,16 @@ fn of_field<'v>(field: &Field, object: &'v Value) -> Option<Box<dyn Val + 'v>> {
     if field.unseen_word.is_some_and(|word| json == word) {
         return None;
     }
-    if field.nullable && matches!(field.kind, Kind::Object(_)) && !json.is_object() {
+    if field.nullable && matches!(field.kind, FieldType::Object(_)) && !json.is_object() {
         return Some(Box::new(CelNull));
     }
     of_kind(field.kind, json).filter(|value| field.nullable || !is_null(value.as_ref()))
 }
 
-fn of_kind(kind: Kind, json: &Value) -> Option<Box<dyn Val + '_>> {
+fn of_kind(kind: FieldType, json: &Value) -> Option<Box<dyn Val + '_>> {
     Some(match kind {
-        Kind::Object(fields) => Box::new(Object { fields, json }),
-        Kind::List(of, most) => match json.as_array() {
+        FieldType::Object(fields) => Box::new(Object { fields, json }),
+        FieldType::List(of, most) => match json.as_array() {
             Some(entries) if is_longer(entries.len(), most) => return None,
             Some(entries) => {
                 let entries: Option<Vec<Box<dyn Val + '_>>> = entries.iter().map(|entry| of_kind(*of, entry)).collect();
@@ -49,21 +49,21 @@ fn of_kind(kind: Kind, json: &Value) -> Option<Box<dyn Val + '_>> {
             }
             None => Box::new(CelNull),
         },
-        Kind::Text(most) => match json.as_str() {
+        FieldType::Text(most) => match json.as_str() {
             Some(text) if is_longer(text.len(), most) => return None,
             Some(text) => Box::new(CelString::from(text)),
             None => Box::new(CelNull),
         },
-        Kind::Word => match json.as_str().filter(|text| is_word(text)) {
+        FieldType::Word => match json.as_str().filter(|text| is_word(text)) {
             Some(text) => Box::new(CelString::from(text)),
             None => Box::new(CelNull),
         },
-        Kind::Either if json.is_string() => return of_kind(Kind::Text(NAME), json),
-        Kind::Int | Kind::Either => match json.as_i64().or_else(|| json.as_u64().map(|_| i64::MAX)) {
+        FieldType::Either if json.is_string() => return of_kind(FieldType::Text(NAME), json),
+        FieldType::Int | FieldType::Either => match json.as_i64().or_else(|| json.as_u64().map(|_| i64::MAX)) {
             Some(number) => Box::new(CelInt::from(number)),
             None => Box::new(CelNull),
         },
-        Kind::Bool => match json.as_bool() {
+        FieldType::Bool => match json.as_bool() {
             Some(bool) => Box::new(CelBool::from(bool)),
             None => Box::new(CelNull),
         },

@@ -11,11 +11,11 @@ use serde_json::{Value, json};
 use super::failure::Failure;
 use super::output::print_document;
 use crate::kubernetes::Kind;
-use crate::policy::{EXCEPTION_DAYS, MOST_EXCEPTION_DAYS, Policies};
+use crate::policy::{EXCEPTION_DAYS, MAX_EXCEPTION_DAYS, Policies};
 
 /// Let the findings of some rules on one workload through, for a time.
 #[derive(Debug, Args)]
-pub(crate) struct Exception {
+pub(crate) struct ExceptionCommand {
     #[command(subcommand)]
     what: What,
 }
@@ -57,7 +57,7 @@ struct Create {
     name: Option<String>,
 }
 
-impl Exception {
+impl ExceptionCommand {
     /// Prints it.
     pub(crate) fn run(self) -> Result<ExitCode, Failure> {
         match self.what {
@@ -104,7 +104,7 @@ impl Create {
     fn warning(&self) -> Option<String> {
         let what = format!(
             "it may end sooner: a policy honours an exception for {EXCEPTION_DAYS} days from its creation, unless its \
-             spec.exceptions.maxDays says otherwise ({MOST_EXCEPTION_DAYS} at most)"
+             spec.exceptions.maxDays says otherwise ({MAX_EXCEPTION_DAYS} at most)"
         );
         (self.days > EXCEPTION_DAYS).then_some(what)
     }
@@ -141,7 +141,7 @@ enum DaysError {
     Syntax,
     #[error("an exception holds for a day at least; write it as 14d or 2w")]
     TooShort,
-    #[error("that is too long: no policy honours an exception for more than {MOST_EXCEPTION_DAYS} days")]
+    #[error("that is too long: no policy honours an exception for more than {MAX_EXCEPTION_DAYS} days")]
     TooLong,
 }
 

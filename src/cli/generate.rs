@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 
 use super::failure::Failure;
-use super::manifests::{AuditManifests, Manifests};
+use super::manifests::{AuditManifests, ManifestsCommand};
 use super::output::{print_bytes, print_document};
 use super::values::Values;
 use crate::audit::{audit_role, continuous_audit_roles};
@@ -31,7 +31,7 @@ enum What {
     /// The manifests to install Plimsoll in a mode, or to go on to the next: observe, warn, enforce.
     ///
     /// `deploy/README.md` says what comes before.
-    Manifests(Manifests),
+    Manifests(ManifestsCommand),
     /// The manifests of the continuous audit (`audit --watch`), which needs no webhook: docs/continuous-audit.md.
     Audit(AuditManifests),
 }

@@ -28,7 +28,7 @@ const CERTIFICATES: &str = "certificates as PEM";
 
 /// What the manifests are to say.
 #[derive(Debug, Args)]
-pub(crate) struct Manifests {
+pub(crate) struct ManifestsCommand {
     /// How far Plimsoll may go. Under `observe` and `warn` nothing is stopped, not even while Plimsoll is away.
     #[arg(long, value_name = "MODE", value_enum)]
     mode: Mode,
@@ -84,7 +84,7 @@ impl Authority {
     }
 }
 
-impl Manifests {
+impl ManifestsCommand {
     /// All of them, in the order in which they are to be applied.
     pub(crate) fn text(&self) -> Result<String, Failure> {
         let bundle = self.authority.bundle()?;
@@ -128,7 +128,7 @@ mod tests {
     const AUTHORITY: &str = "-----BEGIN CERTIFICATE-----\n";
 
     fn manifests(mode: Mode, authority: Authority) -> Vec<Value> {
-        let manifests = Manifests { mode, authority, image: "r.example/plimsoll:1".to_owned() };
+        let manifests = ManifestsCommand { mode, authority, image: "r.example/plimsoll:1".to_owned() };
         serde_saphyr::from_multiple(&manifests.text().unwrap()).unwrap()
     }
 

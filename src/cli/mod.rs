@@ -64,7 +64,7 @@ enum Command {
     /// Show saved findings again, or what is new between two reports.
     ///
     /// `plimsoll audit -A -o json=FILE` saves them, and `plimsoll audit --watch` keeps them in the cluster.
-    Report(Box<report::Report>),
+    Report(Box<report::ReportCommand>),
     /// Show what Plimsoll understands of manifests, and where each value comes from.
     Inspect(inspect::Inspect),
     /// Explain a rule: what it checks, why it matters, and how to fix it.
@@ -75,9 +75,9 @@ enum Command {
     Serve(serve::Serve),
     /// Check policies, test them with your own cases, and see which workloads they affect.
     #[command(subcommand)]
-    Policy(policy::Policy),
+    Policy(policy::PolicyCommand),
     /// Create exceptions to policies.
-    Exception(exception::Exception),
+    Exception(exception::ExceptionCommand),
     /// Show what Plimsoll wrote into a workload, and what was there before.
     ///
     /// And whether it still holds: `plimsoll why sts/redis` asks the cluster, `plimsoll why -` reads what is piped in.

@@ -30,7 +30,7 @@ pub(super) struct Answers {
 
 /// The reading of one look-up, with all its pages. It keeps its turn until it ends: to wait for another one while others wait
 /// for it would stop all.
-pub(super) struct Reading<'a> {
+pub(super) struct AnswerReader<'a> {
     client: &'a Client,
     bytes: usize,
     large: &'a Arc<Semaphore>,
@@ -40,7 +40,7 @@ pub(super) struct Reading<'a> {
 
 /// Why there is no answer to be used.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Failure {
+pub(super) enum AnswerError {
     NotFound,
     /// It has more bytes than one answer may.
     TooLarge,
@@ -54,31 +54,31 @@ impl Answers {
     }
 
     /// Begins to read once it has a turn.
-    pub(super) async fn begin(&self, namespace: &str) -> Reading<'_> {
+    pub(super) async fn begin(&self, namespace: &str) -> AnswerReader<'_> {
         let turn = self.turns.acquire(namespace, 1).await;
-        Reading { client: &self.client, bytes: 0, large: &self.large, is_large: None, _turn: turn }
+        AnswerReader { client: &self.client, bytes: 0, large: &self.large, is_large: None, _turn: turn }
     }
 }
 
-impl Reading<'_> {
+impl AnswerReader<'_> {
     /// The text of an answer.
-    pub(super) async fn read(&mut self, path: &str, accept: &str) -> Result<Vec<u8>, Failure> {
+    pub(super) async fn read(&mut self, path: &str, accept: &str) -> Result<Vec<u8>, AnswerError> {
         let request = hyper::Request::get(path).header("accept", accept).body(Body::empty());
-        let request = request.map_err(|_| Failure::Other("a path that the API server would accept".to_owned()))?;
+        let request = request.map_err(|_| AnswerError::Other("a path that the API server would accept".to_owned()))?;
         let answer = self.client.send(request).await.map_err(|error| unreachable(&error))?;
         match answer.status() {
             status if status.is_success() => {}
-            StatusCode::NOT_FOUND => return Err(Failure::NotFound),
+            StatusCode::NOT_FOUND => return Err(AnswerError::NotFound),
             StatusCode::FORBIDDEN => {
-                return Err(Failure::Other("forbidden; deploy/manifests/rbac.yaml grants the right".to_owned()));
+                return Err(AnswerError::Other("forbidden; deploy/manifests/rbac.yaml grants the right".to_owned()));
             }
-            status => return Err(Failure::Other(ApiError::Answered(status.as_u16()).to_string())),
+            status => return Err(AnswerError::Other(ApiError::Answered(status.as_u16()).to_string())),
         }
         let (mut body, mut text) = (answer.into_body(), Vec::new());
         while let Some(frame) = body.frame().await {
             let Ok(data) = frame.map_err(|error| unreachable(&error))?.into_data() else { continue };
             if text.len() + data.len() > MAX_ANSWER {
-                return Err(Failure::TooLarge);
+                return Err(AnswerError::TooLarge);
             }
             self.bytes += data.len();
             if self.bytes > SMALL && self.is_large.is_none() {
@@ -90,7 +90,7 @@ impl Reading<'_> {
     }
 }
 
-fn unreachable(error: &dyn std::error::Error) -> Failure {
+fn unreachable(error: &dyn std::error::Error) -> AnswerError {
     tracing::debug!(%error, "look-up failed");
-    Failure::Other(ApiError::Unreachable.to_string())
+    AnswerError::Other(ApiError::Unreachable.to_string())
 }

@@ -21,7 +21,7 @@ pub(crate) struct PolicyState {
 
 /// One condition, without its time.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Condition {
+pub(crate) struct StatusCondition {
     name: &'static str,
     holds: bool,
     reason: &'static str,
@@ -31,7 +31,7 @@ pub(crate) struct Condition {
 /// What an object is told of itself.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Status {
-    conditions: [Condition; 2],
+    conditions: [StatusCondition; 2],
     /// How far a policy in force goes, `--mode` included.
     mode: Option<Mode>,
 }
@@ -41,13 +41,15 @@ pub(crate) fn generation(object: &Value) -> i64 {
     object.pointer("/metadata/generation").and_then(Value::as_i64).unwrap_or_default()
 }
 
-fn accepted_condition(object: &Value, refused: &[Refused]) -> Condition {
+fn accepted_condition(object: &Value, refused: &[Refused]) -> StatusCondition {
     let name = ObjectRef::of(object);
     match refused.iter().find(|refused| refused.object == name) {
-        None => Condition { name: "Accepted", holds: true, reason: "Valid", message: "it holds no error".to_owned() },
+        None => {
+            StatusCondition { name: "Accepted", holds: true, reason: "Valid", message: "it holds no error".to_owned() }
+        }
         Some(refused) => {
             let lines: Vec<String> = refused.diagnostics.iter().map(ToString::to_string).collect();
-            Condition { name: "Accepted", holds: false, reason: "Invalid", message: lines.join("\n") }
+            StatusCondition { name: "Accepted", holds: false, reason: "Invalid", message: lines.join("\n") }
         }
     }
 }
@@ -62,15 +64,19 @@ pub(crate) fn policy_status(object: &Value, wanted: &PolicyState) -> Status {
         None if !accepted.holds => (false, "Invalid", "it has errors".to_owned()),
         None => (false, "OthersInvalid", "another policy has errors: the last good policies stay in force".to_owned()),
     };
-    let active = Condition { name: "Active", holds, reason, message };
+    let active = StatusCondition { name: "Active", holds, reason, message };
     Status { conditions: [accepted, active], mode: wanted.set.mode_of(&name) }
 }
 
 /// What an exception is told.
 pub(crate) fn exception_status(object: &Value, wanted: &PolicyState) -> Status {
     let active = match wanted.set.is_active(object) {
-        Ok(()) => Condition { name: "Active", holds: true, reason: "Honoured", message: "it is honoured".to_owned() },
-        Err(error) => Condition { name: "Active", holds: false, reason: "NotHonoured", message: error.to_string() },
+        Ok(()) => {
+            StatusCondition { name: "Active", holds: true, reason: "Honoured", message: "it is honoured".to_owned() }
+        }
+        Err(error) => {
+            StatusCondition { name: "Active", holds: false, reason: "NotHonoured", message: error.to_string() }
+        }
     };
     Status { conditions: [accepted_condition(object, &wanted.refused), active], mode: None }
 }
@@ -80,7 +86,7 @@ fn find_condition<'a>(object: &'a Value, name: &str) -> Option<&'a Value> {
     conditions.iter().find(|condition| condition.get("type").and_then(Value::as_str) == Some(name))
 }
 
-fn status_word(condition: &Condition) -> &'static str {
+fn status_word(condition: &StatusCondition) -> &'static str {
     if condition.holds { "True" } else { "False" }
 }
 
@@ -107,7 +113,7 @@ pub(crate) fn as_written(object: &Value, status: &Status) -> Value {
 }
 
 /// A condition as the status holds it; its time stays where its status does.
-fn as_condition(object: &Value, condition: &Condition) -> Value {
+fn as_condition(object: &Value, condition: &StatusCondition) -> Value {
     let since = find_condition(object, condition.name).filter(|found| found["status"] == status_word(condition));
     let now = Timestamp::from_second(Timestamp::now().as_second()).unwrap_or(Timestamp::UNIX_EPOCH).to_string();
     json!({

@@ -18,14 +18,14 @@ impl Policies {
         let loaded = read_policies(texts)?;
         let has_policies = !loaded.policies.is_empty();
         let policies = Self::of_files(loaded.policies, loaded.exceptions)?.at(now);
-        let told = policies.exceptions.iter().zip(&loaded.places).flat_map(|(exception, document)| {
+        let warnings = policies.exceptions.iter().zip(&loaded.places).flat_map(|(exception, document)| {
             let mut warnings = policies.limits_alone(exception);
             if has_policies {
                 warnings.extend(policies.limits_by_policies(exception));
             }
             document.with_spans(warnings)
         });
-        Ok(told.map(Warning).collect())
+        Ok(warnings.map(Warning).collect())
     }
 
     /// All that is known of an exception beside these policies.

@@ -8,7 +8,7 @@ use super::value;
 use super::versions::{Directive, ModuleNames, Releases, directives};
 
 /// Who is asked.
-pub(crate) struct Asked<'a> {
+pub(crate) struct TargetServer<'a> {
     pub(crate) server: &'a Server,
     /// Those of its releases that read its command line in one way.
     pub(crate) among: Releases,
@@ -34,7 +34,7 @@ pub(crate) enum Accepted {
     Nothing,
 }
 
-impl Asked<'_> {
+impl TargetServer<'_> {
     /// What is made of a name, in lower case, and the words behind it.
     pub(crate) fn ask(&self, name: &str, words: Vec<Vec<u8>>) -> Answer {
         let mut answers = Answers::default();

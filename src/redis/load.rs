@@ -4,7 +4,7 @@
 
 use std::borrow::Cow;
 
-use super::accept::{Accepted, Asked};
+use super::accept::{Accepted, TargetServer};
 use super::acl::Users;
 use super::args::{Arguments, Reading, readings, takes_more};
 use super::budget::{Budget, MAX_DEPTH, TooMuch, keep_problem};
@@ -55,7 +55,7 @@ fn load_reading(start: &Start, reading: &Reading) -> Loaded {
         || start.args.iter().any(|argument| argument == b"--sentinel");
     let mut loader = Loader {
         files: start.files,
-        asked: Asked { server: start.server, among: reading.releases, is_sentinel: sentinel },
+        asked: TargetServer { server: start.server, among: reading.releases, is_sentinel: sentinel },
         directory: start.working_dir.to_owned(),
         loaded: Loaded {
             mode: if sentinel { Mode::Sentinel } else { Mode::Server },
@@ -76,7 +76,7 @@ fn load_reading(start: &Start, reading: &Reading) -> Loaded {
 
 struct Loader<'a> {
     files: &'a dyn Files,
-    asked: Asked<'a>,
+    asked: TargetServer<'a>,
     directory: String,
     loaded: Loaded,
     users: Users,

@@ -122,7 +122,7 @@ pub enum WebhookEffect {
     /// Nothing that matters.
     None,
     /// It had something to say.
-    Told,
+    Reported,
     /// It changed the object.
     Changed,
 }

@@ -81,10 +81,10 @@ impl<'a> Context<'a> {
     #[must_use]
     pub fn maxmemory_for(&self, workload: &Workload, server: &Container, limit_bytes: u64) -> Option<u64> {
         let derived = self.derivation.maxmemory_for(workload, server, limit_bytes)?;
-        Some(self.not_below_ours(&server.name, limit_bytes, derived))
+        Some(self.not_below_owned(&server.name, limit_bytes, derived))
     }
 
-    fn not_below_ours(&self, container: &str, limit_bytes: u64, derived: u64) -> u64 {
+    fn not_below_owned(&self, container: &str, limit_bytes: u64, derived: u64) -> u64 {
         match self.owned.maxmemory(container) {
             Some((set, limit)) if limit == limit_bytes && !self.derivation.override_ => derived.max(set),
             _ => derived,
@@ -165,9 +165,9 @@ mod tests {
         };
         let owned = std::iter::once(maxmemory).collect();
         let context = Context::new(Door::Admission, Lifecycle::MayHoldData, Derivation::default()).owned(owned);
-        assert_eq!(context.not_below_ours("redis", GIB, 768 * MIB), 800 * MIB);
-        assert_eq!(context.not_below_ours("redis", GIB / 2, 384 * MIB), 384 * MIB);
-        assert_eq!(context.not_below_ours("other", GIB, 768 * MIB), 768 * MIB);
+        assert_eq!(context.not_below_owned("redis", GIB, 768 * MIB), 800 * MIB);
+        assert_eq!(context.not_below_owned("redis", GIB / 2, 384 * MIB), 384 * MIB);
+        assert_eq!(context.not_below_owned("other", GIB, 768 * MIB), 768 * MIB);
         assert_eq!(context.safe_on_create("redis", "maxmemory"), Applicability::Safe);
         assert_eq!(context.safe_on_create("redis", "resources.limits.memory"), Applicability::Unsafe);
     }

@@ -28,7 +28,7 @@ impl Context<'_> {
         }
         let before = self.before(server, name);
         let is_kept = before.is_kept_by(name, value);
-        let is_ours_again = self.owned.is_waiting(&server.name, name) && (is_kept || before.is_nothing());
+        let is_owned_again = self.owned.is_waiting(&server.name, name) && (is_kept || before.is_nothing());
         // What goes with a maxmemory is given together with it: to evict keys is news to who had one before.
         let is_adoptable = name == MAXMEMORY || self.old.is_none() || self.before(server, MAXMEMORY).is_nothing();
         let is_given = match self.derivation.existing {
@@ -36,7 +36,7 @@ impl Context<'_> {
             Existing::Raise => name == MAXMEMORY && is_kept,
             Existing::AtRollout => is_adoptable,
         };
-        if is_ours_again || is_given {
+        if is_owned_again || is_given {
             return Ok(());
         }
         let why = match before {

@@ -31,7 +31,7 @@ pub struct RuleInfo {
     pub adds_directive: Option<&'static str>,
     /// The directive with which a finding matters at once: a workload that is given it by a fix is warned of the finding too,
     /// where the policy would only audit that.
-    pub told_with: Option<&'static str>,
+    pub reported_with: Option<&'static str>,
     /// The directive that it keeps in step with the memory limit. A limit may change on the way to a Pod: a value of ours follows
     /// it there in the name of this rule.
     pub follows_limit: Option<&'static str>,
@@ -64,7 +64,7 @@ impl RuleInfo {
         profiles: Profiles::all(AUDIT),
         stage: None,
         adds_directive: None,
-        told_with: None,
+        reported_with: None,
         follows_limit: None,
         fixes_kind: None,
         doors: Doors::ALL,

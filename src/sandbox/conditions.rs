@@ -13,17 +13,17 @@ use crate::cel::EvalError;
 static ENV: LazyLock<Arc<Env>> = LazyLock::new(|| Arc::new(Env::stdlib()));
 
 /// A condition that a request must meet, or its webhook is not called.
-pub(crate) struct Condition {
+pub(crate) struct CompiledCondition {
     pub(crate) name: String,
     program: Program,
 }
 
 /// What a condition is asked about.
-pub(crate) struct Subject {
+pub(crate) struct MatchVariables {
     variables: [(&'static str, cel::Value); 3],
 }
 
-impl Condition {
+impl CompiledCondition {
     /// Nothing where the expression is no CEL.
     pub(crate) fn parse(name: &str, expression: &str) -> Option<Self> {
         let program = ENV.compile(expression).ok()?;
@@ -31,7 +31,7 @@ impl Condition {
     }
 
     /// Whether it is met. The error says why that can't be told.
-    pub(crate) fn holds(&self, subject: &Subject) -> Result<bool, EvalError> {
+    pub(crate) fn holds(&self, subject: &MatchVariables) -> Result<bool, EvalError> {
         let mut context = Context::with_env(Arc::clone(&ENV));
         for (name, value) in &subject.variables {
             context.add_variable_from_value(*name, value.clone());
@@ -44,7 +44,7 @@ impl Condition {
     }
 }
 
-impl Subject {
+impl MatchVariables {
     pub(crate) fn new(object: &Value, old: Option<&Value>, request: &Value) -> Self {
         let old = old.map_or(cel::Value::Null, to_cel);
         Self { variables: [("object", to_cel(object)), ("oldObject", old), ("request", to_cel(request))] }
@@ -88,8 +88,8 @@ mod tests {
 
     #[track_caller]
     fn holds(expression: &str, object: &Value) -> Result<bool, EvalError> {
-        let subject = Subject::new(object, None, &json!({"operation": "CREATE"}));
-        Condition::parse("some", expression).expect("it is CEL").holds(&subject)
+        let subject = MatchVariables::new(object, None, &json!({"operation": "CREATE"}));
+        CompiledCondition::parse("some", expression).expect("it is CEL").holds(&subject)
     }
 
     /// What the shipped conditions are made of, with the answers that CEL's specification gives.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::conditions::{Condition, Subject};
+use super::conditions::{CompiledCondition, MatchVariables};
 use super::error::SandboxError;
 use crate::cel::EvalError;
 use crate::kubernetes::{Kind, ObjectRef};
@@ -33,7 +33,7 @@ pub(crate) struct Hooks {
 /// One webhook of a configuration.
 struct Hook {
     registration: Registration,
-    conditions: Vec<Condition>,
+    conditions: Vec<CompiledCondition>,
 }
 
 #[derive(Deserialize)]
@@ -155,7 +155,7 @@ fn read_hooks(documents: &[Document], kind: &str) -> Option<Vec<Hook>> {
 impl Hook {
     fn parse(registration: Registration) -> Option<Self> {
         let conditions = registration.match_conditions.iter();
-        let conditions = conditions.map(|condition| Condition::parse(&condition.name, &condition.expression));
+        let conditions = conditions.map(|condition| CompiledCondition::parse(&condition.name, &condition.expression));
         Some(Self { conditions: conditions.collect::<Option<_>>()?, registration })
     }
 
@@ -174,7 +174,7 @@ impl Hook {
             "kind": {"group": asking.object.group(), "kind": asking.object.kind},
             "resource": {"group": asking.object.group(), "resource": resource(asking.object)},
         });
-        let subject = Subject::new(asking.new, asking.old, &request);
+        let subject = MatchVariables::new(asking.new, asking.old, &request);
         let mut note = None;
         // One that does not hold decides, whatever else fails.
         for condition in &self.conditions {
@@ -187,7 +187,7 @@ impl Hook {
         Called::Yes { webhook: self.registration.name.clone(), note }
     }
 
-    fn note(&self, condition: &Condition, why: &EvalError) -> String {
+    fn note(&self, condition: &CompiledCondition, why: &EvalError) -> String {
         let Registration { name, failure_policy, .. } = &self.registration;
         let then = if failure_policy == "Fail" { "refuse the object" } else { "leave the webhook out" };
         let condition = &condition.name;

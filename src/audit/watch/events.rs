@@ -40,7 +40,7 @@ pub(super) type StoredReports = Arc<BTreeMap<Name, StoredReport>>;
 pub(super) struct EventWriter {
     client: Client,
     /// The findings of each report that were told.
-    told: BTreeMap<Name, BTreeSet<String>>,
+    reported: BTreeMap<Name, BTreeSet<String>>,
     /// The reports that are stored, of each kind: one that moves to another kind is no news.
     stored: Vec<StoredReports>,
     allowance: Allowance,
@@ -55,17 +55,17 @@ struct Allowance {
 impl EventWriter {
     pub(super) fn new(client: Client) -> Self {
         let allowance = Allowance { left: MAX_AT_ONCE, since: Instant::now() };
-        Self { client, told: BTreeMap::new(), stored: Vec::new(), allowance }
+        Self { client, reported: BTreeMap::new(), stored: Vec::new(), allowance }
     }
 
     /// Learns what is stored now, and forgets all reports but these.
     pub(super) fn update(&mut self, stored: Vec<StoredReports>, is_there: impl Fn(&Name) -> bool) {
         self.stored = stored;
-        self.told.retain(|name, _| is_there(name));
+        self.reported.retain(|name, _| is_there(name));
     }
 
     /// Tells what is new in reports that are about to be written.
-    pub(super) async fn tell(&mut self, reports: &[(&Name, &ReportObject)]) {
+    pub(super) async fn report(&mut self, reports: &[(&Name, &ReportObject)]) {
         let mut news = Vec::new();
         for (name, report) in reports {
             news.extend(self.find_news(name, report.high()).into_iter().map(|finding| (*name, finding)));
@@ -81,7 +81,7 @@ impl EventWriter {
             for (name, finding) in news {
                 let fingerprint = finding.fingerprint.clone();
                 write(Api::namespaced(self.client.clone(), &name.0), event(finding)).await?;
-                self.told.entry(name.clone()).or_default().insert(fingerprint);
+                self.reported.entry(name.clone()).or_default().insert(fingerprint);
             }
             Ok(())
         });
@@ -93,13 +93,13 @@ impl EventWriter {
 
     /// The findings of a report that were neither told nor stored.
     fn find_news(&mut self, name: &Name, mut findings: Vec<HighFinding>) -> Vec<HighFinding> {
-        if let Some(told) = self.told.get_mut(name) {
-            told.retain(|told| findings.iter().any(|finding| finding.fingerprint == *told));
+        if let Some(reported) = self.reported.get_mut(name) {
+            reported.retain(|reported| findings.iter().any(|finding| finding.fingerprint == *reported));
         }
         let is_known = |finding: &HighFinding| {
             let mut stored = self.stored.iter().filter_map(|stored| stored.get(name));
-            let is_told = self.told.get(name).is_some_and(|told| told.contains(&finding.fingerprint));
-            is_told || stored.any(|stored| stored.high.contains(&finding.fingerprint))
+            let is_reported = self.reported.get(name).is_some_and(|reported| reported.contains(&finding.fingerprint));
+            is_reported || stored.any(|stored| stored.high.contains(&finding.fingerprint))
         };
         findings.retain(|finding| !is_known(finding));
         findings

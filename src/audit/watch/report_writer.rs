@@ -164,7 +164,7 @@ impl ReportKind {
         }
         let changes = self.changes(&stored, reports, findings);
         let written: Vec<_> = changes.iter().filter_map(Change::report).collect();
-        events.tell(&written).await;
+        events.report(&written).await;
         if changes.is_empty() {
             return true;
         }

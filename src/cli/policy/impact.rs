@@ -25,7 +25,7 @@ const NOTHING: u8 = 3;
 
 /// The arguments of `policy impact`.
 #[derive(Debug, Args)]
-pub(crate) struct Impact {
+pub(crate) struct ImpactCommand {
     /// The policy to judge: a file with RedisPolicy objects, or a profile: baseline, production or cache.
     #[arg(value_name = "NEW")]
     new: String,
@@ -63,7 +63,7 @@ enum Against {
     Cluster,
 }
 
-impl Impact {
+impl ImpactCommand {
     /// Compares the policies and prints what differs.
     pub(crate) fn run(mut self) -> Result<ExitCode, Failure> {
         let new = named_policies(&self.new)?;

@@ -14,7 +14,7 @@ use super::failure::Failure;
 
 /// What is done with policies.
 #[derive(Debug, Subcommand)]
-pub(crate) enum Policy {
+pub(crate) enum PolicyCommand {
     /// Check policy files for errors.
     ///
     /// Every error is printed with its file and line; the exit code is 2 if there is one. Warnings say why an exception does
@@ -30,10 +30,10 @@ pub(crate) enum Policy {
     /// The manifests count as stored already, as the old policy would have stored them. The annotation
     /// `plimsoll.dev/ignore` does not count, as at admission. Quotas, LimitRanges and
     /// namespaces among the manifests count. With `--against cluster` what runs in a cluster is judged, as `audit` reads it.
-    Impact(Box<impact::Impact>),
+    Impact(Box<impact::ImpactCommand>),
 }
 
-impl Policy {
+impl PolicyCommand {
     pub(crate) fn run(self) -> Result<ExitCode, Failure> {
         match self {
             Self::Check(check) => check.run(),

@@ -18,7 +18,7 @@ use crate::report::{GroupBy, Overview, TrendPoint};
 /// The arguments.
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
-pub(crate) struct Report {
+pub(crate) struct ReportCommand {
     #[command(subcommand)]
     command: Option<Command>,
     /// Files that `plimsoll audit -o json=FILE` or `check` wrote; of several the newest is shown, the others are its past.
@@ -42,7 +42,7 @@ enum Command {
     Diff(diff::Diff),
 }
 
-impl Report {
+impl ReportCommand {
     /// Shows the newest report; it ends well whatever was found, since that was told when it was found.
     pub(crate) fn run(self) -> Result<ExitCode, Failure> {
         if let Some(Command::Diff(diff)) = self.command {

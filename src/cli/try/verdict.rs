@@ -74,7 +74,7 @@ fn apply_result(applied: &AppliedObject) -> ApplyResult {
     let effect = if passes_unchanged(applied) {
         WebhookEffect::None
     } else if applied.received == applied.patched {
-        WebhookEffect::Told
+        WebhookEffect::Reported
     } else if stored == StoredAs::Unchanged {
         WebhookEffect::None
     } else {

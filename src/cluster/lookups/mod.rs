@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use kube::Client;
 use serde_json::Value;
 
-use super::answers::{Answers, Failure};
+use super::answers::{AnswerError, Answers};
 use super::lists::{Page, item_of_list};
 use super::paths::{collection, escaped, is_name, selector};
 use super::quota_watch::QuotaWatch;
@@ -40,14 +40,14 @@ type Objects = Seen<Vec<Arc<Value>>>;
 pub struct ClusterLookups {
     answers: Answers,
     quotas: Option<Arc<QuotaWatch>>,
-    flights: Arc<Flights>,
+    singleflight: Arc<Singleflight>,
 }
 
 impl ClusterLookups {
     /// Looks up with this client's rights.
     #[must_use]
     pub fn new(client: Client) -> Self {
-        Self { answers: Answers::new(client), quotas: None, flights: Arc::default() }
+        Self { answers: Answers::new(client), quotas: None, singleflight: Arc::default() }
     }
 
     /// The same, with quotas as they are watched.
@@ -99,9 +99,9 @@ impl ClusterLookups {
         let text = reading.read(&format!("{path}/{}", name.name), accept).await;
         match text.and_then(|text| parse_object(&text)) {
             Ok(object) => Seen::Found(vec![Arc::new(named(object, &name.api_version, &name.kind))]),
-            Err(Failure::NotFound) => Seen::Absent,
-            Err(Failure::TooLarge) => Seen::Unknown(format!("a look at {name}, which is too large")),
-            Err(Failure::Other(needs)) => Seen::Unknown(format!("a look at {name}: {needs}")),
+            Err(AnswerError::NotFound) => Seen::Absent,
+            Err(AnswerError::TooLarge) => Seen::Unknown(format!("a look at {name}, which is too large")),
+            Err(AnswerError::Other(needs)) => Seen::Unknown(format!("a look at {name}: {needs}")),
         }
     }
 
@@ -117,13 +117,13 @@ impl ClusterLookups {
         for _ in 0..PAGES {
             let text = match reading.read(&format!("{path}?limit={page}{selector}{token}"), accept).await {
                 Ok(text) => text,
-                Err(Failure::TooLarge) if page > 1 => {
+                Err(AnswerError::TooLarge) if page > 1 => {
                     page = (page / 10).max(1);
                     continue;
                 }
-                Err(Failure::NotFound) => return Seen::Absent,
-                Err(Failure::TooLarge) => return Seen::Unknown(format!("{needs}: one is too large")),
-                Err(Failure::Other(why)) => return Seen::Unknown(format!("{needs}: {why}")),
+                Err(AnswerError::NotFound) => return Seen::Absent,
+                Err(AnswerError::TooLarge) => return Seen::Unknown(format!("{needs}: one is too large")),
+                Err(AnswerError::Other(why)) => return Seen::Unknown(format!("{needs}: {why}")),
             };
             let Ok(answer) = serde_json::from_slice::<Page>(&text) else {
                 return Seen::Unknown(format!("{needs}: the answer holds no items"));
@@ -161,16 +161,16 @@ struct List<'a> {
 }
 
 /// Builds no tree that would be too large: an object of small values takes a hundred times its text.
-fn parse_object(text: &[u8]) -> Result<Value, Failure> {
+fn parse_object(text: &[u8]) -> Result<Value, AnswerError> {
     let text = std::str::from_utf8(text).map_err(|_| no_json())?;
     if tree_bytes(text) > MAX_TREE_BYTES {
-        return Err(Failure::TooLarge);
+        return Err(AnswerError::TooLarge);
     }
     serde_json::from_str(text).map_err(|_| no_json())
 }
 
-fn no_json() -> Failure {
-    Failure::Other("an answer in JSON".to_owned())
+fn no_json() -> AnswerError {
+    AnswerError::Other("an answer in JSON".to_owned())
 }
 
 impl Lookups for ClusterLookups {
@@ -183,7 +183,7 @@ impl Lookups for ClusterLookups {
             return Box::pin(std::future::ready(objects));
         }
         let sought = Sought { lookup, name: name.to_owned() };
-        Box::pin(async move { self.flights.join(&sought, || self.fetch(&sought)).await })
+        Box::pin(async move { self.singleflight.join(&sought, || self.fetch(&sought)).await })
     }
 }
 
@@ -205,18 +205,18 @@ impl Sought {
 /// One request per object at a time. Who asks while one is under way waits for the **next**, and shares that: the
 /// running one may have read the object before it was written a moment ago.
 #[derive(Default)]
-struct Flights {
+struct Singleflight {
     clock: AtomicU64,
     slots: Mutex<HashMap<Sought, Arc<Slot>>>,
 }
 
 type Slot = tokio::sync::Mutex<Option<(u64, Objects)>>;
 
-impl Flights {
+impl Singleflight {
     async fn join<F: Future<Output = Objects>>(&self, sought: &Sought, fetch: impl FnOnce() -> F) -> Objects {
         let asked = self.clock.fetch_add(1, Ordering::SeqCst);
         let slot = Arc::clone(self.slots().entry(sought.clone()).or_default());
-        let waiter = Waiter { flights: self, sought, slot };
+        let waiter = Waiter { singleflight: self, sought, slot };
         let mut last = waiter.slot.lock().await;
         if let Some((began, objects)) = &*last
             && *began > asked
@@ -236,14 +236,14 @@ impl Flights {
 
 /// A place in the queue; the last to leave, however it leaves, takes the slot away.
 struct Waiter<'a> {
-    flights: &'a Flights,
+    singleflight: &'a Singleflight,
     sought: &'a Sought,
     slot: Arc<Slot>,
 }
 
 impl Drop for Waiter<'_> {
     fn drop(&mut self) {
-        let mut slots = self.flights.slots();
+        let mut slots = self.singleflight.slots();
         if Arc::strong_count(&self.slot) <= 2 {
             slots.remove(self.sought);
         }

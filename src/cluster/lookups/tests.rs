@@ -155,12 +155,12 @@ async fn a_forbidden_list_is_unknown() {
 
 #[tokio::test]
 async fn who_comes_during_a_flight_shares_the_next() {
-    let flights = Flights::default();
+    let singleflight = Singleflight::default();
     let fetched = AtomicUsize::new(0);
     let (open, gate) = tokio::sync::watch::channel(false);
     let reference = Sought { lookup: config_map("redis"), name: String::new() };
     let ask = || {
-        flights.join(&reference, || async {
+        singleflight.join(&reference, || async {
             let number = fetched.fetch_add(1, Ordering::SeqCst);
             let mut gate = gate.clone();
             let _ = gate.wait_for(|open| *open).await;
@@ -171,7 +171,7 @@ async fn who_comes_during_a_flight_shares_the_next() {
     let (first, second, third, ()) = tokio::join!(ask(), ask(), ask(), opened);
     assert_eq!(first, Seen::Unknown("0".to_owned()));
     assert_eq!((second, third), (Seen::Unknown("1".to_owned()), Seen::Unknown("1".to_owned())));
-    assert!(flights.slots().is_empty());
+    assert!(singleflight.slots().is_empty());
 }
 
 #[tokio::test]

@@ -75,9 +75,9 @@ fn policy_lines(policy: &Policy, workload: &Workload, key: &str) -> Vec<Line> {
     let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation);
     let mut lines = Vec::new();
     for finding in builtin_findings(policy, &context, workload) {
-        let told_with = rules::entry(&finding.rule).and_then(|entry| entry.info.told_with);
+        let reported_with = rules::entry(&finding.rule).and_then(|entry| entry.info.reported_with);
         let is_fixed = policy.action(&finding.rule, finding.severity).0 == Action::Mutate;
-        if told_with != Some(size::MAXMEMORY) || !is_fixed {
+        if reported_with != Some(size::MAXMEMORY) || !is_fixed {
             continue;
         }
         for edit in finding.fix.into_iter().flat_map(|fix| fix.edits) {

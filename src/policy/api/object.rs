@@ -48,7 +48,7 @@ pub(crate) fn head(object: &Value, kind: &str, errors: &mut Vec<Diagnostic>) -> 
 
 /// What is wrong with the kind of an object that should be one of ours.
 pub(crate) fn wrong_kind(object: &Value) -> Option<Diagnostic> {
-    const OURS: [&str; 2] = [POLICY, EXCEPTION];
+    const POLICY_KINDS: [&str; 2] = [POLICY, EXCEPTION];
     let root = Path::default();
     let expected = format!("a {POLICY} or a {EXCEPTION} of {API_VERSION}");
     let Some(fields) = object.as_object() else {
@@ -56,15 +56,17 @@ pub(crate) fn wrong_kind(object: &Value) -> Option<Diagnostic> {
     };
     let word = |key: &str| fields.get(key).and_then(Value::as_str).filter(|word| !word.is_empty());
     let (at, what) = match (word("apiVersion"), word("kind")) {
-        (Some(API_VERSION), Some(kind)) if OURS.contains(&kind) => return None,
+        (Some(API_VERSION), Some(kind)) if POLICY_KINDS.contains(&kind) => return None,
         (None, None) => (root, format!("expected {expected}, found a mapping without `kind` and `apiVersion`")),
         (Some(_), None) => (root, format!("`kind` is required: {POLICY} or {EXCEPTION}")),
-        (None, Some(kind)) if OURS.contains(&kind) => (root, format!("`apiVersion` is required: {API_VERSION}")),
-        (Some(version), Some(kind)) if OURS.contains(&kind) => {
+        (None, Some(kind)) if POLICY_KINDS.contains(&kind) => {
+            (root, format!("`apiVersion` is required: {API_VERSION}"))
+        }
+        (Some(version), Some(kind)) if POLICY_KINDS.contains(&kind) => {
             (Path::root("apiVersion"), format!("`{version}` has no {kind}; write {API_VERSION}"))
         }
         (Some(API_VERSION), Some(kind)) => {
-            (Path::root("kind"), format!("there is no kind `{kind}` in {API_VERSION}{}", hint(kind, &OURS)))
+            (Path::root("kind"), format!("there is no kind `{kind}` in {API_VERSION}{}", hint(kind, &POLICY_KINDS)))
         }
         (version, kind) => {
             let found = [version, kind].into_iter().flatten().collect::<Vec<_>>().join(" ");

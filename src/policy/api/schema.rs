@@ -27,7 +27,7 @@ pub(crate) const EXCEPTION: &str = "RedisPolicyException";
 /// How many days a policy honours an exception where it says nothing.
 pub const EXCEPTION_DAYS: u16 = 90;
 /// The most days that a policy may say.
-pub const MOST_EXCEPTION_DAYS: u16 = 3650;
+pub const MAX_EXCEPTION_DAYS: u16 = 3650;
 
 /// What is wanted of the Redis workloads that this policy matches. The highest matching policy wins whole; where none
 /// matches, the profile holds that the webhook was started with.
@@ -175,7 +175,7 @@ pub(crate) struct RawExceptions {
     /// The namespaces in which a RedisPolicyException counts; empty: none. Who may write there may exempt workloads.
     pub(crate) namespaces: Vec<String>,
     /// The most days, from its creation, that an exception holds, whatever it says itself.
-    #[schemars(range(min = 1, max = MOST_EXCEPTION_DAYS))]
+    #[schemars(range(min = 1, max = MAX_EXCEPTION_DAYS))]
     pub(crate) max_days: u16,
 }
 

@@ -123,7 +123,7 @@ pub(crate) fn load(
 /// The compiled expression of a field; its error lies in the field's text.
 fn compiled(
     field: &Path,
-    expression: Result<Expression, cel::Diagnostic>,
+    expression: Result<Expression, cel::CompileError>,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Option<Expression> {
     match expression {
@@ -244,7 +244,7 @@ impl Condition {
     ///
     /// # Errors
     /// What is wrong with it, with the place.
-    pub fn parse(text: &str) -> Result<Self, cel::Diagnostic> {
+    pub fn parse(text: &str) -> Result<Self, cel::CompileError> {
         Expression::condition(&LANGUAGE, text).map(Self)
     }
 

@@ -96,8 +96,8 @@ fn judge(directive: &Directive, said: &Value) -> Result<(), String> {
         return Err(format!("{:?}, it said {said}", directive.kind));
     }
     let default = directive.default.as_deref();
-    let is_told = !OF_THE_MACHINE.contains(&directive.spelling) && !directive.spelling.ends_with("cpulist");
-    if is_told && default.is_some_and(|default| said["default"] != default) {
+    let is_compared = !OF_THE_MACHINE.contains(&directive.spelling) && !directive.spelling.ends_with("cpulist");
+    if is_compared && default.is_some_and(|default| said["default"] != default) {
         return Err(format!("default {default:?}, it said {said}"));
     }
     Ok(())

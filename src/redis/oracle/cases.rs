@@ -13,7 +13,7 @@ use crate::redis::{Server, load};
 const DIR: &str = "/oracle";
 
 /// Values of which the cases of other servers than 7.0.15 tell.
-const TOLD: [&str; 4] = ["maxmemory", "maxmemory-policy", "appendonly", "save"];
+const COMPARED: [&str; 4] = ["maxmemory", "maxmemory-policy", "appendonly", "save"];
 
 /// Cases that need more than a grammar: what only a live directory, a module or a start shows.
 const LEFT_OUT: &[(&str, &str)] = &[
@@ -192,7 +192,8 @@ fn every_case_is_as_each_other_server_has_it() {
             if loaded.mode == Mode::Sentinel {
                 continue;
             }
-            let judged = judge_end(&loaded, expect).and_then(|()| judge_values(&loaded, expect, defaults, Some(&TOLD)));
+            let judged =
+                judge_end(&loaded, expect).and_then(|()| judge_values(&loaded, expect, defaults, Some(&COMPARED)));
             if let Err(why) = judged {
                 wrong.push(format!("{name} {case_name}: {why}\n    {case}\n    {expect}"));
             }

@@ -103,8 +103,8 @@ impl Page<'_> {
             self.quiet_title(reported)?;
             let found: Vec<&LocatedFinding> = found.collect();
             let findings: Vec<&Finding> = found.iter().map(|found| &found.judged.finding).collect();
-            for told in group_findings(&findings) {
-                let line = match told {
+            for group in group_findings(&findings) {
+                let line = match group {
                     ReportedFinding::Unseen(text) => text,
                     ReportedFinding::Finding(finding) => {
                         let is_it = |found: &&&LocatedFinding| std::ptr::eq(&raw const found.judged.finding, finding);

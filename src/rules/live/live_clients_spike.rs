@@ -49,14 +49,14 @@ rule! {
     }
 }
 
-const MOST: u64 = 80;
+const MAX_PERCENT: u64 = 80;
 
 impl Rule for LiveClientsSpike {
     fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
             let (clients, most) = (info.number("connected_clients")?, info.number("maxclients")?);
-            if most == 0 || percent(clients, most) <= MOST {
+            if most == 0 || percent(clients, most) <= MAX_PERCENT {
                 return None;
             }
             Some(Wrong {

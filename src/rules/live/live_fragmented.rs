@@ -54,8 +54,8 @@ rule! {
     }
 }
 
-const MOST: u64 = 150;
-const LEAST_BYTES: u64 = 100 << 20;
+const MAX_PERCENT: u64 = 150;
+const MIN_BYTES: u64 = 100 << 20;
 /// Of the memory limit.
 const NEAR: u64 = 90;
 
@@ -64,7 +64,7 @@ impl Rule for LiveFragmented {
         check_running::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
             let (used, held) = (info.number("used_memory")?, info.number("used_memory_rss")?);
-            if percent(held, used) <= MOST || held.saturating_sub(used) < LEAST_BYTES {
+            if percent(held, used) <= MAX_PERCENT || held.saturating_sub(used) < MIN_BYTES {
                 return None;
             }
             let is_near = server.limit_bytes.is_some_and(|limit| percent(held, limit) >= NEAR);

@@ -49,7 +49,7 @@ rule! {
 }
 
 /// Fewer questions say nothing.
-const LEAST_ASKED: u64 = 10_000;
+const MIN_LOOKUPS: u64 = 10_000;
 const LEAST_HITS: u64 = 90;
 
 impl Rule for LiveHitRatioBelow90 {
@@ -58,7 +58,7 @@ impl Rule for LiveHitRatioBelow90 {
             let info = &server.answers.info;
             let (hits, misses) = (info.number("keyspace_hits")?, info.number("keyspace_misses")?);
             let asked = hits.saturating_add(misses);
-            if asked < LEAST_ASKED || percent(hits, asked) >= LEAST_HITS {
+            if asked < MIN_LOOKUPS || percent(hits, asked) >= LEAST_HITS {
                 return None;
             }
             let is_evicting = info.number("evicted_keys").is_some_and(|evicted| evicted > 0);

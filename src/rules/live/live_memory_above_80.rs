@@ -52,7 +52,7 @@ rule! {
 }
 
 /// From so many percent on.
-const MOST: u64 = 80;
+const MAX_PERCENT: u64 = 80;
 
 impl Rule for LiveMemoryAbove80 {
     fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
@@ -60,7 +60,7 @@ impl Rule for LiveMemoryAbove80 {
             let info = &server.answers.info;
             let (used, maxmemory) = (info.number("used_memory")?, info.number(MAXMEMORY)?);
             let is_cache = info.text("maxmemory_policy")?.starts_with("allkeys-");
-            if is_cache || maxmemory == 0 || percent(used, maxmemory) <= MOST {
+            if is_cache || maxmemory == 0 || percent(used, maxmemory) <= MAX_PERCENT {
                 return None;
             }
             let (used_text, of) = (size::about(used), size::directive(maxmemory));

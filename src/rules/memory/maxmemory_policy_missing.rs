@@ -94,7 +94,7 @@ rule! {
         stage: Some(Stage::Maxmemory),
         adds_directive: Some(DIRECTIVE),
         // A server that is given a maxmemory refuses writes from then on, where it was killed before.
-        told_with: Some(size::MAXMEMORY),
+        reported_with: Some(size::MAXMEMORY),
     }
 }
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::load::{LoadedWay, tell_ways_apart};
+use super::load::{LoadedWay, distinguish_ways};
 use crate::redis::{self, Origin, Stage};
 use crate::workload::fact::{Fact, Setting};
 use crate::workload::needs::Needs;
@@ -46,7 +46,7 @@ impl Directives {
         let first = settings.next().flatten();
         let value = first.as_ref().map(|first| &first.value);
         if settings.any(|other| other.as_ref().map(|other| &other.value) != value) {
-            return Fact::Unknown(tell_ways_apart(&self.ways));
+            return Fact::Unknown(distinguish_ways(&self.ways));
         }
         first.into()
     }

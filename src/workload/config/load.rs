@@ -69,7 +69,7 @@ impl LoadedWay {
 }
 
 /// What it takes to know a value of which the ways to start say different things.
-pub(crate) fn tell_ways_apart(ways: &[LoadedWay]) -> Needs {
+pub(crate) fn distinguish_ways(ways: &[LoadedWay]) -> Needs {
     let is_followed_by = |after| ways.iter().any(|way| way.after == after);
     if is_followed_by(After::IsBeside) {
         SEVERAL_SERVERS

@@ -2,7 +2,7 @@
 //! they have in common.
 
 use super::directives::Directives;
-use super::load::{LoadedWay, tell_ways_apart};
+use super::load::{LoadedWay, distinguish_ways};
 use super::{Config, ConfigProblem, Persistence};
 use crate::kubernetes::Place;
 use crate::redis::{self, Loaded};
@@ -104,7 +104,7 @@ fn read_persistence(directives: &Directives, writes: impl Fn(&LoadedWay) -> Pers
     }
     let mut found = directives.ways.iter().map(writes);
     let Some(first) = found.next() else { return Fact::Unset };
-    if found.all(|other| other == first) { Fact::Set(first) } else { Fact::Unknown(tell_ways_apart(&directives.ways)) }
+    if found.all(|other| other == first) { Fact::Set(first) } else { Fact::Unknown(distinguish_ways(&directives.ways)) }
 }
 
 /// What it takes to see the values of a configuration that redis-server refuses.

@@ -11,7 +11,7 @@ use crate::kubernetes::{list, text};
 use crate::redis::is_official_image;
 use crate::workload::image::image_name;
 use crate::workload::start::entrypoint::Process;
-use crate::workload::start::shell::run::world::Seen;
+use crate::workload::start::shell::run::world::AtPath;
 use crate::workload::start::shell::text::Text;
 use crate::workload::start::way::{WayFiles, shown};
 use crate::workload::start::{Startup, base_name};
@@ -151,7 +151,7 @@ impl<'v> Variables<'v> {
         let named = self.get("OVERRIDES_FILE").map(|path| shown(&path));
         let is_there = match &named {
             // Of one that is named and can't be seen nobody knows that it is not there.
-            Some(path) => !matches!(self.files.look(path), Seen::Missing | Seen::Folder),
+            Some(path) => !matches!(self.files.look(path), AtPath::Missing | AtPath::Folder),
             None => self.files.has_file(&self.default_overrides()),
         };
         let path = named.unwrap_or_else(|| self.default_overrides());

@@ -2,7 +2,7 @@
 
 use crate::workload::needs::Needs;
 use crate::workload::start::Startup;
-use crate::workload::start::shell::run::world::{Seen, World};
+use crate::workload::start::shell::run::world::{AtPath, World};
 use crate::workload::start::shell::text::{Piece, Shape, Text};
 use crate::workload::start::way::{WayFiles, shown};
 
@@ -50,11 +50,11 @@ fn find_value(start: &Startup, files: &WayFiles, name: &str, file: Option<&str>)
         return environment.given(name);
     }
     match files.look(path) {
-        Seen::File(content) if !files.world.meter().lend(2 * content.size()) => Some(Text::any(Needs::Budget)),
-        Seen::File(content) => Some(content.text_or_unknown(path).without_final_newlines()),
-        Seen::Missing => environment.given(name),
-        Seen::Folder => Some(Text::any(Needs::thing("the text of {}").with(path))),
-        Seen::Unknown(needs) => Some(Text::any(needs)),
+        AtPath::File(content) if !files.world.meter().lend(2 * content.size()) => Some(Text::any(Needs::Budget)),
+        AtPath::File(content) => Some(content.text_or_unknown(path).without_final_newlines()),
+        AtPath::Missing => environment.given(name),
+        AtPath::Folder => Some(Text::any(Needs::thing("the text of {}").with(path))),
+        AtPath::Unknown(needs) => Some(Text::any(needs)),
     }
 }
 

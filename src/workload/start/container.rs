@@ -10,7 +10,7 @@ use super::images::Images;
 use super::pod::WORK_OF_FIELD;
 use super::shell::run::content::Content;
 use super::shell::run::paths::normalise;
-use super::shell::run::world::{Known, Seen, World};
+use super::shell::run::world::{AtPath, Known, World};
 use super::shell::text::{Shape, Text};
 use crate::budget::Meter;
 use crate::kubernetes::{json, text};
@@ -91,7 +91,7 @@ impl World for ContainerWorld<'_, '_> {
         &self.mounts.pod.meter
     }
 
-    fn look(&self, path: &str) -> Seen {
+    fn look(&self, path: &str) -> AtPath {
         let path = normalise(path);
         match self.mounts.find(&path) {
             Found::File(source) => {
@@ -101,22 +101,22 @@ impl World for ContainerWorld<'_, '_> {
                     Cow::Owned(_) => Text::any(Needs::Budget),
                 };
                 if self.meter().is_spent() {
-                    return Seen::Unknown(Needs::Budget);
+                    return AtPath::Unknown(Needs::Budget);
                 }
-                Seen::File(Content::of_object(&path, text))
+                AtPath::File(Content::of_object(&path, text))
             }
-            Found::Missing => Seen::Missing,
-            Found::Folder => Seen::Folder,
-            Found::Unknown(_) if self.is_folder(&path) => Seen::Folder,
+            Found::Missing => AtPath::Missing,
+            Found::Folder => AtPath::Folder,
+            Found::Unknown(_) if self.is_folder(&path) => AtPath::Folder,
             Found::Unknown(_)
                 if self.mounts.is_own_volume(&path) && self.images.is_fresh_folder(self.mounts.container, &path) =>
             {
-                Seen::Missing
+                AtPath::Missing
             }
-            Found::Unknown(_) if self.is_init && self.mounts.is_empty_dir(&path) => Seen::Missing,
-            Found::Unknown(_) if self.mounts.mount(&path).is_none() && self.lacks(&path) => Seen::Missing,
-            Found::Unknown(_) if self.keeps_files && self.mounts.is_private_volume(&path) => Seen::Missing,
-            Found::Unknown(needs) => Seen::Unknown(needs),
+            Found::Unknown(_) if self.is_init && self.mounts.is_empty_dir(&path) => AtPath::Missing,
+            Found::Unknown(_) if self.mounts.mount(&path).is_none() && self.lacks(&path) => AtPath::Missing,
+            Found::Unknown(_) if self.keeps_files && self.mounts.is_private_volume(&path) => AtPath::Missing,
+            Found::Unknown(needs) => AtPath::Unknown(needs),
         }
     }
 
@@ -148,11 +148,11 @@ impl World for ContainerWorld<'_, '_> {
         }
     }
 
-    fn look_at_location(&self, location: &str) -> Seen {
+    fn look_at_location(&self, location: &str) -> AtPath {
         match location.split_once(':') {
             Some((volume, inner)) if !location.starts_with('/') => match self.mounts.path_of(volume, inner) {
                 Some(path) => self.look(&path),
-                None => Seen::Unknown(Needs::thing("a file of volume {}").with(volume)),
+                None => AtPath::Unknown(Needs::thing("a file of volume {}").with(volume)),
             },
             _ => self.look(location),
         }

@@ -12,7 +12,7 @@ use self::images::{Images, directory_of};
 use self::pod::Pod;
 use self::prepared::Prepared;
 pub(crate) use self::shell::run::names::base_name;
-use self::shell::run::world::Seen;
+use self::shell::run::world::AtPath;
 use self::way::{Way, WayFiles};
 use crate::kubernetes::{Pointer, said, text};
 
@@ -118,8 +118,8 @@ impl<'a> Startup<'a> {
     pub(crate) fn origin_of(&self, way: &Way, path: &str) -> Option<String> {
         let world = self.world();
         match (WayFiles { world: &world, way }).look(path) {
-            Seen::File(content) => content.origin.as_deref().map(str::to_owned),
-            Seen::Missing | Seen::Folder | Seen::Unknown(_) => None,
+            AtPath::File(content) => content.origin.as_deref().map(str::to_owned),
+            AtPath::Missing | AtPath::Folder | AtPath::Unknown(_) => None,
         }
     }
 }

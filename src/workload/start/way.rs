@@ -7,7 +7,7 @@ use super::shell::run::content::Content;
 use super::shell::run::files::Files;
 use super::shell::run::shared::Shared;
 use super::shell::run::start::{After, Start};
-use super::shell::run::world::{Seen, World};
+use super::shell::run::world::{AtPath, World};
 use super::shell::text::{Piece, Shape, Text};
 use crate::redis::{self, FileSeen, UnseenPart};
 use crate::workload::needs::Needs;
@@ -156,14 +156,14 @@ pub(crate) struct WayFiles<'w, 's, 'a> {
 
 impl WayFiles<'_, '_, '_> {
     /// What is at a path.
-    pub(crate) fn look(&self, path: &str) -> Seen {
+    pub(crate) fn look(&self, path: &str) -> AtPath {
         if redis::has_placeholder(path.as_bytes()) && path.contains("${") {
             let is_first = self.way.argv.get(usize::from(!self.way.is_of_image)).is_some_and(|first| first == path);
             let needs = self.way.unknown_file.clone().filter(|needs| is_first && matches!(needs, Needs::Branch(_)));
-            return Seen::Unknown(needs.unwrap_or_else(|| Needs::thing("the file {}").with(path)));
+            return AtPath::Unknown(needs.unwrap_or_else(|| Needs::thing("the file {}").with(path)));
         }
         if let Some((_, who)) = self.way.spoiled.iter().find(|(spoiled, _)| spoiled == path) {
-            return Seen::Unknown(Needs::thing("the text of {}, which {} writes").with(path).with(who));
+            return AtPath::Unknown(Needs::thing("the text of {}, which {} writes").with(path).with(who));
         }
         self.way.files.look(path, self.world)
     }
@@ -172,11 +172,11 @@ impl WayFiles<'_, '_, '_> {
     fn read_text(&self, path: &str) -> Result<FileSeen, Needs> {
         match self.look(path) {
             // It is copied once more where it is joined with others.
-            Seen::File(content) if !self.world.meter().lend(2 * content.size()) => Err(Needs::Budget),
-            Seen::File(content) => Ok(FileSeen::Text(rendered(&content)?.into_bytes())),
-            Seen::Missing => Ok(FileSeen::Missing),
-            Seen::Folder => Ok(FileSeen::Folder),
-            Seen::Unknown(needs) => Err(needs),
+            AtPath::File(content) if !self.world.meter().lend(2 * content.size()) => Err(Needs::Budget),
+            AtPath::File(content) => Ok(FileSeen::Text(rendered(&content)?.into_bytes())),
+            AtPath::Missing => Ok(FileSeen::Missing),
+            AtPath::Folder => Ok(FileSeen::Folder),
+            AtPath::Unknown(needs) => Err(needs),
         }
     }
 
@@ -203,9 +203,9 @@ impl WayFiles<'_, '_, '_> {
     /// Whether there is a file at a path. What an object mounts and is not seen is there all the same.
     pub(crate) fn has_file(&self, path: &str) -> bool {
         match self.look(path) {
-            Seen::File(_) => true,
-            Seen::Unknown(_) => self.world.is_given(path),
-            Seen::Missing | Seen::Folder => false,
+            AtPath::File(_) => true,
+            AtPath::Unknown(_) => self.world.is_given(path),
+            AtPath::Missing | AtPath::Folder => false,
         }
     }
 }

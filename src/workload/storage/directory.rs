@@ -3,7 +3,7 @@
 
 use crate::kubernetes::text;
 use crate::redis::has_placeholder;
-use crate::workload::config::load::tell_ways_apart;
+use crate::workload::config::load::distinguish_ways;
 use crate::workload::config::read::Read;
 use crate::workload::fact::Fact;
 use crate::workload::flavours;
@@ -18,7 +18,7 @@ pub(super) fn read_directory(start: &Startup, read: &Read) -> Fact<String> {
         return Fact::Unknown(needs.clone());
     }
     if !read.are_alike(|loaded| loaded.directory.clone()) {
-        return Fact::Unknown(tell_ways_apart(&read.ways));
+        return Fact::Unknown(distinguish_ways(&read.ways));
     }
     let Some(loaded) = read.loaded() else { return Fact::Unset };
     let written = loaded.last("dir").and_then(|dir| dir.words.first()?.text());

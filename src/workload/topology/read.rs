@@ -2,7 +2,7 @@
 
 use super::{Sentinels, Topology, WatchedMaster};
 use crate::redis::{Applied, has_placeholder};
-use crate::workload::config::load::{LoadedWay, tell_ways_apart};
+use crate::workload::config::load::{LoadedWay, distinguish_ways};
 use crate::workload::config::read::Read;
 use crate::workload::fact::{Fact, Setting};
 use crate::workload::flavours;
@@ -42,7 +42,7 @@ pub(crate) fn read_sentinels(name: &str, count: Option<u64>, read: &Read) -> Sen
         monitors.map(|monitor| (monitor.name, monitor.quorum)).collect::<Vec<_>>()
     });
     let quorum = match (&read.config.unseen, masters.first()) {
-        (_, Some(_)) if !is_alike => Fact::Unknown(tell_ways_apart(&read.ways)),
+        (_, Some(_)) if !is_alike => Fact::Unknown(distinguish_ways(&read.ways)),
         (None, Some(master)) => Fact::Set(master.quorum.clone()),
         (Some(needs), _) => Fact::Unknown(needs.clone()),
         (None, None) => Fact::Unknown(Needs::thing("the `sentinel monitor` line, which something writes at start")),

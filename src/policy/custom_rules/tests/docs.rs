@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use serde_json::Value;
 
 use super::schema;
-use crate::cel::{Expression, Field, Kind};
+use crate::cel::{Expression, Field, FieldType};
 use crate::policy::custom_rules::samples;
 use crate::policy::custom_rules::workload::{LANGUAGE, WORKLOAD};
 use crate::policy::set::Policies;
@@ -73,8 +73,10 @@ fn tables() -> String {
             writeln!(text, "| `{}` | {kind}{null} | {meaning} | `{example}` |", field.name).unwrap();
             let way = format!("{way}.{}", field.name);
             match field.kind {
-                Kind::Object(inner) => due.push((way, inner, described)),
-                Kind::List(Kind::Object(inner), _) => due.push((format!("{way}[…]"), inner, schema::entry(described))),
+                FieldType::Object(inner) => due.push((way, inner, described)),
+                FieldType::List(FieldType::Object(inner), _) => {
+                    due.push((format!("{way}[…]"), inner, schema::entry(described)));
+                }
                 _ => {}
             }
         }

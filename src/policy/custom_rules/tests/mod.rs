@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::workload::WORKLOAD;
 use super::*;
-use crate::cel::{Field, Kind};
+use crate::cel::{Field, FieldType};
 
 mod docs;
 mod fuzz;
@@ -14,7 +14,7 @@ mod messages;
 mod schema;
 mod verdicts;
 
-fn compile(text: &str) -> Result<Expression, cel::Diagnostic> {
+fn compile(text: &str) -> Result<Expression, cel::CompileError> {
     Expression::condition(&LANGUAGE, text)
 }
 
@@ -294,8 +294,8 @@ fn fields(of: &'static [Field], way: &str, all: &mut Vec<(String, &'static Field
         let way = format!("{way}.{}", field.name);
         all.push((way.clone(), field));
         match field.kind {
-            Kind::Object(inner) => fields(inner, &way, all),
-            Kind::List(Kind::Object(inner), _) => fields(inner, &format!("{way}[]"), all),
+            FieldType::Object(inner) => fields(inner, &way, all),
+            FieldType::List(FieldType::Object(inner), _) => fields(inner, &format!("{way}[]"), all),
             _ => {}
         }
     }

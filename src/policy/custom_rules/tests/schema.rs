@@ -3,7 +3,7 @@
 use schemars::generate::SchemaSettings;
 use serde_json::Value;
 
-use crate::cel::{Field, Kind};
+use crate::cel::{Field, FieldType};
 use crate::policy::custom_rules::workload::WORKLOAD;
 use crate::workload::WorkloadView;
 
@@ -59,16 +59,16 @@ fn assert_agreement(way: &str, fields: &[Field], object: &Value) {
     for field in fields {
         let (way, schema) = (format!("{way}.{}", field.name), &described[field.name]);
         let expected = match field.kind {
-            Kind::Bool => "boolean",
-            Kind::Int => "integer",
-            Kind::Text(_) | Kind::Word => "string",
-            Kind::List(_, _) => "array",
-            Kind::Object(_) | Kind::Either => "object",
+            FieldType::Bool => "boolean",
+            FieldType::Int => "integer",
+            FieldType::Text(_) | FieldType::Word => "string",
+            FieldType::List(_, _) => "array",
+            FieldType::Object(_) | FieldType::Either => "object",
         };
         if let Some(found) = type_name(schema) {
             assert_eq!(found, expected, "{way}");
             // An object that is null reads as one in which nothing is set.
-            let is_object = matches!(field.kind, Kind::Object(_)) && !field.nullable;
+            let is_object = matches!(field.kind, FieldType::Object(_)) && !field.nullable;
             assert!(is_object || may_be_null(schema) == field.nullable, "{way} may be null in one of the two");
         }
         if let Some(words) = schema["enum"].as_array().filter(|_| !field.words.is_empty()) {
@@ -76,8 +76,10 @@ fn assert_agreement(way: &str, fields: &[Field], object: &Value) {
             assert_eq!(words, &known, "{way}");
         }
         match field.kind {
-            Kind::Object(inner) => assert_agreement(&way, inner, schema),
-            Kind::List(Kind::Object(inner), _) => assert_agreement(&format!("{way}[…]"), inner, entry(schema)),
+            FieldType::Object(inner) => assert_agreement(&way, inner, schema),
+            FieldType::List(FieldType::Object(inner), _) => {
+                assert_agreement(&format!("{way}[…]"), inner, entry(schema));
+            }
             _ => {}
         }
     }

@@ -93,8 +93,9 @@ fn write_not_reviewed(page: &mut Page<'_>, kinds: &BTreeMap<String, usize>) -> i
 fn write_counts(page: &mut Page<'_>, counts: TrialCounts) -> io::Result<()> {
     let TrialCounts { reviewed, changed, warned, refused } = counts;
     let objects = if reviewed == 1 { "object" } else { "objects" };
-    let told = format!("{reviewed} {objects} reviewed: {changed} changed, {warned} with warnings, {refused} refused.");
-    write_text(page, &told)
+    let summary =
+        format!("{reviewed} {objects} reviewed: {changed} changed, {warned} with warnings, {refused} refused.");
+    write_text(page, &summary)
 }
 
 /// What can be done next, and how long the reviews took.

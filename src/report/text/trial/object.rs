@@ -52,7 +52,7 @@ fn describe_result(result: &ApplyResult) -> (Style, String) {
     };
     match effect {
         WebhookEffect::None => (GOOD, verb.to_owned()),
-        WebhookEffect::Told => (NOTE, verb.to_owned()),
+        WebhookEffect::Reported => (NOTE, verb.to_owned()),
         WebhookEffect::Changed => (NOTE, format!("{verb}, changed on its way in")),
     }
 }

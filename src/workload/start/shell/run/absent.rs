@@ -4,7 +4,7 @@
 use super::call::Call;
 use super::interpreter::{Interpreter, Touched};
 use super::state::{State, Status};
-use super::world::Seen;
+use super::world::AtPath;
 use crate::workload::needs::Needs;
 use crate::workload::start::shell::dialect::Dialect;
 use crate::workload::start::shell::syntax::{Command, Redirect, RedirectKind};
@@ -48,7 +48,7 @@ impl Interpreter<'_> {
     /// Whether the image is known to lack a program, and nothing has installed it.
     pub(super) fn lacks_program(&self, name: &str, state: &State) -> bool {
         OFTEN_MISSING.contains(&name)
-            && matches!(state.files.look(&format!("/usr/bin/{name}"), self.world), Seen::Missing)
+            && matches!(state.files.look(&format!("/usr/bin/{name}"), self.world), AtPath::Missing)
     }
 
     /// Runs a command that may not be there: then it fails, and what is behind it runs.

@@ -6,7 +6,7 @@ use super::interpreter::Interpreter;
 use super::names::mentions_server;
 use super::paths::{Path, absolute};
 use super::state::{State, Status, Value};
-use super::world::{Known, Seen};
+use super::world::{AtPath, Known};
 use crate::workload::needs::Needs;
 use crate::workload::start::shell::dialect::Dialect;
 use crate::workload::start::shell::text::{Shape, Text, Unknown};
@@ -144,7 +144,7 @@ impl Interpreter<'_> {
         let Some(Path::Known(path)) = path else { return State { directory: None, status: Status::Unknown, ..state } };
         // Of a folder that is not seen it is taken for granted only where a script ends without it, or looks at the status.
         let is_looked_at = self.conditions > 0 || state.options.ends_on_failure == Some(true);
-        let is_seen = matches!(state.files.look(&path, self.world), Seen::Folder);
+        let is_seen = matches!(state.files.look(&path, self.world), AtPath::Folder);
         match state.files.is_folder(&path, self.world) {
             Some(false) => state.status = Status::Failure,
             Some(true) if is_looked_at || is_seen => {

@@ -5,7 +5,7 @@ use super::interpreter::Interpreter;
 use super::parameters::last_status;
 use super::paths::{Path, absolute};
 use super::state::{State, Status, Value};
-use super::world::{Seen, World};
+use super::world::{AtPath, World};
 use crate::workload::needs::Needs;
 use crate::workload::start::shell::dialect::Dialect;
 use crate::workload::start::shell::syntax::{Arm, ArmEnd, Part, Word};
@@ -192,7 +192,7 @@ pub(super) struct StateFiles<'w, 's> {
 }
 
 impl StateFiles<'_, '_> {
-    fn look(&self, path: &str) -> Option<Seen> {
+    fn look(&self, path: &str) -> Option<AtPath> {
         match absolute(&Text::from(path), self.state) {
             Path::Known(path) => Some(self.state.files.look(&path, self.world)),
             Path::Unknown(_) => None,
@@ -203,37 +203,37 @@ impl StateFiles<'_, '_> {
 impl FileTests for StateFiles<'_, '_> {
     fn exists(&self, path: &str) -> Option<bool> {
         match self.look(path)? {
-            Seen::File(_) | Seen::Folder => Some(true),
-            Seen::Missing => Some(false),
-            Seen::Unknown(_) => None,
+            AtPath::File(_) | AtPath::Folder => Some(true),
+            AtPath::Missing => Some(false),
+            AtPath::Unknown(_) => None,
         }
     }
 
     fn is_file(&self, path: &str) -> Option<bool> {
         match self.look(path)? {
-            Seen::File(_) => Some(true),
-            Seen::Folder | Seen::Missing => Some(false),
-            Seen::Unknown(_) => None,
+            AtPath::File(_) => Some(true),
+            AtPath::Folder | AtPath::Missing => Some(false),
+            AtPath::Unknown(_) => None,
         }
     }
 
     fn is_folder(&self, path: &str) -> Option<bool> {
         match self.look(path)? {
-            Seen::Folder => Some(true),
-            Seen::File(_) | Seen::Missing => Some(false),
-            Seen::Unknown(_) => None,
+            AtPath::Folder => Some(true),
+            AtPath::File(_) | AtPath::Missing => Some(false),
+            AtPath::Unknown(_) => None,
         }
     }
 
     fn is_filled(&self, path: &str) -> Option<bool> {
         match self.look(path)? {
-            Seen::File(content) => match content.text() {
+            AtPath::File(content) => match content.text() {
                 Some(text) if text.is_empty() => Some(false),
                 Some(text) if text.is_filled() => Some(true),
                 _ => None,
             },
-            Seen::Missing => Some(false),
-            Seen::Folder | Seen::Unknown(_) => None,
+            AtPath::Missing => Some(false),
+            AtPath::Folder | AtPath::Unknown(_) => None,
         }
     }
 

@@ -7,7 +7,7 @@ use super::interpreter::Interpreter;
 use super::names::is_folder;
 use super::paths::{Path, absolute};
 use super::state::{State, Status};
-use super::world::Seen;
+use super::world::AtPath;
 use crate::workload::needs::Needs;
 use crate::workload::start::shell::text::Text;
 
@@ -29,11 +29,11 @@ impl Interpreter<'_> {
         let folder = self.folder_of(&copy, &state);
         for source in &copy.sources {
             match folder {
-                Some(Seen::Missing | Seen::File(_)) => {
+                Some(AtPath::Missing | AtPath::File(_)) => {
                     state.status = Status::Failure;
                     continue;
                 }
-                Some(Seen::Unknown(_)) if copy.is_move => {
+                Some(AtPath::Unknown(_)) if copy.is_move => {
                     self.forget_target(source, &copy, &mut state);
                     continue;
                 }
@@ -58,7 +58,7 @@ impl Interpreter<'_> {
         let Some(Path::Known(folder)) = folder.map(|folder| absolute(&Text::from(folder), state)) else { return copy };
         let Some(names) = self.world.list(&folder).filter(|_| self.world.is_given(&folder)) else { return copy };
         let is_folder = matches!(absolute(&copy.target, state), Path::Known(target) if
-            matches!(state.files.look(&target, self.world), Seen::Folder));
+            matches!(state.files.look(&target, self.world), AtPath::Folder));
         if !is_folder || names.is_empty() || names.iter().any(|name| name.contains('/')) {
             return copy;
         }
@@ -69,13 +69,13 @@ impl Interpreter<'_> {
 
     /// What is at the target of several files, which has to be a folder; nothing for one file. A folder that is not seen is
     /// taken to be there for a copy: a server that starts from it could not start else.
-    fn folder_of(&self, copy: &Copy, state: &State) -> Option<Seen> {
+    fn folder_of(&self, copy: &Copy, state: &State) -> Option<AtPath> {
         if copy.sources.len() < 2 && !copy.into_folder {
             return None;
         }
         match absolute(&copy.target, state) {
             Path::Known(target) => Some(state.files.look(&target, self.world)),
-            Path::Unknown(needs) => Some(Seen::Unknown(needs)),
+            Path::Unknown(needs) => Some(AtPath::Unknown(needs)),
         }
     }
 
@@ -106,9 +106,9 @@ impl Interpreter<'_> {
             })
             || copy.sources.len() > 1
             || match state.files.look(&target, self.world) {
-                Seen::Folder => true,
-                Seen::File(_) | Seen::Missing => false,
-                Seen::Unknown(_) => is_folder(&target)?,
+                AtPath::Folder => true,
+                AtPath::File(_) | AtPath::Missing => false,
+                AtPath::Unknown(_) => is_folder(&target)?,
             };
         if !is_folder {
             return Some(target);
@@ -138,17 +138,17 @@ impl Interpreter<'_> {
             return Status::Success;
         }
         match seen {
-            Seen::File(_) if copy.keeps_links && self.world.is_link(&from) => {
+            AtPath::File(_) if copy.keeps_links && self.world.is_link(&from) => {
                 self.forget_known(target, "a copy of a link without its file", state);
                 Status::Success
             }
             // What is written to it from now on goes to where it is now.
-            Seen::File(_) if copy.is_move && state.streams.is_written(&self.world.locate(&from)) => {
+            AtPath::File(_) if copy.is_move && state.streams.is_written(&self.world.locate(&from)) => {
                 self.forget_known(target, "a move while it is written", state);
                 self.forget_known(&from, "a move while it is written", state);
                 Status::Unknown
             }
-            Seen::File(content) => {
+            AtPath::File(content) => {
                 self.write(target, content, state);
                 if writes.is_none() {
                     return Status::Unknown;
@@ -158,14 +158,14 @@ impl Interpreter<'_> {
                 }
                 Status::Success
             }
-            Seen::Missing => Status::Failure,
-            Seen::Folder => {
+            AtPath::Missing => Status::Failure,
+            AtPath::Folder => {
                 state.files.forget_below(target, &Needs::thing("a copy of a folder"), self.world);
                 self.note_any();
                 // It fails without `-r`, and so does a move into itself.
                 Status::Unknown
             }
-            Seen::Unknown(needs) => {
+            AtPath::Unknown(needs) => {
                 self.note_written(target);
                 state.files.forget(target, &needs, self.world);
                 if copy.is_move {
@@ -187,9 +187,9 @@ impl Interpreter<'_> {
     /// `cp -n`: whether something is or may be at the target, which is then not written.
     fn keep_existing(&mut self, target: &str, state: &mut State) -> bool {
         match state.files.look(target, self.world) {
-            Seen::Missing => false,
-            Seen::File(_) => true,
-            Seen::Folder | Seen::Unknown(_) => {
+            AtPath::Missing => false,
+            AtPath::File(_) => true,
+            AtPath::Folder | AtPath::Unknown(_) => {
                 self.forget_known(target, "a copy that is made where there is none", state);
                 true
             }
@@ -203,15 +203,15 @@ impl Interpreter<'_> {
             && source.known().is_some_and(|source| source.starts_with('/'))
             && let (Path::Known(from), Path::Known(to)) = (absolute(source, &state), absolute(target, &state))
             && self.world.is_given(&from)
-            && let Seen::File(content) = self.look(&from, &state)
+            && let AtPath::File(content) = self.look(&from, &state)
             && is_folder(&to) == Some(false)
             && has_option(call, 's')
         {
             match state.files.look(&to, self.world) {
-                Seen::File(_) | Seen::Folder if !has_option(call, 'f') => {
+                AtPath::File(_) | AtPath::Folder if !has_option(call, 'f') => {
                     return State { status: Status::Failure, ..state };
                 }
-                Seen::Unknown(_) if !has_option(call, 'f') => {
+                AtPath::Unknown(_) if !has_option(call, 'f') => {
                     self.forget_file(&Path::Known(to), &Needs::thing("`ln` without `-f`"), &mut state);
                     return State { status: Status::Unknown, ..state };
                 }
@@ -245,18 +245,18 @@ impl Interpreter<'_> {
                 continue;
             };
             let seen = state.files.look(path, self.world);
-            if !matches!(seen, Seen::Missing) && self.world.is_writable(path) != Some(true) {
+            if !matches!(seen, AtPath::Missing) && self.world.is_writable(path) != Some(true) {
                 state.status = Status::Unknown;
             }
-            if matches!(seen, Seen::Folder) && !takes_folders {
+            if matches!(seen, AtPath::Folder) && !takes_folders {
                 state.status = Status::Failure;
                 continue;
             }
-            if matches!(seen, Seen::Missing) {
+            if matches!(seen, AtPath::Missing) {
                 state.status = if is_forced { state.status } else { Status::Failure };
                 continue;
             }
-            if !matches!(seen, Seen::File(_)) {
+            if !matches!(seen, AtPath::File(_)) {
                 // Whether there is one, `-f` or not, decides how it ends.
                 state.status = Status::Unknown;
                 state.files.forget_below(path, &Needs::thing("`rm`"), self.world);
@@ -278,7 +278,7 @@ impl Interpreter<'_> {
             if writes != Some(true) {
                 state.status = if writes.is_some() { Status::Failure } else { Status::Unknown };
             }
-            if matches!(state.files.look(&path, self.world), Seen::Missing) {
+            if matches!(state.files.look(&path, self.world), AtPath::Missing) {
                 self.write(&path, Content::default(), &mut state);
             }
         }
@@ -308,7 +308,7 @@ impl Interpreter<'_> {
                     if state.files.has_folder(&path, self.world) == Some(true) {
                         state.files.make_folder(&path, self.world);
                     }
-                    if !matches!(state.files.look(&path, self.world), Seen::Folder) {
+                    if !matches!(state.files.look(&path, self.world), AtPath::Folder) {
                         state.status = Status::Unknown;
                     }
                 }
@@ -325,7 +325,7 @@ impl Interpreter<'_> {
     fn make_parents(&mut self, path: &str, state: &mut State) {
         for (at, _) in path.match_indices('/').skip(1) {
             let folder = path.get(..at).unwrap_or_default();
-            if matches!(state.files.look(folder, self.world), Seen::Missing | Seen::Unknown(_)) {
+            if matches!(state.files.look(folder, self.world), AtPath::Missing | AtPath::Unknown(_)) {
                 state.files.make_folder(folder, self.world);
             }
         }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::content::Content;
 use super::shared::{ENTRY, differing};
-use super::world::{Seen, World};
+use super::world::{AtPath, World};
 use crate::workload::needs::Needs;
 
 /// What scripts did to files. Paths are absolute and normal.
@@ -49,27 +49,27 @@ impl Files {
     }
 
     /// What is at a path now.
-    pub(crate) fn look(&self, path: &str, world: &dyn World) -> Seen {
+    pub(crate) fn look(&self, path: &str, world: &dyn World) -> AtPath {
         match self.changed.get(&world.locate(path)) {
-            Some(Change::Written(content)) => return Seen::File(content.clone()),
-            Some(Change::Removed) => return Seen::Missing,
-            Some(Change::Folder) => return Seen::Folder,
-            Some(Change::Unknown(needs)) => return Seen::Unknown(needs.clone()),
+            Some(Change::Written(content)) => return AtPath::File(content.clone()),
+            Some(Change::Removed) => return AtPath::Missing,
+            Some(Change::Folder) => return AtPath::Folder,
+            Some(Change::Unknown(needs)) => return AtPath::Unknown(needs.clone()),
             None => {}
         }
         match (&self.clobbered, world.look(path)) {
-            (None, seen) | (Some(_), seen @ Seen::Folder) => seen,
+            (None, seen) | (Some(_), seen @ AtPath::Folder) => seen,
             (Some(needs), _) if world.is_writable(path) != Some(false) => {
-                Seen::Unknown(Needs::thing("the text of {} after {}").with(path).with(needs))
+                AtPath::Unknown(Needs::thing("the text of {} after {}").with(path).with(needs))
             }
             (Some(_), seen) => seen,
         }
     }
 
     /// What is at a path now, taken out to be changed and written again.
-    pub(crate) fn take(&mut self, path: &str, world: &dyn World) -> Seen {
+    pub(crate) fn take(&mut self, path: &str, world: &dyn World) -> AtPath {
         match self.changed.get_mut(&world.locate(path)) {
-            Some(Change::Written(content)) => Seen::File(std::mem::take(content)),
+            Some(Change::Written(content)) => AtPath::File(std::mem::take(content)),
             _ => self.look(path, world),
         }
     }
@@ -99,7 +99,7 @@ impl Files {
     pub(crate) fn remove(&mut self, path: &str, world: &dyn World) {
         self.unlink(path, world);
         let change = match world.look(path) {
-            Seen::Folder => Change::Unknown(Needs::answer("whether {} can be removed").with(path)),
+            AtPath::Folder => Change::Unknown(Needs::answer("whether {} can be removed").with(path)),
             _ => Change::Removed,
         };
         self.change(path, change, world);
@@ -163,17 +163,17 @@ impl Files {
     /// written there else.
     pub(crate) fn is_folder(&self, path: &str, world: &dyn World) -> Option<bool> {
         match self.look(path, world) {
-            Seen::Missing | Seen::File(_) => Some(false),
+            AtPath::Missing | AtPath::File(_) => Some(false),
             // It was not there, and something may have made it.
-            Seen::Unknown(_) if matches!(world.look(path), Seen::Missing) => None,
-            Seen::Folder | Seen::Unknown(_) => Some(true),
+            AtPath::Unknown(_) if matches!(world.look(path), AtPath::Missing) => None,
+            AtPath::Folder | AtPath::Unknown(_) => Some(true),
         }
     }
 
     /// A file is no longer known. A folder stays one.
     pub(crate) fn forget(&mut self, path: &str, needs: &Needs, world: &dyn World) {
         self.unlink(path, world);
-        if world.is_writable(path) != Some(false) && !matches!(self.look(path, world), Seen::Folder) {
+        if world.is_writable(path) != Some(false) && !matches!(self.look(path, world), AtPath::Folder) {
             self.changed.insert(world.locate(path), Change::Unknown(needs.clone()));
         }
     }
@@ -234,10 +234,10 @@ impl Files {
             return None;
         }
         match world.look_at_location(location) {
-            Seen::File(content) => Some(Change::Written(content)),
-            Seen::Missing => Some(Change::Removed),
-            Seen::Folder => Some(Change::Folder),
-            Seen::Unknown(_) => None,
+            AtPath::File(content) => Some(Change::Written(content)),
+            AtPath::Missing => Some(Change::Removed),
+            AtPath::Folder => Some(Change::Folder),
+            AtPath::Unknown(_) => None,
         }
     }
 

@@ -6,7 +6,7 @@ use super::names::{HARMLESS, base_name, is_server, mentions_server};
 use super::paths::{Path, absolute};
 use super::searching::ANY_FILE;
 use super::state::{Options, Parameters, State, Status, Value, Variable};
-use super::world::Seen;
+use super::world::AtPath;
 use super::wrappers::Behind;
 use crate::workload::needs::Needs;
 use crate::workload::start::shell::dialect::Dialect;
@@ -89,17 +89,17 @@ impl Interpreter<'_> {
         for folder in start.split(':').filter(|folder| folder.starts_with('/')) {
             let candidate = format!("{folder}/{name}");
             match state.files.look(&candidate, self.world) {
-                Seen::File(_) if !self.world.is_executable(&candidate) => {}
-                Seen::File(_) => return Some(Ok(candidate)),
-                Seen::Unknown(needs) if self.world.locate(&candidate) != candidate => return Some(Err(needs)),
-                Seen::Unknown(_) | Seen::Missing | Seen::Folder => {}
+                AtPath::File(_) if !self.world.is_executable(&candidate) => {}
+                AtPath::File(_) => return Some(Ok(candidate)),
+                AtPath::Unknown(needs) if self.world.locate(&candidate) != candidate => return Some(Err(needs)),
+                AtPath::Unknown(_) | AtPath::Missing | AtPath::Folder => {}
             }
         }
         None
     }
 
     fn is_object_file(&self, path: &str, state: &State) -> bool {
-        matches!(state.files.look(path, self.world), Seen::File(_))
+        matches!(state.files.look(path, self.world), AtPath::File(_))
     }
 
     /// A program that is named by its path.
@@ -107,13 +107,13 @@ impl Interpreter<'_> {
         match absolute(&Text::from(name), &state) {
             Path::Known(path) if self.is_object_file(&path, &state) => self.run_file(&path, &call, state),
             Path::Known(path) => {
-                if matches!(state.files.look(&path, self.world), Seen::Missing) {
+                if matches!(state.files.look(&path, self.world), AtPath::Missing) {
                     return Some(State { status: Status::Failure, ..state });
                 }
                 if let Some(known) = self.world.known_command(&path, call.arguments()) {
                     return self.run_known(&known, call, state);
                 }
-                if let Seen::Unknown(needs) = state.files.look(&path, self.world) {
+                if let AtPath::Unknown(needs) = state.files.look(&path, self.world) {
                     self.note_unread(&path, &needs);
                 }
                 self.run_unknown_program(&call, &Needs::thing("{}").with(path), state)
@@ -132,7 +132,7 @@ impl Interpreter<'_> {
     }
 
     fn run_executable(&mut self, path: &str, call: &Call, mut state: State) -> Option<State> {
-        let Seen::File(content) = self.look(path, &state) else {
+        let AtPath::File(content) = self.look(path, &state) else {
             return self.run_unknown_program(call, &Needs::thing("{}").with(path), state);
         };
         let Some(text) = content.text().as_ref().and_then(Text::known).map(str::to_owned) else {
@@ -231,15 +231,15 @@ impl Interpreter<'_> {
             return self.run_known(&known, inner, state);
         }
         match self.look(&path, &state) {
-            Seen::File(content) => match content.text().as_ref().and_then(Text::known).map(str::to_owned) {
+            AtPath::File(content) => match content.text().as_ref().and_then(Text::known).map(str::to_owned) {
                 Some(text) => {
                     self.outcome.scripts.push(path);
                     self.run_inner_shell(&text, parameters, call.is_exec, state)
                 }
                 None => self.run_unknown_program(call, &Needs::thing("the text of {}").with(path), state),
             },
-            Seen::Missing | Seen::Folder => Some(State { status: Status::Failure, ..state }),
-            Seen::Unknown(needs) => {
+            AtPath::Missing | AtPath::Folder => Some(State { status: Status::Failure, ..state }),
+            AtPath::Unknown(needs) => {
                 self.note_unread(&path, &needs);
                 self.outcome.has_script = true;
                 self.run_unknown_program(call, &needs, state)

@@ -11,7 +11,7 @@ use crate::workload::start::shell::text::Text;
 use crate::workload::start::shell::tools::read_fields::{all_fields, read_fields};
 
 /// The variables that a `read` names.
-struct Reading {
+struct ReadOptions {
     names: Vec<String>,
     /// `-r`: a backslash is one.
     is_raw: bool,
@@ -19,7 +19,7 @@ struct Reading {
     is_array: bool,
 }
 
-impl Reading {
+impl ReadOptions {
     /// Those of a `read` whose options are known.
     fn of(call: &Call) -> Option<Self> {
         let mut read = Self { names: Vec::new(), is_raw: false, is_array: false };
@@ -40,7 +40,7 @@ impl Reading {
 
 impl Interpreter<'_> {
     pub(super) fn run_read(&mut self, call: &Call, mut state: State) -> State {
-        let reading = Reading::of(call).filter(|reading| !reading.is_array || self.dialect == Dialect::Bash);
+        let reading = ReadOptions::of(call).filter(|reading| !reading.is_array || self.dialect == Dialect::Bash);
         let ifs = match state.value("IFS", self.world) {
             Value::Text(ifs) => ifs.known().map(str::to_owned),
             Value::Unset => Some(" \t\n".to_owned()),

@@ -6,7 +6,7 @@ use super::interpreter::Interpreter;
 use super::paths::{Path, absolute};
 use super::state::{State, Status};
 use super::streams::Stream;
-use super::world::Seen;
+use super::world::AtPath;
 use crate::workload::needs::Needs;
 use crate::workload::start::shell::dialect::Dialect;
 use crate::workload::start::shell::syntax::{Command, CommandKind, Redirect, RedirectKind, Word};
@@ -153,16 +153,16 @@ impl Interpreter<'_> {
     }
 
     fn is_missing(&self, path: &Path, state: &State) -> bool {
-        matches!(path, Path::Known(path) if matches!(state.files.look(path, self.world), Seen::Missing))
+        matches!(path, Path::Known(path) if matches!(state.files.look(path, self.world), AtPath::Missing))
     }
 
     fn opens_for_reading(&mut self, path: &Path, state: &State) -> Option<bool> {
         match path {
             Path::Known(path) if path.starts_with("/dev/") => Some(true),
             Path::Known(path) => match self.look(path, state) {
-                Seen::File(_) | Seen::Folder => Some(true),
-                Seen::Missing => Some(false),
-                Seen::Unknown(_) => None,
+                AtPath::File(_) | AtPath::Folder => Some(true),
+                AtPath::Missing => Some(false),
+                AtPath::Unknown(_) => None,
             },
             Path::Unknown(_) => None,
         }
@@ -172,7 +172,7 @@ impl Interpreter<'_> {
     pub(super) fn opens_for_writing(&self, path: &Path, state: &State) -> Option<bool> {
         match path {
             Path::Known(path) if path.starts_with("/dev/") || path.starts_with("/proc/") => Some(true),
-            Path::Known(path) if matches!(state.files.look(path, self.world), Seen::Folder) => Some(false),
+            Path::Known(path) if matches!(state.files.look(path, self.world), AtPath::Folder) => Some(false),
             Path::Known(path) => state.files.can_write(path, self.world),
             Path::Unknown(_) => None,
         }
@@ -211,8 +211,8 @@ impl Interpreter<'_> {
                 let is_written = state.streams.is_written(&self.world.locate(path));
                 self.hold(path, true, state);
                 match self.search_file(path, state) {
-                    Seen::File(content) if !is_written => Stream::Input(content.text_or_unknown(path)),
-                    Seen::Unknown(needs) => Stream::Unknown(needs),
+                    AtPath::File(content) if !is_written => Stream::Input(content.text_or_unknown(path)),
+                    AtPath::Unknown(needs) => Stream::Unknown(needs),
                     _ => Stream::Unknown(Needs::thing("the text of {}").with(path)),
                 }
             }
@@ -243,7 +243,7 @@ impl Interpreter<'_> {
                     self.forget_file(&Path::Known(path), &TWICE, state);
                     return Stream::Unknown(TWICE);
                 }
-                if is_new || matches!(state.files.look(&path, self.world), Seen::Missing) {
+                if is_new || matches!(state.files.look(&path, self.world), AtPath::Missing) {
                     self.put(&path, Content::default(), state);
                 }
                 Stream::File(path)
@@ -257,7 +257,7 @@ impl Interpreter<'_> {
     }
 
     /// What is at a path now; it counts as read.
-    pub(super) fn look(&mut self, path: &str, state: &State) -> Seen {
+    pub(super) fn look(&mut self, path: &str, state: &State) -> AtPath {
         self.note(path);
         self.touched.read.insert(path.to_owned());
         state.files.look(path, self.world)

@@ -9,7 +9,7 @@ use super::content::Content;
 use super::interpreter::Interpreter;
 use super::paths::{Path, absolute};
 use super::state::State;
-use super::world::Seen;
+use super::world::AtPath;
 
 /// What stands for every file, where it is not known which are read.
 pub(crate) const ANY_FILE: &str = "/";
@@ -22,10 +22,10 @@ const COPYING: [&str; 14] = [
 
 impl Interpreter<'_> {
     /// What is at a path for a command that makes something of the text, which may be a copy of another file's.
-    pub(super) fn search_file(&mut self, path: &str, state: &State) -> Seen {
+    pub(super) fn search_file(&mut self, path: &str, state: &State) -> AtPath {
         let seen = self.look(path, state);
         self.outcome.searched.insert(path.to_owned());
-        if let Seen::File(Content { origin: Some(origin), .. }) = &seen {
+        if let AtPath::File(Content { origin: Some(origin), .. }) = &seen {
             self.outcome.searched.insert(origin.to_string());
         }
         seen

@@ -5,7 +5,7 @@ use super::content::Content;
 use super::interpreter::Interpreter;
 use super::paths::{Path, absolute};
 use super::state::{State, Status};
-use super::world::Seen;
+use super::world::AtPath;
 use crate::workload::needs::Needs;
 use crate::workload::start::shell::text::Text;
 use crate::workload::start::shell::tools::sed::{Program, SedCall};
@@ -35,10 +35,10 @@ impl Interpreter<'_> {
                 self.forget_file(&Path::Known(format!("{path}{suffix}")), &Needs::thing("sed"), &mut state);
             }
             match (self.look(&path, &state), &sed.program) {
-                (Seen::File(content), Some(program)) if self.world.is_writable(&path) == Some(true) => {
+                (AtPath::File(content), Some(program)) if self.world.is_writable(&path) == Some(true) => {
                     self.edit_file((&path, &content), program, call, &mut state);
                 }
-                (Seen::Missing, _) => state.status = Status::Failure,
+                (AtPath::Missing, _) => state.status = Status::Failure,
                 _ if self.world.is_writable(&path) == Some(false) => state.status = Status::Failure,
                 _ => {
                     self.forget_file(&Path::Known(path), &Needs::thing("sed"), &mut state);
@@ -103,7 +103,7 @@ impl Interpreter<'_> {
         let pattern = pattern.replace("\\s", "[[:space:]]");
         let program = Program::replacing(&pattern, with, call.known(4) != Some("false"));
         match (self.look(&path, &state), program) {
-            (Seen::File(content), Some(program))
+            (AtPath::File(content), Some(program))
                 if program.looks_at_single_lines()
                     && content.parts().iter().all(|part| self.search(call.arguments(), &part.text)) =>
             {

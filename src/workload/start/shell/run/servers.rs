@@ -5,7 +5,7 @@ use super::interpreter::{Frame, Interpreter};
 use super::paths::{Path, absolute};
 use super::start::{After, SEVERAL_SERVERS, Start};
 use super::state::{State, Status};
-use super::world::Seen;
+use super::world::AtPath;
 
 impl Interpreter<'_> {
     /// A server or Sentinel is started. The shell goes on behind it only when it ends, or runs in the background.
@@ -64,7 +64,7 @@ impl Interpreter<'_> {
         }
         let Some(file) = call.words.get(1) else { return false };
         let Path::Known(path) = absolute(file, state) else { return false };
-        let Seen::File(content) = state.files.look(&path, self.world) else { return false };
+        let AtPath::File(content) = state.files.look(&path, self.world) else { return false };
         self.world.meter().work(content.size());
         content.parts().iter().any(|part| part.text.known().is_some_and(sets_daemonize))
     }

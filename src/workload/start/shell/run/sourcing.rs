@@ -4,7 +4,7 @@ use super::call::Call;
 use super::interpreter::Interpreter;
 use super::paths::{Path, absolute};
 use super::state::{State, Status};
-use super::world::Seen;
+use super::world::AtPath;
 use crate::workload::needs::Needs;
 use crate::workload::start::shell::dialect::Dialect;
 use crate::workload::start::shell::text::{Shape, Text, Unknown};
@@ -33,18 +33,18 @@ impl Interpreter<'_> {
         };
         let seen = match &path {
             Path::Known(path) => self.look(path, &state),
-            Path::Unknown(needs) => Seen::Unknown(needs.clone()),
+            Path::Unknown(needs) => AtPath::Unknown(needs.clone()),
         };
-        if let (Path::Known(path), Seen::Unknown(needs)) = (&path, &seen) {
+        if let (Path::Known(path), AtPath::Unknown(needs)) = (&path, &seen) {
             self.note_unread(path, needs);
         }
         let content = match seen {
-            Seen::File(content) => content.text(),
-            Seen::Missing if self.dialect == Dialect::Posix => {
+            AtPath::File(content) => content.text(),
+            AtPath::Missing if self.dialect == Dialect::Posix => {
                 return self.exit(State { status: Status::Failure, ..state });
             }
-            Seen::Missing => return Some(State { status: Status::Failure, ..state }),
-            Seen::Folder | Seen::Unknown(_) => None,
+            AtPath::Missing => return Some(State { status: Status::Failure, ..state }),
+            AtPath::Folder | AtPath::Unknown(_) => None,
         };
         let Some(script) = content.as_ref().and_then(Text::known) else {
             let shown = text.known().unwrap_or("a script").to_owned();

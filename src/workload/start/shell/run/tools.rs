@@ -9,7 +9,7 @@ use super::paths::{Path, absolute};
 use super::searching::ANY_FILE;
 use super::state::{State, Status, Value};
 use super::streams::Stream;
-use super::world::{Seen, World};
+use super::world::{AtPath, World};
 use crate::workload::needs::Needs;
 use crate::workload::start::shell::text::{Shape, Text, Unknown};
 use crate::workload::start::shell::tools;
@@ -26,7 +26,7 @@ const READ_ALL: [&str; 7] = ["cat", "cut", "envsubst", "sort", "tee", "tr", "wc"
 /// Whether a file that a word names is certainly there; `-` is the standard input.
 fn is_there(word: &Text, state: &State, world: &dyn World) -> bool {
     word.known() == Some("-")
-        || matches!(absolute(word, state), Path::Known(path) if matches!(state.files.look(&path, world), Seen::File(_)))
+        || matches!(absolute(word, state), Path::Known(path) if matches!(state.files.look(&path, world), AtPath::File(_)))
 }
 
 /// Whether a word of `find` makes it neither run nor write anything.
@@ -144,9 +144,9 @@ impl Interpreter<'_> {
                 Some(Text::any(Needs::thing("the text of {} while it is written").with(path)))
             }
             Path::Known(path) => match self.search_file(&path, state) {
-                Seen::File(content) => Some(content.text_or_unknown(&path)),
-                Seen::Missing | Seen::Folder => None,
-                Seen::Unknown(needs) => Some(Text::any(needs)),
+                AtPath::File(content) => Some(content.text_or_unknown(&path)),
+                AtPath::Missing | AtPath::Folder => None,
+                AtPath::Unknown(needs) => Some(Text::any(needs)),
             },
             Path::Unknown(needs) => {
                 self.outcome.searched.insert(ANY_FILE.to_owned());
@@ -188,7 +188,7 @@ impl Interpreter<'_> {
     fn copy_whole(&mut self, file: &Text, state: &mut State) -> bool {
         let super::streams::Stream::File(target) = state.streams.get(1) else { return false };
         let Path::Known(source) = absolute(file, state) else { return false };
-        let (Seen::File(content), Seen::File(there)) =
+        let (AtPath::File(content), AtPath::File(there)) =
             (self.look(&source, state), state.files.look(&target, self.world))
         else {
             return false;

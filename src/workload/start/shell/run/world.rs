@@ -7,7 +7,7 @@ use crate::workload::start::shell::text::{Shape, Text};
 
 /// What is at a path.
 #[derive(Debug, Clone)]
-pub(crate) enum Seen {
+pub(crate) enum AtPath {
     File(Content),
     Missing,
     Folder,
@@ -21,7 +21,7 @@ pub(crate) trait World {
     fn meter(&self) -> &Meter;
 
     /// What is at an absolute path.
-    fn look(&self, path: &str) -> Seen;
+    fn look(&self, path: &str) -> AtPath;
 
     /// The names in a folder, where all of them are known and no script can change them.
     fn list(&self, folder: &str) -> Option<Vec<String>>;
@@ -44,7 +44,7 @@ pub(crate) trait World {
     fn locate(&self, path: &str) -> String;
 
     /// What is at a [location](World::locate).
-    fn look_at_location(&self, location: &str) -> Seen;
+    fn look_at_location(&self, location: &str) -> AtPath;
 
     /// The value of an environment variable that the container starts with.
     fn variable(&self, name: &str) -> Text;

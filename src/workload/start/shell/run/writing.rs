@@ -5,7 +5,7 @@ use super::interpreter::Interpreter;
 use super::paths::Path;
 use super::state::{State, Status};
 use super::streams::{Held, Stream};
-use super::world::Seen;
+use super::world::AtPath;
 use crate::workload::needs::Needs;
 use crate::workload::start::shell::text::Text;
 
@@ -77,18 +77,18 @@ impl Interpreter<'_> {
     /// Appends a text to what is in a file.
     fn push(&mut self, path: &str, text: &Text, state: &mut State) {
         match state.files.take(path, self.world) {
-            Seen::File(mut content) => {
+            AtPath::File(mut content) => {
                 if self.world.meter().keep(content.copied_by_append() + text.size()) {
                     content.append(text);
                     self.put(path, content, state);
                 }
             }
-            Seen::Missing => self.put(path, Content::from(text.clone()), state),
-            Seen::Unknown(needs) => {
+            AtPath::Missing => self.put(path, Content::from(text.clone()), state),
+            AtPath::Unknown(needs) => {
                 self.note_written(path);
                 state.files.forget(path, &needs, self.world);
             }
-            Seen::Folder => {}
+            AtPath::Folder => {}
         }
     }
 

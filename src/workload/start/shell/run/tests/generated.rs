@@ -16,7 +16,7 @@ use super::SmallWorld;
 use super::allowed::{allows_text, allows_words};
 use super::generate::script;
 use crate::workload::start::shell::run::start::Start;
-use crate::workload::start::shell::run::world::Seen;
+use crate::workload::start::shell::run::world::AtPath;
 
 /// Writes its words down and ends the whole script, so that the files stay as it found them. The last line is there once all
 /// was written. Of several at once one counts.
@@ -114,10 +114,10 @@ fn allows_files(world: &SmallWorld, start: &Start, started: &Started) -> bool {
     for (name, found) in FILES.iter().zip(&started.files) {
         let path = format!("{}/data/{name}", world.root);
         let is_allowed = match (start.files.look(&path, world), found) {
-            (Seen::File(content), Some(text)) => allows_text(&content, text),
-            (Seen::File(_), None) => false,
-            (Seen::Missing, found) => found.is_none(),
-            (Seen::Folder | Seen::Unknown(_), _) => true,
+            (AtPath::File(content), Some(text)) => allows_text(&content, text),
+            (AtPath::File(_), None) => false,
+            (AtPath::Missing, found) => found.is_none(),
+            (AtPath::Folder | AtPath::Unknown(_), _) => true,
         };
         if !is_allowed {
             return false;

@@ -10,7 +10,7 @@ use crate::workload::start::shell::run::interpreter::Interpreter;
 use crate::workload::start::shell::run::shared::Shared;
 use crate::workload::start::shell::run::start::{After, Outcome};
 use crate::workload::start::shell::run::state::State;
-use crate::workload::start::shell::run::world::{Known, Seen, World};
+use crate::workload::start::shell::run::world::{AtPath, Known, World};
 use crate::workload::start::shell::text::{Piece, Shape, Text, Unknown};
 
 mod allowed;
@@ -32,13 +32,13 @@ impl World for SmallWorld {
         &self.meter
     }
 
-    fn look(&self, path: &str) -> Seen {
+    fn look(&self, path: &str) -> AtPath {
         let inner = path.strip_prefix(&self.root).unwrap_or(path);
         match self.files.get(inner) {
-            Some(text) => Seen::File(Content::of_object(path, text.as_str().into())),
-            None if inner.starts_with("/cfg/") || inner.starts_with("/none") => Seen::Missing,
-            None if ["/", "/cfg", "/data", "/tmp"].contains(&inner) => Seen::Folder,
-            None => Seen::Unknown(Needs::thing("{} of the image").with(path)),
+            Some(text) => AtPath::File(Content::of_object(path, text.as_str().into())),
+            None if inner.starts_with("/cfg/") || inner.starts_with("/none") => AtPath::Missing,
+            None if ["/", "/cfg", "/data", "/tmp"].contains(&inner) => AtPath::Folder,
+            None => AtPath::Unknown(Needs::thing("{} of the image").with(path)),
         }
     }
 
@@ -68,7 +68,7 @@ impl World for SmallWorld {
         path.to_owned()
     }
 
-    fn look_at_location(&self, location: &str) -> Seen {
+    fn look_at_location(&self, location: &str) -> AtPath {
         self.look(location)
     }
 
@@ -156,15 +156,15 @@ fn finds(shell: &str, script: &str, path: &str, expected: &str) {
     let outcome = run(shell, &format!("{script}\nexec redis-server {path}"));
     let [start] = outcome.starts.as_slice() else { panic!("{:?}", outcome.starts) };
     let found = match start.files.look(path, &SmallWorld::default()) {
-        Seen::File(content) => {
+        AtPath::File(content) => {
             let part = |part: &super::content::Part| {
                 if part.is_certain { shown(&part.text) } else { format!("({})", shown(&part.text)) }
             };
             content.parts().iter().map(part).collect()
         }
-        Seen::Missing => "missing".to_owned(),
-        Seen::Folder => "folder".to_owned(),
-        Seen::Unknown(needs) => format!("?{needs}"),
+        AtPath::Missing => "missing".to_owned(),
+        AtPath::Folder => "folder".to_owned(),
+        AtPath::Unknown(needs) => format!("?{needs}"),
     };
     assert_eq!(found, expected, "{script}");
 }
@@ -277,7 +277,7 @@ fn what_runs_at_the_same_time_spoils_files() {
     finds("sh", "ln -s /data/a /data/b; cp /cfg/redis.conf /data/r.conf", "/data/r.conf", "?a link");
     let outcome = run("sh", "redis-server /data/r.conf & cp /cfg/redis.conf /data/r.conf; wait");
     let seen = outcome.starts[0].files.look("/data/r.conf", &SmallWorld::default());
-    assert!(matches!(seen, Seen::Unknown(_)), "{seen:?}");
+    assert!(matches!(seen, AtPath::Unknown(_)), "{seen:?}");
 }
 
 #[test]

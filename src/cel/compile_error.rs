@@ -4,14 +4,14 @@ use std::fmt;
 
 /// What is wrong with an expression, and where.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub struct Diagnostic {
-    pub(crate) at: Option<Place>,
+pub struct CompileError {
+    pub(crate) at: Option<TextPosition>,
     pub(crate) what: String,
 }
 
 /// A place in the text of an expression, in characters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct TextPosition {
     /// How many characters stand before it.
     pub(crate) characters: usize,
     /// From 1.
@@ -20,14 +20,14 @@ pub(crate) struct Place {
     column: usize,
 }
 
-impl Diagnostic {
+impl CompileError {
     /// Of the whole expression.
     pub(crate) fn whole(what: impl Into<String>) -> Self {
         Self { at: None, what: what.into() }
     }
 }
 
-impl Place {
+impl TextPosition {
     pub(crate) fn after(text: &str, characters: usize) -> Self {
         let before: String = text.chars().take(characters).collect();
         let column = before.chars().rev().take_while(|letter| *letter != '\n').count() + 1;
@@ -44,11 +44,11 @@ impl Place {
     }
 }
 
-impl fmt::Display for Diagnostic {
+impl fmt::Display for CompileError {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.at {
-            Some(Place { line: 1, column, .. }) => write!(formatter, "column {column}: {}", self.what),
-            Some(Place { line, column, .. }) => write!(formatter, "line {line}, column {column}: {}", self.what),
+            Some(TextPosition { line: 1, column, .. }) => write!(formatter, "column {column}: {}", self.what),
+            Some(TextPosition { line, column, .. }) => write!(formatter, "line {line}, column {column}: {}", self.what),
             None => formatter.write_str(&self.what),
         }
     }
