@@ -23,11 +23,7 @@ pub(super) async fn read_config_maps(
     names: &BTreeSet<ObjectRef>,
 ) -> (Vec<Arc<Value>>, Option<ReadError>) {
     if names.len() > MAX_SINGLE {
-        let keep = |item: &str| {
-            name_of_item(kind, item).filter(|name| names.contains(name))?;
-            item_of_list(kind, item).map(without_unread)
-        };
-        return match reader.list(kind, scope, keep).await {
+        return match reader.list(kind, scope, |item| keep_named(kind, item, names)).await {
             Ok(found) => (found, None),
             Err(error) => (Vec::new(), Some(error)),
         };
@@ -43,6 +39,11 @@ pub(super) async fn read_config_maps(
         }
     }
     (found, failure)
+}
+
+fn keep_named(kind: &Kind, item: &str, names: &BTreeSet<ObjectRef>) -> Option<Arc<Value>> {
+    name_of_item(kind, item).filter(|name| names.contains(name))?;
+    item_of_list(kind, item).map(without_unread)
 }
 
 fn without_unread(mut object: Value) -> Arc<Value> {

@@ -61,8 +61,7 @@ pub(crate) async fn scan(reader: &ClusterReader, scope: &AuditScope) -> Result<S
             Err(error) => unread.push((kind.kind, error)),
         }
     }
-    let is_unread = |kind: &Kind| unread.iter().any(|(unread, _)| *unread == kind);
-    if Kind::with_template().all(is_unread) {
+    if Kind::with_template().all(|kind| unread.iter().any(|(unread, _)| *unread == kind)) {
         return Err(unread.swap_remove(0).1);
     }
     if let Some(kind) = config_map {
@@ -106,12 +105,7 @@ pub(crate) fn measure_saved_nodes(saved: &ManifestSet) -> Option<NodeMemory> {
 
 async fn list(reader: &ClusterReader, kind: &'static Kind, scope: &AuditScope) -> Listed {
     let counts = kind.name == "Pod" && scope.is_whole_cluster();
-    // Both are returned: a list that is begun anew would count twice in any other place.
-    let read = |item: &str| {
-        let request = if counts { PodRequest::read(item) } else { None };
-        Some((choose(kind, item).map(Arc::new), request))
-    };
-    match reader.list(kind, &scope.of_kind(kind), read).await {
+    match reader.list(kind, &scope.of_kind(kind), |item| Some(read_item(kind, item, counts))).await {
         Ok(found) => {
             let objects = found.len();
             let (kept, requests): (Vec<_>, Vec<_>) = found.into_iter().unzip();
@@ -120,6 +114,13 @@ async fn list(reader: &ClusterReader, kind: &'static Kind, scope: &AuditScope) -
         }
         Err(error) => Listed { kind, objects: 0, kept: Err(error), requests: Vec::new() },
     }
+}
+
+/// What is kept of an item, and what it requests. Both are returned: a list that is begun anew would count twice in any
+/// other place.
+fn read_item(kind: &Kind, item: &str, counts: bool) -> (Option<Arc<Value>>, Option<PodRequest>) {
+    let request = if counts { PodRequest::read(item) } else { None };
+    (choose(kind, item).map(Arc::new), request)
 }
 
 /// The ConfigMaps that workloads name.

@@ -93,11 +93,10 @@ impl Connection {
             return Config::from_custom_kubeconfig(kubeconfig, &options).await.map_err(wrong);
         }
         if options.context.is_some() || options.cluster.is_some() || options.user.is_some() {
-            let wrong = |error| match &self.context {
+            return Config::from_kubeconfig(&options).await.map_err(|error| match &self.context {
                 Some(context) => ConnectionError::Context { context: context.clone(), error },
                 None => ConnectionError::Choice(error),
-            };
-            return Config::from_kubeconfig(&options).await.map_err(wrong);
+            });
         }
         Config::infer().await.map_err(ConnectionError::Unknown)
     }

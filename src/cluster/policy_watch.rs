@@ -146,7 +146,7 @@ fn watch_own_kind(tasks: &mut JoinSet<()>, client: &Client, kind: &str) -> Objec
     let resource = resource_of(kind);
     let api: Api<DynamicObject> = Api::all_with(client.clone(), &resource);
     let (sender, receiver) = observed_channel();
-    let keep = move |object: &DynamicObject| Some(Arc::new(to_lean_json(object, &resource)));
-    tasks.spawn(watch_kind(api, watcher::Config::default().page_size(SMALL_PAGE), sender, keep));
+    let config = watcher::Config::default().page_size(SMALL_PAGE);
+    tasks.spawn(watch_kind(api, config, sender, move |object| Some(Arc::new(to_lean_json(object, &resource)))));
     receiver
 }

@@ -31,8 +31,8 @@ impl QuotaWatch {
         let api: Api<DynamicObject> = Api::all_with(client, &resource);
         let (sender, quotas) = observed_channel();
         let mut tasks = JoinSet::new();
-        let keep = move |quota: &DynamicObject| Some(Arc::new(to_lean_json(quota, &resource)));
-        tasks.spawn(watch_kind(api, watcher::Config::default().page_size(SMALL_PAGE), sender, keep));
+        let config = watcher::Config::default().page_size(SMALL_PAGE);
+        tasks.spawn(watch_kind(api, config, sender, move |quota| Some(Arc::new(to_lean_json(quota, &resource)))));
         Self { quotas, _tasks: tasks }
     }
 

@@ -34,13 +34,8 @@ impl RunningPods {
         let Some(kind) = Kind::find("", "Pod") else { return Ok(Self { pods: Vec::new() }) };
         let names: BTreeMap<ObjectRef, usize> =
             workloads.iter().enumerate().map(|(index, workload)| (workload.object.clone(), index)).collect();
-        let keep = |item: &str| {
-            let pod = item_of_list(kind, item).filter(|pod| text(pod, "/status/phase") == "Running")?;
-            let index = *names.get(&workload_of(&pod))?;
-            Some((index, RunningPod::read(&pod)))
-        };
         let scope = ListScope { namespace: common_namespace(names.keys()), selector: String::new() };
-        Ok(Self { pods: reader.list(kind, &scope, keep).await? })
+        Ok(Self { pods: reader.list(kind, &scope, |item| read_running(kind, item, &names)).await? })
     }
 
     /// Adds the servers in them to what is asked of each workload.
@@ -75,6 +70,13 @@ impl RunningPods {
     fn of(&self, workload: usize) -> impl Iterator<Item = &RunningPod> {
         self.pods.iter().filter(move |(index, _)| *index == workload).map(|(_, pod)| pod)
     }
+}
+
+/// A running Pod of one of these workloads, with the index of its workload.
+fn read_running(kind: &Kind, item: &str, names: &BTreeMap<ObjectRef, usize>) -> Option<(usize, RunningPod)> {
+    let pod = item_of_list(kind, item).filter(|pod| text(pod, "/status/phase") == "Running")?;
+    let index = *names.get(&workload_of(&pod))?;
+    Some((index, RunningPod::read(&pod)))
 }
 
 /// The namespace of all of these; empty where there are several.
@@ -137,13 +139,16 @@ impl ServerToAsk {
 
 /// The port that a container listens on: that for TLS where TLS is spoken and it has one.
 fn port_of(container: &Container, has_tls: bool) -> u16 {
-    let port = |name| match container.config.as_ref()?.directive(name) {
+    let usual = if container.role == Role::Sentinel { 26379 } else { 6379 };
+    let secure = configured_port(container, "tls-port").filter(|_| has_tls);
+    secure.or_else(|| configured_port(container, "port")).unwrap_or(usual)
+}
+
+fn configured_port(container: &Container, name: &str) -> Option<u16> {
+    match container.config.as_ref()?.directive(name) {
         Fact::Set(setting) => setting.value.parse().ok().filter(|port| *port > 0),
         _ => None,
-    };
-    let usual = if container.role == Role::Sentinel { 26379 } else { 6379 };
-    let secure = port("tls-port").filter(|_| has_tls);
-    secure.or_else(|| port("port")).unwrap_or(usual)
+    }
 }
 
 #[cfg(test)]

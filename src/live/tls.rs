@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::aws_lc_rs;
+use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
@@ -39,18 +39,26 @@ impl TlsAccess {
         let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::clone(&provider));
         let named = verifier.build().map_err(TlsSetupError::Verifier)?;
         let forwarded = Arc::new(AnyName(Arc::clone(&named)));
-        let config = |verifier: Arc<dyn ServerCertVerifier>| {
-            let builder = ClientConfig::builder_with_provider(Arc::clone(&provider));
-            let builder = builder.with_safe_default_protocol_versions().map_err(TlsSetupError::Refused)?;
-            let builder = builder.dangerous().with_custom_certificate_verifier(verifier);
-            let Some((certificate, key)) = client else { return Ok(Arc::new(builder.with_no_client_auth())) };
-            let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(certificate).collect();
-            let key = PrivateKeyDer::from_pem_slice(key).map_err(TlsSetupError::Pem)?;
-            let config = builder.with_client_auth_cert(chain.map_err(TlsSetupError::Pem)?, key);
-            config.map(Arc::new).map_err(TlsSetupError::Refused)
-        };
-        Ok(Self { named: config(named)?, forwarded: config(forwarded)? })
+        Ok(Self {
+            named: client_config(&provider, named, client)?,
+            forwarded: client_config(&provider, forwarded, client)?,
+        })
     }
+}
+
+fn client_config(
+    provider: &Arc<CryptoProvider>,
+    verifier: Arc<dyn ServerCertVerifier>,
+    client: Option<(&[u8], &[u8])>,
+) -> Result<Arc<ClientConfig>, TlsSetupError> {
+    let builder = ClientConfig::builder_with_provider(Arc::clone(provider));
+    let builder = builder.with_safe_default_protocol_versions().map_err(TlsSetupError::Refused)?;
+    let builder = builder.dangerous().with_custom_certificate_verifier(verifier);
+    let Some((certificate, key)) = client else { return Ok(Arc::new(builder.with_no_client_auth())) };
+    let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(certificate).collect();
+    let key = PrivateKeyDer::from_pem_slice(key).map_err(TlsSetupError::Pem)?;
+    let config = builder.with_client_auth_cert(chain.map_err(TlsSetupError::Pem)?, key);
+    config.map(Arc::new).map_err(TlsSetupError::Refused)
 }
 
 /// Takes any certificate of the authority, whatever host it is for.

@@ -67,8 +67,7 @@ fn read_image(image: &str) -> Image<'_> {
     folders.reverse();
     let last = folders.pop().unwrap_or_default();
     let (name, tag) = last.split_once(':').map_or((last, None), |(name, tag)| (name, Some(tag)));
-    let is_host = |folder: &&str| folder.contains(['.', ':']) || *folder == "localhost";
-    let host = folders.first().copied().filter(is_host);
+    let host = folders.first().copied().filter(|folder| folder.contains(['.', ':']) || *folder == "localhost");
     folders.drain(..usize::from(host.is_some()));
     Image { host, folders, name, tag }
 }

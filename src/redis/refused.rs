@@ -64,9 +64,8 @@ pub fn has_placeholder(line: &[u8]) -> bool {
         return false; // Most lines hold no letter of one.
     }
     let text = String::from_utf8_lossy(line);
-    let between = |open: &str, close: &str| text.split_once(open).is_some_and(|(_, rest)| rest.contains(close));
     let is_bracketed = [("${", "}"), ("{{", "}}"), ("#{", "}"), ("<%", "%>"), ("((", "))")];
-    is_bracketed.into_iter().any(|(open, close)| between(open, close))
+    is_bracketed.into_iter().any(|(open, close)| text.split_once(open).is_some_and(|(_, rest)| rest.contains(close)))
         || ["%", "__", "@"].into_iter().any(|sign| has_named(&text, sign))
         || text.split('$').skip(1).any(begins_with_name)
 }

@@ -169,8 +169,8 @@ pub(crate) fn all_directives() -> &'static [Directive] {
 /// What a name's values look like in most releases that know it.
 pub(crate) fn usual_kind(spelling: &str) -> Option<&'static ValueKind> {
     let kinds = || directives(spelling).iter().map(|directive| &directive.kind);
-    let is_told = |kind: &&ValueKind| !matches!(kind, ValueKind::Lax | ValueKind::Ignored | ValueKind::Unsure);
-    kinds().find(is_told).or_else(|| kinds().next())
+    let checked = kinds().find(|kind| !matches!(kind, ValueKind::Lax | ValueKind::Ignored | ValueKind::Unsure));
+    checked.or_else(|| kinds().next())
 }
 
 /// The name that Redis 7.0 has for a directive that may be given by another one; any other name as it is.

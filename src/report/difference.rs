@@ -157,9 +157,8 @@ impl<'a> Later<'a> {
         let unseen = report.findings.iter().filter(|finding| finding.is_unknown());
         let unseen = unseen.filter(|finding| !unseen_before.contains(finding.fingerprint.as_str()));
         let (before, after) = (count_workloads(old), count_workloads(report));
-        let is_whole = |object: &&ObjectRef| after.get(object) >= before.get(object);
         Self {
-            workloads: after.keys().copied().filter(is_whole).collect(),
+            workloads: after.keys().copied().filter(|object| after.get(object) >= before.get(object)).collect(),
             suppressed: suppressed.map(|finding| finding.fingerprint.as_str()).collect(),
             unseen: unseen.map(|finding| &finding.workload).collect(),
             asked: report.workloads.iter().filter(|saved| saved.asked).map(|saved| &saved.object).collect(),

@@ -129,16 +129,17 @@ pub(super) fn includes_folders(config_map: &Value) -> bool {
 /// place of this file: its text, and our folder beside it.
 fn finds_overlay(searched: &str, path: &str) -> bool {
     let folder = path.rsplit_once('/').map_or("/", |(folder, _)| folder);
-    let is_ours = || {
-        let (within, name) = searched.rsplit_once('/')?;
-        let pattern = Pattern::new(&[Fragment::bare(name)], Dialect::Posix);
-        Some(within == folder && pattern.matches(&Text::from(OVERLAY_FOLDER)) != Some(false))
-    };
     // The kubelet's own way to the file.
-    let searched = &searched.replace("/..data", "");
-    let is_around =
-        searched == ANY_FILE || folder.strip_prefix(searched.as_str()).is_some_and(|rest| rest.starts_with('/'));
-    searched == path || searched == folder || is_around || is_ours() == Some(true)
+    let direct = searched.replace("/..data", "");
+    let is_around = direct == ANY_FILE || folder.strip_prefix(&direct).is_some_and(|rest| rest.starts_with('/'));
+    direct == path || direct == folder || is_around || matches_overlay_folder(searched, folder)
+}
+
+/// Whether a pattern may name the overlay's folder inside this one.
+fn matches_overlay_folder(searched: &str, folder: &str) -> bool {
+    let Some((within, name)) = searched.rsplit_once('/') else { return false };
+    let pattern = Pattern::new(&[Fragment::bare(name)], Dialect::Posix);
+    within == folder && pattern.matches(&Text::from(OVERLAY_FOLDER)) != Some(false)
 }
 
 /// The mounted file that is read last, which must be the same in all ways to start.

@@ -96,13 +96,14 @@ impl EventWriter {
         if let Some(reported) = self.reported.get_mut(name) {
             reported.retain(|reported| findings.iter().any(|finding| finding.fingerprint == *reported));
         }
-        let is_known = |finding: &HighFinding| {
-            let mut stored = self.stored.iter().filter_map(|stored| stored.get(name));
-            let is_reported = self.reported.get(name).is_some_and(|reported| reported.contains(&finding.fingerprint));
-            is_reported || stored.any(|stored| stored.high.contains(&finding.fingerprint))
-        };
-        findings.retain(|finding| !is_known(finding));
+        findings.retain(|finding| !self.is_known(name, finding));
         findings
+    }
+
+    fn is_known(&self, name: &Name, finding: &HighFinding) -> bool {
+        let mut stored = self.stored.iter().filter_map(|stored| stored.get(name));
+        let is_reported = self.reported.get(name).is_some_and(|reported| reported.contains(&finding.fingerprint));
+        is_reported || stored.any(|stored| stored.high.contains(&finding.fingerprint))
     }
 }
 

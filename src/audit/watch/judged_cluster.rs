@@ -77,12 +77,11 @@ impl JudgedCluster {
 
     fn find_ties(&self, scene: &Scene) -> BTreeMap<ObjectRef, Ties> {
         let peers: Vec<Peer> = self.redis().map(|(_, redis)| redis.peer.clone()).collect();
-        let answers_to = |server: usize, sentinels: usize, host: &str| {
-            let (Some(server), Some(sentinels)) = (peers.get(server), peers.get(sentinels)) else { return false };
-            let object = scene.candidates.get(&server.object);
-            object.is_some_and(|object| server.answers_to(object, host, &sentinels.object.namespace, &scene.cluster))
-        };
-        let ties = find_ties(&peers, answers_to, |_, _| true);
+        let ties = find_ties(
+            &peers,
+            |server, sentinels, host| answers_to(scene, peers.get(server), peers.get(sentinels), host),
+            |_, _| true,
+        );
         let tied = peers.iter().zip(ties).filter(|(_, ties)| *ties != Ties::default());
         tied.map(|(peer, ties)| (peer.object.clone(), ties)).collect()
     }
@@ -108,6 +107,13 @@ impl JudgedCluster {
         }
         found
     }
+}
+
+/// Whether a host that Sentinels name is this server.
+fn answers_to(scene: &Scene, server: Option<&Peer>, sentinels: Option<&Peer>, host: &str) -> bool {
+    let (Some(server), Some(sentinels)) = (server, sentinels) else { return false };
+    let object = scene.candidates.get(&server.object);
+    object.is_some_and(|object| server.answers_to(object, host, &sentinels.object.namespace, &scene.cluster))
 }
 
 fn find_candidates(objects: &[Arc<Value>]) -> BTreeMap<ObjectRef, Arc<Value>> {

@@ -103,16 +103,17 @@ impl ContinuousAudit {
 
     /// What there is of policies, and what keeps the findings from being whole.
     fn cluster_state(&self, cluster: &ObservedCluster) -> ClusterState {
-        let of_kind = |kind: &str| {
-            let objects =
-                cluster.objects.iter().filter(|object| object.get("kind").and_then(Value::as_str) == Some(kind));
-            objects.cloned().collect::<Vec<_>>()
-        };
-        let own = self.follows_cluster.then(|| [of_kind("RedisPolicy"), of_kind("RedisPolicyException")]);
+        let own =
+            self.follows_cluster.then(|| [of_kind(cluster, "RedisPolicy"), of_kind(cluster, "RedisPolicyException")]);
         let namespaces: BTreeMap<_, _> =
-            of_kind("Namespace").iter().filter_map(|object| namespace_labels(object)).collect();
+            of_kind(cluster, "Namespace").iter().filter_map(|object| namespace_labels(object)).collect();
         let unread = cluster.unread.iter();
         let troubles = unread.map(|(kind, error)| format!("{} can't be read: {error}", kind.plural)).collect();
         ClusterState { own, namespaces, troubles }
     }
+}
+
+fn of_kind(cluster: &ObservedCluster, kind: &str) -> Vec<Arc<Value>> {
+    let objects = cluster.objects.iter().filter(|object| object.get("kind").and_then(Value::as_str) == Some(kind));
+    objects.cloned().collect()
 }

@@ -11,6 +11,13 @@ use crate::cel::types::Type;
 /// How many digits a number has at most, its sign and point among them.
 const DIGITS: u64 = 32;
 
+/// `condition ? then : otherwise`
+struct Conditional<'a> {
+    condition: &'a IdedExpr,
+    then: &'a IdedExpr,
+    otherwise: &'a IdedExpr,
+}
+
 impl Checker<'_> {
     pub(super) fn call(&mut self, node: &IdedExpr, call: &CallExpr, scope: &Scope) -> Result<Checked, CheckError> {
         if call.target.is_some() {
@@ -23,7 +30,9 @@ impl Checker<'_> {
                 let of = self.typed(of, &Type::Bool, scope)?;
                 Ok(Checked { ty: Type::Bool, cost: of.cost + 1 })
             }
-            (operators::CONDITIONAL, [condition, one, other]) => self.conditional(node, condition, one, other, scope),
+            (operators::CONDITIONAL, [condition, one, other]) => {
+                self.conditional(node, &Conditional { condition, then: one, otherwise: other }, scope)
+            }
             (operators::EQUALS | operators::NOT_EQUALS, [one, other]) => self.equality(node, one, other, scope),
             (
                 operators::LESS | operators::LESS_EQUALS | operators::GREATER | operators::GREATER_EQUALS,
@@ -53,17 +62,11 @@ impl Checker<'_> {
         Ok(Checked { ty: Type::Bool, cost: left.cost.saturating_add(right.cost) + 1 })
     }
 
-    fn conditional(
-        &mut self,
-        node: &IdedExpr,
-        condition: &IdedExpr,
-        one: &IdedExpr,
-        other: &IdedExpr,
-        scope: &Scope,
-    ) -> Result<Checked, CheckError> {
+    fn conditional(&mut self, node: &IdedExpr, operands: &Conditional, scope: &Scope) -> Result<Checked, CheckError> {
+        let Conditional { condition, then, otherwise } = operands;
         let asked = self.typed(condition, &Type::Bool, scope)?;
-        let one = self.expression(one, &narrowed(scope, condition, true))?;
-        let other = self.expression(other, &narrowed(scope, condition, false))?;
+        let one = self.expression(then, &narrowed(scope, condition, true))?;
+        let other = self.expression(otherwise, &narrowed(scope, condition, false))?;
         let cost = asked.cost.saturating_add(one.cost.max(other.cost)) + 1;
         let found = format!("{} and {}", one.ty, other.ty);
         match one.ty.join(other.ty) {

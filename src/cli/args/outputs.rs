@@ -63,8 +63,9 @@ impl OutputArgs {
 impl Outputs {
     /// What has to be found out for these formats.
     pub(crate) fn detail(&self) -> Detail {
-        let shows_edits = |output: &Output| matches!(output.format, FindingsFormat::Json | FindingsFormat::Sarif);
-        if self.0.iter().any(shows_edits) { Detail::Edits } else { Detail::Places }
+        let shows_edits =
+            self.0.iter().any(|output| matches!(output.format, FindingsFormat::Json | FindingsFormat::Sarif));
+        if shows_edits { Detail::Edits } else { Detail::Places }
     }
 
     /// Writes what a command has found.

@@ -219,7 +219,7 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
     for (id, rule) in spec.rules {
         let at = at.key("rules").key(&id);
         match rules::entry(&id) {
-            Some(entry) => set_rule(&mut policy, entry, rule, &at, diagnostics),
+            Some(entry) => diagnostics.extend(set_rule(&mut policy, entry, rule, &at)),
             None => diagnostics.push(Diagnostic::new(at, no_rule(&id))),
         }
     }
@@ -283,7 +283,8 @@ fn check_users(users: &[String], at: &Path, diagnostics: &mut Vec<Diagnostic>) {
 }
 
 /// Sets what is written of a rule; the rest stays the profile's. An action stands for all severities but those written.
-fn set_rule(policy: &mut Policy, entry: &rules::Entry, rule: RawRule, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
+fn set_rule(policy: &mut Policy, entry: &rules::Entry, rule: RawRule, at: &Path) -> Vec<Diagnostic> {
+    let mut diagnostics = Vec::new();
     let profile = policy.rules.get(entry.info.id);
     let inherited = profile.map(|setting| setting.response);
     let inherited = inherited.unwrap_or(Response { action: Action::Audit, otherwise: Action::Audit });
@@ -312,6 +313,7 @@ fn set_rule(policy: &mut Policy, entry: &rules::Entry, rule: RawRule, at: &Path,
         }
         Err(error) => diagnostics.push(Diagnostic::new(at.key("params"), error.to_string())),
     }
+    diagnostics
 }
 
 /// The response of an action: only a mutation may come to something else.

@@ -8,8 +8,8 @@ use crate::report::format::ToJson;
 
 impl ToJson for Difference<'_> {
     fn to_json(&self) -> Value {
-        let count = |status: DiffStatus| (status.name().to_owned(), self.of(status).count().into());
-        let summary: Map<String, Value> = DiffStatus::ALL.into_iter().map(count).collect();
+        let counts = DiffStatus::ALL.map(|status| (status.name().to_owned(), self.of(status).count().into()));
+        let summary: Map<String, Value> = counts.into_iter().collect();
         json!({
             "version": VERSION,
             "old": self.old.time,

@@ -107,8 +107,8 @@ impl Page<'_> {
                 let line = match group {
                     ReportedFinding::Unseen(text) => text,
                     ReportedFinding::Finding(finding) => {
-                        let is_it = |found: &&&LocatedFinding| std::ptr::eq(&raw const found.judged.finding, finding);
-                        found.iter().find(is_it).map(|found| quiet_line(found)).unwrap_or_default()
+                        let located = found.iter().find(|found| std::ptr::eq(&raw const found.judged.finding, finding));
+                        located.map(|found| quiet_line(found)).unwrap_or_default()
                     }
                 };
                 self.wrapped(&line, 4)?;

@@ -138,8 +138,7 @@ impl Page<'_> {
     }
 
     fn config(&mut self, model: &Model, config: &Config, stored: Option<&Storage>) -> io::Result<()> {
-        let bytes = |bytes: &u64| if *bytes == 0 { "0, which means no limit".to_owned() } else { size(*bytes) };
-        self.line(2, "maxmemory", &model.show(&config.maxmemory, bytes, "unset"))?;
+        self.line(2, "maxmemory", &model.show(&config.maxmemory, |bytes| show_maxmemory(*bytes), "unset"))?;
         self.line(2, "policy", &model.show(&config.maxmemory_policy, Clone::clone, "unset, so noeviction"))?;
         let persistence = match &config.persistence {
             Fact::Set(persistence) => persistence.name().to_owned(),
@@ -157,6 +156,10 @@ impl Page<'_> {
         }
         Ok(())
     }
+}
+
+fn show_maxmemory(bytes: u64) -> String {
+    if bytes == 0 { "0, which means no limit".to_owned() } else { size(bytes) }
 }
 
 impl Model {

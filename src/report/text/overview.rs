@@ -65,6 +65,9 @@ fn empty_table<const N: usize>(head: [&str; N]) -> Table {
 
 /// Zeros are left out: what stands in a table is what there is to do.
 fn cells(findings: BySeverity) -> [String; 4] {
-    let cell = |count: usize| if count == 0 { "-".to_owned() } else { count.to_string() };
-    [findings.high, findings.medium, findings.low, findings.info].map(cell)
+    [findings.high, findings.medium, findings.low, findings.info].map(count_cell)
+}
+
+fn count_cell(count: usize) -> String {
+    if count == 0 { "-".to_owned() } else { count.to_string() }
 }

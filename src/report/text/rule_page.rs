@@ -45,7 +45,7 @@ pub fn page(
         rule.doors,
         actions.collect::<Vec<_>>().join(", ")
     );
-    head(out, rule.id, rule.summary, &facts, width)?;
+    head(out, &Head { id: rule.id, summary: rule.summary, facts: &facts }, width)?;
     body(out, rule.page, width)
 }
 
@@ -55,11 +55,18 @@ pub fn page(
 /// When `out` can't be written to.
 pub fn notice_page(out: &mut dyn Write, notice: &Notice, width: Option<usize>) -> io::Result<()> {
     let facts = format!("severity {}, doors {}; reported, whatever the policy", notice.severity, notice.doors);
-    head(out, notice.id, notice.summary, &facts, width)?;
+    head(out, &Head { id: notice.id, summary: notice.summary, facts: &facts }, width)?;
     body(out, notice.page, width)
 }
 
-fn head(out: &mut dyn Write, id: &str, summary: &str, facts: &str, width: Option<usize>) -> io::Result<()> {
+/// What a page begins with.
+struct Head<'a> {
+    id: &'a str,
+    summary: &'a str,
+    facts: &'a str,
+}
+
+fn head(out: &mut dyn Write, Head { id, summary, facts }: &Head, width: Option<usize>) -> io::Result<()> {
     let summary = summary.trim();
     let Some(width) = width else { return writeln!(out, "# {id}\n\n{summary}\n\n{facts}\n") };
     let (summary, facts) = (textwrap::fill(summary, width), textwrap::fill(facts, width));

@@ -11,15 +11,27 @@ pub(crate) struct Line {
     pub(crate) place: String,
 }
 
+/// Where a value is written.
+#[derive(Clone, Copy, Default)]
+struct Cursor<'a> {
+    /// What its first line starts with.
+    lead: &'a str,
+    /// Of its other lines.
+    indent: usize,
+    /// The place that its first line belongs to.
+    place: &'a str,
+}
+
 /// The lines of an object.
 pub(crate) fn lines(object: &Value) -> Vec<Line> {
     let mut lines = Vec::new();
-    write(&mut lines, "", 0, object, "");
+    write(&mut lines, Cursor::default(), object);
     lines
 }
 
-/// Writes a map or a list whose first line starts with `lead` and whose others are indented by `indent`.
-fn write(lines: &mut Vec<Line>, lead: &str, indent: usize, value: &Value, place: &str) {
+/// Writes a map or a list.
+fn write(lines: &mut Vec<Line>, at: Cursor, value: &Value) {
+    let Cursor { lead, indent, place } = at;
     let blank = " ".repeat(indent);
     let start = |index: usize| if index == 0 && !lead.is_empty() { lead.to_owned() } else { blank.clone() };
     match value {
@@ -27,7 +39,7 @@ fn write(lines: &mut Vec<Line>, lead: &str, indent: usize, value: &Value, place:
             for (index, (key, value)) in map.iter().enumerate() {
                 let start = format!("{}{}:", start(index), scalar(&Value::String(key.clone())));
                 let below = if place.is_empty() { key.clone() } else { format!("{place}.{key}") };
-                member(lines, &start, indent, value, place, &below);
+                member(lines, Cursor { lead: &start, ..at }, value, &below);
             }
         }
         Value::Array(list) => {
@@ -35,18 +47,20 @@ fn write(lines: &mut Vec<Line>, lead: &str, indent: usize, value: &Value, place:
                 let name = value.get("name").and_then(Value::as_str).map_or_else(|| index.to_string(), str::to_owned);
                 let start = format!("{}-", start(index));
                 if is_block(value) {
-                    write(lines, &format!("{start} "), indent + 2, value, &format!("{place}[{name}]"));
+                    let (lead, place) = (format!("{start} "), format!("{place}[{name}]"));
+                    write(lines, Cursor { lead: &lead, indent: indent + 2, place: &place }, value);
                 } else {
-                    member(lines, &start, indent, value, place, place);
+                    member(lines, Cursor { lead: &start, ..at }, value, place);
                 }
             }
         }
-        _ => member(lines, lead, indent, value, place, place),
+        _ => member(lines, at, value, place),
     }
 }
 
 /// Writes what stands after a key or a dash.
-fn member(lines: &mut Vec<Line>, start: &str, indent: usize, value: &Value, place: &str, below: &str) {
+fn member(lines: &mut Vec<Line>, at: Cursor, value: &Value, below: &str) {
+    let Cursor { lead: start, indent, place } = at;
     let mut push = |text: String, place: &str| lines.push(Line { text, place: place.to_owned() });
     match value {
         Value::String(text) if text.contains('\n') => {
@@ -57,7 +71,7 @@ fn member(lines: &mut Vec<Line>, start: &str, indent: usize, value: &Value, plac
         }
         _ if is_block(value) => {
             push(start.to_owned(), place);
-            write(lines, "", indent + 2, value, below);
+            write(lines, Cursor { lead: "", indent: indent + 2, place: below }, value);
         }
         _ => push(format!("{start} {}", scalar(value)), place),
     }

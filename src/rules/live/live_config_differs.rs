@@ -128,8 +128,6 @@ fn quoted(value: &str) -> &str {
 
 /// The lines that set what is written; without one where any could do harm, or would be refused.
 fn fix(server: &LiveServer, differences: &[Difference]) -> String {
-    let is_settable =
-        |difference: &Difference| !holds_data(&difference.name) && !AT_START.contains(&difference.name.as_str());
     match differences {
         [one] if is_settable(one) => config_set(server, &one.name, &one.written),
         _ if differences.iter().any(|difference| AT_START.contains(&difference.name.as_str())) => {
@@ -138,6 +136,10 @@ fn fix(server: &LiveServer, differences: &[Difference]) -> String {
         _ => "write into its configuration what is right, then `CONFIG SET` the same on the server, or restart it"
             .to_owned(),
     }
+}
+
+fn is_settable(difference: &Difference) -> bool {
+    !holds_data(&difference.name) && !AT_START.contains(&difference.name.as_str())
 }
 
 #[cfg(test)]

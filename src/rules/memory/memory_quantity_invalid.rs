@@ -51,21 +51,22 @@ rule! {
 
 impl Rule for MemoryQuantityInvalid {
     fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
-        let mut report = |whose: &str, subject: &str, malformed: &Malformed| {
-            let place = workload.place(malformed.at.clone());
-            let message = format!("{whose}: {}", describe(malformed));
-            findings.push(Self::finding(workload, subject, place, message).fix(correct(malformed)).gap(1.0));
-        };
         for redis in workload.redis_containers() {
             for malformed in redis.memory.malformed.iter().filter(|malformed| is_wrong(malformed)) {
                 let subject = format!("{}/{}", redis.name, name(malformed));
-                report(&format!("container {}", redis.name), &subject, malformed);
+                findings.push(finding_for(workload, &format!("container {}", redis.name), &subject, malformed));
             }
         }
         for malformed in workload.pod_memory.malformed.iter().filter(|malformed| is_wrong(malformed)) {
-            report("the Pod", name(malformed), malformed);
+            findings.push(finding_for(workload, "the Pod", name(malformed), malformed));
         }
     }
+}
+
+fn finding_for(workload: &Workload, whose: &str, subject: &str, malformed: &Malformed) -> Finding {
+    let place = workload.place(malformed.at.clone());
+    let message = format!("{whose}: {}", describe(malformed));
+    MemoryQuantityInvalid::finding(workload, subject, place, message).fix(correct(malformed)).gap(1.0)
 }
 
 /// Whether it is refused: what is filled in before it is applied may be right then.

@@ -65,9 +65,7 @@ impl Directives {
 
     /// Whether the start script gives a directive on the command line.
     pub(crate) fn is_given_by_script(&self, name: &str) -> bool {
-        let is_given =
-            |way: &LoadedWay| way.loaded.setting(name).is_some_and(|(_, origin)| matches!(origin, Origin::Args { .. }));
-        self.is_scripted && self.ways.iter().any(is_given)
+        self.is_scripted && self.ways.iter().any(|way| is_in_arguments(way, name))
     }
 
     /// What it would take to see a directive; nothing where it can be seen.
@@ -75,6 +73,10 @@ impl Directives {
         let hidden = self.hidden.clone();
         hidden.or_else(|| self.ways.iter().find_map(|way| way.needs(redis::directive_name(name))))
     }
+}
+
+fn is_in_arguments(way: &LoadedWay, name: &str) -> bool {
+    way.loaded.setting(name).is_some_and(|(_, origin)| matches!(origin, Origin::Args { .. }))
 }
 
 impl LoadedWay {

@@ -54,8 +54,6 @@ pub(crate) fn read_config(start: &Startup, sentinel: bool) -> Read {
         is_scripted: is_scripted(start),
         assumed: Vec::new(),
     };
-    let writes = |way: &LoadedWay| persistence(way, start);
-    let is_chosen = |way: &LoadedWay| way.loaded.persistence().aof || way.loaded.all("save").next().is_some();
     let config = Config {
         maxmemory: directives.known("maxmemory", |way| {
             let (value, origin) = way.loaded.maxmemory()?;
@@ -65,8 +63,8 @@ pub(crate) fn read_config(start: &Startup, sentinel: bool) -> Read {
             let (value, origin) = way.loaded.maxmemory_policy()?;
             Some(Setting { value, origin: way.places.of_origin(origin) })
         }),
-        persistence: read_persistence(&directives, writes),
-        persistence_chosen: ways.iter().any(is_chosen),
+        persistence: read_persistence(&directives, |way| persistence(way, start)),
+        persistence_chosen: ways.iter().any(chooses_persistence),
         files: files_of(&ways),
         replica_buffer_bytes: replica_buffer(&directives),
         problems,
@@ -74,6 +72,10 @@ pub(crate) fn read_config(start: &Startup, sentinel: bool) -> Read {
         directives,
     };
     Read { config, ways }
+}
+
+fn chooses_persistence(way: &LoadedWay) -> bool {
+    way.loaded.persistence().aof || way.loaded.all("save").next().is_some()
 }
 
 /// The files of objects that any way to start reads, each once.
@@ -115,10 +117,13 @@ fn refused(problems: &[ConfigProblem]) -> Option<Needs> {
 
 /// The same of one whose file is not there: the server ends at once.
 fn unopened(start: &Startup, ways: &[LoadedWay]) -> Option<Needs> {
-    let is_unopened = |problem: &redis::Problem| problem.stage == redis::Stage::Open && problem.origin.is_none();
     let way = ways.iter().find(|way| way.loaded.problems.iter().any(is_unopened))?;
     let path = way.loaded.files.first()?;
     Some(start.mounts.missing_key(path).unwrap_or_else(|| Needs::thing("{}, which is not there").with(path)))
+}
+
+fn is_unopened(problem: &redis::Problem) -> bool {
+    problem.stage == redis::Stage::Open && problem.origin.is_none()
 }
 
 fn persistence(way: &LoadedWay, start: &Startup) -> Persistence {
@@ -137,11 +142,7 @@ fn persistence(way: &LoadedWay, start: &Startup) -> Persistence {
 /// no other start may come after.
 fn problems(ways: &[LoadedWay]) -> Vec<ConfigProblem> {
     let mut problems: Vec<ConfigProblem> = Vec::new();
-    let is_refused = |way: &LoadedWay| {
-        let is_certain = way.loaded.problems.iter().any(|problem| problem.certain);
-        is_certain && way.after != After::GoesOn && way.hidden.is_none()
-    };
-    let is_refused = ways.iter().all(is_refused);
+    let is_refused = ways.iter().all(refuses_to_start);
     for way in ways {
         for problem in way.loaded.problems.iter().filter(|problem| ends_server(problem)) {
             let origin = problem.origin.as_ref();
@@ -164,6 +165,11 @@ fn problems(ways: &[LoadedWay]) -> Vec<ConfigProblem> {
         }
     }
     problems
+}
+
+fn refuses_to_start(way: &LoadedWay) -> bool {
+    let is_certain = way.loaded.problems.iter().any(|problem| problem.certain);
+    is_certain && way.after != After::GoesOn && way.hidden.is_none()
 }
 
 /// Whether a server that reads this ends at once: it refuses it, or crashes.

@@ -11,20 +11,26 @@ use crate::workload::start::Startup;
 
 /// What one server container says of the topology; `read` is what it reads.
 pub(crate) fn read_server_topology(start: &Startup, read: &Read) -> Topology {
-    let enabled = |way: &LoadedWay| way.loaded.last("cluster-enabled").is_some_and(is_yes);
     let said = flavours::topology(start);
-    if read.ways.iter().any(enabled) || said == Some(Topology::Cluster) {
+    if read.ways.iter().any(enables_cluster) || said == Some(Topology::Cluster) {
         return Topology::Cluster;
     }
-    let is_option = |word: &String| matches!(word.as_str(), "--replicaof" | "--slaveof");
     let follows = read.ways.iter().any(|way| way.loaded.last("replicaof").is_some())
-        || start.process.ways.iter().any(|way| way.argv.iter().any(is_option));
+        || start.process.ways.iter().any(|way| way.argv.iter().any(|word| is_replicaof_option(word)));
     match said {
         _ if follows => Topology::Replication,
         Some(topology) => topology,
         None if read.config.unseen.is_some() => Topology::Unknown,
         None => Topology::Standalone,
     }
+}
+
+fn is_replicaof_option(word: &str) -> bool {
+    matches!(word, "--replicaof" | "--slaveof")
+}
+
+fn enables_cluster(way: &LoadedWay) -> bool {
+    way.loaded.last("cluster-enabled").is_some_and(is_yes)
 }
 
 fn is_yes(applied: &Applied) -> bool {

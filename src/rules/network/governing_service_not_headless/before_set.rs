@@ -55,10 +55,13 @@ fn is_straight(port: &Value) -> bool {
 /// Whether the labels of its release, its selector or its ports name a Redis.
 fn names_redis(service: &Value) -> bool {
     let is_named = |text: &str| ["redis", "valkey", "keydb"].iter().any(|name| text.contains(name));
-    let is_served = |port: &Value| port.get("port").and_then(Value::as_i64).is_some_and(|port| PORTS.contains(&port));
     is_named(text(service, "/metadata/name"))
         || values(service, "/metadata/labels").chain(values(service, "/spec/selector")).any(is_named)
-        || list(service, "/spec/ports").iter().any(is_served)
+        || list(service, "/spec/ports").iter().any(is_redis_port)
+}
+
+fn is_redis_port(port: &Value) -> bool {
+    port.get("port").and_then(Value::as_i64).is_some_and(|port| PORTS.contains(&port))
 }
 
 /// Whether a port leads to the one at which the nodes of a Redis Cluster speak to each other, and to no server's own.

@@ -6,8 +6,7 @@ use crate::workload::needs::Needs;
 impl Shape {
     /// What is certain of these characters.
     pub(crate) fn of(known: &str) -> Self {
-        let is_word = |byte: u8| byte.is_ascii_alphanumeric() || b"._:/-".contains(&byte);
-        if !known.is_empty() && !known.starts_with('-') && known.bytes().all(is_word) {
+        if !known.is_empty() && !known.starts_with('-') && known.bytes().all(is_word_byte) {
             Self::Word
         } else if known.contains(['\n', '\\']) {
             Self::Any
@@ -17,6 +16,10 @@ impl Shape {
             Self::Field
         }
     }
+}
+
+fn is_word_byte(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || b"._:/-".contains(&byte)
 }
 
 impl Text {

@@ -258,8 +258,7 @@ impl Text {
             return self;
         }
         self.trim_known_end();
-        let may_be_empty = |piece: &&Piece| matches!(piece, Piece::Unknown(unknown) if unknown.shape > Shape::Token);
-        let unseen: Vec<Piece> = self.pieces().iter().rev().take_while(may_be_empty).cloned().collect();
+        let unseen: Vec<Piece> = self.pieces().iter().rev().take_while(|piece| may_be_empty(piece)).cloned().collect();
         let Some(Piece::Unknown(last)) = unseen.first() else { return self };
         let seen = self.pieces().len() - unseen.len();
         self.pieces_mut().truncate(seen);
@@ -287,4 +286,8 @@ impl Text {
         self.push_str(&kept);
         true
     }
+}
+
+fn may_be_empty(piece: &Piece) -> bool {
+    matches!(piece, Piece::Unknown(unknown) if unknown.shape > Shape::Token)
 }

@@ -146,8 +146,7 @@ impl Reader<'_> {
         if operator != "-v" {
             return unary(operator, &text, self.files).unwrap_or(Truth::Unknown);
         }
-        let is_name = |name: &&str| name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_');
-        match text.known().filter(is_name).map(|name| self.variables.get(name)) {
+        match text.known().filter(|name| is_name(name)).map(|name| self.variables.get(name)) {
             Some(Value::Set(_)) => Truth::True,
             Some(Value::Unset) => Truth::False,
             _ => Truth::Unknown,
@@ -181,6 +180,10 @@ impl Reader<'_> {
             _ => Truth::Unknown,
         }
     }
+}
+
+fn is_name(name: &str) -> bool {
+    name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_')
 }
 
 fn matches(text: &Text, word: &ConditionWord) -> Truth {

@@ -70,7 +70,6 @@ impl<'w> Printer<'w> {
 
     /// Prints the characters up to the next that means something.
     fn print_plain<'s>(&mut self, format: &'s [Symbol]) -> &'s [Symbol] {
-        let is_plain = |symbol: &Symbol| matches!(symbol, Symbol::Char(letter) if !matches!(letter, '%' | '\\'));
         let end = format.iter().position(|symbol| !is_plain(symbol)).unwrap_or(format.len());
         let (plain, behind) = format.split_at(end);
         let plain: String = plain.iter().filter_map(Symbol::letter).collect();
@@ -181,6 +180,10 @@ impl<'w> Printer<'w> {
         self.is_over = true;
         &[]
     }
+}
+
+fn is_plain(symbol: &Symbol) -> bool {
+    matches!(symbol, Symbol::Char(letter) if !matches!(letter, '%' | '\\'))
 }
 
 /// A number as all shells read it: decimal, octal behind `0`, hexadecimal behind `0x`.

@@ -14,10 +14,10 @@ pub(crate) struct Field {
 
 /// The fields of a word with this IFS; none where their number hangs on what is unknown, or on the shell.
 pub(crate) fn split(fragments: &[Fragment], ifs: &str) -> Option<Vec<Field>> {
-    let delimits = |letter: char| !letter.is_ascii_whitespace();
+    let has_delimiter = ifs.contains(|letter: char| !letter.is_ascii_whitespace());
     let expanded = fragments.iter().filter(|fragment| fragment.is_expanded && !fragment.is_quoted).count();
     // Shells differ on a delimiter where one expansion follows another.
-    if !ifs.is_ascii() || (ifs.contains(delimits) && expanded > 1) {
+    if !ifs.is_ascii() || (has_delimiter && expanded > 1) {
         return None;
     }
     let mut splitter = Splitter { ifs, fields: Vec::new(), current: None, is_behind_blank: false };

@@ -103,14 +103,21 @@ impl<'v> Evaluator<'v> {
 /// Whether a variable is assigned and used elsewhere in the same expression, but for one assignment of the whole: when
 /// busybox reads a variable is another time than in the other shells.
 fn hangs_on_order(tokens: &[Token]) -> bool {
-    let assigned = |index: usize| match tokens.get(index..index + 2) {
+    let mut names = (1..tokens.len()).filter_map(|index| assigned_at(tokens, index)).peekable();
+    let is_whole_alone = names.peek().is_none();
+    names.chain(assigned_at(tokens, 0).filter(|_| !is_whole_alone)).any(|name| count_uses(tokens, name) > 1)
+}
+
+/// The variable that is assigned at this token.
+fn assigned_at<'a>(tokens: &[Token<'a>], index: usize) -> Option<&'a str> {
+    match tokens.get(index..index + 2) {
         Some([Token::Name(name), Token::Operator(operator)]) => is_assignment(operator).then_some(*name),
         _ => None,
-    };
-    let uses = |name: &str| tokens.iter().filter(|token| **token == Token::Name(name)).count();
-    let mut names = (1..tokens.len()).filter_map(assigned).peekable();
-    let is_whole_alone = names.peek().is_none();
-    names.chain(assigned(0).filter(|_| !is_whole_alone)).any(|name| uses(name) > 1)
+    }
+}
+
+fn count_uses(tokens: &[Token], name: &str) -> usize {
+    tokens.iter().filter(|token| **token == Token::Name(name)).count()
 }
 
 fn is_assignment(operator: &str) -> bool {

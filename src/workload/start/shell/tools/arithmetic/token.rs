@@ -21,8 +21,7 @@ pub(super) fn read_tokens(expression: &str, dialect: Dialect) -> Option<Vec<Toke
     let mut tokens = Vec::new();
     let mut rest = expression.trim_start_matches([' ', '\t', '\n']);
     while let Some(letter) = rest.chars().next() {
-        let is_word = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
-        let end = rest.find(|letter| !is_word(letter)).unwrap_or(rest.len());
+        let end = rest.find(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_').unwrap_or(rest.len());
         let token = if letter.is_ascii_digit() {
             let (token, behind) = read_number(rest, end, dialect)?;
             rest = behind;

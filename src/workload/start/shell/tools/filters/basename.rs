@@ -42,17 +42,17 @@ fn line(part: Option<Text>, path: &Text, needs: &Needs) -> Text {
 /// The name behind the last slash; none where an unknown piece may hold that slash.
 fn last_part(path: &Text) -> Option<Text> {
     let mut symbols = symbols_of(path);
-    let is_slash = |symbol: Option<&Symbol>| symbol == Some(&Symbol::Char('/'));
-    while symbols.len() > 1 && is_slash(symbols.last()) {
-        symbols.pop();
-    }
-    if symbols.len() == 1 && is_slash(symbols.last()) {
+    strip_final_slashes(&mut symbols);
+    if symbols.len() == 1 && symbols.last() == Some(&Symbol::Char('/')) {
         return Some("/".into());
     }
     let start = symbols.iter().rposition(|symbol| *symbol == Symbol::Char('/')).map_or(0, |slash| slash + 1);
     let name = symbols.get(start..)?;
-    let may_hold_slash = |symbol: &Symbol| matches!(symbol, Symbol::Run(unknown) if unknown.shape.may_hold('/'));
     (!name.iter().any(may_hold_slash)).then(|| text_of(name))
+}
+
+fn may_hold_slash(symbol: &Symbol) -> bool {
+    matches!(symbol, Symbol::Run(unknown) if unknown.shape.may_hold('/'))
 }
 
 fn without_suffix(name: &Text, suffix: &str) -> Option<Text> {
@@ -68,13 +68,7 @@ fn folder(path: &Text) -> Option<Text> {
         return None;
     }
     let mut symbols = symbols_of(path);
-    let is_slash = |symbol: Option<&Symbol>| symbol == Some(&Symbol::Char('/'));
-    let strip = |symbols: &mut Vec<Symbol>| {
-        while symbols.len() > 1 && is_slash(symbols.last()) {
-            symbols.pop();
-        }
-    };
-    strip(&mut symbols);
+    strip_final_slashes(&mut symbols);
     while let Some(symbol) = symbols.pop() {
         match symbol {
             Symbol::Char('/') => {
@@ -82,7 +76,7 @@ fn folder(path: &Text) -> Option<Text> {
                     return Some("/".into());
                 }
                 symbols.push(Symbol::Char('/'));
-                strip(&mut symbols);
+                strip_final_slashes(&mut symbols);
                 let ends_seen = symbols.last().is_some_and(|symbol| symbol.letter().is_some());
                 return ends_seen.then(|| text_of(&symbols));
             }
@@ -91,6 +85,12 @@ fn folder(path: &Text) -> Option<Text> {
         }
     }
     Some(".".into())
+}
+
+fn strip_final_slashes(symbols: &mut Vec<Symbol>) {
+    while symbols.len() > 1 && symbols.last() == Some(&Symbol::Char('/')) {
+        symbols.pop();
+    }
 }
 
 #[cfg(test)]

@@ -126,8 +126,7 @@ impl Table {
 
     /// What becomes of characters that can't be seen; none where it hangs on what stands beside them.
     fn apply_unseen(&self, unknown: &Unknown) -> Option<Unknown> {
-        let holds = |letter: &char| unknown.shape.may_hold(*letter);
-        let letters = || ('\u{1}'..='\u{7f}').filter(holds);
+        let letters = || ('\u{1}'..='\u{7f}').filter(|letter| unknown.shape.may_hold(*letter));
         let beyond = unknown.shape != Shape::Word;
         if letters().any(|letter| self.squeezes(letter))
             || letters().filter_map(|it| self.image(it)).any(|it| self.squeezes(it))
@@ -141,11 +140,10 @@ impl Table {
             return Some(unknown.clone());
         }
         let images: Option<String> = letters().map(|letter| self.image(letter)).collect();
-        let is_word = |images: &String| {
-            let begins = |letter: char| unknown.shape.may_begin_with(letter) && self.image(letter) == Some('-');
-            images.chars().all(|image| Shape::Word.may_hold(image)) && !letters().any(begins)
-        };
-        let shape = if unknown.shape == Shape::Word && images.is_some_and(|images| is_word(&images)) {
+        let is_word = unknown.shape == Shape::Word
+            && images.is_some_and(|images| images.chars().all(|image| Shape::Word.may_hold(image)))
+            && !letters().any(|letter| unknown.shape.may_begin_with(letter) && self.image(letter) == Some('-'));
+        let shape = if is_word {
             Shape::Word
         } else if letters().any(|letter| self.image(letter) == Some('\n')) {
             Shape::Any

@@ -103,15 +103,10 @@ impl<'p> States<'p> {
         // What the items before the one at hand have matched, before this character.
         let mut before = false;
         let items = std::iter::once(None).chain(self.items.iter().map(Some));
-        let stays = |item: Option<&Item>| match item {
-            Some(Item::Many) => true,
-            Some(item @ Item::Unseen(_)) => self.certainty == Certainty::May && takes(item),
-            _ => false,
-        };
         for ((state, own), last) in self.matched.iter_mut().zip(self.items.iter().map(Some).chain([None])).zip(items) {
             let moves = before && last.is_some_and(|last| !matches!(last, Item::Many | Item::Unseen(_)) && takes(last));
             before = *state;
-            *state = moves || (*state && stays(own));
+            *state = moves || (*state && own.is_some_and(|item| stays_at(item, self.certainty, &takes)));
         }
         self.skip_empty();
     }
@@ -137,6 +132,15 @@ impl<'p> States<'p> {
                     _ => false,
                 };
         }
+    }
+}
+
+/// Whether an item takes a character and may take more.
+fn stays_at(item: &Item, certainty: Certainty, takes: impl Fn(&Item) -> bool) -> bool {
+    match item {
+        Item::Many => true,
+        Item::Unseen(_) => certainty == Certainty::May && takes(item),
+        _ => false,
     }
 }
 

@@ -80,15 +80,16 @@ impl Pattern {
     /// Whether it is literal and matches within known pieces only: no unknown piece can hold a character of it, and none
     /// that may be empty stands where it would join or begin a match.
     fn is_apart_from(&self, text: &Text, place: ReplacePlace) -> bool {
-        let is_apart = |shape: Shape| {
-            let is_outside = self.items.iter().all(|item| matches!(item, Item::Char(own) if !shape.may_hold(*own)));
-            let may_stand_there = matches!(place, ReplacePlace::First | ReplacePlace::All) && self.items.len() == 1;
-            is_outside && (shape == Shape::Word || may_stand_there)
-        };
         text.pieces().iter().all(|piece| match piece {
-            Piece::Unknown(unknown) => is_apart(unknown.shape),
+            Piece::Unknown(unknown) => self.is_apart_from_shape(unknown.shape, place),
             Piece::Known(_) => true,
         })
+    }
+
+    fn is_apart_from_shape(&self, shape: Shape, place: ReplacePlace) -> bool {
+        let is_outside = self.items.iter().all(|item| matches!(item, Item::Char(own) if !shape.may_hold(*own)));
+        let may_stand_there = matches!(place, ReplacePlace::First | ReplacePlace::All) && self.items.len() == 1;
+        is_outside && (shape == Shape::Word || may_stand_there)
     }
 
     fn replace_in(&self, known: &str, place: ReplacePlace, with: &Text) -> Option<Text> {

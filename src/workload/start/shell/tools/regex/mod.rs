@@ -199,7 +199,6 @@ impl Regex {
 
     /// Whether what it matches of these may be another thing by bytes than by characters.
     fn may_differ_by_locale(&self, symbols: &[Symbol]) -> bool {
-        let is_ascii = |symbol: &Symbol| symbol.letter().is_none_or(|letter| letter.is_ascii());
         (self.hangs_on_locale || self.has_wildcard) && !symbols.iter().all(is_ascii)
     }
 
@@ -207,6 +206,10 @@ impl Regex {
         let ends = Reach::new(symbols, Direction::Forward, runs).ends_anywhere(&self.node)?;
         Some(ends.iter().any(|end| *end))
     }
+}
+
+fn is_ascii(symbol: &Symbol) -> bool {
+    symbol.letter().is_none_or(|letter| letter.is_ascii())
 }
 
 fn compile(pattern: &str) -> Option<regex::bytes::Regex> {

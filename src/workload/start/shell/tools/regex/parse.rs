@@ -46,8 +46,8 @@ impl Parser<'_> {
             return nodes.pop();
         }
         // An empty alternative is undefined.
-        let is_empty = |node: &Node| matches!(node, Node::Concat(nodes) if nodes.is_empty());
-        (!nodes.iter().any(is_empty)).then_some(Node::Alternate(nodes))
+        let has_empty = nodes.iter().any(|node| matches!(node, Node::Concat(nodes) if nodes.is_empty()));
+        (!has_empty).then_some(Node::Alternate(nodes))
     }
 
     /// One of several alternatives, of which so many come before it.
@@ -187,14 +187,10 @@ impl Parser<'_> {
         let end = self.operator("}");
         let (inside, behind) = self.rest.split_once(&end)?;
         self.rest = behind;
-        let number = |digits: &str| -> Option<usize> {
-            let number = digits.parse().ok()?;
-            (digits.bytes().all(|byte| byte.is_ascii_digit()) && number <= MAX_REPEATS).then_some(number)
-        };
         let (least, most) = match inside.split_once(',') {
-            None => (number(inside)?, Some(number(inside)?)),
-            Some((least, "")) => (number(least)?, None),
-            Some((least, most)) => (number(least)?, Some(number(most)?)),
+            None => (parse_repeats(inside)?, Some(parse_repeats(inside)?)),
+            Some((least, "")) => (parse_repeats(least)?, None),
+            Some((least, most)) => (parse_repeats(least)?, Some(parse_repeats(most)?)),
         };
         most.is_none_or(|most| most >= least && most > 0).then_some(Times { least, most })
     }
@@ -228,6 +224,11 @@ impl Parser<'_> {
         }
         self.next().filter(char::is_ascii)
     }
+}
+
+fn parse_repeats(digits: &str) -> Option<usize> {
+    let number = digits.parse().ok()?;
+    (digits.bytes().all(|byte| byte.is_ascii_digit()) && number <= MAX_REPEATS).then_some(number)
 }
 
 fn holds_anchor(node: &Node) -> bool {

@@ -92,8 +92,7 @@ impl Reader<'_> {
     }
 
     fn lines(&mut self) -> Option<Lines> {
-        let begins_address = |letter: char| matches!(letter, '$' | '/' | '\\' | '0'..='9');
-        if !self.peek().is_some_and(begins_address) {
+        if !self.peek().is_some_and(|letter| matches!(letter, '$' | '/' | '\\' | '0'..='9')) {
             return Some(Lines::All);
         }
         let first = self.address()?;

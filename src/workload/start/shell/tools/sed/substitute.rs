@@ -67,12 +67,7 @@ impl Substitution {
     }
 
     fn unseen(&self, line: &Text, needs: &Needs) -> Substituted {
-        let has_break = |part: &Part| match part {
-            Part::Known(known) => known.contains(['\n', '\\']),
-            Part::Unknown(unknown) => unknown.shape.may_break(),
-            Part::Whole | Part::Group(_) => false,
-        };
-        let breaks = self.replacement.iter().any(has_break) || line.may_hold('\n');
+        let breaks = self.replacement.iter().any(may_break_line) || line.may_hold('\n');
         let shape = if breaks { Shape::Any } else { line.shape().max(Shape::Line) };
         let needs = line.unknown().map_or(needs, |unknown| &unknown.needs);
         let mut text = Text::default();
@@ -147,5 +142,13 @@ impl Substitution {
             }
         }
         Some(())
+    }
+}
+
+fn may_break_line(part: &Part) -> bool {
+    match part {
+        Part::Known(known) => known.contains(['\n', '\\']),
+        Part::Unknown(unknown) => unknown.shape.may_break(),
+        Part::Whole | Part::Group(_) => false,
     }
 }
