@@ -26,8 +26,11 @@ const STATUS: [&str; 8] = [
     "updatedReplicas",
     "used",
 ];
-/// Controllers that are listed too, or whose Pods run to an end: of their Pods and ReplicaSets nothing more is to be known.
-const CONTROLLERS: [&str; 6] = ["StatefulSet", "Deployment", "DaemonSet", "ReplicaSet", "ReplicationController", "Job"];
+
+/// Whether a controller is listed too, or its Pods run to an end: of its Pods and ReplicaSets nothing more is to be known.
+fn is_usual_controller(name: &str) -> bool {
+    name == "Job" || (name != "Pod" && Kind::workloads().any(|kind| kind.name == name))
+}
 
 /// What is kept of an object of a list; nothing where no rule can ask for it.
 pub(super) fn choose(kind: &Kind, item: &str) -> Option<Value> {
@@ -52,7 +55,7 @@ fn choose_read(kind: &Kind, mut object: Value) -> Option<Value> {
 pub(super) fn choose_watched(kind: &Kind, object: &DynamicObject) -> Option<Arc<Value>> {
     let is_workload = matches!(kind.role, KindRole::Workload | KindRole::Controller);
     let mut owners = object.owner_references().iter().filter(|owner| owner.controller == Some(true));
-    if is_workload && owners.any(|owner| CONTROLLERS.contains(&owner.kind.as_str())) {
+    if is_workload && owners.any(|owner| is_usual_controller(&owner.kind)) {
         return None;
     }
     let mut object = choose_read(kind, to_json(object, &resource_in_table(kind)))?;
@@ -80,7 +83,7 @@ fn is_child(item: &str) -> bool {
         controller: bool,
     }
     let Ok(Item { metadata }) = serde_json::from_str(item) else { return false };
-    metadata.owners.iter().any(|owner| owner.controller && CONTROLLERS.contains(&owner.kind.as_str()))
+    metadata.owners.iter().any(|owner| owner.controller && is_usual_controller(&owner.kind))
 }
 
 /// Takes out what no rule reads and what makes up much of an object.

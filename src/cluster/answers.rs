@@ -5,12 +5,14 @@ use std::sync::Arc;
 
 use http_body_util::BodyExt as _;
 use hyper::StatusCode;
+use hyper::header::{ACCEPT, HeaderValue};
 use kube::Client;
 use kube::client::Body;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::api_error::ApiError;
 use super::fair_semaphore::{FairPermit, FairSemaphore};
+use super::paths::BuiltRequest;
 
 /// Look-ups that are answered at once, in all and for one namespace.
 const AT_ONCE: usize = 12;
@@ -62,10 +64,11 @@ impl Answers {
 
 impl AnswerReader<'_> {
     /// The text of an answer.
-    pub(super) async fn read(&mut self, path: &str, accept: &str) -> Result<Vec<u8>, AnswerError> {
-        let request = hyper::Request::get(path).header("accept", accept).body(Body::empty());
-        let request = request.map_err(|_| AnswerError::Other("a path that the API server would accept".to_owned()))?;
-        let answer = self.client.send(request).await.map_err(|error| unreachable(&error))?;
+    pub(super) async fn read(&mut self, request: BuiltRequest, accept: &'static str) -> Result<Vec<u8>, AnswerError> {
+        let mut request =
+            request.map_err(|_| AnswerError::Other("a path that the API server would accept".to_owned()))?;
+        request.headers_mut().insert(ACCEPT, HeaderValue::from_static(accept));
+        let answer = self.client.send(request.map(Body::from)).await.map_err(|error| unreachable(&error))?;
         match answer.status() {
             status if status.is_success() => {}
             StatusCode::NOT_FOUND => return Err(AnswerError::NotFound),

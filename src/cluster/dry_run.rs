@@ -1,14 +1,13 @@
 //! What an API server would answer to a patch: it goes through validation and all webhooks, and nothing is stored.
 
 use json_patch::PatchOperation;
+use kube::api::{Patch, PatchParams};
 use kube::core::response::{Status, StatusCause};
 
 use super::lists::{ClusterReader, innermost};
 use super::paths::{collection, is_name};
 use crate::kubernetes::{Kind, ObjectRef};
 
-/// Without this a patch would be stored.
-const DRY_RUN: &str = "dryRun=All";
 /// How an API server ends what it says of a field that can't be changed, behind the value.
 const IMMUTABLE: &str = "field is immutable";
 
@@ -36,11 +35,12 @@ impl ClusterReader {
     /// The words with which it is refused, or why nobody answered.
     pub async fn try_patch(&self, object: &ObjectRef, patch: &[PatchOperation]) -> Result<(), DryRunError> {
         let kind = Kind::of(object).filter(|_| is_name(&object.name));
-        let path = kind.and_then(|kind| collection(kind, &object.api_version, &object.namespace));
-        let path = path.ok_or_else(|| DryRunError::NotPatchable(object.clone()))?;
-        let request = hyper::Request::patch(format!("{path}/{}?{DRY_RUN}", object.name))
-            .header("content-type", "application/json-patch+json")
-            .body(serde_json::to_vec(patch).map_err(|error| DryRunError::Failed(error.to_string()))?);
+        let requests = kind.and_then(|kind| collection(kind, &object.api_version, &object.namespace));
+        let requests = requests.ok_or_else(|| DryRunError::NotPatchable(object.clone()))?;
+        // kube has its own version of json-patch, so the operations get there as JSON.
+        let patch = serde_json::to_value(patch).and_then(serde_json::from_value);
+        let patch = Patch::<()>::Json(patch.map_err(|error| DryRunError::Failed(error.to_string()))?);
+        let request = requests.patch(&object.name, &PatchParams::default().dry_run(), &patch);
         let answer = self.client.request_text(request.map_err(|error| DryRunError::Failed(error.to_string()))?);
         let answer = match self.timeout {
             Some(timeout) => tokio::time::timeout(timeout, answer).await.map_err(|_| DryRunError::Late)?,
@@ -107,7 +107,7 @@ mod tests {
     #[tokio::test]
     async fn every_patch_is_a_dry_run() {
         let service = tower::service_fn(|request: Request<Body>| {
-            assert_eq!(request.uri().query(), Some("dryRun=All"), "{}", request.uri());
+            assert_eq!(request.uri().query(), Some("&dryRun=All"), "{}", request.uri());
             assert_eq!(request.method(), "PATCH");
             std::future::ready(Response::builder().body(Body::from(json!({}).to_string().into_bytes())))
         });

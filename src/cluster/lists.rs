@@ -3,12 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hyper::header::{ACCEPT, HeaderValue};
 use kube::Client;
+use kube::api::GetParams;
 use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use super::paths::{collection, escaped, is_name};
+use super::paths::{BuiltRequest, collection, is_name, page_params};
 use crate::kubernetes::{Kind, Lookup, ObjectRef, Seen};
 
 /// What a page should hold, in bytes: small objects come in large pages, large ones in small pages.
@@ -91,9 +93,9 @@ impl ClusterReader {
     /// # Errors
     /// When it is not there, or can't be read.
     pub async fn get(&self, kind: &Kind, namespace: &str, name: &str) -> Result<Value, ReadError> {
-        let path =
+        let requests =
             collection(kind, kind.api_version, namespace).filter(|_| is_name(name)).ok_or(ReadError::NotFound)?;
-        let text = self.read(&format!("{path}/{name}")).await?;
+        let text = self.read(requests.get(name, &GetParams::default())).await?;
         serde_json::from_str(&text).map_err(|error| ReadError::Unreachable(error.to_string()))
     }
 
@@ -107,15 +109,11 @@ impl ClusterReader {
         scope: &ListScope,
         mut keep: impl FnMut(&str) -> Option<T>,
     ) -> Result<Vec<T>, ReadError> {
-        let path = collection(kind, kind.api_version, &scope.namespace).ok_or(ReadError::NotFound)?;
-        let selector = match scope.selector.as_str() {
-            "" => String::new(),
-            selector => format!("&labelSelector={}", escaped(selector)),
-        };
+        let requests = collection(kind, kind.api_version, &scope.namespace).ok_or(ReadError::NotFound)?;
         let mut restarts = 0;
         let (mut kept, mut token, mut limit) = (Vec::new(), String::new(), FIRST_PAGE);
         loop {
-            let text = match self.read(&format!("{path}?limit={limit}{selector}{token}")).await {
+            let text = match self.read(requests.list(&page_params(&scope.selector, limit, &token))).await {
                 Ok(text) => text,
                 Err(ReadError::Refused { code: 410, .. }) if restarts < MAX_RESTARTS => {
                     restarts += 1;
@@ -131,7 +129,7 @@ impl ClusterReader {
             if page.metadata.token.is_empty() {
                 return Ok(kept);
             }
-            token = format!("&continue={}", escaped(&page.metadata.token));
+            token = page.metadata.token;
             limit = (PAGE_BYTES * items.len().max(1) / text.len().max(1)).clamp(PAGES.0, PAGES.1);
         }
     }
@@ -156,9 +154,9 @@ impl ClusterReader {
         }
     }
 
-    async fn read(&self, path: &str) -> Result<String, ReadError> {
-        let request = hyper::Request::get(path).header("accept", "application/json").body(Vec::new());
-        let request = request.map_err(|error| ReadError::Unreachable(error.to_string()))?;
+    async fn read(&self, request: BuiltRequest) -> Result<String, ReadError> {
+        let mut request = request.map_err(|error| ReadError::Unreachable(error.to_string()))?;
+        request.headers_mut().insert(ACCEPT, HeaderValue::from_static("application/json"));
         let answer = self.client.request_text(request);
         let answer = match self.timeout {
             Some(timeout) => tokio::time::timeout(timeout, answer).await.map_err(|_| ReadError::Late(timeout))?,
@@ -258,11 +256,11 @@ mod tests {
         assert_eq!(names(&small).await.unwrap(), ["a-0", "a-1"]);
         assert_eq!(
             *asked.lock().unwrap(),
-            ["/api/v1/configmaps?limit=100", "/api/v1/configmaps?limit=1000&continue=more"]
+            ["/api/v1/configmaps?&limit=100", "/api/v1/configmaps?&limit=1000&continue=more"]
         );
         let (large, asked) = reader(|_, request| page(request, 1, 1 << 20, if request < 1 { "more" } else { "" }));
         names(&large).await.unwrap();
-        assert_eq!(asked.lock().unwrap()[1], "/api/v1/configmaps?limit=20&continue=more");
+        assert_eq!(asked.lock().unwrap()[1], "/api/v1/configmaps?&limit=20&continue=more");
     }
 
     /// A list may take longer than the API server remembers how it began.

@@ -1,21 +1,25 @@
 //! Paths of an API server. Names come from users' manifests, so only what can be a name gets into a path.
 
+use kube::Resource as _;
+use kube::api::{ApiResource, DynamicObject, ListParams};
+use kube::core::{GroupVersion, Request};
+
 use crate::kubernetes::Kind;
 
-/// The path of a kind, in any version of its group, in a namespace; without one, in all. Nothing for what is no name.
+/// A request as kube builds it.
+pub(super) type BuiltRequest = Result<hyper::Request<Vec<u8>>, kube::core::request::Error>;
+
+/// Requests for a kind, in any version of its group, in a namespace; without one, in all. Nothing for what is no name.
 /// (Secrets are not in the table of kinds, and so are never read.)
-pub(crate) fn collection(kind: &Kind, version: &str, namespace: &str) -> Option<String> {
+pub(crate) fn collection(kind: &Kind, version: &str, namespace: &str) -> Option<Request> {
     let is_version = version.split('/').count() <= 2 && version.split('/').all(is_name);
-    if !is_version {
+    let namespace = (!namespace.is_empty()).then_some(namespace);
+    if !is_version || !namespace.is_none_or(is_name) {
         return None;
     }
-    let root = if version.contains('/') { "apis" } else { "api" };
-    let plural = kind.plural;
-    match namespace {
-        "" => Some(format!("/{root}/{version}/{plural}")),
-        _ if is_name(namespace) => Some(format!("/{root}/{version}/namespaces/{namespace}/{plural}")),
-        _ => None,
-    }
+    let version: GroupVersion = version.parse().ok()?;
+    let resource = ApiResource::from_gvk_with_plural(&version.with_kind(kind.name), kind.plural);
+    Some(Request::new(DynamicObject::url_path(&resource, namespace)))
 }
 
 /// A DNS subdomain (RFC 1123), as names of objects are.
@@ -26,26 +30,25 @@ pub(crate) fn is_name(name: &str) -> bool {
     name.len() <= 253 && inner && outer(bytes.first()) && outer(bytes.last())
 }
 
-/// `&labelSelector=…`; nothing where a key or value can be no label.
+/// `key=value,…`; nothing where a key or value is not valid in a label.
 pub(crate) fn selector(labels: &[(String, String)]) -> Option<String> {
-    let pairs: Option<Vec<String>> = labels.iter().map(|(key, value)| escape_label(key, value)).collect();
-    Some(format!("&labelSelector={}", pairs?.join("%2C")))
-}
-
-/// `key=value` for a query; nothing where one of them can be no label.
-fn escape_label(key: &str, value: &str) -> Option<String> {
     let is_label = |text: &str| text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte));
-    (!key.is_empty() && is_label(key) && is_label(value)).then(|| escaped(&format!("{key}={value}")))
+    let mut pairs = Vec::new();
+    for (key, value) in labels {
+        if key.is_empty() || !is_label(key) || !is_label(value) {
+            return None;
+        }
+        pairs.push(format!("{key}={value}"));
+    }
+    Some(pairs.join(","))
 }
 
-/// Percent-encoded for a query.
-pub(crate) fn escaped(text: &str) -> String {
-    text.bytes().map(escape_byte).collect()
-}
-
-fn escape_byte(byte: u8) -> String {
-    match byte {
-        b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' => char::from(byte).to_string(),
-        _ => format!("%{byte:02X}"),
+/// One page of a list; an empty selector or token is left out. It names no `resourceVersion`, so it is a quorum read.
+pub(crate) fn page_params(selector: &str, limit: usize, token: &str) -> ListParams {
+    ListParams {
+        label_selector: (!selector.is_empty()).then(|| selector.to_owned()),
+        limit: u32::try_from(limit).ok(),
+        continue_token: (!token.is_empty()).then(|| token.to_owned()),
+        ..ListParams::default()
     }
 }

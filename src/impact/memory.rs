@@ -6,12 +6,9 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::change::Change;
-use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::{Counted, Pods, ResourceQuota, ScopeError, Scopes};
+use crate::kubernetes::{Kind, KindRole, ObjectRef};
 use crate::manifests::ManifestSet;
-
-/// Of what manifests add up to, where a quota does not say what it has given out.
-const COUNTED: [&str; 4] = ["StatefulSet", "Deployment", "DaemonSet", "Pod"];
 
 /// Memory in bytes, over all Pods.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -113,7 +110,9 @@ fn pods_by_namespace<'a>(
         let pods = workload.stored.map(|stored| Pods::read(stored, manifests));
         namespaces.entry(workload.object.namespace.clone()).or_default().redis.push(pods);
     }
-    for object in COUNTED.iter().flat_map(|kind| manifests.of_kind(kind)) {
+    // What manifests add up to counts where a quota does not say what it has given out.
+    let counted = Kind::workloads().filter(|kind| kind.role == KindRole::Workload);
+    for object in counted.flat_map(|kind| manifests.of_kind(kind.name)) {
         let name = ObjectRef::of(object);
         let is_child = object.pointer("/metadata/ownerReferences/0").is_some();
         if is_child || known.contains(&name) {

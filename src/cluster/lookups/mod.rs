@@ -11,11 +11,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use kube::Client;
+use kube::api::GetParams;
 use serde_json::Value;
 
 use super::answers::{AnswerError, Answers};
 use super::lists::{Page, item_of_list};
-use super::paths::{collection, escaped, is_name, selector};
+use super::paths::{collection, is_name, page_params, selector};
 use super::quota_watch::QuotaWatch;
 use crate::kubernetes::{Kind, Lookup, LookupFuture, Lookups, ObjectRef, Seen, may_concern_redis, tree_bytes};
 
@@ -88,15 +89,15 @@ impl ClusterLookups {
     }
 
     async fn get(&self, name: &ObjectRef) -> Objects {
-        let path = Kind::of(name).and_then(|kind| collection(kind, &name.api_version, &name.namespace));
-        let Some(path) = path else { return Seen::Unknown(format!("a look at {name}")) };
+        let requests = Kind::of(name).and_then(|kind| collection(kind, &name.api_version, &name.namespace));
+        let Some(requests) = requests else { return Seen::Unknown(format!("a look at {name}")) };
         if !is_name(&name.name) {
             return Seen::Unknown(format!("a {} with a name that the API server would accept", name.kind));
         }
         // Of a Pod nobody asks more than whose it is, and whether it stays.
         let accept = if name.kind == "Pod" { METADATA } else { WHOLE };
         let mut reading = self.answers.begin(&name.namespace).await;
-        let text = reading.read(&format!("{path}/{}", name.name), accept).await;
+        let text = reading.read(requests.get(&name.name, &GetParams::default()), accept).await;
         match text.and_then(|text| parse_object(&text)) {
             Ok(object) => Seen::Found(vec![Arc::new(named(object, &name.api_version, &name.kind))]),
             Err(AnswerError::NotFound) => Seen::Absent,
@@ -110,12 +111,12 @@ impl ClusterLookups {
     async fn list(&self, sought: &Sought, list: &List<'_>) -> Objects {
         let needs = sought.lookup.needs();
         let List { kind, namespace, selector, accept, .. } = list;
-        let Some(path) = collection(kind, kind.api_version, namespace) else { return Seen::Unknown(needs) };
+        let Some(requests) = collection(kind, kind.api_version, namespace) else { return Seen::Unknown(needs) };
         let mut reading = self.answers.begin(namespace).await;
         let (mut objects, mut room) = (Vec::new(), MAX_TREE_BYTES);
         let (mut page, mut token) = (list.page, String::new());
         for _ in 0..PAGES {
-            let text = match reading.read(&format!("{path}?limit={page}{selector}{token}"), accept).await {
+            let text = match reading.read(requests.list(&page_params(selector, page, &token)), accept).await {
                 Ok(text) => text,
                 Err(AnswerError::TooLarge) if page > 1 => {
                     page = (page / 10).max(1);
@@ -140,7 +141,7 @@ impl ClusterLookups {
             }
             let is_enough = list.page == PODS && !objects.is_empty();
             match answer.metadata.token.as_str() {
-                next if !next.is_empty() && !is_enough => token = format!("&continue={}", escaped(next)),
+                next if !next.is_empty() && !is_enough => next.clone_into(&mut token),
                 _ if objects.is_empty() => return Seen::Absent,
                 _ => return Seen::Found(objects),
             }
@@ -153,7 +154,7 @@ impl ClusterLookups {
 struct List<'a> {
     kind: &'static Kind,
     namespace: &'a str,
-    /// `&labelSelector=…`, or nothing.
+    /// A label selector; empty for all.
     selector: String,
     /// Items of a page, where these are no larger than one answer may be.
     page: usize,

@@ -59,7 +59,7 @@ async fn no_path_is_made_of_what_is_no_name() {
 async fn lists_any_kind_of_the_table_page_by_page_and_names_the_items() {
     for kind in Kind::all() {
         let root = if kind.group().is_empty() { "api" } else { "apis" };
-        let first = format!("/{root}/{}/namespaces/shop/{}?limit=500", kind.api_version, kind.plural);
+        let first = format!("/{root}/{}/namespaces/shop/{}?&limit=500", kind.api_version, kind.plural);
         let second = format!("{first}&continue=a%2Bb");
         let lookups = lookups(move |path| match path {
             path if path == first => {
@@ -110,7 +110,7 @@ async fn large_workloads_come_in_small_pages_and_too_many_of_them_not_at_all() {
 #[tokio::test]
 async fn of_pods_by_labels_the_first_page_is_enough() {
     let lookups = lookups(|path| match path {
-        "/api/v1/namespaces/shop/pods?limit=100&labelSelector=app%3Dredis" => {
+        "/api/v1/namespaces/shop/pods?&labelSelector=app%3Dredis&limit=100" => {
             (200, json!({"metadata": {"continue": "more"}, "items": [{"metadata": {"name": "r-0"}}]}))
         }
         _ => status(500),
@@ -141,7 +141,7 @@ async fn a_pod_is_found_by_its_name() {
 #[tokio::test]
 async fn a_forbidden_list_is_unknown() {
     let lookups = lookups(|path| match path {
-        "/apis/apps/v1/namespaces/shop/daemonsets?limit=500" => status(403),
+        "/apis/apps/v1/namespaces/shop/daemonsets?&limit=500" => status(403),
         _ => (200, json!({"items": []})),
     });
     for kind in Kind::with_template() {
