@@ -6,6 +6,7 @@
 //! speed, and its neighbours' noise, are in both.
 #![expect(clippy::unwrap_used, clippy::panic, clippy::panic_in_result_fn, reason = "a benchmark may end at an error")]
 
+use std::cell::Cell;
 use std::hint::black_box;
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -34,18 +35,19 @@ const BUDGET: Duration = Duration::from_secs(10);
 /// The row that is reviewed with many workloads around.
 const CROWDED: &str = "a ConfigMap beside 1,000 Redis workloads, /validate";
 
+/// Workloads that are created in turn: more than the model cache holds.
+const NEW_WORKLOADS: usize = 256;
+
 /// The words that a workload is looked into for.
 const WORDS: [(&str, &str); 3] = [("redis", "nginx"), ("sentinel", "companion"), ("6379", "8080")];
 
 fn main() -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build()?;
-    let release = release();
-    let (sets, surroundings): (Vec<Value>, Vec<Value>) =
-        release.into_iter().partition(|object| object["kind"] == "StatefulSet");
-    let set = &sets[0];
-    let surroundings: Vec<Arc<Value>> = surroundings.into_iter().map(Arc::new).collect();
-    let crowd = reviewer(crowd(set, &surroundings));
-    let reviewer = reviewer(surroundings.clone());
+    let (set, surroundings) = &read_release(include_str!("../tests/fixtures/releases/wrapped-sentinel.yaml"));
+    let plain = include_str!("check/redis.yaml").replace("NAMESPACE", "shop").replace("NAME", "plain");
+    let (plain, around_plain) = &read_release(&plain);
+    let crowd = reviewer(crowd(set, surroundings));
+    let reviewer = reviewer([surroundings.as_slice(), around_plain].concat());
     let fixed = fixed(&runtime, &reviewer, set);
     let strange = stranger(set);
     let client = json!({
@@ -71,8 +73,13 @@ fn main() -> io::Result<()> {
     let wanted = |name: &str| words.is_empty() || words.iter().any(|word| name.contains(word.as_str()));
     for (name, hook, body, part) in rows.into_iter().filter(|(name, ..)| wanted(name)) {
         let reviewer = if name == CROWDED { &crowd } else { &reviewer };
-        let row = Row { runtime: &runtime, reviewer, hook, body };
+        let row = Row { runtime: &runtime, reviewer, requests: vec![vec![(hook, body)]], next: Cell::new(0) };
         row.write(&mut output, name, part)?;
+    }
+    for (name, set) in [("a new Redis StatefulSet, both hooks", set), ("a new plain one, both hooks", plain)] {
+        if wanted(name) {
+            Row::of_creates(&runtime, &reviewer, set).write(&mut output, name, "JSONPatch")?;
+        }
     }
     Ok(())
 }
@@ -81,27 +88,37 @@ fn main() -> io::Result<()> {
 struct Row<'a> {
     runtime: &'a Runtime,
     reviewer: &'a Reviewer,
-    hook: Hook,
-    body: Vec<u8>,
+    /// The calls of each request. The requests are taken in turn.
+    requests: Vec<Vec<(Hook, Vec<u8>)>>,
+    next: Cell<usize>,
 }
 
-impl Row<'_> {
+impl<'a> Row<'a> {
+    /// Both calls of the create of a workload that was never read before.
+    fn of_creates(runtime: &'a Runtime, reviewer: &'a Reviewer, set: &Value) -> Self {
+        let mut calls = [(Hook::Mutate, set.clone()), (Hook::Validate, fixed(runtime, reviewer, set))];
+        let mut requests = vec![Vec::new(); NEW_WORKLOADS];
+        for (number, request) in requests.iter_mut().enumerate() {
+            for (hook, object) in &mut calls {
+                object["metadata"]["name"] = json!(format!("new-{number}"));
+                request.push((*hook, review("CREATE", object, None)));
+            }
+        }
+        Self { runtime, reviewer, requests, next: Cell::new(0) }
+    }
+
     /// Measures and writes; `part` is what the answer has to hold, lest an empty answer be measured.
     fn write(&self, output: &mut impl Write, name: &str, part: &str) -> io::Result<()> {
-        let answer = self.answer();
+        let answer = self.answer().concat();
         let answer = String::from_utf8_lossy(&answer);
         assert!(answer.contains(part), "{name}: {answer}");
         let [review, envelope, tree] =
-            fastest([&|| drop(black_box(self.answer())), &|| drop(black_box(self.floor(|_| ()))), &|| {
-                drop(black_box(
-                    self.floor(|request| drop(black_box((request.parse_object(), request.parse_old_object())))),
-                ));
-            }]);
+            fastest([&|| drop(black_box(self.answer())), &|| self.floor(|_| ()), &|| self.floor(build_trees)]);
         let micros = |duration: Duration| duration.as_secs_f64() * 1e6;
         writeln!(
             output,
             "| {name} | {} KB | **{:.1}** | {:.1} | {:.1} | {:.1} | {:.1} |",
-            self.body.len() / 1000,
+            self.requests[0].iter().map(|(_, body)| body.len()).sum::<usize>() / 1000,
             micros(review),
             micros(envelope),
             micros(tree),
@@ -110,14 +127,27 @@ impl Row<'_> {
         )
     }
 
-    fn answer(&self) -> Vec<u8> {
-        self.runtime.block_on(self.reviewer.answer(self.hook, black_box(&self.body), BUDGET)).unwrap()
+    fn answer(&self) -> Vec<Vec<u8>> {
+        let mut answers = Vec::new();
+        for (hook, body) in &self.requests[self.next.replace((self.next.get() + 1) % self.requests.len())] {
+            answers.push(self.runtime.block_on(self.reviewer.answer(*hook, black_box(body), BUDGET)).unwrap());
+        }
+        answers
     }
 
-    fn floor(&self, look: impl Fn(&AdmissionRequest<'_>)) -> Vec<u8> {
-        let request = AdmissionRequest::read(black_box(&self.body)).unwrap();
-        look(&request);
-        envelope::write_verdict(&request.uid, &Verdict::default()).unwrap()
+    fn floor(&self, look: fn(&AdmissionRequest<'_>)) {
+        for (_, body) in &self.requests[0] {
+            let request = AdmissionRequest::read(black_box(body)).unwrap();
+            look(&request);
+            black_box(envelope::write_verdict(&request.uid, &Verdict::default()).unwrap());
+        }
+    }
+}
+
+/// By `serde_json` alone, so that the floor does not move with our code.
+fn build_trees(request: &AdmissionRequest<'_>) {
+    for raw in [request.object, request.old_object].into_iter().flatten() {
+        black_box(serde_json::from_str::<Value>(raw.get()).unwrap());
     }
 }
 
@@ -145,12 +175,13 @@ fn fastest(works: [&dyn Fn(); 3]) -> [Duration; 3] {
     times.map(|times| times.into_iter().min().unwrap())
 }
 
-/// Our own release in the shape of a well-known chart.
-fn release() -> Vec<Value> {
+/// The StatefulSet of a release, and the objects around it.
+fn read_release(text: &str) -> (Value, Vec<Arc<Value>>) {
     let mut options = serde_saphyr::Options::default();
     options.legacy_octal_numbers = true;
-    let text = include_str!("../tests/fixtures/releases/wrapped-sentinel.yaml");
-    serde_saphyr::from_multiple_with_options(text, options).unwrap()
+    let mut objects: Vec<Value> = serde_saphyr::from_multiple_with_options(text, options).unwrap();
+    let set = objects.extract_if(.., |object| object["kind"] == "StatefulSet").next().unwrap();
+    (set, objects.into_iter().map(Arc::new).collect())
 }
 
 fn reviewer(objects: Vec<Arc<Value>>) -> Reviewer {
