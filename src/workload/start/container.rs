@@ -143,7 +143,7 @@ impl World for ContainerWorld<'_, '_> {
     fn locate(&self, path: &str) -> String {
         let path = normalise(path);
         match self.mounts.place_in_volume(&path) {
-            Some((mount, inner)) if !self.mounts.is_of_object(mount) => format!("{}:{inner}", text(mount, "/name")),
+            Some((mount, inner)) if !self.mounts.is_of_object(mount) => [text(mount, "/name"), ":", &inner].concat(),
             _ => path.into_owned(),
         }
     }

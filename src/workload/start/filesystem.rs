@@ -78,7 +78,7 @@ impl<'a> Mounts<'a> {
         let inner = match (sub_path.as_deref()?, rest) {
             ("", rest) => rest.to_owned(),
             (sub_path, "") => sub_path.to_owned(),
-            (sub_path, rest) => format!("{sub_path}/{rest}"),
+            (sub_path, rest) => [sub_path, "/", rest].concat(),
         };
         Some((mount, inner))
     }

@@ -35,26 +35,17 @@ impl Parser<'_> {
         if !self.reader.peek().is_some_and(begins_name) {
             return name;
         }
-        while let Some(character) = self.reader.peek().filter(|character| is_of_name(*character)) {
-            name.push(character);
-            self.reader.next();
+        while self.reader.peek().is_some_and(is_of_name) {
+            name.push_str(self.reader.take_ascii(is_of_name));
         }
         name
     }
 
     /// The reserved word that comes next. Where no command can begin it is a plain word.
     pub(super) fn reserved(&self) -> Option<&'static str> {
-        let mut word = String::new();
-        for character in self.reader.ahead() {
-            if ends_word(character) {
-                break;
-            }
-            if word.len() > "function".len() {
-                return None;
-            }
-            word.push(character);
-        }
-        RESERVED.into_iter().find(|reserved| *reserved == word)
+        let first = self.reader.look(0)?;
+        let mut candidates = RESERVED.into_iter().filter(|word| word.starts_with([first]));
+        candidates.find(|word| self.reader.is_at(word) && self.reader.look(word.len()).is_none_or(ends_word))
     }
 
     /// Passes over this reserved word, if it comes next.

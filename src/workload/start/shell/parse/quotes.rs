@@ -1,6 +1,7 @@
 //! Quotes and backslashes, and what is no quote: the pieces of which words are made.
 
-use super::parts::{push_bare, push_quoted};
+use super::name::is_of_name;
+use super::parts::push_quoted;
 use super::{Parser, Result, SyntaxError};
 use crate::workload::start::shell::syntax::Part;
 
@@ -72,7 +73,8 @@ impl Quoting {
 }
 
 impl Parser<'_> {
-    /// Reads a quoted text, an expansion or one character. The caller has seen that there is one and that it ends nothing.
+    /// Reads a quoted text, an expansion, letters and digits, or one other character.
+    /// The caller has seen that there is one and that it ends nothing.
     pub(super) fn piece(&mut self, quoting: Quoting, parts: &mut Vec<Part>) -> Result<()> {
         let Some(next) = self.reader.peek() else {
             return Ok(());
@@ -90,6 +92,10 @@ impl Parser<'_> {
             }
             '$' => self.dollar(quoting, parts),
             '`' => self.backquotes(quoting, parts),
+            _ if is_of_name(next) => {
+                push_text(quoting, parts, self.reader.take_ascii(is_of_name));
+                Ok(())
+            }
             _ => {
                 self.reader.next();
                 push(quoting, parts, next);
@@ -154,9 +160,13 @@ impl Parser<'_> {
 
 /// Appends a character as what it is under the rules.
 pub(super) fn push(quoting: Quoting, parts: &mut Vec<Part>, character: char) {
-    if quoting.is_bare() {
-        push_bare(parts, character);
-    } else {
-        push_quoted(parts, character);
+    push_text(quoting, parts, character.encode_utf8(&mut [0; 4]));
+}
+
+fn push_text(quoting: Quoting, parts: &mut Vec<Part>, more: &str) {
+    match (parts.last_mut(), quoting.is_bare()) {
+        (Some(Part::Bare(text)), true) | (Some(Part::Quoted(text)), false) => text.push_str(more),
+        (_, true) => parts.push(Part::Bare(more.to_owned())),
+        (_, false) => parts.push(Part::Quoted(more.to_owned())),
     }
 }

@@ -74,6 +74,14 @@ impl<'a> Reader<'a> {
         Some(next)
     }
 
+    /// Passes over the ASCII characters of which `is_wanted` holds, up to a line continuation.
+    pub(super) fn take_ascii(&mut self, is_wanted: impl Fn(char) -> bool) -> &'a str {
+        let start = self.at;
+        let bytes = self.rest().bytes();
+        self.at += bytes.take_while(|byte| byte.is_ascii() && *byte != b'\\' && is_wanted(char::from(*byte))).count();
+        self.since(start)
+    }
+
     /// The characters from here on, without line continuations.
     pub(super) fn ahead(&self) -> Ahead<'a> {
         Ahead { rest: self.rest() }

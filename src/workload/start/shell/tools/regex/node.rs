@@ -70,6 +70,8 @@ impl Set {
         match self.ranges.as_slice() {
             [] => pattern.push_str("(?s:.)"),
             [(first, last)] if first == last && !first.is_ascii() => pattern.push(*first),
+            // The crate compiles a literal several times sooner than a class.
+            [(first, last)] if first == last && first.is_alphanumeric() && !self.is_negated => pattern.push(*first),
             ranges => {
                 pattern.push_str(if self.is_negated { "[^" } else { "[" });
                 for (first, last) in ranges {
