@@ -16,6 +16,7 @@ use serde_json::value::RawValue;
 use super::envelope_error::EnvelopeError;
 use super::unquoted;
 use crate::engine::Verdict;
+use crate::kubernetes::parse_object;
 
 const API_VERSION: &str = "admission.k8s.io/v1";
 const KIND: &str = "AdmissionReview";
@@ -171,7 +172,7 @@ impl<'a> AdmissionRequest<'a> {
 
 fn parse_tree(field: &'static str, raw: Option<&RawValue>) -> Result<Option<Value>, EnvelopeError> {
     let Some(raw) = raw else { return Ok(None) };
-    serde_json::from_str(raw.get()).map(Some).map_err(|error| EnvelopeError::BadObject { field, error })
+    parse_object(raw.get()).map(Some).map_err(|error| EnvelopeError::BadObject { field, error })
 }
 
 /// An answer as the API server reads it.

@@ -11,7 +11,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::paths::{BuiltRequest, collection, is_name, page_params};
-use crate::kubernetes::{Kind, Lookup, ObjectRef, Seen};
+use crate::kubernetes::{Kind, Lookup, ObjectRef, Seen, parse_object};
 
 /// What a page should hold, in bytes: small objects come in large pages, large ones in small pages.
 const PAGE_BYTES: usize = 1 << 20;
@@ -186,7 +186,7 @@ pub(super) fn innermost(error: &dyn std::error::Error) -> String {
 /// An object of a list, with the version and kind that its list names for all; nothing where the text is none.
 #[must_use]
 pub fn item_of_list(kind: &Kind, item: &str) -> Option<Value> {
-    let mut object: Value = serde_json::from_str(item).ok()?;
+    let mut object = parse_object(item).ok()?;
     let fields = object.as_object_mut()?;
     fields.insert("apiVersion".to_owned(), kind.api_version.into());
     fields.insert("kind".to_owned(), kind.name.into());

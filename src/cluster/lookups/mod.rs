@@ -18,7 +18,7 @@ use super::answers::{AnswerError, Answers};
 use super::lists::{Page, item_of_list};
 use super::paths::{collection, is_name, page_params, selector};
 use super::quota_watch::QuotaWatch;
-use crate::kubernetes::{Kind, Lookup, LookupFuture, Lookups, ObjectRef, Seen, may_concern_redis, tree_bytes};
+use crate::kubernetes::{self, Kind, Lookup, LookupFuture, Lookups, ObjectRef, Seen, may_concern_redis, tree_bytes};
 
 /// Items per page of a list: what the API server's own clients ask for.
 const PAGE: usize = 500;
@@ -137,7 +137,7 @@ impl ClusterLookups {
                     return Seen::Unknown(format!("{needs}: they are too large"));
                 };
                 room = left;
-                objects.extend(item_of_list(kind, item).map(without_managers).map(Arc::new));
+                objects.extend(item_of_list(kind, item).map(Arc::new));
             }
             let is_enough = list.page == PODS && !objects.is_empty();
             match answer.metadata.token.as_str() {
@@ -167,7 +167,7 @@ fn parse_object(text: &[u8]) -> Result<Value, AnswerError> {
     if tree_bytes(text) > MAX_TREE_BYTES {
         return Err(AnswerError::TooLarge);
     }
-    serde_json::from_str(text).map_err(|_| no_json())
+    kubernetes::parse_object(text).map_err(|_| no_json())
 }
 
 fn no_json() -> AnswerError {
@@ -256,14 +256,6 @@ fn named(mut object: Value, version: &str, kind: &str) -> Value {
     if let Some(fields) = object.as_object_mut() {
         fields.insert("apiVersion".to_owned(), version.into());
         fields.insert("kind".to_owned(), kind.into());
-    }
-    without_managers(object)
-}
-
-/// Who wrote which field makes up half of an object, and nobody asks for it.
-fn without_managers(mut object: Value) -> Value {
-    if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
-        metadata.shift_remove("managedFields");
     }
     object
 }

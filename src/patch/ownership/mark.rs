@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
-use crate::kubernetes::{Pointer, Quantity, json, tree_bytes};
+use crate::kubernetes::{Pointer, Quantity, json, parse_object, tree_bytes};
 use crate::patch::edit;
 use crate::rules::maxmemory::size;
 use crate::rules::{Derived, OwnedValue, OwnedValues};
@@ -135,7 +135,7 @@ fn read_members(object: &Value) -> Option<Map<String, Value>> {
     if text.len() > MAX_TREE_BYTES / 4 || tree_bytes(text) > MAX_TREE_BYTES {
         return None;
     }
-    let mut members: Map<String, Value> = serde_json::from_str(text).ok()?;
+    let Value::Object(mut members) = parse_object(text).ok()? else { return None };
     (members.shift_remove("v")?.as_u64() == Some(VERSION)).then_some(members)
 }
 

@@ -1,0 +1,135 @@
+//! JSON texts into trees that take little time and memory: each map and list is allocated once, at its final size.
+
+use std::fmt;
+
+use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
+use serde_json::Value;
+
+/// `serde_json` parses the string under this key as JSON, which no estimate of a tree's size foresees. No object has such a field.
+const RAW_VALUE_KEY: &str = "$serde_json::private::RawValue";
+
+/// The tree of a Kubernetes object, without `metadata.managedFields`: they are half of an object, and nothing here reads or
+/// patches them.
+///
+/// # Errors
+/// When the text is not JSON, or is nested deeper than 128.
+pub(crate) fn parse_object(text: &str) -> serde_json::Result<Value> {
+    let mut deserializer = serde_json::Deserializer::from_str(text);
+    let mut pending = Pending { members: Vec::with_capacity(64), items: Vec::with_capacity(16) };
+    let tree = TreeSeed { pending: &mut pending, depth: Depth::Root }.deserialize(&mut deserializer)?;
+    deserializer.end()?;
+    Ok(tree)
+}
+
+/// The contents of the maps and lists that are still open, the innermost last.
+struct Pending {
+    members: Vec<(String, Value)>,
+    items: Vec<Value>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Depth {
+    Root,
+    Metadata,
+    Other,
+}
+
+/// Reads one value.
+struct TreeSeed<'a> {
+    pending: &'a mut Pending,
+    depth: Depth,
+}
+
+impl<'de> DeserializeSeed<'de> for TreeSeed<'_> {
+    type Value = Value;
+
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Value, D::Error> {
+        deserializer.deserialize_any(self)
+    }
+}
+
+impl<'de> Visitor<'de> for TreeSeed<'_> {
+    type Value = Value;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter) -> fmt::Result {
+        formatter.write_str("a JSON value")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Value, A::Error> {
+        let start = self.pending.members.len();
+        while let Some(key) = map.next_key::<String>()? {
+            if key == RAW_VALUE_KEY || (self.depth == Depth::Metadata && key == "managedFields") {
+                map.next_value::<IgnoredAny>()?;
+                continue;
+            }
+            let depth = if self.depth == Depth::Root && key == "metadata" { Depth::Metadata } else { Depth::Other };
+            let value = map.next_value_seed(TreeSeed { pending: self.pending, depth })?;
+            self.pending.members.push((key, value));
+        }
+        Ok(Value::Object(self.pending.members.drain(start..).collect()))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Value, A::Error> {
+        let start = self.pending.items.len();
+        while let Some(item) = list.next_element_seed(TreeSeed { pending: self.pending, depth: Depth::Other })? {
+            self.pending.items.push(item);
+        }
+        Ok(Value::Array(self.pending.items.split_off(start)))
+    }
+
+    fn visit_unit<E>(self) -> Result<Value, E> {
+        Ok(Value::Null)
+    }
+
+    fn visit_bool<E>(self, value: bool) -> Result<Value, E> {
+        Ok(value.into())
+    }
+
+    fn visit_i64<E>(self, value: i64) -> Result<Value, E> {
+        Ok(value.into())
+    }
+
+    fn visit_u64<E>(self, value: u64) -> Result<Value, E> {
+        Ok(value.into())
+    }
+
+    fn visit_f64<E>(self, value: f64) -> Result<Value, E> {
+        Ok(value.into())
+    }
+
+    fn visit_str<E>(self, value: &str) -> Result<Value, E> {
+        Ok(value.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn texts_are_read_and_refused_as_serde_json_does() {
+        let deep = "[".repeat(200) + &"]".repeat(200);
+        let mixed = r#"{"b":[1,-2,0.5,[null,{}],true],"a":{"x":"\u00e9\n","y":[],"x":2},"c":18446744073709551615}"#;
+        for text in [mixed, "[]", "7", "", "{} {}", r#"{"a":}"#, r#""\ud800""#, "1e999", &deep] {
+            assert_eq!(format!("{:?}", parse_object(text)), format!("{:?}", serde_json::from_str::<Value>(text)));
+        }
+    }
+
+    #[test]
+    fn only_the_managed_fields_of_the_object_itself_are_left_out() {
+        let inner = json!({"managedFields": 1, "metadata": {"managedFields": 2}});
+        let mut object = json!({"metadata": {"labels": inner}, "data": inner, "managedFields": [inner]});
+        let expected = object.clone();
+        object["metadata"]["managedFields"] = json!([{"manager": "helm"}]);
+        assert_eq!(parse_object(&object.to_string()).unwrap(), expected);
+    }
+
+    #[test]
+    fn a_string_never_becomes_a_tree() {
+        let text = json!({"data": {RAW_VALUE_KEY: "[0,0]"}}).to_string();
+        assert_eq!(serde_json::from_str::<Value>(&text).unwrap(), json!({"data": [0, 0]}));
+        assert_eq!(parse_object(&text).unwrap(), json!({"data": {}}));
+    }
+}
