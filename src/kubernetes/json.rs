@@ -57,6 +57,7 @@ pub fn get<'a>(map: &'a Map<String, Value>, key: &str) -> Option<&'a Value> {
 #[must_use]
 pub fn equal(one: &Value, other: &Value) -> bool {
     match (one, other) {
+        _ if std::ptr::eq(one, other) => true,
         (Value::Object(one), Value::Object(other)) => {
             one.len() == other.len()
                 && pairs(one, other).all(|(_, value, other)| other.is_some_and(|other| equal(value, other)))

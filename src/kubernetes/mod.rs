@@ -38,7 +38,7 @@ pub(crate) use self::owner::{controller, is_custom, is_made_from_another};
 pub(crate) use self::parse::parse_object;
 pub(crate) use self::printable::{is_unprintable, printable, printable_lines};
 pub use self::quantity::Quantity;
-pub(crate) use self::recorder::Recorder;
+pub(crate) use self::recorder::{Recorder, Recording};
 pub(crate) use self::redis_words::may_concern_redis;
 pub(crate) use self::selector::selects;
 pub use self::snapshot::Snapshot;

@@ -3,29 +3,26 @@
 use serde_json::Value;
 
 use super::ownership::mark::Key;
-use crate::kubernetes::{Pointer, json};
+use crate::kubernetes::{Pointer, json, list, member, text};
 
 /// Where the Pod template of an object is: `/spec/template`, or the root for a bare Pod.
 #[must_use]
 pub(crate) fn template(object: &Value) -> Pointer {
-    if object.get("kind").and_then(Value::as_str) == Some("Pod") {
-        Pointer::root()
-    } else {
-        Pointer::new("/spec/template")
-    }
+    if text(object, "/kind") == "Pod" { Pointer::root() } else { Pointer::new("/spec/template") }
 }
 
 /// Where the container of this name is, native sidecars included.
 #[must_use]
 pub(crate) fn container(object: &Value, name: &str) -> Option<Pointer> {
     let template = template(object);
-    ["spec/containers", "spec/initContainers"].iter().find_map(|list| {
-        let at = template.join(list);
-        let containers = at.find(object)?.as_array()?;
-        let index =
-            containers.iter().position(|container| container.get("name").and_then(Value::as_str) == Some(name))?;
-        Some(at.key(index))
-    })
+    let pod = template.find(object)?;
+    for field in ["/spec/containers", "/spec/initContainers"] {
+        let mut names = list(pod, field).iter().map(|container| member(container, "name").and_then(Value::as_str));
+        if let Some(index) = names.position(|found| found == Some(name)) {
+            return Some(template.join(field).key(index));
+        }
+    }
+    None
 }
 
 /// Whether the container of this name has the same `command`, `args` and image in two objects, unset and empty alike, whatever

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::fact::Fact;
 use super::needs::Needs;
 use super::start::pod::Pod;
-use crate::kubernetes::{Kind, Lookup, ObjectRef, Seen, json, selects};
+use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen, json, selects};
 
 /// The version that ended with Kubernetes 1.25 (kubernetes.io, "Deprecated API Migration Guide").
 const FORMER: &str = "policy/v1beta1";

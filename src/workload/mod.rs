@@ -3,6 +3,7 @@
 //! [`Workload::read`] is the entry. It reads JSON trees, trusts no shape and never fails: what is absurd counts as unset,
 //! what can't be seen is unknown and says what it needs. No rule lives here.
 
+mod cached_model;
 mod config;
 mod delivery;
 mod detect;
@@ -34,7 +35,7 @@ mod refresh;
 mod resources;
 mod role;
 mod start;
-mod starts;
+mod startups;
 mod storage;
 mod surroundings;
 mod topology;

@@ -1,4 +1,4 @@
-//! Models that were read before, each with all that it was read from: for as long as that is the same, so is the model.
+//! Models that were read before, by the names of their objects.
 //!
 //! A review reads the same workload again and again: before and after its look-ups, with its fixes, at the other hook, and
 //! the next time that somebody applies it.
@@ -8,19 +8,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use serde_json::Value;
 
-use super::model_diff::{Likeness, compare};
-use super::reading::{Reading, Source};
-use super::starts::{Answer, Starts, is_answered_so};
-use crate::kubernetes::{Inventory, ObjectRef, Seen, json};
+use super::cached_model::CachedModel;
+use super::reading::Reading;
+use crate::kubernetes::{Inventory, ObjectRef};
 
 /// Bytes of what is kept, all together.
 const MAX_BYTES: usize = 8 << 20;
-/// Bytes that one model may have been read from: larger ones are rare, and would drive out all others.
-const MAX_MODEL_BYTES: usize = 256 << 10;
 /// Models that are kept of one object: as it was and as it is sent, before and after its look-ups, with and without fixes.
 const MAX_OF_OBJECT: usize = 8;
-/// A model holds what it was read from in its own words, and its copy of the object.
-const SHARE_OF_MODEL: usize = 2;
 
 /// The models that were read last, bounded in memory.
 #[derive(Debug, Default)]
@@ -39,63 +34,26 @@ struct Known {
 /// The models of one object, the last one first.
 #[derive(Debug, Default)]
 struct OfObject {
-    models: Vec<Arc<KnownModel>>,
+    models: Vec<Arc<CachedModel>>,
     used: u64,
 }
 
-/// A model with all that it was read from.
-#[derive(Debug)]
-struct KnownModel {
-    /// Shared by its models before and after look-ups.
-    object: Arc<Value>,
-    answers: Vec<Answer>,
-    reading: Reading,
-    starts: Option<Arc<Starts>>,
-    bytes: usize,
-}
-
 impl ModelCache {
-    /// What reading an object comes to, if that is known.
+    /// What reading an object comes to, where a cached model holds for it.
     pub(super) fn recall(&self, object: &Value, inventory: &dyn Inventory) -> Option<Reading> {
         let models = self.lock().models_of(&ObjectRef::of(object));
-        models.iter().find_map(|known| known.recall(object, inventory))
+        models.iter().find_map(|model| model.recall(object, inventory))
     }
 
-    /// How the containers of an object start, if that is known.
-    pub(super) fn recall_starts(&self, object: &Value, inventory: &dyn Inventory) -> Option<Arc<Starts>> {
-        let models = self.lock().models_of(&ObjectRef::of(object));
-        models.iter().find_map(|known| {
-            let starts = known.starts.as_ref()?;
-            starts.hold_for((&known.object, object), inventory).then(|| Arc::clone(starts))
-        })
-    }
-
-    /// Keeps what reading an object came to, and what it was read from.
-    pub(super) fn keep(&self, object: &Value, (source, inventory): (Source, &dyn Inventory), reading: &Reading) {
-        let mut left = MAX_MODEL_BYTES;
-        let mut answers = Vec::with_capacity(source.asked.len());
-        for lookup in source.asked {
-            let seen = inventory.answer(&lookup);
-            let objects = if let Seen::Found(objects) = &seen { objects.as_slice() } else { &[] };
-            let Some(before) = left.checked_sub(lookup.size()) else { return };
-            let Some(after) = objects.iter().try_fold(before, |left, object| json::left_after(object, left)) else {
-                return;
-            };
-            left = after;
-            answers.push((lookup, seen));
-        }
-        let Some(left) = json::left_after(object, left) else { return };
-        let starts = source.starts.filter(|starts| starts.bytes <= left);
-        let model_bytes = if let Reading::Workload(workload) = reading { workload.size() } else { 0 };
-        let bytes = (MAX_MODEL_BYTES - left) * SHARE_OF_MODEL
-            + source.config_bytes.max(model_bytes)
-            + starts.as_ref().map_or(0, |starts| starts.bytes);
+    /// Reads an object, and caches its model.
+    pub(super) fn read(&self, object: &Arc<Value>, inventory: &dyn Inventory) -> Reading {
         let name = ObjectRef::of(object);
-        let models = self.lock().models_of(&name);
-        let same = models.first().filter(|last| json::equal(&last.object, object));
-        let object = same.map_or_else(|| Arc::new(object.clone()), |last| Arc::clone(&last.object));
-        let known = KnownModel { object, answers, reading: reading.clone(), starts, bytes };
-        self.lock().insert(name, known);
+        let earlier = self.lock().models_of(&name);
+        let (reading, model) = CachedModel::read(object, inventory, &earlier);
+        if let Some(model) = model {
+            self.lock().insert(name, model);
+        }
+        reading
     }
 
     fn lock(&self) -> MutexGuard<'_, Known> {
@@ -104,7 +62,7 @@ impl ModelCache {
 }
 
 impl Known {
-    fn models_of(&mut self, name: &ObjectRef) -> Vec<Arc<KnownModel>> {
+    fn models_of(&mut self, name: &ObjectRef) -> Vec<Arc<CachedModel>> {
         self.clock += 1;
         let Some(found) = self.objects.get_mut(name) else { return Vec::new() };
         found.used = self.clock;
@@ -112,7 +70,7 @@ impl Known {
     }
 
     /// Adds a model; the objects that nobody asked for the longest make room.
-    fn insert(&mut self, name: ObjectRef, model: KnownModel) {
+    fn insert(&mut self, name: ObjectRef, model: CachedModel) {
         self.bytes += model.bytes;
         self.clock += 1;
         let found = self.objects.entry(name).or_default();
@@ -129,24 +87,6 @@ impl Known {
     }
 }
 
-impl KnownModel {
-    /// The reading of an object that differs from this one in nothing that was read, or only in amounts.
-    fn recall(&self, object: &Value, inventory: &dyn Inventory) -> Option<Reading> {
-        let likeness = compare(&self.object, object);
-        if likeness == Likeness::Other || !self.answers.iter().all(|answer| is_answered_so(answer, inventory)) {
-            return None;
-        }
-        match (&self.reading, likeness) {
-            (reading, Likeness::Same) => Some(reading.clone()),
-            (Reading::Workload(workload), _) => {
-                let mut workload = workload.clone();
-                workload.renew(object).then_some(Reading::Workload(workload))
-            }
-            (Reading::NotRedis | Reading::Undecided(_), _) => None,
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -156,8 +96,8 @@ mod tests {
     use crate::kubernetes::Snapshot;
     use crate::workload::Surroundings;
 
-    fn set(name: &str, limit: &str) -> Value {
-        json!({
+    fn set(name: &str, limit: &str) -> Arc<Value> {
+        Arc::new(json!({
             "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": name, "namespace": "a"},
             "spec": {"replicas": 1, "template": {"spec": {
                 "containers": [{
@@ -167,7 +107,7 @@ mod tests {
                 }],
                 "volumes": [{"name": "config", "configMap": {"name": "config"}}],
             }}},
-        })
+        }))
     }
 
     fn with_config(text: &str) -> Snapshot {
@@ -189,7 +129,7 @@ mod tests {
         assert!(known.recall(&object, &with_config("maxmemory 1mb")).is_some());
         assert!(known.recall(&set("a", "2Gi"), &config).is_some());
         let mut scaled = object.clone();
-        scaled["spec"]["replicas"] = json!(2);
+        Arc::make_mut(&mut scaled)["spec"]["replicas"] = json!(2);
         for (object, inventory) in [
             (&scaled, &config),
             (&set("b", "1Gi"), &config),
@@ -242,7 +182,10 @@ mod tests {
     #[test]
     fn containers_count_however_little_is_written_of_them() {
         let (known, mut object) = (ModelCache::default(), set("a", "1Gi"));
-        object["spec"]["template"]["spec"]["containers"].as_array_mut().unwrap().resize(250, json!({}));
+        Arc::make_mut(&mut object)["spec"]["template"]["spec"]["containers"]
+            .as_array_mut()
+            .unwrap()
+            .resize(250, json!({}));
         let _ = Surroundings::new(&Snapshot::new(), &known).read(&object);
         assert!(known.lock().bytes > 250 * size_of::<crate::workload::Container>(), "{}", known.lock().bytes);
     }

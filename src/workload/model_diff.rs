@@ -23,6 +23,9 @@ pub(super) enum Likeness {
 
 /// In what two versions of an object differ.
 pub(super) fn compare(before: &Value, after: &Value) -> Likeness {
+    if std::ptr::eq(before, after) {
+        return Likeness::Same;
+    }
     compare_at(if text(after, "/kind") == "Pod" { Level::Pod } else { Level::Object }, before, after)
 }
 

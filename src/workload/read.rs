@@ -1,6 +1,5 @@
 //! From an object to the model: how each container starts, its role and configuration, then what they make together.
 
-use std::cell::RefCell;
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -10,8 +9,7 @@ use super::delivery::{delivery, hands_on_args};
 use super::detect::{detect_role, needs_of_role};
 use super::disruption::read_disruption_budgets;
 use super::fact::Fact;
-use super::flavours::{Flavour, Flavours};
-use super::long_names::has_long_name;
+use super::flavours::Flavour;
 use super::model::{Container, Delivery, Workload};
 use super::needs::Needs;
 use super::network::read_governing_service;
@@ -20,25 +18,18 @@ use super::placeholder::is_to_be_filled_in;
 use super::pod_memory::share_pod_limit;
 use super::probes::{Probes, read_probes};
 use super::read_requests::find_read_requests;
-use super::reading::{Reading, Source};
+use super::reading::Reading;
 use super::resources::{read_memory, read_pod_memory};
 use super::role::Role;
 use super::start::Startup;
 use super::start::pod::Pod;
-use super::start::prepared::Prepared;
-use super::starts::Starts;
+use super::startups::follow_startups;
 use super::storage::read::read_storage;
 use super::topology::read::{read_sentinels, read_server_topology};
 use super::topology::{Sentinels, Strategy, Topology};
 use super::unknown::unknown_facts;
-use crate::budget::Meter;
-use crate::kubernetes::{
-    Inventory, Kind, KindRole, Lookup, ObjectRef, Pointer, Recorder, Seen, is_made_from_another, json, list, plain,
-    text,
-};
+use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Recorder, Seen, json, plain, text};
 
-/// Containers that are read of an object: no Pod of that size ever ran.
-const MAX_CONTAINERS: usize = 256;
 /// Servers and Sentinels that are judged of one Pod. Rules, fixes and messages work for each, and no budget counts that.
 const MAX_REDIS_CONTAINERS: usize = 16;
 
@@ -50,7 +41,7 @@ impl Workload {
     /// it yet the fact is unknown, and a second reading with a fuller inventory tells more.
     #[must_use]
     pub fn read(object: &Value, inventory: &dyn Inventory) -> Option<Self> {
-        Reading::of_object(object, inventory).workload()
+        Reading::of_object(object, inventory).workload().map(Arc::unwrap_or_clone)
     }
 }
 
@@ -58,62 +49,9 @@ impl Reading {
     /// Reads a StatefulSet, Deployment, DaemonSet or Pod; see [`Workload::read`].
     #[must_use]
     pub fn of_object(object: &Value, inventory: &dyn Inventory) -> Self {
-        Self::with_source(object, inventory, None).0
-    }
-
-    /// The same, with what it was read from. `starts` is how its containers start, where that is known.
-    pub(super) fn with_source(
-        object: &Value,
-        inventory: &dyn Inventory,
-        starts: Option<Arc<Starts>>,
-    ) -> (Self, Source) {
-        let asked = Recorder::new(inventory);
-        let mut source = Source { starts, ..Source::default() };
-        let reading = Self::read(object, &asked, &mut source);
-        (reading, Source { asked: asked.into_references(), ..source })
-    }
-
-    fn read(object: &Value, inventory: &Recorder, source: &mut Source) -> Self {
-        let name = ObjectRef::of(object);
-        let Some(kind) = Kind::of(&name) else { return Self::NotRedis };
-        if kind.role == KindRole::Controller && is_made_from_another(object) {
-            return Self::NotRedis; // The workload behind it says all.
-        }
-        let Some(template_at) = kind.template.map(Pointer::new) else { return Self::NotRedis };
-        let Some(template) = template_at.find(object) else { return Self::NotRedis };
         let recorder = Recorder::new(inventory);
-        let pod = Pod {
-            object,
-            namespace: text(object, "/metadata/namespace"),
-            template,
-            template_at,
-            volumes: Pod::volumes_of(template),
-            claim_templates: Pod::claim_templates_of(object),
-            inventory: &recorder,
-            beside: inventory,
-            meter: Meter::new(inventory.budget()),
-            texts: RefCell::default(),
-        };
-        let startups = if let Some(known) = &source.starts {
-            known.ask_again(inventory, &recorder);
-            start_again(&pod, known)
-        } else {
-            let followed = follow_starts(&pod);
-            source.starts = Some(Arc::new(Starts::keep(&followed, pod.meter.balance(), (inventory, &recorder))));
-            followed
-        };
-        let room = pod.meter.room();
-        let reading = read_workload(&pod, name, startups);
-        source.config_bytes = room.saturating_sub(pod.meter.room());
-        let references = recorder.into_references();
-        match reading {
-            Self::Workload(mut workload) => {
-                workload.references = references;
-                Self::Workload(workload)
-            }
-            Self::NotRedis => Self::NotRedis,
-            Self::Undecided(_) => Self::Undecided(references),
-        }
+        let Some(pod) = Pod::of_workload(object, &recorder) else { return Self::NotRedis };
+        read_workload(&pod, follow_startups(&pod))
     }
 }
 
@@ -125,27 +63,9 @@ struct StartedContainer<'a> {
     read: Option<Read>,
 }
 
-/// Follows the starts of the containers.
-fn follow_starts<'a>(pod: &'a Pod<'a>) -> Vec<Startup<'a>> {
-    if has_long_name(pod.template) {
-        pod.meter.give_up();
-    }
-    let prepared = Prepared::of_pod(pod, &Flavours);
-    let declared = declared_containers(pod).into_iter().take(MAX_CONTAINERS);
-    declared.map(|container| Startup::follow(pod, container, &prepared)).collect()
-}
-
-/// The same starts, known from another reading.
-fn start_again<'a>(pod: &'a Pod<'a>, known: &Starts) -> Vec<Startup<'a>> {
-    let declared = declared_containers(pod).into_iter().zip(&known.processes);
-    let starts = declared.map(|(container, kept)| Startup::again(pod, container, kept.clone(), &Flavours)).collect();
-    pod.meter.resume(known.balance);
-    starts
-}
-
-/// The reading of an object of this name whose containers start so, without its references.
-fn read_workload(pod: &Pod, name: ObjectRef, starts: Vec<Startup>) -> Reading {
-    let is_too_large = declared_containers(pod).len() > starts.len();
+/// The reading of a workload whose containers start so.
+pub(super) fn read_workload(pod: &Pod, starts: Vec<Startup>) -> Reading {
+    let is_too_large = pod.list_containers().len() > starts.len();
     let mut found = 0;
     let mut containers: Vec<_> = starts.into_iter().map(|start| StartedContainer::read(start, &mut found)).collect();
     // What comes behind these may be Redis.
@@ -154,8 +74,9 @@ fn read_workload(pod: &Pod, name: ObjectRef, starts: Vec<Startup>) -> Reading {
     }
     if !containers.iter().any(|container| container.role.is_redis() || container.role == Role::Unknown) {
         let is_hidden = containers.iter().any(|container| container.start.process.unread.is_some());
-        return if is_hidden { Reading::Undecided(Vec::new()) } else { Reading::NotRedis };
+        return if is_hidden { Reading::Undecided(pod.inventory.references()) } else { Reading::NotRedis };
     }
+    let name = ObjectRef::of(pod.object);
     let replicas = read_replicas(&name.kind, pod.object);
     let number = replicas.value().copied();
     let redis = containers.iter().find(|container| container.role.is_redis());
@@ -189,22 +110,8 @@ fn read_workload(pod: &Pod, name: ObjectRef, starts: Vec<Startup>) -> Reading {
     add_default_limits(&mut workload, pod.inventory);
     share_pod_limit(&mut workload.containers, &workload.pod_memory);
     workload.unknown = unknown_facts(&workload);
-    Reading::Workload(Box::new(workload))
-}
-
-/// The containers and native sidecars: an init container with `restartPolicy: Always` is one.
-fn declared_containers<'a>(pod: &Pod<'a>) -> Vec<(Pointer, &'a Value)> {
-    let mut containers = Vec::new();
-    for (field, is_init) in [("containers", false), ("initContainers", true)] {
-        let at = pod.template_at.join("spec").key(field);
-        for (index, container) in list(pod.template, &format!("/spec/{field}")).iter().enumerate() {
-            let runs_on = !is_init || text(container, "/restartPolicy") == "Always";
-            if runs_on && container.is_object() {
-                containers.push((at.key(index), container));
-            }
-        }
-    }
-    containers
+    workload.references = pod.inventory.references();
+    Reading::Workload(Arc::new(workload))
 }
 
 impl<'a> StartedContainer<'a> {

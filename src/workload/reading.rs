@@ -3,37 +3,25 @@
 use std::sync::Arc;
 
 use super::model::Workload;
-use super::starts::Starts;
 use crate::kubernetes::Lookup;
 
 /// What reading an object comes to.
 #[derive(Debug, Clone)]
 pub enum Reading {
     /// It runs Redis, or looks like it.
-    Workload(Box<Workload>),
+    Workload(Arc<Workload>),
     /// It runs no Redis, or is of a kind that is never read.
     NotRedis,
     /// Whether a start script of it runs Redis takes a look at these.
     Undecided(Vec<Lookup>),
 }
 
-/// What an object was read from, beside itself: on nothing else does the reading depend.
-#[derive(Debug, Default)]
-pub(super) struct Source {
-    /// All that was looked up.
-    pub(super) asked: Vec<Lookup>,
-    /// How its containers start, as far as the budget went.
-    pub(super) starts: Option<Arc<Starts>>,
-    /// The memory that its configurations took, in bytes. Includes and scripts make much of little text.
-    pub(super) config_bytes: usize,
-}
-
 impl Reading {
     /// The model, where there is one.
     #[must_use]
-    pub fn workload(self) -> Option<Workload> {
+    pub fn workload(self) -> Option<Arc<Workload>> {
         match self {
-            Self::Workload(workload) => Some(*workload),
+            Self::Workload(workload) => Some(workload),
             Self::NotRedis | Self::Undecided(_) => None,
         }
     }

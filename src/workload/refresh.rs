@@ -1,24 +1,31 @@
-//! The model of an object that differs only in memory and probes from one that was read: nothing else is read again.
+//! The model of an object that differs only in memory, probes or its Service from one that was read: nothing else is read again.
 
 use serde_json::Value;
 
 use super::model::Workload;
 use super::model_diff::{Likeness, RESOURCE_FIELDS, compare, has_resource_field};
+use super::network::read_governing_service;
 use super::pod_memory::share_pod_limit;
 use super::unknown::unknown_facts;
 use super::{probes, resources};
-use crate::kubernetes::Pointer;
+use crate::kubernetes::{Inventory, Pointer};
 
 impl Workload {
     /// The model of `after`, where that differs from `before`, which this was read from, only in the resources and probes
     /// of containers, or in what is never read; else nothing.
     #[must_use]
-    pub fn renewed(&self, before: &Value, after: &Value) -> Option<Self> {
+    pub fn refreshed(&self, before: &Value, after: &Value) -> Option<Self> {
         if compare(before, after) == Likeness::Other {
             return None;
         }
-        let mut renewed = self.clone();
-        renewed.renew(after).then_some(renewed)
+        let mut refreshed = self.clone();
+        refreshed.refresh_resources(after).then_some(refreshed)
+    }
+
+    /// Reads the governing Service again. No other part of the model depends on a Service.
+    pub(super) fn refresh_service(&mut self, object: &Value, inventory: &dyn Inventory) {
+        self.governing = read_governing_service(object, &self.object.namespace, inventory);
+        self.unknown = unknown_facts(self);
     }
 
     /// Whether a place is in the resources or probes of one of its containers.
@@ -32,7 +39,7 @@ impl Workload {
     /// Makes this the model of `after`, which differs from what it was read from only at places that
     /// [are amounts](Workload::is_resource_field). Where that can't be done `after` has to be read: then this is of no use any more.
     #[must_use]
-    pub fn renew(&mut self, after: &Value) -> bool {
+    pub fn refresh_resources(&mut self, after: &Value) -> bool {
         for container in &mut self.containers {
             let Some(value) = container.at.find(after) else { return false };
             if has_resource_field(value) {
@@ -60,7 +67,7 @@ mod tests {
     use crate::workload::model::Workload;
 
     #[test]
-    fn a_renewed_model_is_the_model_read_again() {
+    fn a_refreshed_model_is_the_model_read_again() {
         let before = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "a"}, "spec": {"template": {"spec": {
             "containers": [{"name": "redis", "image": "redis:7", "args": ["--maxmemory", "1gb"]}],
         }}}});
@@ -69,9 +76,9 @@ mod tests {
         let container = &mut after["spec"]["template"]["spec"]["containers"][0];
         container["resources"] = json!({"requests": {"memory": "1Gi"}, "limits": {"memory": "1Gi"}});
         container["livenessProbe"] = json!({"tcpSocket": {"port": 6379}, "timeoutSeconds": 5});
-        let renewed = model.renewed(&before, &after).unwrap();
+        let refreshed = model.refreshed(&before, &after).unwrap();
         let read = Workload::read(&after, &Snapshot::new()).unwrap();
-        assert_eq!(renewed.to_json(), read.to_json());
+        assert_eq!(refreshed.to_json(), read.to_json());
         assert!(model.is_resource_field(&Pointer::new("/spec/template/spec/containers/0/resources/limits/memory")));
         for other in
             ["/spec/template/spec/containers/0/args/1", "/spec/template/spec/containers/00/resources", "/spec/replicas"]
@@ -79,9 +86,9 @@ mod tests {
             assert!(!model.is_resource_field(&Pointer::new(other)), "{other}");
         }
         after["spec"]["template"]["spec"]["containers"][0]["args"][1] = json!("2gb");
-        assert!(model.renewed(&before, &after).is_none());
+        assert!(model.refreshed(&before, &after).is_none());
         after = before.clone();
         after["spec"]["replicas"] = json!(2);
-        assert!(model.renewed(&before, &after).is_none());
+        assert!(model.refreshed(&before, &after).is_none());
     }
 }

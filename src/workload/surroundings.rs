@@ -36,23 +36,26 @@ impl<'a> Surroundings<'a> {
 
     /// The model of a workload among these objects; see [`Workload::read`].
     #[must_use]
-    pub fn read_workload(&self, object: &Value) -> Option<Workload> {
+    pub fn read_workload(&self, object: &Arc<Value>) -> Option<Arc<Workload>> {
         self.read(object).workload()
+    }
+
+    /// The same for an object that is still being changed. It is copied only where its model is not cached.
+    #[must_use]
+    pub fn read_draft(&self, object: &Value) -> Option<Arc<Workload>> {
+        match self.known.and_then(|known| known.recall(object, self.inventory)) {
+            Some(reading) => reading.workload(),
+            None => self.read_workload(&Arc::new(object.clone())),
+        }
     }
 
     /// What reading an object among these comes to.
     #[must_use]
-    pub fn read(&self, object: &Value) -> Reading {
-        let Some(known) = self.known else { return Reading::of_object(object, self.inventory) };
-        if let Some(reading) = known.recall(object, self.inventory) {
-            return reading;
+    pub fn read(&self, object: &Arc<Value>) -> Reading {
+        match self.known {
+            Some(known) => known.recall(object, self.inventory).unwrap_or_else(|| known.read(object, self.inventory)),
+            None => Reading::of_object(object, self.inventory),
         }
-        let starts = known.recall_starts(object, self.inventory);
-        let (reading, source) = Reading::with_source(object, self.inventory, starts);
-        if !reading.is_cut_short() {
-            known.keep(object, (source, self.inventory), &reading);
-        }
-        reading
     }
 }
 

@@ -53,7 +53,7 @@ impl Judgement {
             redis = Some(JudgedRedis { peer, ties: ties.clone(), report, counts });
         }
         let name = ObjectRef::of(object);
-        let mut asked = cluster.into_references();
+        let mut asked = cluster.references();
         // Its policy may hold by the labels of its namespace.
         asked.push(Lookup::Object(ObjectRef::new("v1", "Namespace", "", &name.namespace)));
         asked.push(Lookup::Object(name));

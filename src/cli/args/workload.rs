@@ -104,7 +104,7 @@ async fn read_with_surroundings(cluster: &Cluster, object: &Value) -> Option<Wor
         let reading = Reading::of_object(object, &seen);
         let missing = rounds.begin(reading.references().to_vec(), &seen);
         if missing.is_empty() {
-            return reading.workload();
+            return reading.workload().map(Arc::unwrap_or_clone);
         }
         let answers = join_all(missing.iter().map(|lookup| cluster.reader.look(lookup))).await;
         for (lookup, answer) in missing.into_iter().zip(answers) {

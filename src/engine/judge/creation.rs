@@ -37,17 +37,14 @@ impl Creation {
             old: None,
             user: usual_user(object).unwrap_or_default(),
         };
-        let mut review = Review::with_model(Hook::Mutate, &request, surroundings, workload.clone());
+        let mut model = Arc::new(workload.clone());
+        let mut review = Review::with_model(Hook::Mutate, &request, surroundings, Arc::clone(&model));
         review.lifecycle = lifecycle;
         let mutated = mutate(policies, review);
-        let mut model = None;
-        let mut patched = object.clone();
-        if !mutated.patch.is_empty() && json_patch::patch(&mut patched, &mutated.patch).is_ok() {
-            model = Some(read_patched(workload, object, &patched, surroundings));
-            request.object = Arc::new(patched);
+        if !mutated.patch.is_empty() && json_patch::patch(Arc::make_mut(&mut request.object), &mutated.patch).is_ok() {
+            model = read_patched(workload, object, &request.object, surroundings).map_or(model, Arc::new);
         }
-        let mut review =
-            Review::with_model(Hook::Validate, &request, surroundings, model.unwrap_or_else(|| workload.clone()));
+        let mut review = Review::with_model(Hook::Validate, &request, surroundings, model);
         // What is denied when it is created is told of what runs too.
         review.lifecycle = Lifecycle::Creating;
         review.past = Past::nothing();
@@ -74,11 +71,19 @@ fn action_in(judged: &[Judged], finding: &Finding) -> Option<Action> {
     judged.iter().filter(|judged| judged.finding.is_same(finding)).map(|judged| judged.action).max()
 }
 
-fn read_patched(workload: &Workload, object: &Value, patched: &Value, surroundings: Surroundings) -> Workload {
-    let is_marked_only = [object, patched].map(|object| object.get("spec").unwrap_or(&Value::Null));
-    if json::equal(is_marked_only[0], is_marked_only[1]) {
-        return workload.clone();
+/// The model of the patched object; nothing where the patch only marks it.
+fn read_patched(
+    workload: &Workload,
+    object: &Value,
+    patched: &Arc<Value>,
+    surroundings: Surroundings,
+) -> Option<Workload> {
+    if json::equal(&object["spec"], &patched["spec"]) {
+        return None;
     }
-    let read = workload.renewed(object, patched).or_else(|| surroundings.read_workload(patched));
-    read.map_or_else(|| workload.clone(), |read| read.tied_as(workload))
+    let read = match workload.refreshed(object, patched) {
+        Some(refreshed) => refreshed,
+        None => Arc::unwrap_or_clone(surroundings.read_workload(patched)?),
+    };
+    Some(read.tied_as(workload))
 }

@@ -33,7 +33,7 @@ pub(crate) struct Quotes<'a> {
 
 impl<'a> Quotes<'a> {
     pub(crate) fn of(review: &Review<'a>) -> Self {
-        let mut quotes = Self::of_surroundings(&review.request.object, &review.new, &review.surroundings);
+        let mut quotes = Self::of_surroundings(&review.request.object, review.new.as_deref(), &review.surroundings);
         quotes.has_foreign_text |= !review.related.is_empty();
         quotes
     }

@@ -90,7 +90,7 @@ fn policy_lines(policy: &Policy, workload: &Workload, key: &str) -> Vec<Line> {
 }
 
 /// The line of maxmemory, and the workload that reads it.
-fn maxmemory_line(policy: &Policy, review: &Review, stored: &Value, object: &Value) -> Option<(Line, Workload)> {
+fn maxmemory_line(policy: &Policy, review: &Review, stored: &Value, object: &Value) -> Option<(Line, Arc<Workload>)> {
     let lines = patch::lines(stored);
     let [RelatedWorkload { object: reader, .. }] = review.related.as_slice() else { return None };
     if review.has_unread || (lines.is_empty() && is_ready(reader)) {

@@ -32,10 +32,13 @@ impl<'a> Fixes<'a> {
     }
 
     /// Applies them until none is left. `model` is that of the object, and so is the one that comes back.
-    pub(super) fn apply(&mut self, rollout: &mut Rollout, model: Option<Workload>) -> (Fixed, Option<Arc<Workload>>) {
+    pub(super) fn apply(
+        &mut self,
+        rollout: &mut Rollout,
+        mut model: Option<Arc<Workload>>,
+    ) -> (Fixed, Option<Arc<Workload>>) {
         let Capacity { policies, policy, .. } = *self.capacity;
         let Rollout { object, carried, mark, .. } = rollout;
-        let mut model = model.map(Arc::new);
         let fixed = patch::apply_to_fixpoint(object, mark, carried, &mut |object, fixed| {
             if !fixed.is_empty() {
                 model = model.take().and_then(|model| model_after_fixes(model, fixed, object, self.surroundings));
@@ -78,8 +81,8 @@ fn model_after_fixes(
 ) -> Option<Arc<Workload>> {
     let mut edits = fixed.iter().filter_map(|finding| finding.fix.as_ref()).flat_map(|fix| &fix.edits);
     let only_amounts = edits.all(|edit| matches!(edit, Edit::Set { at, .. } if model.is_resource_field(at)));
-    if only_amounts && Arc::make_mut(&mut model).renew(object) {
+    if only_amounts && Arc::make_mut(&mut model).refresh_resources(object) {
         return Some(model);
     }
-    surroundings.read_workload(object).map(Arc::new)
+    surroundings.read_draft(object)
 }

@@ -41,7 +41,7 @@ pub(super) fn restore_unseen(
     if carried.entries.values().all(|entry| entry.via.is_none()) {
         return;
     }
-    let Some(workload) = surroundings.read_workload(&rollout.object) else { return };
+    let Some(workload) = surroundings.read_draft(&rollout.object) else { return };
     let stored = ownership::roll_out(before.stored, carried.clone()).object;
     for (key, entry) in carried.entries.iter().filter(|(_, entry)| entry.via.is_some()) {
         let Some(server) = workload.containers.iter().find(|server| server.name == key.container) else { continue };

@@ -1,5 +1,7 @@
 //! What a workload takes from other objects when it rolls out is written into its mark: later nobody could tell.
 
+use std::sync::Arc;
+
 use serde_json::Value;
 
 use crate::patch::Key;
@@ -11,7 +13,7 @@ use crate::workload::{Surroundings, Workload};
 pub(crate) fn record_rollout(
     object: &mut Value,
     workload: &Workload,
-    stored: Option<&Value>,
+    stored: Option<&Arc<Value>>,
     surroundings: Surroundings,
 ) {
     if workload.object.kind == "Pod" {
@@ -27,5 +29,5 @@ pub(crate) fn record_rollout(
     let mut facts = workload.outside_facts();
     // What is ours stands in the template, for as long as it does.
     facts.retain(|fact| !owned.entries.contains_key(&Key::directive(&fact.container, &fact.name)));
-    Record::of_rollout(object, facts, earlier).write(object);
+    Record::of_rollout(object, &owned, facts, earlier).write(object);
 }

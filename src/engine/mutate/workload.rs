@@ -1,6 +1,7 @@
 //! The patch of a workload: on a rollout all Safe fixes of its policy, else only what is ours put back.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use serde_json::Value;
 
@@ -45,7 +46,7 @@ pub(crate) fn patch_workload(policies: &Policies, mut review: Review) -> Verdict
 
 /// The patch of a rollout: what is ours goes back, then the policy's fixes are applied. `workload` is the model of the object as
 /// received.
-fn fix_rollout(capacity: &Capacity, review: &Review, workload: Workload, mut rollout: Rollout) -> Verdict {
+fn fix_rollout(capacity: &Capacity, review: &Review, workload: Arc<Workload>, mut rollout: Rollout) -> Verdict {
     let Review { request, surroundings, lifecycle, past, old, .. } = review;
     let (policy, received) = (capacity.policy, &*request.object);
     let stored = past.object.as_deref().unwrap_or(received);
@@ -56,7 +57,7 @@ fn fix_rollout(capacity: &Capacity, review: &Review, workload: Workload, mut rol
     restore_unseen(policy, &mut rollout, &ObjectStates { received, stored }, *surroundings);
     let gitops = workload.gitops;
     let mut model = read_again(workload, received, &rollout.object, *surroundings);
-    for container in model.iter_mut().flat_map(|model| &mut model.containers) {
+    for container in model.iter_mut().flat_map(|model| &mut Arc::make_mut(model).containers) {
         if rollout.had_limit(&container.name) {
             container.memory.default_unseen = None; // No LimitRange gave one when we did, so none was looked up.
         }
@@ -65,7 +66,7 @@ fn fix_rollout(capacity: &Capacity, review: &Review, workload: Workload, mut rol
     let at_rollout = old.as_ref().and_then(|old| model_at_last_rollout(stored, old));
     let context = Context::new(Door::Admission, *lifecycle, derivation_for(policy, received))
         .owned(rollout.owned_values())
-        .old(at_rollout.as_ref().or(old.as_ref()))
+        .old(at_rollout.as_ref().or(old.as_deref()))
         .data(past.left.clone());
     let mut fixes = Fixes::new(capacity, &context, *surroundings);
     let (fixed, model) = fixes.apply(&mut rollout, model);
@@ -78,7 +79,7 @@ fn fix_rollout(capacity: &Capacity, review: &Review, workload: Workload, mut rol
         mark.write(&mut object);
     }
     if let Some(model) = model {
-        record_rollout(&mut object, &model, past.object.as_deref(), *surroundings);
+        record_rollout(&mut object, &model, past.object.as_ref(), *surroundings);
     }
     if Mark::of(&object).entries.len() < mark.entries.len() {
         // The mark is too large to be read again, so the next update would take our values away.
@@ -155,9 +156,14 @@ fn may_be_set(workload: Option<&Workload>, key: &Key) -> bool {
 }
 
 /// The model of an object that differs from the one that `workload` was read from only by what is ours.
-fn read_again(workload: Workload, read: &Value, object: &Value, surroundings: Surroundings) -> Option<Workload> {
+fn read_again(
+    workload: Arc<Workload>,
+    read: &Value,
+    object: &Value,
+    surroundings: Surroundings,
+) -> Option<Arc<Workload>> {
     if json::equal(read, object) {
         return Some(workload);
     }
-    surroundings.read_workload(object)
+    surroundings.read_draft(object)
 }

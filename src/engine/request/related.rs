@@ -16,7 +16,7 @@ const MAX_BYTES: usize = 2 << 20;
 /// A Redis workload that the object under review belongs to.
 pub(crate) struct RelatedWorkload {
     /// Its model, with the object as it would be after this request.
-    pub(crate) workload: Workload,
+    pub(crate) workload: Arc<Workload>,
     /// The workload itself.
     pub(crate) object: Arc<Value>,
 }

@@ -28,9 +28,9 @@ pub(crate) struct Review<'a> {
     /// Who made the object under review from another one.
     pub(crate) maker: Option<Maker>,
     /// The model of the object under review; nothing where it is no Redis workload.
-    pub(crate) new: Option<Workload>,
+    pub(crate) new: Option<Arc<Workload>>,
     /// The model of the object before. A patch depends on what it means only where the Pods are rolled out.
-    pub(crate) old: Option<Workload>,
+    pub(crate) old: Option<Arc<Workload>>,
     /// The workloads that a ConfigMap, Service or claim belongs to.
     pub(crate) related: Vec<RelatedWorkload>,
     /// Whether more may belong to it, which could not be listed or were too many.
@@ -89,7 +89,7 @@ impl<'a> Review<'a> {
         hook: Hook,
         request: &'a Request,
         surroundings: Surroundings<'a>,
-        model: Workload,
+        model: Arc<Workload>,
     ) -> Self {
         Self { new: Some(model), ..Self::begin(hook, request, surroundings, Earlier::default()) }
     }
@@ -131,12 +131,12 @@ impl<'a> Review<'a> {
         !self.undecided.is_empty()
     }
 
-    fn read_workload(&mut self, object: &Value) -> Option<Workload> {
+    fn read_workload(&mut self, object: &Arc<Value>) -> Option<Arc<Workload>> {
         match self.surroundings.read(object) {
             Reading::Workload(workload) if self.maker == Some(Maker::Operator) => {
-                Some(as_its_maker_leaves_it(&workload, object).into_owned())
+                Some(Arc::new(as_its_maker_leaves_it(&workload, object).into_owned()))
             }
-            Reading::Workload(workload) => Some(*workload),
+            Reading::Workload(workload) => Some(workload),
             Reading::NotRedis => None,
             Reading::Undecided(needed) => {
                 self.undecided.extend(needed);
@@ -146,7 +146,7 @@ impl<'a> Review<'a> {
     }
 
     /// The model of the object before.
-    fn read_old(&mut self) -> Option<Workload> {
+    fn read_old(&mut self) -> Option<Arc<Workload>> {
         let old = self.past.object.clone()?;
         self.read_workload(&old)
     }

@@ -147,7 +147,7 @@ fn workload_findings<'a>(policies: &'a Policies, review: &Review) -> Findings<'a
     let Some(new) = &review.new else { return Findings::default() };
     let request = review.request;
     let policy = policies.of(&Target::workload(new, &request.object));
-    let context = read_context(review, policy, &request.object, review.old.as_ref());
+    let context = read_context(review, policy, &request.object, review.old.as_deref());
     let mut now = evaluate(policy, &context, new);
     if review.kind == RequestKind::Workload {
         let capacity =
@@ -166,12 +166,12 @@ fn find_before(policy: &Policy, review: &Review, now: &[Finding]) -> Before {
     let (Some(stored), Some(old), Some(new)) = (&review.past.object, &review.old, &review.new) else {
         return Before::default();
     };
-    if review.past.is_forgeable {
+    if now.is_empty() || review.past.is_forgeable {
         return Before::default();
     }
     let find =
         |object: &Value, workload: &Workload| evaluate(policy, &read_context(review, policy, object, None), workload);
-    let mut old = old.clone();
+    let mut old = Workload::clone(old);
     old.fill_unknown(new);
     let mut before = Before { found: find(stored, &old), ..Before::default() };
     let is_denied = |finding: &Finding| action_without_fix(policy, finding) == Action::Deny;

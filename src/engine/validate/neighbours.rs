@@ -54,9 +54,9 @@ pub(super) fn hidden_directives(review: &Review) -> Vec<String> {
         if names.is_empty() {
             continue;
         }
-        let bare = ownership::roll_out(object, carried).object;
+        let bare = Arc::new(ownership::roll_out(object, carried).object);
         let (before, after) = (before.read_workload(&bare), after.read_workload(&bare));
-        for name in names.iter().filter(|name| values(after.as_ref(), name) != values(before.as_ref(), name)) {
+        for name in names.iter().filter(|name| values(after.as_deref(), name) != values(before.as_deref(), name)) {
             let object = ObjectRef::of(object);
             warnings.push(format!("{name} takes effect at the next rollout of {}/{}", object.kind, object.name));
         }

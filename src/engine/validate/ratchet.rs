@@ -78,8 +78,9 @@ impl<'a> Rollout<'a> {
             if let Some(spec) = object.get_mut("spec").and_then(Value::as_object_mut) {
                 spec.insert("template".to_owned(), template);
             }
+            let object = Arc::new(object);
             if let Some(workload) = self.review.surroundings.read_workload(&object) {
-                models.push((Arc::new(object), assume(workload, facts)));
+                models.push((object, assume(Arc::unwrap_or_clone(workload), facts)));
             }
         }
         models

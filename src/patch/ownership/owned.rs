@@ -1,7 +1,5 @@
 //! Which values in a mark still stand in an object.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use serde_json::Value;
 
 use super::mark::{Entry, Key, Mark, same};
@@ -14,31 +12,24 @@ use crate::rules::{OwnedValue, OwnedValues};
 /// The entries of an object's mark that it still holds.
 #[must_use]
 pub fn still_owned(object: &Value) -> Mark {
-    split(object).0
-}
-
-/// The directives in an object's mark that it does not hold: the user has said otherwise, or somebody rolled out without
-/// us. They wait until nobody else says anything.
-#[must_use]
-pub(crate) fn waiting(object: &Value) -> Mark {
-    split(object).1
+    split_mark(object).0
 }
 
 /// What the rules need to know of an object's mark.
 #[must_use]
 pub fn owned_values(object: &Value) -> OwnedValues {
-    let (standing, waiting) = split(object);
+    let (standing, waiting) = split_mark(object);
     list_values(&standing, &waiting)
 }
 
-/// The entries of an object's mark that it still holds, and the directives that wait.
-fn split(object: &Value) -> (Mark, Mark) {
-    let mark = Mark::of(object);
-    let held: BTreeSet<Key> = mark.entries.keys().filter(|key| holds(object, &mark, key)).cloned().collect();
-    let (standing, mut waiting) =
-        mark.entries.into_iter().partition::<BTreeMap<_, _>, _>(|(key, _)| held.contains(key));
-    waiting.retain(|_, entry| entry.is_directive());
-    (Mark { entries: standing }, Mark { entries: waiting })
+/// The entries of an object's mark that it still holds, and the directives that it does not: the user has set another value, or
+/// somebody rolled out without us. Those wait until nobody else sets them.
+pub(super) fn split_mark(object: &Value) -> (Mark, Mark) {
+    let mut owned = Mark::of(object);
+    let gone: Vec<Key> = owned.entries.keys().filter(|key| !holds(object, &owned, key)).cloned().collect();
+    let gone = gone.iter().filter_map(|key| owned.entries.remove_entry(key));
+    let waiting = Mark { entries: gone.filter(|(_, entry)| entry.is_directive()).collect() };
+    (owned, waiting)
 }
 
 /// The values that stand, and the directives that wait.

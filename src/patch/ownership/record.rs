@@ -9,7 +9,7 @@
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
-use super::mark::{read_record, write_record};
+use super::mark::{Mark, read_record, write_record};
 use super::owned::still_owned;
 use super::resubmitted::take_out;
 use crate::kubernetes::{Quantity, json};
@@ -48,11 +48,11 @@ impl Record {
         Some(Self { template: member.get("template")?.as_str()?.to_owned(), revisions })
     }
 
-    /// The record of an object that rolls out, with what its servers take from other objects now. `earlier` is that of the
-    /// stored object.
+    /// The record of an object that rolls out, with what its servers take from other objects now. `owned` is what it
+    /// [still holds](still_owned) of its mark, `earlier` the record of the stored object.
     #[must_use]
-    pub fn of_rollout(object: &Value, facts: Vec<ExternalSetting>, earlier: Option<Self>) -> Self {
-        let Digests { template, pod } = Digests::of(object);
+    pub fn of_rollout(object: &Value, owned: &Mark, facts: Vec<ExternalSetting>, earlier: Option<Self>) -> Self {
+        let Digests { template, pod } = Digests::of(object, owned);
         let newest = Revision { pod, facts };
         let mut revisions = earlier.map_or(Vec::new(), |earlier| earlier.revisions);
         revisions.retain(|revision| *revision != newest);
@@ -73,12 +73,12 @@ impl Record {
     #[must_use]
     pub fn facts_of_stored(&self, stored: &Value) -> Option<&[ExternalSetting]> {
         let newest = self.revisions.first().filter(|newest| !newest.facts.is_empty())?;
-        (Digests::of(stored).template == self.template).then_some(&newest.facts)
+        (Digests::of(stored, &still_owned(stored)).template == self.template).then_some(&newest.facts)
     }
 
     /// The same for each revision that ran the Pods of this object.
     pub fn facts_of_returned(&self, object: &Value) -> impl Iterator<Item = &[ExternalSetting]> {
-        let pod = Digests::of(object).pod;
+        let pod = Digests::of(object, &still_owned(object)).pod;
         self.revisions.iter().filter(move |revision| revision.pod == pod).map(|revision| revision.facts.as_slice())
     }
 
@@ -136,12 +136,12 @@ struct Digests {
 
 impl Digests {
     /// Of the template of an object, without what is ours in it.
-    fn of(object: &Value) -> Self {
-        let owned = still_owned(object);
+    fn of(object: &Value, owned: &Mark) -> Self {
         let template_at = container_path::template(object);
         let template = template_at.find(object).unwrap_or(&Value::Null);
-        let mut bare = json!({"kind": object.get("kind"), "spec": {"template": template}});
-        take_out(&mut bare, &owned, &owned);
+        let mut bare = json!({"kind": object.get("kind")});
+        bare["spec"]["template"] = template.clone();
+        take_out(&mut bare, owned, owned);
         let member = |name: &str| json::at(&bare, "/spec/template").and_then(|template| template.get(name));
         let [metadata, pod] = ["metadata", "spec"].map(|name| digest(member(name).unwrap_or(&Value::Null)));
         Self { template: digest(&json!([metadata, pod])), pod }
@@ -223,7 +223,8 @@ mod tests {
 
     /// The object rolled out after another one, with this maxmemory in a ConfigMap.
     fn roll_out(mut object: Value, maxmemory: &str, stored: Option<&Value>) -> Value {
-        Record::of_rollout(&object, facts(maxmemory), stored.and_then(Record::of)).write(&mut object);
+        Record::of_rollout(&object, &still_owned(&object), facts(maxmemory), stored.and_then(Record::of))
+            .write(&mut object);
         object
     }
 
@@ -261,7 +262,10 @@ mod tests {
         patched["spec"]["template"]["spec"]["containers"][0]["resources"]["requests"]["memory"] = json!("1Gi");
         let mark = r#"{"v":1,"redis/maxmemory":{"via":"args","set":"768mb"},"redis/resources.requests.memory":{"set":"1Gi","was":"256Mi"}}"#;
         patched["metadata"]["annotations"] = json!({ANNOTATION: mark});
-        assert_eq!(Digests::of(&plain).template, Digests::of(&patched).template);
+        assert_eq!(
+            Digests::of(&plain, &Mark::default()).template,
+            Digests::of(&patched, &still_owned(&patched)).template
+        );
     }
 
     #[test]
@@ -275,7 +279,8 @@ mod tests {
                 name: "maxmemory".into(),
                 value: Some("100mb".into()),
             });
-            Record::of_rollout(&object, facts.collect(), stored.as_ref().and_then(Record::of)).write(&mut object);
+            Record::of_rollout(&object, &still_owned(&object), facts.collect(), stored.as_ref().and_then(Record::of))
+                .write(&mut object);
             stored = Some(object);
         }
         let record = read_record(&stored.unwrap()).unwrap();

@@ -22,6 +22,9 @@ pub struct WithoutBrought {
 #[must_use]
 pub fn take_out_resubmitted(received: &Value, stored: &Value) -> Option<WithoutBrought> {
     let owned = still_owned(received);
+    if owned.entries.is_empty() {
+        return None;
+    }
     let known = still_owned(stored);
     let mut brought = owned.clone();
     brought.entries.retain(|key, entry| known.entries.get(key) != Some(entry));

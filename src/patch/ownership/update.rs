@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::mark::{Entry, Key, Mark, same};
-use super::owned::{delivered, directive, holds, still_owned, value_of, waiting};
+use super::owned::{delivered, directive, holds, split_mark, value_of};
 use super::record;
 use super::rollout::{Rollout, roll_out};
 use super::template::same_template;
@@ -22,8 +22,7 @@ pub enum Update {
 /// Tells a rollout from an update that leaves the Pod template alone. `stored` is the object before the update.
 #[must_use]
 pub fn update(stored: &Value, new: &Value) -> Update {
-    let carried = still_owned(stored);
-    let waiting = waiting(stored);
+    let (carried, waiting) = split_mark(stored);
     let mut copy = put_back(stored, new, &carried, &waiting);
     record::put_back(&mut copy, stored);
     if same_template(&copy, stored) {
@@ -264,7 +263,7 @@ mod tests {
     fn a_mark_that_no_longer_holds_is_dropped() {
         let mut object = stored();
         object["spec"]["template"]["spec"]["containers"][0]["args"] = json!(["--maxmemory", "1gb"]);
-        let owned = still_owned(&object);
+        let (owned, _) = split_mark(&object);
         assert_eq!(owned.entries.len(), 1);
     }
 }

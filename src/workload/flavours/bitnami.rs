@@ -10,7 +10,7 @@ use super::bitnami_start::{
 use super::facts::FlavourFacts;
 use super::variable::FlagsVariable;
 use super::{bitnami_library, bitnami_start};
-use crate::kubernetes::{Seen, field, json, text};
+use crate::kubernetes::{Inventory, Seen, field, json, text};
 use crate::workload::image::image_name;
 use crate::workload::role::Role;
 use crate::workload::start::Startup;

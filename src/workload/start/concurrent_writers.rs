@@ -21,7 +21,7 @@ use super::shell::run::start::Outcome;
 use super::shell::run::state::State;
 use super::shell::text::Text;
 use crate::budget::Meter;
-use crate::kubernetes::{Lookup, Seen, list, plain, said, text};
+use crate::kubernetes::{list, plain, said, text};
 use crate::workload::image::image_name;
 use crate::workload::needs::Needs;
 
@@ -207,12 +207,9 @@ fn says_quorum_set(script: &str) -> bool {
 fn scripts_of<'a>(pod: &Pod<'a>) -> impl Iterator<Item = (&'a str, &'a str)> {
     let volumes = pod.volumes.values().take_while(|_| pod.meter.work(WORK_OF_FIELD));
     let names = volumes.map(|volume| text(volume, "/configMap/name"));
-    let maps = names.filter(|name| !name.is_empty() && pod.meter.work(WORK_OF_LOOKUP)).filter_map(|name| {
-        match pod.beside.first(&Lookup::Object(pod.config_map_ref(name))) {
-            Seen::Found(map) => map.get("data")?.as_object(),
-            _ => None,
-        }
-    });
+    let maps = names
+        .filter(|name| !name.is_empty() && pod.meter.work(WORK_OF_LOOKUP))
+        .filter_map(|name| pod.inventory.peek(pod.config_map_ref(name))?.get("data")?.as_object());
     let files = maps.flatten().take_while(|_| pod.meter.work(WORK_OF_FIND));
     let files = files.filter_map(|(name, script)| Some((name.as_str(), script.as_str()?)));
     files.filter(|(name, script)| !name.ends_with(".conf") && pod.meter.work(script.len() / SEARCHED))

@@ -7,7 +7,9 @@ use serde_json::Value;
 
 use super::shell::text::Text;
 use crate::budget::Meter;
-use crate::kubernetes::{Inventory, Lookup, ObjectRef, Pointer, Seen, list, text};
+use crate::kubernetes::{
+    Inventory, Kind, KindRole, Lookup, ObjectRef, Pointer, Recorder, Seen, is_made_from_another, list, text,
+};
 use crate::workload::needs::Needs;
 
 /// Work of looking at a field of an object.
@@ -31,25 +33,50 @@ pub(crate) struct Pod<'a> {
     /// The indices of the object's claim templates, by name.
     pub(crate) claim_templates: BTreeMap<&'a str, usize>,
     /// The objects around it. Whatever is looked up here is something that the model needs.
-    pub(crate) inventory: &'a dyn Inventory,
-    /// The same objects, for what counts only where it is there for another reason: the model does not need it.
-    pub(crate) beside: &'a dyn Inventory,
+    pub(crate) inventory: &'a Recorder<'a>,
     /// What reading it has taken so far.
     pub(crate) meter: Meter,
     /// Long texts of objects that were read, by where they are in memory: containers share files.
-    pub(crate) texts: RefCell<HashMap<*const u8, Text>>,
+    texts: RefCell<HashMap<*const u8, Text>>,
 }
 
 impl<'a> Pod<'a> {
-    /// The volumes of a template, by name; the first of each name.
-    pub(crate) fn volumes_of(template: &'a Value) -> BTreeMap<&'a str, &'a Value> {
-        list(template, "/spec/volumes").iter().rev().map(|volume| (text(volume, "/name"), volume)).collect()
+    /// The Pod template of a workload; nothing for other objects, and for a ReplicaSet whose Deployment says the same.
+    pub(crate) fn of_workload(object: &'a Value, inventory: &'a Recorder<'a>) -> Option<Self> {
+        let kind = Kind::of(&ObjectRef::of(object))?;
+        if kind.role == KindRole::Controller && is_made_from_another(object) {
+            return None;
+        }
+        let template_at = Pointer::new(kind.template?);
+        let template = template_at.find(object)?;
+        // Reversed, so that the first of each name stays.
+        let volumes = list(template, "/spec/volumes").iter().rev();
+        let claims = list(object, "/spec/volumeClaimTemplates").iter().enumerate().rev();
+        Some(Self {
+            object,
+            namespace: text(object, "/metadata/namespace"),
+            template,
+            template_at,
+            volumes: volumes.map(|volume| (text(volume, "/name"), volume)).collect(),
+            claim_templates: claims.map(|(index, claim)| (text(claim, "/metadata/name"), index)).collect(),
+            inventory,
+            meter: Meter::new(inventory.budget()),
+            texts: RefCell::default(),
+        })
     }
 
-    /// The indices of the claim templates of a StatefulSet, by name; the first of each name.
-    pub(crate) fn claim_templates_of(object: &'a Value) -> BTreeMap<&'a str, usize> {
-        let templates = list(object, "/spec/volumeClaimTemplates").iter().enumerate().rev();
-        templates.map(|(index, template)| (text(template, "/metadata/name"), index)).collect()
+    /// The containers and native sidecars, with their places. An init container with `restartPolicy: Always` is a sidecar.
+    pub(crate) fn list_containers(&self) -> Vec<(Pointer, &'a Value)> {
+        let mut containers = Vec::new();
+        for (field, is_init) in [("/spec/containers", false), ("/spec/initContainers", true)] {
+            for (index, container) in list(self.template, field).iter().enumerate() {
+                let keeps_running = !is_init || text(container, "/restartPolicy") == "Always";
+                if keeps_running && container.is_object() {
+                    containers.push((self.template_at.join(field).key(index), container));
+                }
+            }
+        }
+        containers
     }
 
     /// The volume of this name.

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::claim::Claim;
 use super::{Volume, VolumeSource};
-use crate::kubernetes::{ObjectRef, Pointer, Seen, list, text};
+use crate::kubernetes::{Inventory, ObjectRef, Pointer, Seen, list, text};
 use crate::workload::fact::Fact;
 use crate::workload::needs::Needs;
 use crate::workload::start::Startup;
@@ -110,7 +110,7 @@ impl Volumes<'_> {
         let mut claims = Vec::new();
         claims.extend(pod.inventory.object(&claim_of(first)).found());
         for ordinal in (first..first.saturating_add(count)).skip(1) {
-            claims.extend(pod.beside.object(&claim_of(ordinal)).found());
+            claims.extend(pod.inventory.peek(claim_of(ordinal)));
         }
         let claims = claims.into_iter().map(Claim::read_object);
         claims.min_by_key(|claim| claim.storage.as_ref().map(|storage| storage.bytes))

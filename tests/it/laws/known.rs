@@ -71,7 +71,7 @@ fn changed(snapshot: &Snapshot, lookup: &Lookup) -> Seen<Vec<Arc<Value>>> {
 fn take_references(reading: Reading) -> (Reading, BTreeSet<Lookup>) {
     match reading {
         Reading::Workload(mut workload) => {
-            let references = std::mem::take(&mut workload.references).into_iter().collect();
+            let references = std::mem::take(&mut Arc::make_mut(&mut workload).references).into_iter().collect();
             (Reading::Workload(workload), references)
         }
         other => (other, BTreeSet::new()),
@@ -93,7 +93,8 @@ fn a_known_model_is_the_model_read_again() {
             beside_versions.chain(beside_others).chain([(object.clone(), &namespace.snapshot)])
         {
             let (read, asked) = take_references(Reading::of_object(&version, neighbourhood));
-            let (recalled, known) = take_references(Surroundings::new(neighbourhood, &known).read(&version));
+            let (recalled, known) =
+                take_references(Surroundings::new(neighbourhood, &known).read(&Arc::new(version.clone())));
             assert_eq!(format!("{recalled:?}"), format!("{read:?}"), "{name}: {version:#}");
             // It may name a LimitRange that a container needed before it had a limit.
             assert!(asked.is_subset(&known), "{name}: {version:#}: {asked:?}");

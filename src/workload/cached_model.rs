@@ -1,0 +1,85 @@
+//! A model with all that it was read from: for as long as that is the same, so is the model.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::model_diff::{Likeness, compare, start_alike};
+use super::read::read_workload;
+use super::reading::Reading;
+use super::start::pod::Pod;
+use super::startups::{SavedStartups, follow_startups};
+use crate::kubernetes::{Inventory, Lookup, Recorder, Recording, json};
+
+/// Bytes that one model may have been read from: larger ones are rare, and would drive out all others.
+const MAX_SOURCE_BYTES: usize = 256 << 10;
+/// Its sources count twice: as trees, and for the texts that the model copies from them.
+const COPIES_OF_SOURCES: usize = 2;
+
+/// A model with all that it was read from.
+#[derive(Debug)]
+pub(super) struct CachedModel {
+    reading: Reading,
+    object: Arc<Value>,
+    recording: Recording,
+    /// Nothing where they take too much memory.
+    startups: Option<Arc<SavedStartups>>,
+    /// The memory that all of it takes.
+    pub(super) bytes: usize,
+}
+
+impl CachedModel {
+    /// Reads an object, without following its scripts again where one of its `earlier` models starts alike. The second value is
+    /// nothing where the reading can't be cached: it is too large, or was cut short.
+    pub(super) fn read(
+        object: &Arc<Value>,
+        inventory: &dyn Inventory,
+        earlier: &[Arc<Self>],
+    ) -> (Reading, Option<Self>) {
+        let recorder = Recorder::new(inventory);
+        let Some(pod) = Pod::of_workload(object, &recorder) else { return (Reading::NotRedis, None) };
+        let saved = earlier.iter().find_map(|model| model.recall_startups(object, inventory));
+        let startups = saved.as_ref().map_or_else(|| follow_startups(&pod), |saved| saved.restore(&pod));
+        let saved = saved.unwrap_or_else(|| Arc::new(SavedStartups::save(&pod, &startups)));
+        let room = pod.meter.room();
+        let reading = read_workload(&pod, startups);
+        // Includes and scripts make much of little text.
+        let config_bytes = room.saturating_sub(pod.meter.room());
+        drop(pod);
+
+        let recording = recorder.into_recording();
+        let left = json::left_after(object, MAX_SOURCE_BYTES).and_then(|left| recording.left_after(left));
+        let Some(left) = left.filter(|_| !reading.is_cut_short()) else { return (reading, None) };
+        let startups = Some(saved).filter(|saved| saved.size() <= left);
+        let model_bytes = if let Reading::Workload(workload) = &reading { workload.size() } else { 0 };
+        let bytes = (MAX_SOURCE_BYTES - left) * COPIES_OF_SOURCES
+            + config_bytes.max(model_bytes)
+            + startups.as_deref().map_or(0, SavedStartups::size);
+        (reading.clone(), Some(Self { reading, object: Arc::clone(object), recording, startups, bytes }))
+    }
+
+    /// The reading of `object`, where nothing differs from this one but resources, probes or the governing Service.
+    pub(super) fn recall(&self, object: &Value, inventory: &dyn Inventory) -> Option<Reading> {
+        let mut is_service_changed = false;
+        for lookup in self.recording.find_changes(inventory) {
+            if !matches!(lookup, Lookup::Object(name) if name.kind == "Service") {
+                return None;
+            }
+            is_service_changed = true;
+        }
+        let likeness = compare(&self.object, object);
+        if likeness == Likeness::Same && !is_service_changed {
+            return Some(self.reading.clone());
+        }
+        let mut workload = self.reading.clone().workload().filter(|_| likeness != Likeness::Other)?;
+        if is_service_changed {
+            Arc::make_mut(&mut workload).refresh_service(object, inventory);
+        }
+        let is_current = likeness == Likeness::Same || Arc::make_mut(&mut workload).refresh_resources(object);
+        is_current.then_some(Reading::Workload(workload))
+    }
+
+    fn recall_startups(&self, object: &Value, inventory: &dyn Inventory) -> Option<Arc<SavedStartups>> {
+        self.startups.clone().filter(|saved| saved.is_valid_in(inventory) && start_alike(&self.object, object))
+    }
+}
