@@ -76,7 +76,14 @@ fn main() -> io::Result<()> {
         let row = Row { runtime: &runtime, reviewer, requests: vec![vec![(hook, body)]], next: Cell::new(0) };
         row.write(&mut output, name, part)?;
     }
-    for (name, set) in [("a new Redis StatefulSet, both hooks", set), ("a new plain one, both hooks", plain)] {
+    // An argument that no script reads, and that still makes each command line a new one.
+    let with_new_scripts = serde_json::from_str(&set.to_string().replace(r#".sh"]"#, r#".sh","SERIAL"]"#))?;
+    let creates = [
+        ("a new StatefulSet with new scripts, both hooks", &with_new_scripts),
+        ("a new StatefulSet with known scripts, both hooks", set),
+        ("a new StatefulSet without scripts, both hooks", plain),
+    ];
+    for (name, set) in creates {
         if wanted(name) {
             Row::of_creates(&runtime, &reviewer, set).write(&mut output, name, "JSONPatch")?;
         }
@@ -101,7 +108,8 @@ impl<'a> Row<'a> {
         for (number, request) in requests.iter_mut().enumerate() {
             for (hook, object) in &mut calls {
                 object["metadata"]["name"] = json!(format!("new-{number}"));
-                request.push((*hook, review("CREATE", object, None)));
+                let object = serde_json::from_str(&object.to_string().replace("SERIAL", &number.to_string())).unwrap();
+                request.push((*hook, review("CREATE", &object, None)));
             }
         }
         Self { runtime, reviewer, requests, next: Cell::new(0) }

@@ -8,6 +8,8 @@ use super::review::{Budget, MAX_WORK};
 const MAX_MEMORY: usize = 3 << 19;
 /// Bytes that are written in the time in which one is looked at.
 const WRITTEN: usize = 4;
+/// Work that one reading may spend on cached results that it can't use, without paying for it.
+const MAX_REFUND: usize = MAX_WORK / 8;
 /// How much work is done before the review's budget is asked again.
 const PORTION: usize = 1 << 16;
 
@@ -22,17 +24,23 @@ pub struct Meter {
     /// What is left of the reading's own part.
     work: Cell<usize>,
     memory: Cell<usize>,
+    /// The least memory that was left, for [`Meter::measure`].
+    least_memory: Cell<usize>,
+    /// Work that [`Meter::reuse`] gave back.
+    refunded: Cell<usize>,
     /// Work that the review's budget does not know of yet.
     unsettled: Cell<usize>,
     state: Cell<State>,
 }
 
-/// What a reading had left at some point.
+/// What a part of a reading took.
 #[derive(Debug, Clone, Copy)]
-pub struct Balance {
-    work: usize,
-    memory: usize,
-    is_spent: bool,
+pub struct Cost {
+    /// As [`Meter::work`] counts it.
+    pub work: usize,
+    /// Bytes that it held at its end, and at most.
+    kept: usize,
+    peak: usize,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -60,6 +68,8 @@ impl Meter {
             review: review.cloned(),
             work: Cell::new(MAX_WORK),
             memory: Cell::new(MAX_MEMORY),
+            least_memory: Cell::new(MAX_MEMORY),
+            refunded: Cell::new(0),
             unsettled: Cell::new(0),
             state: Cell::new(if is_over { State::CutShort } else { State::Open }),
         }
@@ -77,18 +87,36 @@ impl Meter {
         self.state.get() == State::CutShort
     }
 
-    /// What is left now.
-    pub fn balance(&self) -> Balance {
-        Balance { work: self.work.get(), memory: self.memory.get(), is_spent: self.is_spent() }
+    /// Runs a part of the reading, and says what it took.
+    pub fn measure<T>(&self, run: impl FnOnce() -> T) -> (T, Cost) {
+        let (work, memory) = (self.work.get(), self.memory.get());
+        let least_before = self.least_memory.replace(memory);
+        let done = run();
+        let peak = memory.saturating_sub(self.least_memory.get());
+        self.least_memory.update(|least| least.min(least_before));
+        (
+            done,
+            Cost { work: work.saturating_sub(self.work.get()), kept: memory.saturating_sub(self.memory.get()), peak },
+        )
     }
 
-    /// Goes on where another reading stood, whose results this one takes over. The review does not pay for them again.
-    pub fn resume(&self, balance: Balance) {
-        self.work.set(balance.work);
-        self.memory.set(balance.memory);
-        if balance.is_spent {
-            self.give_up();
+    /// Whether the result of another reading may be used: its `cost` fits, and `is_valid` says so.
+    ///
+    /// Then this reading pays that cost, so that it ends at the same point with and without a cache. For the same reason it does
+    /// not pay for a check that fails, up to a bound. Its review pays for what was really done.
+    pub fn reuse(&self, cost: Cost, is_valid: impl FnOnce() -> bool) -> bool {
+        if self.is_spent() || cost.work > self.work.get() || cost.peak > self.memory.get() {
+            return false;
         }
+        let (is_valid, check) = self.measure(is_valid);
+        if is_valid {
+            return self.take(&self.work, cost.work.saturating_sub(check.work))
+                && self.take(&self.memory, cost.kept.saturating_sub(check.kept));
+        }
+        let refund = check.work.min(MAX_REFUND - self.refunded.get());
+        self.refunded.update(|refunded| refunded + refund);
+        self.work.update(|work| work + refund);
+        false
     }
 
     /// Ends the reading: nothing fits any more.
@@ -161,6 +189,7 @@ impl Meter {
             Some(rest) => left.set(rest),
             None => self.give_up(),
         }
+        self.least_memory.update(|least| least.min(self.memory.get()));
         !self.is_spent()
     }
 
@@ -237,5 +266,26 @@ mod tests {
         assert!(meter.work(1));
         budget.end();
         assert!(!meter.work(PORTION) && meter.is_cut_short());
+    }
+
+    #[test]
+    fn a_reused_result_costs_what_it_cost_to_make() {
+        let (first, second, full) = (Meter::default(), Meter::default(), Meter::default());
+        let (_, cost) = first.measure(|| first.work(9000) && first.keep(100) && first.lend(5000));
+        assert!(!second.reuse(cost, || !second.work(700)));
+        assert!(second.reuse(cost, || second.work(700)));
+        assert_eq!((second.work.get(), second.room()), (first.work.get(), first.room()));
+        full.keep(MAX_MEMORY - 5099);
+        assert!(!full.reuse(cost, || true), "it could not have made it");
+    }
+
+    #[test]
+    fn failed_checks_are_not_free_for_ever() {
+        let meter = Meter::default();
+        let ((), cost) = meter.measure(|| ());
+        for _ in 0..20 {
+            meter.reuse(cost, || !meter.work(MAX_WORK / 16));
+        }
+        assert!(meter.is_spent());
     }
 }

@@ -6,6 +6,8 @@
 
 mod meter;
 mod review;
+mod size;
 
-pub use self::meter::{Balance, Meter, NEEDS};
+pub use self::meter::{Cost, Meter, NEEDS};
 pub use self::review::Budget;
+pub(crate) use self::size::estimate_bytes;

@@ -19,10 +19,10 @@ pub(crate) struct Recorder<'a> {
 }
 
 /// Look-ups with their answers: all that a reading depends on, beside its object.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Default)]
 pub(crate) struct Recording(BTreeMap<Lookup, Recorded>);
 
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 struct Recorded {
     seen: Seen<Vec<Arc<Value>>>,
     /// Whether it is worth a request to the API server; false where it was only [peeked](Recorder::peek) at.
@@ -32,11 +32,6 @@ struct Recorded {
 impl<'a> Recorder<'a> {
     pub(crate) fn new(inventory: &'a dyn Inventory) -> Self {
         Self { inventory, recording: RefCell::default() }
-    }
-
-    /// Goes on from an earlier recording, in place of its own.
-    pub(crate) fn resume(&self, recording: &Recording) {
-        self.recording.borrow_mut().clone_from(recording);
     }
 
     /// An object that counts where it is known for another reason. It does not become a reference, so nobody fetches it.
@@ -50,10 +45,6 @@ impl<'a> Recorder<'a> {
     pub(crate) fn references(&self) -> Vec<Lookup> {
         let recording = self.recording.borrow();
         recording.0.iter().filter(|(_, recorded)| recorded.is_needed).map(|(lookup, _)| lookup.clone()).collect()
-    }
-
-    pub(crate) fn to_recording(&self) -> Recording {
-        self.recording.borrow().clone()
     }
 
     pub(crate) fn into_recording(self) -> Recording {

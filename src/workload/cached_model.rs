@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::model_diff::{Likeness, compare, start_alike};
-use super::read::read_workload;
+use super::model_diff::{Likeness, compare};
+use super::read::{follow_startups, read_workload};
 use super::reading::Reading;
 use super::start::pod::Pod;
-use super::startups::{SavedStartups, follow_startups};
+use super::start::script_cache::ScriptCache;
 use crate::kubernetes::{Inventory, Lookup, Recorder, Recording, json};
 
 /// Bytes that one model may have been read from: larger ones are rare, and would drive out all others.
@@ -22,25 +22,20 @@ pub(super) struct CachedModel {
     reading: Reading,
     object: Arc<Value>,
     recording: Recording,
-    /// Nothing where they take too much memory.
-    startups: Option<Arc<SavedStartups>>,
     /// The memory that all of it takes.
     pub(super) bytes: usize,
 }
 
 impl CachedModel {
-    /// Reads an object, without following its scripts again where one of its `earlier` models starts alike. The second value is
-    /// nothing where the reading can't be cached: it is too large, or was cut short.
+    /// Reads an object. The second value is nothing where the reading can't be cached: it is too large, or was cut short.
     pub(super) fn read(
         object: &Arc<Value>,
         inventory: &dyn Inventory,
-        earlier: &[Arc<Self>],
+        scripts: &ScriptCache,
     ) -> (Reading, Option<Self>) {
         let recorder = Recorder::new(inventory);
-        let Some(pod) = Pod::of_workload(object, &recorder) else { return (Reading::NotRedis, None) };
-        let saved = earlier.iter().find_map(|model| model.recall_startups(object, inventory));
-        let startups = saved.as_ref().map_or_else(|| follow_startups(&pod), |saved| saved.restore(&pod));
-        let saved = saved.unwrap_or_else(|| Arc::new(SavedStartups::save(&pod, &startups)));
+        let Some(pod) = Pod::of_workload(object, &recorder, Some(scripts)) else { return (Reading::NotRedis, None) };
+        let startups = follow_startups(&pod);
         let room = pod.meter.room();
         let reading = read_workload(&pod, startups);
         // Includes and scripts make much of little text.
@@ -50,12 +45,9 @@ impl CachedModel {
         let recording = recorder.into_recording();
         let left = json::left_after(object, MAX_SOURCE_BYTES).and_then(|left| recording.left_after(left));
         let Some(left) = left.filter(|_| !reading.is_cut_short()) else { return (reading, None) };
-        let startups = Some(saved).filter(|saved| saved.size() <= left);
         let model_bytes = if let Reading::Workload(workload) = &reading { workload.size() } else { 0 };
-        let bytes = (MAX_SOURCE_BYTES - left) * COPIES_OF_SOURCES
-            + config_bytes.max(model_bytes)
-            + startups.as_deref().map_or(0, SavedStartups::size);
-        (reading.clone(), Some(Self { reading, object: Arc::clone(object), recording, startups, bytes }))
+        let bytes = (MAX_SOURCE_BYTES - left) * COPIES_OF_SOURCES + config_bytes.max(model_bytes);
+        (reading.clone(), Some(Self { reading, object: Arc::clone(object), recording, bytes }))
     }
 
     /// The reading of `object`, where nothing differs from this one but resources, probes or the governing Service.
@@ -77,9 +69,5 @@ impl CachedModel {
         }
         let is_current = likeness == Likeness::Same || Arc::make_mut(&mut workload).refresh_resources(object);
         is_current.then_some(Reading::Workload(workload))
-    }
-
-    fn recall_startups(&self, object: &Value, inventory: &dyn Inventory) -> Option<Arc<SavedStartups>> {
-        self.startups.clone().filter(|saved| saved.is_valid_in(inventory) && start_alike(&self.object, object))
     }
 }

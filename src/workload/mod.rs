@@ -35,7 +35,6 @@ mod refresh;
 mod resources;
 mod role;
 mod start;
-mod startups;
 mod storage;
 mod surroundings;
 mod topology;

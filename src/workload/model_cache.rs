@@ -10,10 +10,11 @@ use serde_json::Value;
 
 use super::cached_model::CachedModel;
 use super::reading::Reading;
+use super::start::script_cache::ScriptCache;
 use crate::kubernetes::{Inventory, ObjectRef};
 
 /// Bytes of what is kept, all together.
-const MAX_BYTES: usize = 8 << 20;
+const MAX_BYTES: usize = 5 << 20;
 /// Models that are kept of one object: as it was and as it is sent, before and after its look-ups, with and without fixes.
 const MAX_OF_OBJECT: usize = 8;
 
@@ -21,6 +22,7 @@ const MAX_OF_OBJECT: usize = 8;
 #[derive(Debug, Default)]
 pub struct ModelCache {
     known: Mutex<Known>,
+    scripts: ScriptCache,
 }
 
 #[derive(Debug, Default)]
@@ -47,11 +49,9 @@ impl ModelCache {
 
     /// Reads an object, and caches its model.
     pub(super) fn read(&self, object: &Arc<Value>, inventory: &dyn Inventory) -> Reading {
-        let name = ObjectRef::of(object);
-        let earlier = self.lock().models_of(&name);
-        let (reading, model) = CachedModel::read(object, inventory, &earlier);
+        let (reading, model) = CachedModel::read(object, inventory, &self.scripts);
         if let Some(model) = model {
-            self.lock().insert(name, model);
+            self.lock().insert(ObjectRef::of(object), model);
         }
         reading
     }

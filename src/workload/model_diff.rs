@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use crate::kubernetes::{Kind, ObjectRef, json, list, text};
+use crate::kubernetes::{json, list, text};
 
 /// The fields of a container that say nothing of what it runs, but for the command of a probe without its numbers.
 pub(super) const RESOURCE_FIELDS: [&str; 4] = ["resources", "livenessProbe", "readinessProbe", "startupProbe"];
@@ -27,25 +27,6 @@ pub(super) fn compare(before: &Value, after: &Value) -> Likeness {
         return Likeness::Same;
     }
     compare_at(if text(after, "/kind") == "Pod" { Level::Pod } else { Level::Object }, before, after)
-}
-
-/// Whether the containers of two versions of a workload start alike, as far as the object goes: scripts see the Pod template and
-/// which volumes are claims, and of amounts only what an environment variable says.
-pub(super) fn start_alike(before: &Value, after: &Value) -> bool {
-    let template = Kind::of(&ObjectRef::of(after)).and_then(|kind| kind.template).unwrap_or_default();
-    let level = if template.is_empty() { Level::Pod } else { Level::Below };
-    let (Some(old), Some(new)) = (json::at(before, template), json::at(after, template)) else { return false };
-    let claims = [before, after].map(|object| json::at(object, "/spec/volumeClaimTemplates"));
-    claims[0] == claims[1]
-        && match compare_at(level, old, new) {
-            Likeness::Same => true,
-            Likeness::Amounts => {
-                let mut containers =
-                    ["/spec/containers", "/spec/initContainers"].into_iter().flat_map(|at| list(new, at));
-                !containers.any(has_resource_field)
-            }
-            Likeness::Other => false,
-        }
 }
 
 /// Whether an environment variable holds an amount of the container.
@@ -219,26 +200,6 @@ mod tests {
         ] {
             assert_eq!(compare(&probe(before), &probe(after)), likeness, "{before} and {after}");
         }
-    }
-
-    #[test]
-    fn only_what_scripts_see_makes_a_start_another_one() {
-        let before = set(&json!({"name": "a", "resources": {}, "env": []}));
-        let with = |change: &dyn Fn(&mut Value)| {
-            let mut after = before.clone();
-            change(&mut after);
-            start_alike(&before, &after)
-        };
-        assert!(with(&|after| after["metadata"]["annotations"] = json!({"a": "b"})));
-        assert!(with(&|after| after["spec"]["replicas"] = json!(2)));
-        assert!(with(&|after| after["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({"limits": {}})));
-        assert!(!with(&|after| after["spec"]["template"]["spec"]["containers"][0]["args"] = json!(["--port", "1"])));
-        assert!(!with(&|after| after["spec"]["template"]["metadata"]["annotations"]["generation"] = json!("y")));
-        assert!(!with(&|after| after["spec"]["volumeClaimTemplates"] = json!([{"metadata": {"name": "data"}}])));
-        let limit = json!([{"name": "LIMIT", "valueFrom": {"resourceFieldRef": {"resource": "limits.memory"}}}]);
-        let before = set(&json!({"name": "a", "resources": {}, "env": limit}));
-        let after = set(&json!({"name": "a", "resources": {"limits": {"memory": "1Gi"}}, "env": limit}));
-        assert!(!start_alike(&before, &after));
     }
 
     #[test]

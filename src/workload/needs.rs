@@ -10,7 +10,7 @@ use crate::kubernetes::{Lookup, ObjectRef};
 const MAX_DEPTH: usize = 4;
 
 /// What it would take to see a fact. Its text is for people: whoever has to tell one need from another matches on the type.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Needs {
     /// An object, or all of a kind, that nobody looked up or could look up.
     Lookup(Arc<Lookup>),
@@ -34,7 +34,7 @@ pub enum Needs {
 
 /// Our own words, and the names that they speak of. Text of an object is always a name: a part of the words is none, since
 /// these are written here.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Words {
     /// Without any name.
     Plain(&'static str),
@@ -43,7 +43,7 @@ pub enum Words {
 }
 
 /// Words with a name wherever `{}` stands in them.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Named {
     words: &'static str,
     names: Vec<Name>,
@@ -52,7 +52,7 @@ pub struct Named {
 }
 
 /// What words speak of: a text of an object, or what something else needs.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Name {
     /// The name of a file, variable or program.
     Text(String),

@@ -9,7 +9,8 @@ use super::delivery::{delivery, hands_on_args};
 use super::detect::{detect_role, needs_of_role};
 use super::disruption::read_disruption_budgets;
 use super::fact::Fact;
-use super::flavours::Flavour;
+use super::flavours::{Flavour, Flavours};
+use super::long_names::has_long_name;
 use super::model::{Container, Delivery, Workload};
 use super::needs::Needs;
 use super::network::read_governing_service;
@@ -23,13 +24,15 @@ use super::resources::{read_memory, read_pod_memory};
 use super::role::Role;
 use super::start::Startup;
 use super::start::pod::Pod;
-use super::startups::follow_startups;
+use super::start::prepared::Prepared;
 use super::storage::read::read_storage;
 use super::topology::read::{read_sentinels, read_server_topology};
 use super::topology::{Sentinels, Strategy, Topology};
 use super::unknown::unknown_facts;
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Recorder, Seen, json, plain, text};
 
+/// Containers that are read of an object: no Pod of that size ever ran.
+const MAX_CONTAINERS: usize = 256;
 /// Servers and Sentinels that are judged of one Pod. Rules, fixes and messages work for each, and no budget counts that.
 const MAX_REDIS_CONTAINERS: usize = 16;
 
@@ -50,7 +53,7 @@ impl Reading {
     #[must_use]
     pub fn of_object(object: &Value, inventory: &dyn Inventory) -> Self {
         let recorder = Recorder::new(inventory);
-        let Some(pod) = Pod::of_workload(object, &recorder) else { return Self::NotRedis };
+        let Some(pod) = Pod::of_workload(object, &recorder, None) else { return Self::NotRedis };
         read_workload(&pod, follow_startups(&pod))
     }
 }
@@ -61,6 +64,16 @@ struct StartedContainer<'a> {
     role: Role,
     /// What a server or Sentinel reads at start.
     read: Option<Read>,
+}
+
+/// Follows the start of each container.
+pub(super) fn follow_startups<'a>(pod: &'a Pod<'a>) -> Vec<Startup<'a>> {
+    if has_long_name(pod.template) {
+        pod.meter.give_up();
+    }
+    let prepared = Prepared::of_pod(pod, &Flavours);
+    let containers = pod.list_containers().into_iter().take(MAX_CONTAINERS);
+    containers.map(|container| Startup::follow(pod, container, &prepared)).collect()
 }
 
 /// The reading of a workload whose containers start so.

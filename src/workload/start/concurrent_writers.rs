@@ -11,14 +11,10 @@ use super::entrypoint::{CommandLine, Process};
 use super::environment::Environment;
 use super::filesystem::Mounts;
 use super::images::directory_of;
+use super::invocation::{Effects, Invocation, RunMode};
 use super::pod::{Pod, WORK_OF_FIELD, WORK_OF_LOOKUP};
-use super::shell::run::call::Call;
 use super::shell::run::clients::is_unrelated;
-use super::shell::run::interpreter::{Interpreter, Touched};
 use super::shell::run::names::base_name;
-use super::shell::run::shared::Shared;
-use super::shell::run::start::Outcome;
-use super::shell::run::state::State;
 use super::shell::text::Text;
 use crate::budget::Meter;
 use crate::kubernetes::{list, plain, said, text};
@@ -35,7 +31,7 @@ const WORK_OF_FIND: usize = 200;
 /// Takes from what is known of a start what others may change meanwhile.
 pub(super) fn follow_beside(world: &ContainerWorld, process: &mut Process) {
     const HOOK: &str = "the postStart hook";
-    let (touched, outcome) = follow_post_start(world);
+    let Effects { touched, outcome } = follow_post_start(world);
     for way in &mut process.ways {
         if touched.any {
             way.files.forget_all(&Needs::answer("what the postStart hook writes"));
@@ -60,17 +56,14 @@ fn others<'a>(world: &ContainerWorld<'_, 'a>) -> impl Iterator<Item = &'a Value>
     all.filter(move |other| !std::ptr::eq(*other, own)).take_while(|_| meter.work(WORK_OF_LOOKUP))
 }
 
-fn follow_post_start(world: &ContainerWorld) -> (Touched, Outcome) {
+fn follow_post_start(world: &ContainerWorld) -> Effects {
     let command = list(world.mounts.container, "/lifecycle/postStart/exec/command");
     if command.is_empty() {
-        return Default::default();
+        return Effects::default();
     }
     // The kubelet expands no variables in it.
     let words: Vec<Text> = command.iter().map(|word| Text::from(plain(word))).collect();
-    let mut runner = Interpreter::new(world);
-    let state = State::new(world.directory.map(str::to_owned), Shared::default());
-    let touched = runner.run_hook(Call::program(words), state);
-    (touched, runner.into_outcome(None))
+    world.run(&Invocation::new(RunMode::Hook, words, world.directory))
 }
 
 /// What the probes of a container, and the other containers of its Pod, may set while its server runs.
@@ -103,11 +96,7 @@ fn may_set(world: &ContainerWorld, other: &Value) -> bool {
     }
     let environment = Environment::read(pod, other);
     let mounts = Mounts::of_manifest(pod, other, &environment);
-    let beside = world_of(world, &mounts, &environment);
-    let mut runner = Interpreter::new(&beside);
-    let state = State::new(beside.directory.map(str::to_owned), Shared::default());
-    runner.run_aside(Call::program(CommandLine::read(&beside).words), state);
-    let outcome = runner.into_outcome(None);
+    let outcome = run_sidecar(world, &mounts, &environment).outcome;
     outcome.changes.is_some() || (is_of_redis && !outcome.hidden.is_empty())
 }
 
@@ -121,14 +110,12 @@ fn runs_server(said: &[String], scripts: &[(&str, &str)]) -> bool {
     ["-server", "-sentinel"].iter().any(|program| speaks_of(said, scripts, program))
 }
 
-/// What another container of the same Pod finds.
-fn world_of<'s, 'a>(
-    world: &ContainerWorld<'s, 'a>,
-    mounts: &'s Mounts<'a>,
-    environment: &'s Environment,
-) -> ContainerWorld<'s, 'a> {
+/// Runs the command line of another container of the same Pod, which has these mounts and this environment.
+fn run_sidecar(world: &ContainerWorld, mounts: &Mounts, environment: &Environment) -> Effects {
     let directory = directory_of(mounts.container, world.images);
-    ContainerWorld { mounts, environment, directory, keeps_files: false, is_init: false, images: world.images }
+    let sidecar =
+        ContainerWorld { mounts, environment, directory, keeps_files: false, is_init: false, images: world.images };
+    sidecar.run(&Invocation::new(RunMode::Sidecar, CommandLine::read(&sidecar).words, directory))
 }
 
 fn said_by(pod: &Pod, container: &Value) -> Vec<String> {
@@ -258,10 +245,7 @@ fn spoil_by(other: &Value, world: &ContainerWorld, process: &mut Process) {
     }
     let environment = Environment::read(pod, other);
     let mounts = Mounts::of_manifest(pod, other, &environment);
-    let beside = world_of(world, &mounts, &environment);
-    let mut runner = Interpreter::new(&beside);
-    let state = State::new(beside.directory.map(str::to_owned), Shared::default());
-    let touched = runner.run_aside(Call::program(CommandLine::read(&beside).words), state);
+    let touched = run_sidecar(world, &mounts, &environment).touched;
     let who = format!("container {}", text(other, "/name"));
     for path in &touched.written {
         let Some((mount, inner)) = mounts.place_in_volume(path) else { continue };

@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::environment::Environment;
 use super::filesystem::{Found, Mounts};
 use super::images::Images;
+use super::invocation::{Effects, Invocation};
 use super::pod::WORK_OF_FIELD;
 use super::shell::run::content::Content;
 use super::shell::run::paths::normalise;
@@ -68,6 +69,15 @@ pub(crate) struct ContainerWorld<'s, 'a> {
 }
 
 impl ContainerWorld<'_, '_> {
+    /// Runs a command line in it.
+    pub(super) fn run(&self, invocation: &Invocation) -> Effects {
+        let pod = self.mounts.pod;
+        match pod.scripts {
+            Some(scripts) => scripts.run(pod.namespace, invocation, self),
+            None => invocation.run_in(self),
+        }
+    }
+
     fn is_folder(&self, path: &str) -> bool {
         FOLDERS.contains(&path) || self.directory == Some(path) || self.mounts.are_below(path)
     }

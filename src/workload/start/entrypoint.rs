@@ -7,12 +7,10 @@ use serde_json::Value;
 
 use super::container::ContainerWorld;
 use super::environment::{MAX_WORDS_BYTES, too_long};
-use super::shell::run::call::Call;
+use super::invocation::{Invocation, RunMode};
 use super::shell::run::files::Files;
-use super::shell::run::interpreter::Interpreter;
 use super::shell::run::shared::Shared;
 use super::shell::run::start::{Outcome, Start};
-use super::shell::run::state::State;
 use super::shell::run::world::World;
 use super::shell::text::Text;
 use super::way::{Way, WayFiles};
@@ -56,25 +54,10 @@ pub(crate) struct Process {
 }
 
 impl Process {
-    /// The memory that it takes, in bytes: command lines, paths and written files.
-    pub(crate) fn size(&self) -> usize {
-        let ways = self.ways.iter().map(|way| {
-            let spoiled = way.spoiled.iter().flat_map(|(path, who)| [path, who]);
-            let texts = way.argv.iter().chain(&way.directory).chain(&way.input).chain(spoiled);
-            size_of::<Way>() + measure(texts) + way.files.size()
-        });
-        size_of::<Self>() + measure(self.argv.iter().chain(&self.runs).chain(&self.searched)) + ways.sum::<usize>()
-    }
-
     /// Whether every way to start that was found starts a Sentinel.
     pub(crate) fn starts_sentinel(&self) -> bool {
         self.scripted && !self.ways.is_empty() && self.ways.iter().all(Way::is_sentinel)
     }
-}
-
-/// The memory of texts, in bytes.
-fn measure<'a>(texts: impl Iterator<Item = &'a String>) -> usize {
-    texts.map(|text| json::NODE_BYTES + text.len()).sum()
 }
 
 /// Where words stand in a manifest: in its `command` and `args`, one behind the other.
@@ -148,25 +131,16 @@ pub(crate) fn follow_entrypoint(world: &ContainerWorld, files: Shared<Files>, at
         }
         return Process { argv, written, ways: vec![way], ..Process::default() };
     }
-    let mut state = State::new(directory, files);
-    if json::at(world.mounts.container, "/stdin") == Some(&Value::Bool(true)) {
-        state.hide_input();
-    }
-    let mut outcome = run_words(Interpreter::new(world), &line, state.clone());
+    let has_stdin = json::at(world.mounts.container, "/stdin") == Some(&Value::Bool(true));
+    let mut invocation =
+        Invocation { mode: RunMode::Entrypoint, words: line.words.clone(), directory, files, has_stdin };
+    let mut outcome = world.run(&invocation).outcome;
     let mut ways = outcome.starts.iter().map(Way::of_start);
-    if ways.any(|way| WayFiles { world, way: &way }.is_blurred())
-        && let Some(sharper) = world.meter().run_within_part(|| run_words(Interpreter::apart(world), &line, state))
-    {
-        outcome = sharper;
+    if ways.any(|way| WayFiles { world, way: &way }.is_blurred()) {
+        invocation.mode = RunMode::EntrypointByPaths;
+        outcome = world.meter().run_within_part(|| world.run(&invocation).outcome).unwrap_or(outcome);
     }
-    let mut process = read_outcome(world, &line, outcome, at);
-    process.has_command = has_command;
-    process
-}
-
-fn run_words(mut runner: Interpreter, line: &CommandLine, state: State) -> Outcome {
-    let end = runner.run_container(Call::program(line.words.clone()), state);
-    runner.into_outcome(end)
+    Process { has_command, ..read_outcome(world, &line, outcome, at) }
 }
 
 /// From what running the words came to.

@@ -59,11 +59,6 @@ impl Environment {
         environment
     }
 
-    /// The memory that it takes, in bytes.
-    pub(crate) fn size(&self) -> usize {
-        self.values.iter().map(|(name, value)| VARIABLE + name.len() + value.size()).sum()
-    }
-
     /// The value of a variable, where it can be seen.
     pub(crate) fn get(&self, name: &str) -> Option<&str> {
         self.values.get(name)?.known()

@@ -22,10 +22,13 @@ pub(crate) mod entrypoint;
 pub(crate) mod environment;
 pub(crate) mod filesystem;
 pub(crate) mod images;
+mod invocation;
 mod permissions;
 pub(crate) mod pod;
 pub(crate) mod prepared;
+pub(crate) mod script_cache;
 pub(crate) mod shell;
+mod transcript;
 mod user;
 pub(crate) mod way;
 
@@ -74,17 +77,6 @@ impl<'a> Startup<'a> {
         }
         concurrent_writers::follow_beside(&world, &mut process);
         process.is_unfinished = pod.meter.is_spent() && process.ways.is_empty();
-        Self { pod, container, at, environment, process, mounts, images }
-    }
-
-    /// The start of a container that runs what it ran when it was followed before.
-    pub(crate) fn again(
-        pod: &'a Pod<'a>,
-        (at, container): (Pointer, &'a Value),
-        (environment, process): (Environment, Process),
-        images: &'static dyn Images,
-    ) -> Self {
-        let mounts = Mounts::of_manifest(pod, container, &environment);
         Self { pod, container, at, environment, process, mounts, images }
     }
 

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use serde_json::Value;
 
+use super::script_cache::ScriptCache;
 use super::shell::text::Text;
 use crate::budget::Meter;
 use crate::kubernetes::{
@@ -34,6 +35,8 @@ pub(crate) struct Pod<'a> {
     pub(crate) claim_templates: BTreeMap<&'a str, usize>,
     /// The objects around it. Whatever is looked up here is something that the model needs.
     pub(crate) inventory: &'a Recorder<'a>,
+    /// Scripts that were run before, where somebody keeps them.
+    pub(super) scripts: Option<&'a ScriptCache>,
     /// What reading it has taken so far.
     pub(crate) meter: Meter,
     /// Long texts of objects that were read, by where they are in memory: containers share files.
@@ -42,7 +45,11 @@ pub(crate) struct Pod<'a> {
 
 impl<'a> Pod<'a> {
     /// The Pod template of a workload; nothing for other objects, and for a ReplicaSet whose Deployment says the same.
-    pub(crate) fn of_workload(object: &'a Value, inventory: &'a Recorder<'a>) -> Option<Self> {
+    pub(crate) fn of_workload(
+        object: &'a Value,
+        inventory: &'a Recorder<'a>,
+        scripts: Option<&'a ScriptCache>,
+    ) -> Option<Self> {
         let kind = Kind::of(&ObjectRef::of(object))?;
         if kind.role == KindRole::Controller && is_made_from_another(object) {
             return None;
@@ -60,6 +67,7 @@ impl<'a> Pod<'a> {
             volumes: volumes.map(|volume| (text(volume, "/name"), volume)).collect(),
             claim_templates: claims.map(|(index, claim)| (text(claim, "/metadata/name"), index)).collect(),
             inventory,
+            scripts,
             meter: Meter::new(inventory.budget()),
             texts: RefCell::default(),
         })

@@ -5,12 +5,10 @@ use super::entrypoint::CommandLine;
 use super::environment::Environment;
 use super::filesystem::Mounts;
 use super::images::{Images, directory_of};
+use super::invocation::{Invocation, RunMode};
 use super::pod::Pod;
-use super::shell::run::call::Call;
 use super::shell::run::files::Files;
-use super::shell::run::interpreter::Interpreter;
 use super::shell::run::shared::Shared;
-use super::shell::run::state::State;
 use crate::kubernetes::{list, text};
 
 /// More init containers than this are not followed.
@@ -65,10 +63,8 @@ fn run_container(world: &ContainerWorld, files: Shared<Files>) -> Shared<Files> 
     if line.is_for_image() {
         return Shared::default();
     }
-    let mut runner = Interpreter::new(world);
-    let state = State::new(world.directory.map(str::to_owned), files);
-    let end = runner.run_container(Call::program(line.words), state);
-    let outcome = runner.into_outcome(end);
+    let invocation = Invocation { files, ..Invocation::new(RunMode::Entrypoint, line.words, world.directory) };
+    let outcome = world.run(&invocation).outcome;
     if !outcome.hidden.is_empty() {
         return Shared::default();
     }

@@ -1,6 +1,7 @@
 //! A text of which some pieces are not known: the value of a variable, a word, the content of a file.
 
 use crate::workload::needs::Needs;
+use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 /// A text of which some pieces may be unknown. Pieces that are known stand next to unknown ones only, and none is empty.
@@ -20,8 +21,14 @@ impl PartialEq for Text {
 
 impl Eq for Text {}
 
+impl Hash for Text {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.pieces().hash(state);
+    }
+}
+
 /// A piece of a text.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) enum Piece {
     /// These characters.
     Known(String),
@@ -30,7 +37,7 @@ pub(crate) enum Piece {
 }
 
 /// Characters that can't be seen.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Unknown {
     /// What is certain of them.
     pub(crate) shape: Shape,
@@ -40,7 +47,7 @@ pub(crate) struct Unknown {
 
 /// What is certain of characters that can't be seen. But for [`Shape::Any`] they are taken to mean nothing to `echo`, `sed` and the
 /// like: a password or an address of which those would make another one is of no use.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Shape {
     /// At least one of `A-Z a-z 0-9 . _ : / -`, beginning with no dash: a name, a number, an address.
     Word,

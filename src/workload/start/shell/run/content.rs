@@ -6,7 +6,7 @@ use crate::workload::needs::Needs;
 use crate::workload::start::shell::text::Text;
 
 /// The content of a file.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Content {
     /// The file of an object that it begins with, unchanged: its path in the container.
     pub(crate) origin: Option<Arc<str>>,
@@ -16,7 +16,7 @@ pub(crate) struct Content {
 }
 
 /// A part of a file.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Part {
     pub(crate) text: Text,
     /// Whether it is there whatever a script decided.

@@ -8,7 +8,7 @@ use super::world::{AtPath, World};
 use crate::workload::needs::Needs;
 
 /// What scripts did to files. Paths are absolute and normal.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Files {
     changed: BTreeMap<String, Change>,
     /// Why whatever can be written and is not in `changed` is unknown; nothing where it is as before.
@@ -21,7 +21,7 @@ pub(crate) struct Files {
     links: BTreeSet<String>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) enum Change {
     Written(Content),
     Removed,
@@ -36,18 +36,6 @@ impl Change {
 }
 
 impl Files {
-    /// The memory that it takes, in bytes.
-    pub(crate) fn size(&self) -> usize {
-        let mut size = 0;
-        for (path, change) in &self.changed {
-            size += ENTRY + path.len();
-            if let Change::Written(content) = change {
-                size += content.size();
-            }
-        }
-        size
-    }
-
     /// What is at a path now.
     pub(crate) fn look(&self, path: &str, world: &dyn World) -> AtPath {
         match self.changed.get(&world.locate(path)) {

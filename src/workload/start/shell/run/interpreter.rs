@@ -61,7 +61,7 @@ pub(super) enum Frame {
 }
 
 /// The files that commands touched, by their paths.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Hash)]
 pub(crate) struct Touched {
     pub(super) read: BTreeSet<String>,
     pub(crate) written: BTreeSet<String>,

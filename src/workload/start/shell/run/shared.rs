@@ -8,7 +8,7 @@ use std::sync::Arc;
 pub(super) const ENTRY: usize = 96;
 
 /// A value that is copied when it is changed and another path has it too.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Shared<T>(Arc<T>);
 
 impl<T> From<T> for Shared<T> {

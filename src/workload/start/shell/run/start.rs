@@ -13,7 +13,7 @@ pub(crate) const SEVERAL_SERVERS: Needs =
     Needs::thing("a container for each server: the start script runs several side by side");
 
 /// A server or Sentinel that is started.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Start {
     /// The program and its words.
     pub(crate) words: Vec<Text>,
@@ -42,7 +42,7 @@ impl Start {
 }
 
 /// What a script does after it started a server.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub(crate) enum After {
     /// Nothing: the server took the place of its shell.
     #[default]
@@ -56,7 +56,7 @@ pub(crate) enum After {
 }
 
 /// What running a container's scripts comes to.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Hash)]
 pub(crate) struct Outcome {
     /// The starts, one of which happens.
     pub(crate) starts: Vec<Start>,

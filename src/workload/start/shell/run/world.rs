@@ -6,7 +6,7 @@ use crate::workload::needs::Needs;
 use crate::workload::start::shell::text::{Shape, Text};
 
 /// What is at a path.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) enum AtPath {
     File(Content),
     Missing,
@@ -60,7 +60,7 @@ pub(crate) trait World {
 }
 
 /// What a command of an image is known to do.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) enum Known {
     /// It changes nothing, and prints nothing that matters.
     Nothing,
