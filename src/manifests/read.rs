@@ -65,7 +65,8 @@ impl Manifests {
             let is_stdin = path.as_os_str() == "-";
             let (found, errors) = if is_stdin { (vec![path.clone()], Vec::new()) } else { files::list_files(path) };
             manifests.absent |= found.is_empty() && !path.is_dir();
-            inputs.extend(found.into_iter().filter(|path| seen.insert(path.clone())));
+            // One path names no file twice.
+            inputs.extend(found.into_iter().filter(|path| paths.len() == 1 || seen.insert(path.clone())));
             manifests.diagnostics.extend(errors);
         }
         drop(seen);

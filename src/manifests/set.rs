@@ -1,7 +1,7 @@
 //! All manifests that were given, as one inventory in which what is not among them is absent.
 
-use std::collections::BTreeMap;
 use std::collections::hash_map::{Entry, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
@@ -53,10 +53,10 @@ impl ManifestSet {
                 document.put_into(namespace);
             }
         }
-        let repeats = find_repeats(&documents);
         diagnostics.sort_by(|one, other| place_of(one).cmp(&place_of(other)));
         let mut by_name: Vec<usize> = (0..documents.len()).collect();
         by_name.sort_by_key(|index| documents.get(*index).map(|document| &document.name));
+        let repeats = find_repeats(&documents, &by_name);
         let mut by_kind: HashMap<String, Vec<usize>> = HashMap::new();
         for (index, document) in documents.iter().enumerate() {
             match by_kind.get_mut(&document.name.kind) {
@@ -206,10 +206,14 @@ fn place_of(diagnostic: &Diagnostic) -> (Option<&str>, Option<usize>) {
 
 /// What a folder holds is applied together, or is two stages of one application: all of one name are judged, each as if it
 /// counted. The same name in two folders is another cluster's, or another stage's.
-fn find_repeats(documents: &[Document]) -> Vec<Diagnostic> {
+fn find_repeats(documents: &[Document], by_name: &[usize]) -> Vec<Diagnostic> {
+    let name_of = |index: &usize| documents.get(*index).map(|document| &document.name);
+    let groups = by_name.chunk_by(|one, other| name_of(one) == name_of(other));
+    let namesakes: BTreeSet<usize> = groups.filter(|group| group.len() > 1).flatten().copied().collect();
+    let namesakes = namesakes.iter().filter_map(|index| documents.get(*index));
     let mut last: HashMap<(&str, &ObjectRef), &Document> = HashMap::new();
     let mut repeats = Vec::new();
-    for document in documents.iter().rev().filter(|document| document.is_named) {
+    for document in namesakes.rev().filter(|document| document.is_named) {
         match last.entry((folder(&document.file), &document.name)) {
             Entry::Vacant(free) => drop(free.insert(document)),
             Entry::Occupied(winner) => {
