@@ -64,7 +64,7 @@ pub(super) struct Call<'a> {
     pub(super) body_bytes: usize,
     pub(super) deadline: Instant,
     /// From its start to the deadline.
-    pub(super) time: Duration,
+    pub(super) timeout: Duration,
     pub(super) policies: Policies,
     pub(super) budget: EndingBudget,
 }
@@ -158,7 +158,7 @@ impl Call<'_> {
                     }
                     looking_up += began.elapsed();
                     // What is unknown is not denied. A slow API server may lead to that, a flood of the sender's own may not.
-                    if Instant::now() >= self.lookup_deadline() && looking_up < self.time / 2 {
+                    if Instant::now() >= self.lookup_deadline() && looking_up < self.timeout / 2 {
                         return Err(Unanswered::Busy.into());
                     }
                 }
@@ -189,7 +189,7 @@ impl Call<'_> {
 
     /// Look-ups end early, so that there is time to decide without them.
     fn lookup_deadline(&self) -> Instant {
-        self.deadline - self.time / 6
+        self.deadline - self.timeout / 6
     }
 
     fn begin_lookups(&self) -> LookupMemory<'_> {
@@ -263,7 +263,7 @@ mod tests {
             hook: Hook::Validate,
             request,
             body_bytes: 0,
-            time: Duration::from_mins(1),
+            timeout: Duration::from_mins(1),
             deadline: Instant::now() + Duration::from_mins(1),
             policies: Policies::profile("baseline").unwrap(),
             budget: EndingBudget::default(),
@@ -295,7 +295,7 @@ mod tests {
         }"#;
         let (resources, request) = (resources(), serde_json::from_str(request).unwrap());
         assert!(matches!(call(&resources, &request).verdict().await, Ok(Some(_))));
-        let waited = Call { time: Duration::from_mins(7), ..call(&resources, &request) };
+        let waited = Call { timeout: Duration::from_mins(7), ..call(&resources, &request) };
         assert!(matches!(waited.verdict().await, Err(NoVerdict::Unanswered(Unanswered::Busy))));
     }
 }

@@ -8,7 +8,7 @@ use super::envelope::AdmissionRequest;
 use super::envelope_error::EnvelopeError;
 use super::policy_review::is_being_deleted;
 use crate::engine::{Operation, Request};
-use crate::kubernetes::{self, ObjectRef};
+use crate::kubernetes::{self, Kind, KindRole, ObjectRef};
 
 /// Whether an object of the request may concern us. Told from its text, so that most requests never get a tree.
 pub(crate) fn may_concern_redis(request: &AdmissionRequest<'_>) -> bool {
@@ -58,16 +58,16 @@ impl Scale {
     /// # Errors
     /// When the object of the review can't be read.
     pub(crate) fn read(request: &AdmissionRequest<'_>) -> Result<Option<Self>, EnvelopeError> {
-        let kind = match (&*request.resource.group, &*request.resource.resource) {
-            ("apps", "statefulsets") => "StatefulSet",
-            ("apps", "deployments") => "Deployment",
-            _ => return Ok(None),
+        let resource = (&*request.resource.group, &*request.resource.resource);
+        let mut scalable = Kind::all().iter().filter(|kind| kind.scales && kind.role == KindRole::Workload);
+        let Some(kind) = scalable.find(|kind| (kind.group(), kind.plural) == resource) else {
+            return Ok(None);
         };
         let Some(operation) = read_operation(request).filter(|_| !request.name.is_empty()) else { return Ok(None) };
         let Some(scale) = request.parse_object()? else { return Ok(None) };
         let version = join_api_version(&request.resource.group, &request.resource.version);
         Ok(Some(Self {
-            target: ObjectRef::new(&version, kind, &request.namespace, &request.name),
+            target: ObjectRef::new(&version, kind.name, &request.namespace, &request.name),
             operation,
             replicas: scale.pointer("/spec/replicas").and_then(Value::as_i64).unwrap_or(0), // `spec: {}` is zero.
             user: request.user_info.username.to_string(),

@@ -54,12 +54,12 @@ impl Reviewer {
         &self.policies
     }
 
-    /// The answer to the body of a call. The whole takes no longer than `budget`, but for a bounded rest of computing.
+    /// The answer to the body of a call. The whole takes no longer than `timeout`, but for a bounded rest of computing.
     /// To be awaited on a tokio runtime with time.
     ///
     /// # Errors
     /// When the body is no review that can be answered, or there is no room for it now.
-    pub async fn answer(&self, hook: Hook, body: &[u8], budget: Duration) -> Result<Vec<u8>, Unanswered> {
+    pub async fn answer(&self, hook: Hook, body: &[u8], timeout: Duration) -> Result<Vec<u8>, Unanswered> {
         let began = Instant::now();
         let resources = &self.resources;
         let metrics = &resources.metrics;
@@ -71,8 +71,8 @@ impl Reviewer {
             hook,
             request: &request,
             body_bytes: body.len(),
-            deadline: began + budget,
-            time: budget,
+            deadline: began + timeout,
+            timeout,
             policies,
             budget: EndingBudget::default(),
         };

@@ -21,7 +21,7 @@ pub struct Context<'a> {
     /// The workload before an update.
     pub old: Option<&'a Workload>,
     /// What may hold its data, in the words of messages: `claim data-redis-0 may hold data`.
-    pub data: Option<String>,
+    pub data_holder: Option<String>,
     /// Whether the governing Service is the object under review, being created: then it can still be made headless.
     pub service_is_new: bool,
 }
@@ -36,7 +36,7 @@ impl<'a> Context<'a> {
             derivation,
             owned: OwnedValues::default(),
             old: None,
-            data: None,
+            data_holder: None,
             service_is_new: false,
         }
     }
@@ -57,8 +57,8 @@ impl<'a> Context<'a> {
 
     /// The same with the words for what may hold data.
     #[must_use]
-    pub fn data(mut self, data: Option<String>) -> Self {
-        self.data = data;
+    pub fn data_holder(mut self, data_holder: Option<String>) -> Self {
+        self.data_holder = data_holder;
         self
     }
 
@@ -86,7 +86,7 @@ impl<'a> Context<'a> {
 
     fn not_below_owned(&self, container: &str, limit_bytes: u64, derived: u64) -> u64 {
         match self.owned.maxmemory(container) {
-            Some((set, limit)) if limit == limit_bytes && !self.derivation.override_ => derived.max(set),
+            Some(owned) if owned.limit_bytes == limit_bytes && !self.derivation.override_ => derived.max(owned.bytes),
             _ => derived,
         }
     }
@@ -122,9 +122,9 @@ impl OwnedValues {
         self.0.iter().find(|value| value.container == container && value.path == path)
     }
 
-    /// The maxmemory of a container that is ours: what we set, and the limit that it was derived from, both in bytes.
+    /// The maxmemory of a container that is ours.
     #[must_use]
-    pub fn maxmemory(&self, container: &str) -> Option<(u64, u64)> {
+    pub fn maxmemory(&self, container: &str) -> Option<OwnedMaxmemory> {
         self.find(container, size::MAXMEMORY)?.maxmemory
     }
 }
@@ -142,10 +142,19 @@ pub struct OwnedValue {
     pub container: String,
     /// The path in it, such as `resources.requests.memory`, or a directive, such as `maxmemory`.
     pub path: String,
-    /// For a maxmemory: what we set, and the limit that it was derived from, both in bytes.
-    pub maxmemory: Option<(u64, u64)>,
+    /// Its numbers, where it is a maxmemory.
+    pub maxmemory: Option<OwnedMaxmemory>,
     /// Whether the object lacks it: a directive that waits until nobody else says anything.
     pub is_waiting: bool,
+}
+
+/// A maxmemory that Plimsoll has set.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct OwnedMaxmemory {
+    /// Its value.
+    pub bytes: u64,
+    /// The memory limit that it was derived from.
+    pub limit_bytes: u64,
 }
 
 #[cfg(test)]
@@ -160,7 +169,7 @@ mod tests {
         let maxmemory = OwnedValue {
             container: "redis".to_owned(),
             path: "maxmemory".to_owned(),
-            maxmemory: Some((800 * MIB, GIB)),
+            maxmemory: Some(OwnedMaxmemory { bytes: 800 * MIB, limit_bytes: GIB }),
             is_waiting: false,
         };
         let owned = std::iter::once(maxmemory).collect();

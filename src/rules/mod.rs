@@ -30,7 +30,7 @@ mod tests;
 mod topology;
 mod withheld;
 
-pub use self::context::{Context, Lifecycle, OwnedValue, OwnedValues};
+pub use self::context::{Context, Lifecycle, OwnedMaxmemory, OwnedValue, OwnedValues};
 pub use self::directive::DirectiveValue;
 pub use self::finding::{Applicability, Derived, Edit, Finding, Fix, Identity, Related, Severity};
 pub use self::info::{AtResize, Door, Doors, FixSafety, RuleInfo, Stage, Strongest};

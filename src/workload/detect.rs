@@ -214,12 +214,12 @@ fn runs_server(script: &str) -> bool {
 /// both called a server; else nothing of ours.
 fn guess_role(container: &Value) -> Role {
     let [name, image] = [text(container, "/name"), image_name(text(container, "/image"))];
-    let is_certain = MODULE_IMAGES.contains(&image)
+    let looks_like_server = MODULE_IMAGES.contains(&image)
         || is_server_name(image)
         || (names_redis(image) && is_server_name(name))
         || is_pinged(container);
     let is_named = names_redis(name) || names_redis(image);
-    if is_certain || (is_named && (declares_port(container) || sets_directives(container))) {
+    if looks_like_server || (is_named && (declares_port(container) || sets_directives(container))) {
         Role::Unknown
     } else {
         Role::Other

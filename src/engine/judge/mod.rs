@@ -38,7 +38,7 @@ pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory
     let lifecycle = if may_hold_data { Lifecycle::MayHoldData } else { Lifecycle::Creating };
     let context = Context::new(door, lifecycle, derivation_for(policy, object))
         .owned(ownership::owned_values(object))
-        .data(data)
+        .data_holder(data)
         .old(Some(workload).filter(|_| is_stored))
         .service_is_new(!is_stored);
     let mut findings = evaluate(policy, &context, workload);

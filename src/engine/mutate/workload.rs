@@ -67,7 +67,7 @@ fn fix_rollout(capacity: &Capacity, review: &Review, workload: Arc<Workload>, mu
     let context = Context::new(Door::Admission, *lifecycle, derivation_for(policy, received))
         .owned(rollout.owned_values())
         .old(at_rollout.as_ref().or(old.as_deref()))
-        .data(past.left.clone());
+        .data_holder(past.leftover.clone());
     let mut fixes = Fixes::new(capacity, &context, *surroundings);
     let (fixed, model) = fixes.apply(&mut rollout, model);
     if !fixed.converged {

@@ -26,9 +26,7 @@ pub(super) fn action_at_admission(policy: &Policy, review: &Review, finding: &Fi
 
 /// Whether a finding on a workload that is created would be denied if nothing of it ran yet.
 pub(super) fn is_denied_when_new(policy: &Policy, review: &Review, finding: &Finding) -> bool {
-    review.past.left.is_some()
-        && action_without_fix(policy, finding).min(strongest_action(review.kind, review.request, finding))
-            == Action::Deny
+    action_without_fix(policy, finding).min(strongest_action(review.kind, review.request, finding)) == Action::Deny
 }
 
 /// The policy's action for a finding that still stands: what could have been fixed follows `otherwise`.

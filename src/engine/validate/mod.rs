@@ -1,17 +1,17 @@
 //! Denials and warnings: the policy's action, capped by mode and door, then the ratchet.
 
 mod action;
+mod answer;
 mod caps;
 mod missed_mutation;
 mod neighbours;
 pub(super) mod next_rollout;
 pub(super) mod ratchet;
 
-use std::collections::BTreeSet;
-
 use serde_json::Value;
 
 use self::action::{action_at_admission, action_without_fix, is_denied_when_new};
+use self::answer::build_verdict;
 use self::missed_mutation::{explain_unmutated, is_unmutated};
 use self::neighbours::{hidden_directives, neighbour_findings};
 use self::next_rollout::warn_of_next_rollouts;
@@ -26,66 +26,84 @@ use super::request::kind::RequestKind;
 use super::request::needs::Needs;
 use super::request::review::Review;
 use super::verdict::{Hook, Judged, Verdict};
-use crate::kubernetes::ObjectRef;
 use crate::patch::ownership;
 use crate::policy::{Action, Exception, Policies, Policy, Target};
 use crate::rules::{Context, Door, Finding};
 use crate::workload::Workload;
 
-/// Findings that one denial lists.
-const MAX_DENIAL_LINES: usize = 50;
-
 pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
-    let mut extra = Vec::new();
     let findings = match review.kind {
         RequestKind::Workload | RequestKind::Child | RequestKind::Scale | RequestKind::Resize => {
             workload_findings(policies, review)
         }
-        RequestKind::ConfigMap => {
-            extra = hidden_directives(review);
-            neighbour_findings(policies, review)
-        }
-        RequestKind::Service | RequestKind::Claim => neighbour_findings(policies, review),
+        RequestKind::ConfigMap | RequestKind::Service | RequestKind::Claim => neighbour_findings(policies, review),
         RequestKind::Other => return Verdict::default(),
     };
-    let mut judged = Vec::new();
-    let quotes = Quotes::of(review);
-    let is_unmutated = is_unmutated(review);
-    let mut is_softened = false;
-    for (policy, mut finding) in findings.now {
-        let mode = policies.mode(policy).cap();
-        let action = action_at_admission(policy, review, &finding, &findings.before).min(mode);
-        is_softened |= action < Action::Deny && mode == Action::Deny && is_denied_when_new(policy, review, &finding);
-        if mode != Action::Deny || policy.action(&finding.rule, finding.severity).0 != Action::Mutate {
-            forget_withheld(&mut finding); // Nobody wants it done.
-        }
-        if is_unmutated {
-            explain_unmutated(policies, policy, review, &mut finding);
-        }
-        if action > Action::Off {
-            quotes.hide(&mut finding);
-            let suppressed_by = policies.excepted(policy, &finding).map(Exception::title);
-            judged.push(Judged::new(finding, action, suppressed_by));
-        }
-    }
-    extra.extend(warn_of_shortage(policies, review));
-    if review.kind == RequestKind::ConfigMap {
-        extra.extend(warn_of_next_rollouts(policies, review, &judged));
-    }
-    let left = review.past.left.as_ref().filter(|_| is_softened || judged.iter().any(is_withheld));
-    if let Some(left) = left.filter(|_| is_softened) {
-        extra.push(format!("{left}: what is denied of a new {} is only warned of", review.request.target.kind));
-    }
-    let mut verdict = verdict(judged, extra, &review.request.target);
-    verdict.audit_annotations.extend(left.map(|left| ("existing".to_owned(), left.clone())));
+    let waiver = explain_waived_denial(policies, review, &findings);
+    let judged = judge_findings(policies, review, findings);
+    let existing = review.past.leftover.clone().filter(|_| waiver.is_some() || judged.iter().any(is_withheld));
+    let mut warnings = warn_of_side_effects(policies, review, &judged);
+    warnings.extend(waiver);
+    let mut verdict = build_verdict(judged, warnings, &review.request.target);
+    verdict.audit_annotations.extend(existing.map(|leftover| ("existing".to_owned(), leftover)));
     if review.has_unread {
-        tell_of_unread(policies, review, &mut verdict);
+        warn_of_unread(policies, review, &mut verdict);
     }
     verdict
 }
 
+/// The findings that are not off, each with its action.
+fn judge_findings(policies: &Policies, review: &Review, findings: Findings) -> Vec<Judged> {
+    let quotes = Quotes::of(review);
+    let is_unmutated = !findings.now.is_empty() && is_unmutated(review);
+    let mut judged = Vec::new();
+    for (policy, mut finding) in findings.now {
+        let cap = policies.mode(policy).cap();
+        let action = action_at_admission(policy, review, &finding, &findings.before).min(cap);
+        if action == Action::Off {
+            continue;
+        }
+        if cap != Action::Deny || policy.action(&finding.rule, finding.severity).0 != Action::Mutate {
+            forget_withheld(&mut finding); // The policy does not ask for the fix.
+        }
+        if is_unmutated {
+            explain_unmutated(policies, policy, review, &mut finding);
+        }
+        quotes.hide(&mut finding);
+        let suppressed_by = policies.excepted(policy, &finding).map(Exception::title);
+        judged.push(Judged::new(finding, action, suppressed_by));
+    }
+    judged
+}
+
+/// The warning for a create that would be denied if no Pods or claims were left of the workload.
+fn explain_waived_denial(policies: &Policies, review: &Review, findings: &Findings) -> Option<String> {
+    let leftover = review.past.leftover.as_ref()?;
+    for (policy, finding) in &findings.now {
+        if policies.mode(policy).cap() == Action::Deny
+            && is_denied_when_new(policy, review, finding)
+            && action_at_admission(policy, review, finding, &findings.before) < Action::Deny
+        {
+            return Some(format!(
+                "{leftover}: what is denied of a new {} is only warned of",
+                review.request.target.kind
+            ));
+        }
+    }
+    None
+}
+
+/// Warnings that belong to no finding: what a ConfigMap does to later rollouts, or a workload to its quota.
+fn warn_of_side_effects(policies: &Policies, review: &Review, judged: &[Judged]) -> Vec<String> {
+    if review.kind == RequestKind::ConfigMap {
+        [hidden_directives(review), warn_of_next_rollouts(policies, review, judged)].concat()
+    } else {
+        warn_of_shortage(policies, review)
+    }
+}
+
 /// Says that not all workloads around an object were judged. It comes first, since the last warnings may not fit.
-fn tell_of_unread(policies: &Policies, review: &Review, verdict: &mut Verdict) {
+fn warn_of_unread(policies: &Policies, review: &Review, verdict: &mut Verdict) {
     verdict.audit_annotations.insert("unchecked".to_owned(), "workloads".to_owned());
     let policy = policies.of(&Target::namespace(&review.request.target.namespace));
     // A claim or Service of which no workload is known is likely a stranger's.
@@ -107,40 +125,6 @@ fn forget_withheld(finding: &mut Finding) {
     if let Some(fix) = &mut finding.fix {
         fix.withheld = None;
     }
-}
-
-fn verdict(judged: Vec<Judged>, extra: Vec<String>, target: &ObjectRef) -> Verdict {
-    let counts = |judged: &&Judged| judged.suppressed_by.is_none();
-    let of = |action: Action| judged.iter().filter(counts).filter(move |judged| judged.action == action);
-    let listed = of(Action::Deny).take(MAX_DENIAL_LINES);
-    let mut denied: Vec<String> = listed.map(|judged| message::denial_line(&judged.finding, target)).collect();
-    let more = of(Action::Deny).count() - denied.len();
-    denied.extend((more > 0).then(|| format!("and {more} more")));
-    let warned: Vec<&Finding> = of(Action::Warn).map(|judged| &judged.finding).collect();
-    let mut warnings = message::warnings(&warned, target);
-    warnings.extend(extra);
-    let mut verdict = Verdict { warnings: message::fit(warnings), ..Verdict::default() };
-    if !denied.is_empty() {
-        verdict.denial = Some(denied.join("\n"));
-    }
-    let mut entries: Vec<String> = judged
-        .iter()
-        .filter(counts)
-        .map(|judged| format!("{}={}", judged.finding.rule, judged.action.name()))
-        .collect();
-    entries.sort_unstable();
-    entries.dedup();
-    if !entries.is_empty() {
-        verdict.audit_annotations.insert("findings".to_owned(), entries.join(","));
-    }
-    let by =
-        judged.iter().filter_map(|judged| Some(format!("{}={}", judged.finding.rule, judged.suppressed_by.as_ref()?)));
-    let excepted: BTreeSet<String> = by.collect();
-    if !excepted.is_empty() {
-        verdict.audit_annotations.insert("excepted".to_owned(), excepted.into_iter().collect::<Vec<_>>().join(","));
-    }
-    verdict.judged = judged;
-    verdict
 }
 
 fn workload_findings<'a>(policies: &'a Policies, review: &Review) -> Findings<'a> {
@@ -193,5 +177,5 @@ fn read_context<'a>(review: &Review, policy: &Policy, object: &Value, old: Optio
     Context::new(Door::Admission, review.lifecycle, derivation_for(policy, object))
         .owned(ownership::owned_values(object))
         .old(old)
-        .data(review.past.left.clone())
+        .data_holder(review.past.leftover.clone())
 }

@@ -178,7 +178,8 @@ mod tests {
         put_line(&mut config_map, &maxmemory("768mb")).unwrap();
         assert_eq!(config_map["data"]["redis.conf"], "appendonly no\nmaxmemory 768mb\n");
         assert_eq!(lines(&config_map), [maxmemory("768mb")]);
-        assert_eq!(maxmemory("768mb").owned_by("redis").maxmemory, Some((768 << 20, 1 << 30)));
+        let owned = maxmemory("768mb").owned_by("redis").maxmemory.unwrap();
+        assert_eq!((owned.bytes, owned.limit_bytes), (768 << 20, 1 << 30));
         take_out_lines(&mut config_map);
         assert_eq!(config_map["data"], users()["data"]);
         assert!(lines(&config_map).is_empty());

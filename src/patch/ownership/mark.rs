@@ -14,7 +14,7 @@ use serde_json::{Map, Value, json};
 use crate::kubernetes::{Pointer, Quantity, json, parse_object, tree_bytes};
 use crate::patch::edit;
 use crate::rules::maxmemory::size;
-use crate::rules::{Derived, OwnedValue, OwnedValues};
+use crate::rules::{Derived, OwnedMaxmemory, OwnedValue, OwnedValues};
 
 /// The annotation on the workload.
 pub const ANNOTATION: &str = "plimsoll.dev/applied";
@@ -180,8 +180,8 @@ impl Entry {
     }
 
     pub(crate) fn owned_value(&self, key: &Key) -> OwnedValue {
-        let is_maxmemory = key.path == size::MAXMEMORY;
-        let maxmemory = if is_maxmemory { self.maxmemory_bytes().zip(self.limit_bytes()) } else { None };
+        let sizes = self.maxmemory_bytes().zip(self.limit_bytes()).filter(|_| key.path == size::MAXMEMORY);
+        let maxmemory = sizes.map(|(bytes, limit_bytes)| OwnedMaxmemory { bytes, limit_bytes });
         OwnedValue { container: key.container.clone(), path: key.path.clone(), maxmemory, is_waiting: false }
     }
 
@@ -237,7 +237,10 @@ mod tests {
             r#"{"v":1,"redis/maxmemory":{"via":"args","set":"768mb","limit":"1Gi","derive":"ratio:0.75"}}"#
         );
         assert_eq!(Mark::of(&object), mark);
-        assert_eq!(mark.owned_values().maxmemory("redis"), Some((768 << 20, 1 << 30)));
+        assert_eq!(
+            mark.owned_values().maxmemory("redis"),
+            Some(OwnedMaxmemory { bytes: 768 << 20, limit_bytes: 1 << 30 })
+        );
         Mark::default().write(&mut object);
         assert_eq!(Mark::of(&object), Mark::default());
     }

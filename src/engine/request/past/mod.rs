@@ -26,7 +26,7 @@ pub(crate) struct Past {
     /// Whether `object` may be made up by whoever edits the namespace: then what it had excuses nothing.
     pub(crate) is_forgeable: bool,
     /// On a CREATE what is there already, in the words of messages: `Pod redis-0 runs`.
-    pub(crate) left: Option<String>,
+    pub(crate) leftover: Option<String>,
     /// Whether Pods of it may run and could not be seen: then nothing is denied that they may have had.
     pub(crate) is_unseen: bool,
     /// Whether a data set may be running.
@@ -36,7 +36,7 @@ pub(crate) struct Past {
 impl Past {
     /// That of a workload that is new.
     pub(crate) fn nothing() -> Self {
-        Self { object: None, is_forgeable: false, left: None, is_unseen: false, lifecycle: Lifecycle::Creating }
+        Self { object: None, is_forgeable: false, leftover: None, is_unseen: false, lifecycle: Lifecycle::Creating }
     }
 
     /// Reads what was there, as far as the inventory holds it. Without a time, every claim may be old.
@@ -52,11 +52,11 @@ impl Past {
             Pods::Running { name, workload } => {
                 // The role `edit` may write ReplicaSets, and no ControllerRevisions.
                 let is_forgeable = request.target.kind == "Deployment";
-                Self { object: workload, is_forgeable, left: Some(format!("Pod {name} runs")), ..past }
+                Self { object: workload, is_forgeable, leftover: Some(format!("Pod {name} runs")), ..past }
             }
-            Pods::Unseen => Self { left: Some("its Pods could not be seen".to_owned()), is_unseen: true, ..past },
+            Pods::Unseen => Self { leftover: Some("its Pods could not be seen".to_owned()), is_unseen: true, ..past },
             Pods::None => match describe_claims(request, inventory, now) {
-                Some(claims) => Self { left: Some(claims), ..past },
+                Some(claims) => Self { leftover: Some(claims), ..past },
                 None => Self::nothing(),
             },
         }

@@ -1,0 +1,53 @@
+//! From judged findings to what the API server gets: a denial, warnings and audit annotations.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::engine::message;
+use crate::engine::verdict::{Judged, Verdict};
+use crate::kubernetes::ObjectRef;
+use crate::policy::Action;
+use crate::rules::Finding;
+
+/// Findings that one denial lists.
+const MAX_DENIAL_LINES: usize = 50;
+
+/// The verdict on `target`. `more_warnings` come after those of the findings.
+pub(super) fn build_verdict(judged: Vec<Judged>, more_warnings: Vec<String>, target: &ObjectRef) -> Verdict {
+    let mut warnings = message::warnings(&select_findings(&judged, Action::Warn), target);
+    warnings.extend(more_warnings);
+    Verdict {
+        denial: write_denial(&select_findings(&judged, Action::Deny), target),
+        warnings: message::fit(warnings),
+        audit_annotations: annotate_findings(&judged),
+        judged,
+        ..Verdict::default()
+    }
+}
+
+/// The findings with this action that no exception covers.
+fn select_findings(judged: &[Judged], action: Action) -> Vec<&Finding> {
+    let selected = judged.iter().filter(|judged| judged.action == action && judged.suppressed_by.is_none());
+    selected.map(|judged| &judged.finding).collect()
+}
+
+fn write_denial(denied: &[&Finding], target: &ObjectRef) -> Option<String> {
+    let listed = denied.iter().take(MAX_DENIAL_LINES);
+    let mut lines: Vec<String> = listed.map(|finding| message::denial_line(finding, target)).collect();
+    if denied.len() > lines.len() {
+        lines.push(format!("and {} more", denied.len() - lines.len()));
+    }
+    (!lines.is_empty()).then(|| lines.join("\n"))
+}
+
+/// `findings` lists each rule with its action, `excepted` with its exception.
+fn annotate_findings(judged: &[Judged]) -> BTreeMap<String, String> {
+    let mut lists: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+    for judged in judged {
+        let (key, value) = match &judged.suppressed_by {
+            Some(exception) => ("excepted", exception.as_str()),
+            None => ("findings", judged.action.name()),
+        };
+        lists.entry(key).or_default().insert(format!("{}={value}", judged.finding.rule));
+    }
+    lists.into_iter().map(|(key, list)| (key.to_owned(), Vec::from_iter(list).join(","))).collect()
+}
