@@ -15,8 +15,8 @@ mod syntax;
 mod types;
 mod values;
 
-pub use self::compile_error::CompileError;
-pub use self::eval_error::EvalError;
+pub(crate) use self::compile_error::CompileError;
+pub(crate) use self::eval_error::EvalError;
 pub(crate) use self::expression::Expression;
 pub(crate) use self::functions::Amounts;
 pub(crate) use self::language::Language;

@@ -22,4 +22,3 @@ pub use self::exception::Exception;
 pub(crate) use self::exception_state::exception_findings;
 pub use self::profiles::PROFILE_NAMES;
 pub use self::set::{InactiveError, Policies, Refused, Reviewed};
-pub use crate::cel::{CompileError, EvalError};

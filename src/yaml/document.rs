@@ -223,7 +223,7 @@ mod tests {
         assert!(told("a: 1\n b: 2\n").contains("unexpected `b`"));
         assert!(told("a: 1\n b: 2\n").starts_with("x.yaml:2:"));
         assert!(told("a:\n\tb: 2\n").contains("not with tabs"));
-        assert!(told("a: .nan\n").contains("no numbers that a field can take"));
+        assert!(told("a: .nan\n").contains("not numbers that a field can take"));
         assert!(told("a: 1\nb: {{ .Values.b }}\n").starts_with("x.yaml:2:4: a template, not a manifest; render it"));
         for text in ["a: .nan\n", "a:\n\tb: 2\n", "a: [1\n", "a: *b\n", "a: 1\n b: 2\n"] {
             assert!(!told(text).contains(" at line "), "the line is told once: {}", told(text));
