@@ -1,6 +1,6 @@
-//! A create on a real API server: without a hook, with an empty hook of ours, and with Plimsoll.
+//! A create on a real API server: without a hook, with an empty hook, with one that replays Plimsoll, and with Plimsoll.
 //!
-//! All three are measured in turn on one API server, each in a namespace of its own: registrations select namespaces by
+//! All are measured in turn on one API server, each in a namespace of its own: registrations select namespaces by
 //! label, so nothing has to be registered anew between two rounds. The empty hook is registered for the same calls as
 //! Plimsoll, with the same TLS stack and certificate, and allows at once: no webhook can do less. Without etcd,
 //! kube-apiserver and kubectl (`make control-plane`) nothing is measured, and the output says so.
@@ -12,6 +12,8 @@ mod hook;
 mod load;
 #[expect(dead_code, reason = "benches/check.rs uses the rest")]
 mod process;
+#[path = "cluster/replay.rs"]
+mod replay;
 #[expect(dead_code, reason = "the tests use all of it")]
 #[path = "../tests/it/support/mod.rs"]
 mod support;
@@ -19,7 +21,7 @@ mod support;
 use std::io::{self, Write};
 use std::time::Duration;
 
-use hook::EmptyHook;
+use hook::FloorHook;
 use load::{Cost, Load, Work};
 use process::Process;
 use serde_json::{Value, json};
@@ -41,17 +43,19 @@ const WORDS: [(&str, &str); 3] = [("redis", "nginx"), ("sentinel", "companion"),
 enum Hook {
     Absent,
     Empty,
+    Replaying,
     Plimsoll,
 }
 
 impl Hook {
-    const ALL: [Self; 3] = [Self::Absent, Self::Empty, Self::Plimsoll];
+    const ALL: [Self; 4] = [Self::Absent, Self::Empty, Self::Replaying, Self::Plimsoll];
 
     /// The namespace in which it is asked; its registration bears the same name.
     fn namespace(self) -> &'static str {
         match self {
             Self::Absent => "without-hook",
-            Self::Empty => "with-empty-hook",
+            Self::Empty => hook::EMPTY,
+            Self::Replaying => hook::REPLAYING,
             Self::Plimsoll => "with-plimsoll",
         }
     }
@@ -59,7 +63,7 @@ impl Hook {
     fn process(self) -> Option<Process> {
         match self {
             Self::Absent => None,
-            Self::Empty => Process::child(hook::COMMAND),
+            Self::Empty | Self::Replaying => Process::child(self.namespace()),
             Self::Plimsoll => Process::child("plimsoll"),
         }
     }
@@ -67,10 +71,10 @@ impl Hook {
 
 fn main() -> io::Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    if let [command, folder] = arguments.as_slice()
-        && command == hook::COMMAND
+    if let [name, folder, kubeconfig] = arguments.as_slice()
+        && [hook::EMPTY, hook::REPLAYING].contains(&name.as_str())
     {
-        return hook::serve(folder.as_ref());
+        return hook::serve(name, folder.as_ref(), kubeconfig.as_ref());
     }
     let Some(cluster) = control_plane::shared("a create on a real API server") else { return Ok(()) };
     // Nothing may happen beside the creates: no Pods, no revisions.
@@ -81,9 +85,11 @@ fn main() -> io::Result<()> {
     let plain = include_str!("check/redis.yaml").replace("namespace: NAMESPACE, ", "").replace("NAME", "plain");
     let (plain, around_plain) = release(&plain);
     let plimsoll = Webhook::start(cluster, Hook::Plimsoll.namespace(), &["--profile", "baseline", "--mode", "enforce"]);
-    let empty = EmptyHook::start(cluster, Hook::Empty.namespace(), Hook::Plimsoll.namespace());
+    let empty = FloorHook::start(cluster, Hook::Empty.namespace(), Hook::Plimsoll.namespace());
     cluster.namespace(Hook::Absent.namespace());
     empty.cover(cluster, Hook::Empty.namespace(), &set);
+    let replaying = FloorHook::start(cluster, hook::REPLAYING, Hook::Plimsoll.namespace());
+    replaying.cover(cluster, hook::REPLAYING, &set);
     plimsoll.namespace(Hook::Plimsoll.namespace());
     for hook in Hook::ALL {
         store(cluster, hook.namespace(), &[surroundings.as_slice(), &around_plain].concat());
@@ -96,8 +102,11 @@ fn main() -> io::Result<()> {
         "| create | clients | hook | p50 ms | p99 ms | API server CPU ms | hook CPU ms | look-ups | p50 to empty |"
     )?;
     writeln!(output, "|---|---|---|---|---|---|---|---|---|")?;
+    // An argument that no script reads, and that still makes each command line a new one.
+    let with_new_scripts = serde_json::from_str(&set.to_string().replace(r#".sh"]"#, r#".sh","SERIAL"]"#))?;
     let objects = [
-        ("a Redis StatefulSet that scripts start", &set),
+        ("a Redis StatefulSet with new scripts", &with_new_scripts),
+        ("a Redis StatefulSet with known scripts", &set),
         ("a plain Redis StatefulSet", &plain),
         ("another StatefulSet", &stranger(&set)),
     ];
@@ -129,8 +138,8 @@ fn measure_crowd(
 }
 
 /// What the creates with each of [`Hook::ALL`] cost, all rounds together.
-fn measure(load: &Load, object: &Value, clients: usize, count: usize) -> [Cost; 3] {
-    let mut costs: [Cost; 3] = Default::default();
+fn measure(load: &Load, object: &Value, clients: usize, count: usize) -> [Cost; 4] {
+    let mut costs: [Cost; 4] = Default::default();
     let processes = Hook::ALL.map(Hook::process);
     for round in 0..=ROUNDS {
         for (index, hook) in Hook::ALL.into_iter().enumerate() {
@@ -145,7 +154,7 @@ fn measure(load: &Load, object: &Value, clients: usize, count: usize) -> [Cost; 
     costs
 }
 
-fn write_rows(output: &mut impl Write, name: &str, costs: &[Cost; 3]) -> io::Result<()> {
+fn write_rows(output: &mut impl Write, name: &str, costs: &[Cost; 4]) -> io::Result<()> {
     let millis = |duration: Duration| duration.as_secs_f64() * 1e3;
     let empty = millis(costs[1].percentile(50));
     for (hook, cost) in Hook::ALL.into_iter().zip(costs) {

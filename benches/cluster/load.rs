@@ -77,7 +77,7 @@ pub(crate) struct Load {
 pub(crate) struct Work<'a> {
     /// The namespace.
     pub(crate) namespace: &'a str,
-    /// The StatefulSet or ConfigMap; each gets a name of its own.
+    /// The StatefulSet or ConfigMap; each gets a name of its own, and its number in place of `SERIAL`.
     pub(crate) object: &'a Value,
     /// Clients at once, each with one request in flight.
     pub(crate) clients: usize,
@@ -154,7 +154,7 @@ async fn create_in_turn(client: Client, work: &Work<'_>, numbers: std::ops::Rang
         let mut object = work.object.clone();
         object["metadata"]["namespace"] = json!(work.namespace);
         object["metadata"]["name"] = json!(format!("{base}-{number}"));
-        let body = serde_json::to_vec(&object).unwrap();
+        let body = object.to_string().replace("SERIAL", &number.to_string()).into_bytes();
         let (latency, _) = send(&client, Method::POST, &path(work), body).await;
         latencies.push(latency);
     }
