@@ -86,3 +86,90 @@ impl fmt::Debug for ScriptCache {
         formatter.debug_struct("ScriptCache").finish_non_exhaustive()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::kubernetes::{Recorder, Snapshot};
+    use crate::workload::read::{follow_startups, read_workload};
+    use crate::workload::start::pod::Pod;
+
+    /// A Pod whose script is long enough to be cached, and sets `$M` for its server.
+    fn pod_running(script: &str) -> Value {
+        let script = format!("{}M=1mb; {script}; exec redis-server --maxmemory $M", "true; ".repeat(30));
+        json!({
+            "apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a", "namespace": "shop"},
+            "spec": {
+                "containers": [{
+                    "name": "redis", "image": "redis:7", "command": ["sh", "-c", script], "workingDir": "/c", "stdin": false,
+                    "env": [{"name": "V", "value": "2mb"}], "securityContext": {},
+                    "volumeMounts": [{"name": "c", "mountPath": "/c"}, {"name": "d", "mountPath": "/d", "readOnly": false}],
+                }],
+                "volumes": [{"name": "c", "configMap": {"name": "one", "defaultMode": 0o755}}, {"name": "d", "emptyDir": {}}],
+            },
+        })
+    }
+
+    /// The whole reading, with its references.
+    fn read_pod(object: &Value, scripts: Option<&ScriptCache>) -> String {
+        let mut snapshot = Snapshot::new();
+        for (name, size) in [("one", "3mb"), ("two", "4mb")] {
+            let data = json!({"size": size, "print.sh": "#!/bin/sh\necho 5mb", size: ""});
+            let metadata = json!({"name": name, "namespace": "shop"});
+            snapshot.insert_object(Arc::new(
+                json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}),
+            ));
+        }
+        let recorder = Recorder::new(&snapshot);
+        let pod = Pod::of_workload(object, &recorder, scripts).unwrap();
+        format!("{:?}", read_workload(&pod, follow_startups(&pod)))
+    }
+
+    #[test]
+    fn a_script_runs_again_only_where_it_finds_something_else() {
+        for (script, at, value, runs_again) in [
+            ("M=$V", "/spec/containers/0/env/0/value", json!("6mb"), true),
+            ("M=${W:-7mb}", "/spec/containers/0/env/0/name", json!("W"), true),
+            ("M=$(cat size)", "/spec/volumes/0/configMap/name", json!("two"), true),
+            ("M=$(cat size)", "/spec/containers/0/workingDir", json!("/d"), true),
+            ("for M in /c/*mb; do M=${M#/c/}; done", "/spec/volumes/0/configMap/name", json!("two"), true),
+            ("M=$(/c/print.sh)", "/spec/volumes/0/configMap/defaultMode", json!(0o644), true),
+            ("echo >/d/f && M=8mb", "/spec/containers/0/volumeMounts/1/readOnly", json!(true), true),
+            ("echo >/f && M=8mb", "/spec/containers/0/securityContext", json!({"readOnlyRootFilesystem": true}), true),
+            ("read -r X || M=9mb", "/spec/containers/0/stdin", json!(true), true),
+            ("M=$V", "/metadata/namespace", json!("bank"), true),
+            ("M=$V", "/spec/volumes/0/configMap/name", json!("two"), false),
+            ("M=$(cat size)", "/metadata/name", json!("b"), false),
+            ("M=$(cat size)", "/spec/containers/0/env/0/value", json!("6mb"), false),
+            ("M=$(cat size)", "/spec/containers/0/image", json!("redis:7.4"), false),
+        ] {
+            let (scripts, mut object) = (ScriptCache::default(), pod_running(script));
+            read_pod(&object, Some(&scripts));
+            let runs = scripts.lock().len();
+            assert!(runs > 0, "{script}");
+            *object.pointer_mut(at).unwrap() = value;
+            assert_eq!(read_pod(&object, Some(&scripts)), read_pod(&object, None), "{script}: {at}");
+            assert_eq!(scripts.lock().len() > runs, runs_again, "{script}: {at}");
+        }
+    }
+
+    #[test]
+    fn a_run_that_the_budget_ended_is_not_kept() {
+        let scripts = ScriptCache::default();
+        read_pod(&pod_running(&"M=$M$M; ".repeat(40)), Some(&scripts));
+        assert!(scripts.lock().is_empty());
+    }
+
+    #[test]
+    fn old_runs_make_room_by_what_they_wrote() {
+        let scripts = ScriptCache::default();
+        for number in 100..200 {
+            let script = format!("F={number}; {}for N in $(seq 8); do echo \"$F\" >/d/$N; done", "F=$F$F; ".repeat(11));
+            read_pod(&pod_running(&script), Some(&scripts));
+        }
+        let runs = scripts.lock().len();
+        assert!((10..=MAX_BYTES / (3 << 14)).contains(&runs), "{runs}");
+    }
+}

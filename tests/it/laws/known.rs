@@ -29,6 +29,11 @@ fn versions(object: &Value) -> Vec<Value> {
     change("args", json!(["--maxmemory", "9mb"]));
     change("env", json!([{"name": "REDIS_EXTRA_FLAGS", "value": "--maxmemory 11mb"}]));
     change("image", json!("redis:6.0"));
+    change("securityContext", json!({"readOnlyRootFilesystem": true, "runAsUser": 7}));
+    change("volumeMounts", json!([]));
+    let mut renamed = object.clone();
+    renamed["metadata"]["name"] = json!("with-the-same-scripts");
+    versions.push(renamed);
     let mut marked = object.clone();
     marked["metadata"]["annotations"]["plimsoll.dev/applied"] = json!(r#"{"v":1}"#);
     marked["metadata"]["uid"] = json!("u");
