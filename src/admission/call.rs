@@ -24,7 +24,7 @@ use crate::engine::{Hook, Request, Resolution, Step, Verdict, WorkloadCache};
 use crate::kubernetes::{KindRole, Lookup, Lookups, Seen, Snapshot, json};
 use crate::policy::Policies;
 
-/// Look-ups of one round: a workload that names more makes nobody's API server answer thousands.
+/// The most look-ups in one round, so that one workload can't cause thousands of API requests.
 const MAX_LOOKUPS: usize = 200;
 /// Those of one review that are under way together: what they find is in memory before it is counted.
 const AT_ONCE: usize = 8;
@@ -38,7 +38,7 @@ pub(super) struct Resources {
     handover: LookupHandover,
     queues: NamespaceQueues,
     memory: MemoryBudget,
-    known: WorkloadCache,
+    cache: WorkloadCache,
 }
 
 impl Resources {
@@ -51,7 +51,7 @@ impl Resources {
             handover: LookupHandover::default(),
             queues: NamespaceQueues::default(),
             memory: MemoryBudget::new(memory_budget),
-            known: WorkloadCache::default(),
+            cache: WorkloadCache::default(),
         }
     }
 }
@@ -145,7 +145,7 @@ impl Call<'_> {
         let mut found = self.begin_lookups();
         let naming = name_in_workloads(&request).to_owned();
         let mut resolution =
-            Resolution::new(self.policies.clone(), self.hook, request, seen).knowing(self.resources.known.clone());
+            Resolution::new(self.policies.clone(), self.hook, request, seen).with_cache(self.resources.cache.clone());
         let mut looking_up = Duration::ZERO;
         loop {
             let (step, advanced) = self.compute(move || (resolution.advance(), resolution)).await?;
@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_waited_until_no_time_is_left_for_look_ups_is_told_to_ask_again() {
+    async fn who_waited_until_no_time_is_left_for_look_ups_is_asked_to_retry() {
         let request = r#"{
             "kind": {"group": "apps", "version": "v1", "kind": "StatefulSet"}, "namespace": "shop", "operation": "CREATE",
             "object": {

@@ -1,4 +1,4 @@
-//! The serving certificate while we serve: its files read again and again, and what becomes of it told.
+//! Polls the serving certificate's files and reports its state.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,7 +23,7 @@ impl CertificateReload {
     /// Says at once whether the certificate is valid.
     pub(crate) fn new(certificate: ServingCertificate, state: Arc<AppState>) -> Self {
         let mut reload = Self { certificate, state, worth: Worth::Good, is_refused: false };
-        reload.tell_validity();
+        reload.report_validity();
         reload
     }
 
@@ -54,11 +54,11 @@ impl CertificateReload {
                     tracing::warn!(%error, "the certificate files can't be used; the last good pair stays");
                 }
             }
-            self.tell_validity();
+            self.report_validity();
         }
     }
 
-    fn tell_validity(&mut self) {
+    fn report_validity(&mut self) {
         let validity = self.certificate.validity();
         let expires = Timestamp::from_second(validity.not_after).unwrap_or(Timestamp::MIN);
         let worth = validity.worth(Timestamp::now().as_second());

@@ -1,6 +1,6 @@
-//! Why a body is no AdmissionReview that can be answered.
+//! Why a body is not an AdmissionReview that can be answered.
 
-/// Why a body is no review that can be answered. Each is one line for the API server's own log.
+/// Why a body is not a review that can be answered. Each is one line for the API server's own log.
 #[derive(Debug, thiserror::Error)]
 pub enum EnvelopeError {
     /// The body is not UTF-8.

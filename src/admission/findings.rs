@@ -1,4 +1,4 @@
-//! What a review found, by rule: what the log and the metrics tell of it. Never a word of the object.
+//! What a review found, by rule, for the log and the metrics. Never contains text from the object.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use crate::engine::{Operation, Request};
 use crate::kubernetes::{ObjectRef, Snapshot, json};
 
-/// Between the two hooks lie other webhooks; more than this is no hand-over any more.
+/// Other webhooks run between the two hooks; a hand-over expires after this time.
 const MAX_AGE: Duration = Duration::from_secs(3);
 /// Requests under way at once. More of them look up twice.
 const MAX_ENTRIES: usize = 256;
@@ -84,8 +84,8 @@ impl LookupHandover {
         entries.retain(|_, entry| now.duration_since(entry.since) <= MAX_AGE);
         entries.remove(&key);
         let Some(bytes) = bytes.filter(|bytes| *bytes > 0) else { return };
-        while entries.len() >= MAX_ENTRIES || sum(&entries) + bytes > MAX_BYTES {
-            let Some(oldest) = oldest(&entries) else { break };
+        while entries.len() >= MAX_ENTRIES || sum_bytes(&entries) + bytes > MAX_BYTES {
+            let Some(oldest) = find_oldest(&entries) else { break };
             entries.remove(&oldest);
         }
         entries.insert(key, Entry { seen, bytes, since: now });
@@ -102,11 +102,11 @@ impl LookupHandover {
     }
 }
 
-fn sum(entries: &HashMap<RequestKey, Entry>) -> usize {
+fn sum_bytes(entries: &HashMap<RequestKey, Entry>) -> usize {
     entries.values().map(|entry| entry.bytes).sum()
 }
 
-fn oldest(entries: &HashMap<RequestKey, Entry>) -> Option<RequestKey> {
+fn find_oldest(entries: &HashMap<RequestKey, Entry>) -> Option<RequestKey> {
     entries.iter().min_by_key(|(_, entry)| entry.since).map(|(key, _)| key.clone())
 }
 
@@ -225,7 +225,7 @@ mod tests {
             let later = now + Duration::from_millis(number);
             carried.put(key(&format!("mid-{number}")), config_map(MAX_ENTRY_BYTES / 2), later);
         }
-        let bytes = sum(&carried.lock());
+        let bytes = sum_bytes(&carried.lock());
         assert!(bytes <= MAX_BYTES && bytes > MAX_BYTES / 2, "{bytes} bytes");
         assert!(carried.take(&key("mid-63"), now).is_some() && carried.take(&key("mid-0"), now).is_none());
         carried.put(key("next"), config_map(1), now + MAX_AGE * 2);

@@ -25,7 +25,7 @@ pub(crate) const METRICS_CONTENT_TYPE: &str = "application/openmetrics-text; ver
 const BUCKETS: [f64; 14] =
     [0.000_05, 0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.1, 0.5, 1.0, 3.0, 10.0];
 
-/// The kinds that are told apart; the rest is `other`.
+/// The kinds that are distinguished; the rest is `other`.
 const KINDS: [&str; 11] = [
     "StatefulSet",
     "Deployment",
@@ -39,7 +39,7 @@ const KINDS: [&str; 11] = [
     "RedisPolicy",
     "RedisPolicyException",
 ];
-/// The operations that are told apart; the rest is `other`.
+/// The operations that are distinguished; the rest is `other`.
 const OPERATIONS: [&str; 3] = ["CREATE", "UPDATE", "DELETE"];
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]

@@ -109,7 +109,7 @@ impl Ledger {
 impl Charge {
     /// Counts the answer in the place of its request, for as long as it is in memory.
     pub(crate) async fn count_answer(self, answer: Body) -> Body {
-        // Every answer of ours is in memory as a whole, so this neither waits nor fails.
+        // Our answers are fully in memory, so this neither waits nor fails.
         let bytes = answer.collect().await.unwrap_or_default().to_bytes();
         let charge = self.requests.charge(&self.connection, REQUEST_BYTES + bytes.len());
         Body::from(Bytes::from_owner(Unwritten { bytes, _charge: charge }))

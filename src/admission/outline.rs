@@ -1,4 +1,4 @@
-//! What of an object can be told from its text without a tree: for objects whose tree would take too much.
+//! What of an object can be determined from its text without a tree: for objects whose tree would take too much.
 
 use serde::Deserialize;
 use serde_json::value::RawValue;

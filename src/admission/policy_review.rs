@@ -18,7 +18,7 @@ pub(crate) fn is_policy_object(request: &AdmissionRequest<'_>) -> bool {
     request.object.is_some() && &*request.kind.group == GROUP
 }
 
-/// The verdict, if it can be told without a look into the object.
+/// The verdict, if it can be determined without a look into the object.
 pub(crate) fn decide_unparsed(hook: Hook, request: &AdmissionRequest<'_>) -> Option<Verdict> {
     let is_applied = ["CREATE", "UPDATE"].contains(&&*request.operation);
     let is_status = request.sub_resource.as_deref().is_some_and(|name| !name.is_empty());

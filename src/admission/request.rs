@@ -10,7 +10,7 @@ use super::policy_review::is_being_deleted;
 use crate::engine::{Operation, Request};
 use crate::kubernetes::{self, Kind, KindRole, ObjectRef};
 
-/// Whether an object of the request may concern us. Told from its text, so that most requests never get a tree.
+/// Whether an object of the request may concern us. Checks its text, so most requests never get a tree.
 pub(crate) fn may_concern_redis(request: &AdmissionRequest<'_>) -> bool {
     let is_scale = request.sub_resource.as_deref() == Some("scale"); // It holds a number, and no word.
     let objects = [request.object, request.old_object];

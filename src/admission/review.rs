@@ -58,7 +58,7 @@ impl Reviewer {
     /// To be awaited on a tokio runtime with time.
     ///
     /// # Errors
-    /// When the body is no review that can be answered, or there is no room for it now.
+    /// When the body is not a review that can be answered, or there is no room for it now.
     pub async fn answer(&self, hook: Hook, body: &[u8], timeout: Duration) -> Result<Vec<u8>, Unanswered> {
         let began = Instant::now();
         let resources = &self.resources;
@@ -104,8 +104,8 @@ impl Reviewer {
     }
 }
 
-/// Never a word of the object. What was found is told whatever is done about it, but for dry runs: tools that compare send
-/// them every few minutes.
+/// Never a word of the object. What was found is reported whatever is done about it, but for dry runs: tools that
+/// compare send them every few minutes.
 fn log_review(request: &AdmissionRequest<'_>, review: &ReviewCount<'_>, found: &RuleActions) {
     let micros = u64::try_from(review.took.as_micros()).unwrap_or(u64::MAX);
     let (uid, kind, operation) = (&*request.uid, review.kind, review.operation);

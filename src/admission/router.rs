@@ -43,7 +43,7 @@ pub(crate) fn webhook(state: Arc<AppState>) -> Router {
         .with_state(state)
 }
 
-/// What a process tells of itself in plain HTTP.
+/// What the process reports about itself over plain HTTP.
 pub(crate) trait Health: Send + Sync + 'static {
     /// Why it is not ready; nothing where it is.
     fn obstacle(&self) -> Option<&'static str>;

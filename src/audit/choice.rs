@@ -1,4 +1,4 @@
-//! What is kept of the objects that a cluster lists: workloads that may be Redis, and what stands around them, without the
+//! What is kept of the objects that a cluster lists: workloads that may be Redis, and what is around them, without the
 //! fields that nobody reads.
 
 use std::sync::Arc;
@@ -41,7 +41,7 @@ pub(super) fn choose(kind: &Kind, item: &str) -> Option<Value> {
     choose_read(kind, item_of_list(kind, item)?)
 }
 
-/// Likewise of an object that is no child of a usual controller.
+/// Likewise of an object that is not a child of a usual controller.
 fn choose_read(kind: &Kind, mut object: Value) -> Option<Value> {
     let is_workload = matches!(kind.role, KindRole::Workload | KindRole::Controller);
     if is_workload && matches!(Reading::of_object(&object, &Snapshot::new()), Reading::NotRedis) {

@@ -17,7 +17,7 @@ pub(super) fn kinds_read() -> impl Iterator<Item = &'static Kind> {
 }
 
 /// How a kind is read: ConfigMaps by their names where there are few, everything else in lists.
-fn verbs(kind: &Kind) -> &'static [&'static str] {
+fn list_verbs(kind: &Kind) -> &'static [&'static str] {
     if kind.name == "ConfigMap" { &["get", "list"] } else { &["list"] }
 }
 
@@ -28,14 +28,14 @@ type Rules = BTreeMap<(&'static [&'static str], &'static str), Vec<&'static str>
 pub(crate) fn audit_role(live: bool) -> Value {
     let mut rules = Rules::new();
     for kind in kinds_read() {
-        rules.entry((verbs(kind), kind.group())).or_default().push(kind.plural);
+        rules.entry((list_verbs(kind), kind.group())).or_default().push(kind.plural);
     }
     rules.entry((&["list"], "")).or_default().push(Kind::NODE.plural);
     if live {
         // Older API servers ask for `get` where a connection is upgraded, newer ones for `create` too.
         rules.insert((&["create", "get"], ""), vec!["pods/portforward"]);
     }
-    role(&json!({"name": NAME, "labels": {"app.kubernetes.io/name": "plimsoll"}}), rules)
+    build_role(&json!({"name": NAME, "labels": {"app.kubernetes.io/name": "plimsoll"}}), rules)
 }
 
 /// The roles of the continuous audit: for what it reads and reports everywhere, and for the Lease in its own namespace.
@@ -52,12 +52,12 @@ pub(crate) fn continuous_audit_roles() -> [Value; 2] {
     let leases = Rules::from([((&["create", "get", "update"] as &[&str], "coordination.k8s.io"), vec!["leases"])]);
     let labels = json!({"app.kubernetes.io/name": "plimsoll-audit"});
     let mut lease_role =
-        role(&json!({"name": CONTINUOUS, "namespace": "plimsoll-system", "labels": labels.clone()}), leases);
+        build_role(&json!({"name": CONTINUOUS, "namespace": "plimsoll-system", "labels": labels.clone()}), leases);
     lease_role["kind"] = json!("Role");
-    [role(&json!({"name": CONTINUOUS, "labels": labels}), rules), lease_role]
+    [build_role(&json!({"name": CONTINUOUS, "labels": labels}), rules), lease_role]
 }
 
-fn role(metadata: &Value, rules: Rules) -> Value {
+fn build_role(metadata: &Value, rules: Rules) -> Value {
     let mut written = Vec::with_capacity(rules.len());
     for ((verbs, group), resources) in rules {
         written.push(json!({"apiGroups": [group], "resources": resources, "verbs": verbs}));

@@ -104,7 +104,7 @@ impl Audit {
         report.nodes = nodes.filter(|_| self.shard.is_none());
         report.unreadable = unread;
         report.namespace = namespace;
-        report.exceptions = exceptions(&policies, &report);
+        report.exceptions = check_exceptions(&policies, &report);
         report.exceptions.retain(|found| self.is_in_shard(&found.judged.finding.workload));
         report.rollouts = rollouts;
         if self.server_dry_run {
@@ -134,12 +134,12 @@ impl Audit {
         self.shard.is_none_or(|shard| shard.holds(&workload.namespace))
     }
 
-    /// Nothing where only servers are asked that stand alone, and nobody says which objects.
+    /// Reads nothing if only standalone servers are queried and no objects are selected.
     fn read_objects(&self) -> Result<LiveObjects, Failure> {
         let names_objects = self.all_namespaces || self.namespace.is_some() || !self.selector.is_empty();
         match &self.from_dump {
             dump if !dump.is_empty() => Ok(self.read_dump()),
-            _ if self.running.stand_alone() && !names_objects => {
+            _ if self.running.are_standalone() && !names_objects => {
                 let set = ManifestSet::of_cluster(Vec::new(), 0, Unseen::default());
                 Ok(LiveObjects { set, unread: Vec::new(), is_whole: true, nodes: None, namespace: None })
             }
@@ -201,7 +201,7 @@ fn find_too_large(rollouts: &mut [NextRollout], stored: &[StoredWorkload], large
 }
 
 /// What has become of the exceptions.
-fn exceptions(policies: &Policies, report: &Report) -> Vec<LocatedFinding> {
+fn check_exceptions(policies: &Policies, report: &Report) -> Vec<LocatedFinding> {
     let workloads = report.workloads.iter().map(|reported| &reported.workload.object);
     let judged = engine::exception_findings(policies, workloads, report.all().map(|found| &found.judged));
     let mut found = Vec::with_capacity(judged.len());

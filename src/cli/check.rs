@@ -51,14 +51,14 @@ impl Check {
         report.passed_over = manifests.count_passed_over();
         let is_whole = !manifests.absent;
         drop(manifests); // The report says all, and a format may take as much memory again.
-        report.exceptions = exceptions(&policies, &report, self.policies.files());
+        report.exceptions = check_exceptions(&policies, &report, self.policies.files());
         outputs.write_findings(&report, self.threshold.gate())?;
         Ok(ExitCode::from(self.threshold.code(&report, is_whole)))
     }
 }
 
 /// What has become of the exceptions, each with its place in the files that hold them.
-fn exceptions(policies: &Policies, report: &Report, files: &[PathBuf]) -> Vec<report::LocatedFinding> {
+fn check_exceptions(policies: &Policies, report: &Report, files: &[PathBuf]) -> Vec<report::LocatedFinding> {
     let workloads = report.workloads.iter().map(|reported| &reported.workload.object);
     let judged = engine::exception_findings(policies, workloads, report.all().map(|found| &found.judged));
     if judged.is_empty() {

@@ -16,7 +16,7 @@ struct Replacement {
 /// The edits of each finding, in their order. A fix that does more than replace values has none: where to add a line, and
 /// how its file writes such lines, is for people.
 pub(crate) fn find_edits(judged: &[(&ManifestWorkload, &Judged)]) -> Vec<Vec<TextEdit>> {
-    let replacements: Vec<Vec<Replacement>> = judged.iter().map(|(_, judged)| replacements(judged)).collect();
+    let replacements: Vec<Vec<Replacement>> = judged.iter().map(|(_, judged)| collect_replacements(judged)).collect();
     let mut wanted: Vec<(&ManifestWorkload, &Place)> = Vec::new();
     for ((workload, _), replacements) in judged.iter().zip(&replacements) {
         wanted.extend(replacements.iter().map(|replacement| (*workload, &replacement.at)));
@@ -36,7 +36,7 @@ pub(crate) fn find_edits(judged: &[(&ManifestWorkload, &Judged)]) -> Vec<Vec<Tex
 }
 
 /// What the patches of a finding replace; nothing where they do anything else.
-fn replacements(judged: &Judged) -> Vec<Replacement> {
+fn collect_replacements(judged: &Judged) -> Vec<Replacement> {
     let mut replacements = Vec::new();
     for patch in &judged.patches {
         for operation in &patch.patch {

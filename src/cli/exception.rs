@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_that_cannot_be_is_told_with_one_that_can() {
+    fn a_time_that_cannot_be_is_reported_with_one_that_can() {
         assert_eq!(
             parse_days("-3d").unwrap_err().to_string(),
             "an exception holds for a day at least; write it as 14d or 2w"

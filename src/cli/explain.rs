@@ -29,7 +29,7 @@ impl Explain {
             return Err(Failure::Usage(format!("`{}` {what} {policy}", self.rule)));
         }
         let Some(entry) = rules::entry(&self.rule) else {
-            let near = nearest(&self.rule);
+            let near = find_similar_ids(&self.rule);
             let guess = if near.is_empty() { String::new() } else { format!(" did you mean {}?", near.join(" or ")) };
             return Err(Failure::Usage(format!(
                 "there is no rule `{}`;{guess} `plimsoll rules` lists them",
@@ -42,7 +42,7 @@ impl Explain {
 }
 
 /// The rules whose ids are most like a word, at most three.
-fn nearest(word: &str) -> Vec<&'static str> {
+fn find_similar_ids(word: &str) -> Vec<&'static str> {
     let alike = |id: &str| similar::TextDiff::from_chars(word, id).ratio();
     let all = rules::entries().map(|entry| entry.info.id).chain(NOTICES.iter().map(|notice| notice.id));
     let mut ids: Vec<(f32, &'static str)> = all.map(|id| (alike(id), id)).collect();

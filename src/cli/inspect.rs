@@ -28,13 +28,13 @@ impl Inspect {
     /// Prints the model of each Redis workload.
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let manifests = self.input.read()?;
-        let models = models(&manifests);
+        let models = read_models(&manifests);
         print_report(self.output, models.as_slice())?;
         Ok(if manifests.objects == 0 { ExitCode::from(NOTHING) } else { ExitCode::SUCCESS })
     }
 }
 
-fn models(manifests: &ManifestSet) -> Vec<Model> {
+fn read_models(manifests: &ManifestSet) -> Vec<Model> {
     let mut places = Vec::new();
     let workloads = manifests.workloads();
     print_diagnostics(&find_misplaced(&workloads));

@@ -52,7 +52,7 @@ pub(crate) fn report_workloads(
         }
     }
     let mut locations = locate_in_manifests(&wanted).into_iter();
-    let mut edits = edits(&found, detail).into_iter();
+    let mut edits = collect_edits(&found, detail).into_iter();
     let mut reported = Vec::with_capacity(found.len());
     for JudgedWorkload { workload, judged, .. } in found {
         let spot = locations.next().flatten();
@@ -81,7 +81,7 @@ pub(crate) fn report_server(server: Workload, policies: &Policies) -> ReportedWo
 }
 
 /// What the fixes of all findings write in files, in their order.
-fn edits(found: &[JudgedWorkload], detail: Detail) -> Vec<Vec<TextEdit>> {
+fn collect_edits(found: &[JudgedWorkload], detail: Detail) -> Vec<Vec<TextEdit>> {
     if detail == Detail::Places {
         return Vec::new();
     }

@@ -55,7 +55,7 @@ impl AuditManifests {
     }
 }
 
-/// A Deployment of ours with another image.
+/// A Plimsoll Deployment with another image.
 fn with_image(text: &str, image: &str) -> String {
     text.replace(&format!("image: {IMAGE}\n"), &format!("image: {image}\n"))
 }
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn cert_manager_is_told_where_the_authority_is() {
+    fn cert_manager_learns_where_the_authority_is() {
         let manifests = manifests(Mode::Warn, by_cert_manager());
         for configuration in manifests.iter().filter(|object| object["webhooks"].is_array()) {
             let annotations = &configuration["metadata"]["annotations"];

@@ -1,4 +1,4 @@
-//! Printing: colours only where a terminal shows them, its width, and a reader that went away is no failure.
+//! Printing: colours only on a terminal, and its width. A closed pipe is not a failure.
 
 use std::io::{self, BufWriter, ErrorKind, IsTerminal as _, Write};
 
@@ -17,7 +17,7 @@ pub(crate) fn print_text(report: &impl ToText) -> Result<(), Failure> {
     print(|page| report.write_text(page))
 }
 
-/// Prints bytes that are no report, such as a script.
+/// Prints bytes that are not a report, such as a script.
 pub(crate) fn print_bytes(bytes: &[u8]) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     end_printing(out.write_all(bytes).and_then(|()| out.flush()))
@@ -25,11 +25,11 @@ pub(crate) fn print_bytes(bytes: &[u8]) -> Result<(), Failure> {
 
 /// Writes one YAML document with its separator to standard output.
 pub(crate) fn print_document(document: &impl Serialize) -> Result<(), Failure> {
-    print_bytes(format!("---\n{}", yaml(document)?).as_bytes())
+    print_bytes(format!("---\n{}", format_yaml(document)?).as_bytes())
 }
 
 /// A YAML document that ends in a newline.
-fn yaml(document: &impl Serialize) -> Result<String, Failure> {
+fn format_yaml(document: &impl Serialize) -> Result<String, Failure> {
     let text = serde_saphyr::to_string(document).map_err(|error| Failure::Run(error.to_string()))?;
     Ok(format!("{}\n", text.trim_end()))
 }

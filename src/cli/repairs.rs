@@ -8,7 +8,7 @@ use crate::report::{Repair, Report, ReportedWorkload};
 use crate::rules::Applicability;
 use crate::workload::Workload;
 
-/// Asks what the API server says to each fix that is a patch, one after the other: a refusal stands at its finding, and all
+/// Asks what the API server says to each fix that is a patch, one after the other: a refusal goes on its finding, and all
 /// in order in the report.
 pub(crate) fn try_fixes(cluster: &ClusterArgs, report: &mut Report) -> Result<(), Failure> {
     report.repairs = block_on(async {

@@ -9,7 +9,7 @@ use super::args::workload::{GivenWorkload, WorkloadArgs};
 use super::failure::Failure;
 use super::output::{print_bytes, print_document};
 use crate::patch::Mark;
-use crate::patch::ownership::{ChartValues, chart_values, lines_of_ours, still_owned};
+use crate::patch::ownership::{ChartValues, chart_values, extract_owned_lines, still_owned};
 use crate::redis::Redacted;
 
 /// The exit code where there is nothing to take over.
@@ -39,7 +39,7 @@ impl Values {
         let mut is_empty = true;
         for given in self.workload.read()? {
             let name = &given.workload.object;
-            let Some(lines) = lines_of_ours(&given.object) else {
+            let Some(lines) = extract_owned_lines(&given.object) else {
                 print_comment(&format!("{name}: Plimsoll wrote nothing into it"))?;
                 continue;
             };
@@ -129,7 +129,7 @@ mod tests {
             "metadata": {"name": "cart", "annotations": {"plimsoll.dev/applied": mark.to_string()}},
             "spec": {"template": {"spec": {"containers": [container]}}},
         });
-        let mut lines = lines_of_ours(&object).unwrap();
+        let mut lines = extract_owned_lines(&object).unwrap();
         let by_hand = take_out_secrets(&mut lines, &still_owned(&object));
         assert!(!lines.to_string().contains("hunter2"), "{lines}");
         assert!(lines["spec"]["template"]["spec"]["containers"][0]["args"].is_null(), "{lines}");

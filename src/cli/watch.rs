@@ -78,7 +78,7 @@ impl WatchArgs {
         .transpose()
         .map_err(|error| Failure::Run(error.to_string()))?;
         let name = audit.namespace.as_ref().map_or(LEASE.to_owned(), |namespace| format!("{LEASE}-{namespace}"));
-        let mut lease = Lease::new(audit.client.clone(), &self.lease_namespace, &name, &identity());
+        let mut lease = Lease::new(audit.client.clone(), &self.lease_namespace, &name, &make_identity());
         tokio::select! {
             () = lead(&audit, &mut lease) => {}
             _ = terminate.recv() => {}
@@ -111,7 +111,7 @@ async fn lead(audit: &ContinuousAudit, lease: &mut Lease) {
 }
 
 /// What no other replica is called: in a Pod its name.
-fn identity() -> String {
+fn make_identity() -> String {
     let host = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     format!("{}_{}", host.trim(), process::id())
 }

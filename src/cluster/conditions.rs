@@ -28,7 +28,7 @@ pub(crate) struct StatusCondition {
     message: String,
 }
 
-/// What an object is told of itself.
+/// The status of an object.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Status {
     conditions: [StatusCondition; 2],
@@ -54,7 +54,7 @@ fn accepted_condition(object: &Value, refused: &[Refused]) -> StatusCondition {
     }
 }
 
-/// What a policy is told.
+/// The status of a policy.
 pub(crate) fn policy_status(object: &Value, wanted: &PolicyState) -> Status {
     let accepted = accepted_condition(object, &wanted.refused);
     let name = ObjectRef::of(object).name;
@@ -68,7 +68,7 @@ pub(crate) fn policy_status(object: &Value, wanted: &PolicyState) -> Status {
     Status { conditions: [accepted, active], mode: wanted.set.mode_of(&name) }
 }
 
-/// What an exception is told.
+/// The status of an exception.
 pub(crate) fn exception_status(object: &Value, wanted: &PolicyState) -> Status {
     let active = match wanted.set.is_active(object) {
         Ok(()) => {

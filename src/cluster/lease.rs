@@ -1,6 +1,6 @@
 //! One of several replicas works: the one that holds a Lease, as the controllers of Kubernetes do it.
 //!
-//! Whether its holder is alive is told by our own clock alone, from when its last renewal was seen: clocks of nodes may differ.
+//! Node clocks may differ, so only our clock decides whether the holder is alive, counted from the last renewal seen.
 
 use std::time::Duration;
 
@@ -37,7 +37,7 @@ impl Lease {
         Self { api, name: name.to_owned(), identity: identity.to_owned(), seen: None }
     }
 
-    /// Waits until it is ours.
+    /// Waits until we hold the lease.
     pub(crate) async fn acquire(&mut self) {
         let mut is_logged = false;
         loop {
@@ -54,7 +54,7 @@ impl Lease {
         }
     }
 
-    /// Renews it until it is no longer ours.
+    /// Renews the lease until we lose it.
     pub(crate) async fn hold(&mut self) {
         let mut renewed = Instant::now();
         loop {
@@ -74,7 +74,7 @@ impl Lease {
     pub(crate) async fn release(&mut self) {
         let released = async {
             let lease = self.api.get_opt(&self.name).await.ok().flatten()?;
-            if holder(&lease) == self.identity {
+            if read_holder(&lease) == self.identity {
                 self.api.replace(&self.name, &PostParams::default(), &self.held_by(lease, "")).await.ok()?;
             }
             Some(())
@@ -100,7 +100,7 @@ impl Lease {
     }
 
     fn is_free(&mut self, lease: &LeaseObject) -> bool {
-        let holder = holder(lease);
+        let holder = read_holder(lease);
         if holder.is_empty() || holder == self.identity {
             return true;
         }
@@ -131,7 +131,7 @@ impl Lease {
     }
 }
 
-fn holder(lease: &LeaseObject) -> &str {
+fn read_holder(lease: &LeaseObject) -> &str {
     lease.spec.as_ref().and_then(|spec| spec.holder_identity.as_deref()).unwrap_or_default()
 }
 
@@ -166,7 +166,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_holder_whose_clock_is_wrong_leads_as_long_as_it_renews() {
         let config = kube::Config::new("http://127.0.0.1:1".parse().unwrap());
-        let mut ours = Lease::new(Client::try_from(config).unwrap(), "default", "audit", "us");
+        let mut candidate = Lease::new(Client::try_from(config).unwrap(), "default", "audit", "us");
         let held = |version: u32, renewed: &str| -> LeaseObject {
             let metadata = json!({"name": "audit", "resourceVersion": version.to_string()});
             serde_json::from_value(
@@ -175,12 +175,12 @@ mod tests {
             .unwrap()
         };
         for version in 1..10 {
-            assert!(!ours.is_free(&held(version, "2001-01-01T00:00:00.000000Z")));
+            assert!(!candidate.is_free(&held(version, "2001-01-01T00:00:00.000000Z")));
             tokio::time::advance(DEADLINE).await;
         }
         let dead = held(10, "2099-01-01T00:00:00.000000Z");
-        assert!(!ours.is_free(&dead));
+        assert!(!candidate.is_free(&dead));
         tokio::time::advance(DURATION).await;
-        assert!(ours.is_free(&dead));
+        assert!(candidate.is_free(&dead));
     }
 }

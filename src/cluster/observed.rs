@@ -114,10 +114,10 @@ pub(crate) async fn watch_kind<K, T>(
                 }
                 Ok(Event::Apply(object)) => {
                     let kept = keep(&object);
-                    observed.send_if_modified(|known| known.set(name(&object), kept));
+                    observed.send_if_modified(|state| state.set(name(&object), kept));
                 }
                 Ok(Event::Delete(object)) => {
-                    observed.send_if_modified(|known| known.set(name(&object), None));
+                    observed.send_if_modified(|state| state.set(name(&object), None));
                 }
             }
             pause = PAUSES.0;
@@ -142,15 +142,15 @@ fn record_failure<T>(observed: &Sender<Observed<T>>, what: &str, error: &watcher
         0 => Some(format!("{what}: {}", ApiError::Unreachable)),
         code => Some(format!("{what}: {}", ApiError::Answered(code))),
     };
-    observed.send_if_modified(|known| {
+    observed.send_if_modified(|state| {
         let is_absent = code == 404;
-        let had_objects = known.objects.as_ref().is_none_or(|objects| !objects.is_empty());
+        let had_objects = state.objects.as_ref().is_none_or(|objects| !objects.is_empty());
         let refusal = Some(code).filter(|code| *code > 0);
-        let changed = known.trouble != trouble || known.refusal != refusal || (is_absent && had_objects);
-        known.trouble = trouble;
-        known.refusal = refusal;
+        let changed = state.trouble != trouble || state.refusal != refusal || (is_absent && had_objects);
+        state.trouble = trouble;
+        state.refusal = refusal;
         if is_absent {
-            known.objects = Some(Arc::default());
+            state.objects = Some(Arc::default());
         }
         changed
     });
@@ -174,12 +174,12 @@ mod tests {
         sender.send_replace(Observed { objects: Some(Arc::new(objects)), trouble: None, refusal: None });
         for error in [watcher::Error::NoResourceVersion, answer(500), answer(403)] {
             record_failure(&sender, "policies", &error);
-            let known = receiver.borrow();
-            assert_eq!(known.objects.as_ref().map(|objects| objects.len()), Some(1), "{error}");
-            assert!(known.trouble.is_some(), "{error}");
+            let state = receiver.borrow();
+            assert_eq!(state.objects.as_ref().map(|objects| objects.len()), Some(1), "{error}");
+            assert!(state.trouble.is_some(), "{error}");
         }
         record_failure(&sender, "policies", &answer(404));
-        let known = receiver.borrow();
-        assert_eq!((known.objects.as_ref().map(|objects| objects.len()), known.trouble.is_none()), (Some(0), true));
+        let state = receiver.borrow();
+        assert_eq!((state.objects.as_ref().map(|objects| objects.len()), state.trouble.is_none()), (Some(0), true));
     }
 }

@@ -37,7 +37,7 @@ pub struct PolicyWatch {
     /// Policies and exceptions; nothing where policies come from files.
     own: Option<(Objects, Objects)>,
     namespaces: Receiver<Observed<Labels>>,
-    /// Of which only the troubles are told here: a quota is no policy.
+    /// Only its errors are reported here: a quota is not a policy.
     quotas: Option<Arc<QuotaWatch>>,
     /// Ended when dropped.
     tasks: JoinSet<()>,

@@ -1,7 +1,7 @@
 //! The quotas of a cluster, watched: each create in a namespace with one depends on them, and they are few.
 //!
-//! What they have given out changes with every Pod. While a watch holds, it is as old as the API server's own events; while it
-//! does not, nothing of it is told, and whoever needs it asks the API server.
+//! Quota usage changes with every Pod. While the watch works, it is as fresh as the API server's events; otherwise
+//! nothing is served, and callers ask the API server.
 
 use std::sync::Arc;
 
@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn what_may_be_stale_is_not_told() {
+    async fn what_may_be_stale_is_not_reported() {
         let (sender, quotas) = observed_channel();
         let watch = QuotaWatch { quotas, _tasks: JoinSet::new() };
         assert_eq!(watch.look("shop"), None, "nothing was listed yet");

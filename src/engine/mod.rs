@@ -37,7 +37,7 @@ pub use self::message::{ReportedFinding, group_findings};
 pub(crate) use self::request::maker::as_its_maker_leaves_it;
 pub use self::request::maker::{Maker, usual_user};
 pub use self::resolve::{Resolution, Step, WorkloadCache};
-pub(crate) use self::simulate::{Outcome, ask, ask_knowing};
+pub(crate) use self::simulate::{Outcome, ask, ask_with_lookups};
 pub(crate) use self::validate::next_rollout::restart_pods;
 pub(crate) use self::verdict::FIXED;
 pub use self::verdict::{Hook, Judged, ObjectPatch, Operation, Request, Verdict};

@@ -37,9 +37,9 @@ pub struct Resolution {
     rounds: LookupRounds,
     /// The workloads that say the name of the object under review, once they were sought.
     candidates: Option<Vec<Arc<Value>>>,
-    /// For a mutation, what an update does to values of ours, once that was told.
+    /// For a mutation, what an update does to owned values, once computed.
     update: Option<Update>,
-    known: WorkloadCache,
+    cache: WorkloadCache,
 }
 
 impl Resolution {
@@ -54,14 +54,14 @@ impl Resolution {
             rounds: LookupRounds::default(),
             candidates: None,
             update: None,
-            known: WorkloadCache::default(),
+            cache: WorkloadCache::default(),
         }
     }
 
     /// With the workloads that other reviews have read, to which this one adds.
     #[must_use]
-    pub fn knowing(self, known: WorkloadCache) -> Self {
-        Self { known, ..self }
+    pub fn with_cache(self, cache: WorkloadCache) -> Self {
+        Self { cache, ..self }
     }
 
     /// The next step. After the last round of look-ups it decides by what was seen.
@@ -70,7 +70,7 @@ impl Resolution {
             self.seek_candidates();
             let earlier =
                 Earlier { candidates: self.candidates.as_deref(), update: self.update.take(), now: self.policies.now };
-            let surroundings = Surroundings::new(&self.seen, &self.known.0);
+            let surroundings = Surroundings::new(&self.seen, &self.cache.0);
             let review = Review::read(self.hook, &self.request, surroundings, earlier);
             let mut missing = self.rounds.begin(review.missing(&self.policies), &self.seen);
             if missing.is_empty() {

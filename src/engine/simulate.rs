@@ -27,17 +27,17 @@ pub(crate) struct Outcome {
 impl Outcome {
     /// Whether a directive is added that was missing.
     pub(crate) fn is_given(&self, directive: &str) -> bool {
-        miss(&self.patched, directive)
+        reports_missing(&self.patched, directive)
     }
 
     /// Whether a directive is still missing.
     pub(crate) fn is_left_without(&self, directive: &str) -> bool {
-        miss(&self.warned, directive) || miss(&self.denied, directive)
+        reports_missing(&self.warned, directive) || reports_missing(&self.denied, directive)
     }
 }
 
 /// Whether one of these rules is that a directive is missing.
-fn miss(ids: &BTreeSet<String>, directive: &str) -> bool {
+fn reports_missing(ids: &BTreeSet<String>, directive: &str) -> bool {
     let mut entries = ids.iter().filter_map(|id| rules::entry(id));
     entries.any(|entry| entry.info.adds_directive == Some(directive))
 }
@@ -49,11 +49,11 @@ pub(crate) fn ask(
     old: Option<&Arc<Value>>,
     inventory: &dyn Inventory,
 ) -> Outcome {
-    ask_knowing(policies, (object, old), inventory, &[])
+    ask_with_lookups(policies, (object, old), inventory, &[])
 }
 
 /// The same where it is known what the object names: then it is not read without those first.
-pub(crate) fn ask_knowing(
+pub(crate) fn ask_with_lookups(
     policies: &Policies,
     (object, old): (&Arc<Value>, Option<&Arc<Value>>),
     inventory: &dyn Inventory,
@@ -68,13 +68,13 @@ pub(crate) fn ask_knowing(
         user: usual_user(object).unwrap_or_else(|| "kubernetes-admin".to_owned()),
     };
     let mut fetch = |lookup: &Lookup| inventory.answer(lookup);
-    let known = WorkloadCache::default();
+    let cache = WorkloadCache::default();
     let mut seen = Snapshot::new();
     if let Some(budget) = inventory.budget() {
         seen.draw_on(budget.clone()); // It is a part of the review that asks.
     }
     let mutation = Resolution::new(policies.clone(), Hook::Mutate, request.clone(), seen);
-    let mut mutation = mutation.knowing(known.clone());
+    let mut mutation = mutation.with_cache(cache.clone());
     for lookup in references {
         mutation.record(lookup.clone(), fetch(lookup));
     }
@@ -88,7 +88,7 @@ pub(crate) fn ask_knowing(
     let stored = Arc::clone(&request.object);
     // What one hook has looked up and read serves the other.
     let validation = Resolution::new(policies.clone(), Hook::Validate, request, mutation.into_seen());
-    let verdict = validation.knowing(known).finish(&mut fetch);
+    let verdict = validation.with_cache(cache).finish(&mut fetch);
     Outcome {
         denied: list_rules(&verdict.judged, Action::Deny),
         warned: list_rules(&verdict.judged, Action::Warn),

@@ -32,7 +32,7 @@ pub struct Request {
     pub object: Arc<Value>,
     /// The stored object before an update.
     pub old: Option<Arc<Value>>,
-    /// Who asks, such as `system:serviceaccount:kube-system:statefulset-controller`.
+    /// The requesting user, such as `system:serviceaccount:kube-system:statefulset-controller`.
     pub user: String,
 }
 
@@ -84,7 +84,7 @@ pub struct Judged {
     pub suppressed_by: Option<String>,
     /// The fix as patches per object, ready to print.
     pub patches: Vec<ObjectPatch>,
-    /// Why admission does not apply a fix that is safe; nothing where it does, and where nobody is told.
+    /// Why admission does not apply a safe fix; `None` if it does, or if this is not reported.
     pub unapplied: Option<String>,
 }
 

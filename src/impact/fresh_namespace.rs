@@ -1,4 +1,4 @@
-//! What stands around a workload that is created anew, as in another namespace: all that its manifests bring, and nothing that
+//! The surroundings of a workload that is created anew, as in another namespace: all that its manifests bring, and nothing that
 //! ran there before.
 
 use std::sync::Arc;

@@ -34,7 +34,7 @@ pub(crate) struct Quota {
     pub(crate) name: String,
     /// In bytes.
     pub(crate) hard: u64,
-    /// What is left, or why that can't be told.
+    /// What is left, or why that is unknown.
     pub(crate) left: Result<Remaining, QuotaError>,
 }
 
@@ -128,7 +128,7 @@ fn pods_by_namespace<'a>(
 impl NamespacePods<'_> {
     /// What its Redis workloads ask for more under the new policy, as far as these scopes count them.
     fn added(&self, scopes: &Scopes) -> Memory {
-        self.redis.iter().fold(Memory::default(), |sum, pods| sum.plus(added(pods, scopes)))
+        self.redis.iter().fold(Memory::default(), |sum, pods| sum.plus(sum_added_memory(pods, scopes)))
     }
 
     /// What all its Pods ask for under the old policy, as far as these scopes count them.
@@ -160,14 +160,14 @@ impl Remaining {
     fn compute(hard: u64, used: Option<u64>, scopes: &Scopes, pods: &NamespacePods) -> Self {
         let used_now = match used {
             // What a cluster says that it has given out knows all nodes.
-            Some(used) => Memory { bytes: signed(used), each_node: 0 },
+            Some(used) => Memory { bytes: to_signed(used), each_node: 0 },
             None => pods.requested(scopes),
         };
         let after = used_now.plus(pods.added(scopes));
         let others = pods.others.iter().filter(|_| used.is_none());
         let mut counted = pods.redis.iter().map(|pods| &pods.old).chain(others);
         Self {
-            bytes: signed(hard).saturating_sub(after.bytes),
+            bytes: to_signed(hard).saturating_sub(after.bytes),
             each_node: after.each_node,
             scopes: scopes.names(),
             assumes_no_default_class: counted.any(|pods| scopes.depend_on_default_class(pods)),
@@ -181,7 +181,7 @@ impl Memory {
         if !scopes.count(pods) {
             return Self::default();
         }
-        let bytes = signed(pods.memory(Counted::Requests).saturating_mul(pods.number));
+        let bytes = to_signed(pods.memory(Counted::Requests).saturating_mul(pods.number));
         Self { bytes, each_node: if pods.each_node { bytes } else { 0 } }
     }
 
@@ -194,12 +194,12 @@ impl Memory {
 }
 
 /// What Pods ask for more under the new policy; a policy may also make them count that did not.
-fn added(pods: &Change<Pods>, scopes: &Scopes) -> Memory {
+fn sum_added_memory(pods: &Change<Pods>, scopes: &Scopes) -> Memory {
     let old = Memory::requested_by(&pods.old, scopes);
     Memory::requested_by(&pods.new, scopes)
         .plus(Memory { bytes: old.bytes.saturating_neg(), each_node: old.each_node.saturating_neg() })
 }
 
-fn signed(bytes: u64) -> i64 {
+fn to_signed(bytes: u64) -> i64 {
     i64::try_from(bytes).unwrap_or(i64::MAX)
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::engine::{Outcome, ask_knowing, restart_pods};
+use crate::engine::{Outcome, ask_with_lookups, restart_pods};
 use crate::kubernetes::capacity::take_out_uncounted;
 use crate::kubernetes::json;
 use crate::manifests::{ManifestWorkload, map_in_parallel};
@@ -15,7 +15,7 @@ pub(crate) fn next_rollouts(policies: &Policies, workloads: &[ManifestWorkload])
         let stored = workload.object();
         let restarted = Arc::new(restart_pods(stored)?);
         let mut outcome =
-            ask_knowing(policies, (&restarted, Some(stored)), workload.inventory(), &workload.workload.references);
+            ask_with_lookups(policies, (&restarted, Some(stored)), workload.inventory(), &workload.workload.references);
         let mut counted = Arc::unwrap_or_clone(outcome.stored);
         take_out_uncounted(&mut counted);
         outcome.stored = Arc::new(json::compact(counted));

@@ -60,20 +60,20 @@ impl<'a> RuleChanges<'a> {
     pub(crate) fn between(outcomes: &'a Change<Outcome>) -> Self {
         let Change { old, new } = outcomes;
         Self {
-            denied: without(&new.denied, &[&old.denied]),
-            warned: without(&new.warned, &[&old.warned]),
-            patched: without(&new.patched, &[&old.patched]),
-            no_longer_denied: without(&old.denied, &[&new.denied]),
+            denied: subtract_rules(&new.denied, &[&old.denied]),
+            warned: subtract_rules(&new.warned, &[&old.warned]),
+            patched: subtract_rules(&new.patched, &[&old.patched]),
+            no_longer_denied: subtract_rules(&old.denied, &[&new.denied]),
             // What is denied or fixed now needs no words about its warning.
-            no_longer_warned: without(&old.warned, &[&new.warned, &new.denied, &new.patched]),
-            no_longer_patched: without(&old.patched, &[&new.patched]),
+            no_longer_warned: subtract_rules(&old.warned, &[&new.warned, &new.denied, &new.patched]),
+            no_longer_patched: subtract_rules(&old.patched, &[&new.patched]),
             unsettled: new.unsettled && !old.unsettled,
         }
     }
 }
 
 /// The rules that none of the others holds.
-fn without<'a>(rules: &'a BTreeSet<String>, others: &[&BTreeSet<String>]) -> Vec<&'a str> {
+fn subtract_rules<'a>(rules: &'a BTreeSet<String>, others: &[&BTreeSet<String>]) -> Vec<&'a str> {
     let rest = rules.iter().filter(|rule| !others.iter().any(|other| other.contains(*rule)));
     rest.map(String::as_str).collect()
 }

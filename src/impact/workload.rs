@@ -51,7 +51,7 @@ impl WorkloadImpact {
         paths
     }
 
-    /// A path that people can read: containers by their names, and what lies in all Pods without its way there.
+    /// A readable path: containers by name, and without the prefix that leads to the Pod template.
     pub(crate) fn readable_path(&self, path: &str) -> String {
         let short = path.strip_prefix("/spec/template/spec/").unwrap_or(path.trim_start_matches('/'));
         let mut words: Vec<&str> = short.split('/').collect();

@@ -11,7 +11,7 @@ const SMALL: usize = 16;
 /// What a JSON value takes besides its text, in bytes.
 pub const NODE_BYTES: usize = 64;
 
-/// What stands at a JSON pointer (RFC 6901): as `Value::pointer`.
+/// The value at a JSON pointer (RFC 6901): as `Value::pointer`.
 #[must_use]
 pub fn at<'a>(tree: &'a Value, pointer: &str) -> Option<&'a Value> {
     let mut here = tree;
@@ -23,7 +23,7 @@ pub fn at<'a>(tree: &'a Value, pointer: &str) -> Option<&'a Value> {
         here = match here {
             Value::Object(map) if escaped => get(map, &unescaped(key))?,
             Value::Object(map) => get(map, key)?,
-            Value::Array(list) => list.get(index(key)?)?,
+            Value::Array(list) => list.get(parse_index(key)?)?,
             _ => return None,
         };
         rest = next;
@@ -143,13 +143,13 @@ pub fn pairs<'a>(
     })
 }
 
-/// A key as it stands in a pointer, without its escapes.
+/// A key as it is in a pointer, without its escapes.
 pub(crate) fn unescaped(key: &str) -> Cow<'_, str> {
     if key.contains('~') { Cow::Owned(key.replace("~1", "/").replace("~0", "~")) } else { Cow::Borrowed(key) }
 }
 
 /// An index as RFC 6901 has it: digits without a sign or a leading zero.
-fn index(key: &str) -> Option<usize> {
+fn parse_index(key: &str) -> Option<usize> {
     let plain = key == "0" || !key.starts_with(['0', '+']);
     plain.then(|| key.parse().ok()).flatten()
 }

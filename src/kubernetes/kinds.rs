@@ -31,7 +31,7 @@ pub struct Kind {
 pub enum KindRole {
     /// It is a workload, and what admission is asked about.
     Workload,
-    /// It stands between a workload and its Pods. Without a controller of its own it is a workload.
+    /// It is between a workload and its Pods. Without a controller of its own it is a workload.
     Controller,
     /// It tells what Pods of a workload were made from.
     Revision,
@@ -41,7 +41,7 @@ pub enum KindRole {
     Neighbour,
     /// It says something of a whole namespace or cluster.
     Surroundings,
-    /// It is a policy of ours, or an exception from one.
+    /// It is a Plimsoll policy, or an exception from one.
     Policy,
 }
 

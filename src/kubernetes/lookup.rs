@@ -49,7 +49,7 @@ impl Lookup {
             Self::Object(wanted) => wanted == name,
             Self::All(kind, namespace) => is_of_kind(name, kind) && name.namespace == *namespace,
             Self::Pods(namespace, labels) => {
-                name.kind == "Pod" && name.namespace == *namespace && carries(object, labels)
+                name.kind == "Pod" && name.namespace == *namespace && has_labels(object, labels)
             }
         }
     }
@@ -69,7 +69,7 @@ fn is_of_kind(name: &ObjectRef, kind: &Kind) -> bool {
     name.kind == kind.name && name.group() == kind.group()
 }
 
-fn carries(object: &Value, labels: &[(String, String)]) -> bool {
+fn has_labels(object: &Value, labels: &[(String, String)]) -> bool {
     let found = object.pointer("/metadata/labels");
     labels.iter().all(|(key, value)| found.and_then(|found| found.get(key)?.as_str()) == Some(value))
 }

@@ -12,7 +12,7 @@ pub struct Quantity {
     nanos: i128,
 }
 
-/// Why a text is no quantity.
+/// Why a text is not a quantity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("not a quantity; write it as `512Mi`, `1.5Gi`, `100m` or `1e9`")]
 pub struct BadQuantity;
@@ -43,7 +43,7 @@ impl Quantity {
             Some(rest) => rest.split_at_checked(digits(rest)).ok_or(BadQuantity)?,
             None => ("", rest),
         };
-        let scale = scale(suffix)?;
+        let scale = parse_scale(suffix)?;
         let magnitude = scale.apply(whole.trim_start_matches('0'), fraction);
         // Binary amounts are capped at 2^63-1 by Go.
         let cap = i128::from(i64::MAX) * NANO;
@@ -84,7 +84,7 @@ enum Scale {
     Decimal(i32),
 }
 
-fn scale(suffix: &str) -> Result<Scale, BadQuantity> {
+fn parse_scale(suffix: &str) -> Result<Scale, BadQuantity> {
     Ok(match suffix {
         "Ki" => Scale::Binary(1),
         "Mi" => Scale::Binary(2),
@@ -102,12 +102,12 @@ fn scale(suffix: &str) -> Result<Scale, BadQuantity> {
         "T" => Scale::Decimal(12),
         "P" => Scale::Decimal(15),
         "E" => Scale::Decimal(18),
-        _ => Scale::Decimal(exponent(suffix)?),
+        _ => Scale::Decimal(parse_exponent(suffix)?),
     })
 }
 
 /// `e3`, `E-9`: the exponent of a decimal number.
-fn exponent(suffix: &str) -> Result<i32, BadQuantity> {
+fn parse_exponent(suffix: &str) -> Result<i32, BadQuantity> {
     let number = suffix.strip_prefix(['e', 'E']).ok_or(BadQuantity)?;
     let digits = number.strip_prefix(['+', '-']).unwrap_or(number);
     if digits.is_empty() || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -137,7 +137,7 @@ impl Scale {
                 units.saturating_add(fraction_nanos(parts, factor, below))
             }
             Self::Decimal(power) => {
-                decimal(&format!("{whole}{fraction}"), i64::from(power) + 9 - fraction_length(fraction))
+                scale_digits(&format!("{whole}{fraction}"), i64::from(power) + 9 - fraction_length(fraction))
             }
         }
     }
@@ -172,7 +172,7 @@ fn fraction_nanos(parts: i128, factor: i128, below: i128) -> i128 {
 }
 
 /// `digits x 10^power`, rounded up, saturating.
-fn decimal(digits: &str, power: i64) -> i128 {
+fn scale_digits(digits: &str, power: i64) -> i128 {
     let digits = digits.trim_start_matches('0');
     if digits.is_empty() {
         return 0;
@@ -252,14 +252,14 @@ mod tests {
             }
             let exact = fields.next().unwrap().strip_prefix("dec=").unwrap();
             let quantity = parsed.unwrap_or_else(|_| panic!("{line}"));
-            let expected = decimal(
+            let expected = scale_digits(
                 exact.replace(['.', '-'], "").as_str(),
                 9 - exact.split_once('.').map_or(0, |(_, part)| fraction_length(part)),
             );
             let expected = if exact.starts_with('-') { -expected } else { expected };
             assert_eq!(quantity.nanos, expected, "{line}");
             let value: i128 = fields.nth(1).unwrap().strip_prefix("Value=").unwrap().parse().unwrap();
-            // Beyond 2^63-1 Go's own Value() wraps: nobody means such an amount, and ours is refused or exact.
+            // Go's Value() wraps beyond 2^63-1. Nobody means such an amount; we refuse it or keep it exact.
             if expected.unsigned_abs() < u128::from(i64::MAX.unsigned_abs()) * NANO.unsigned_abs() && expected >= 0 {
                 assert_eq!(quantity.bytes().map(i128::from), Some(value), "{line}");
             }

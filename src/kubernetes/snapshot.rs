@@ -80,7 +80,7 @@ impl Snapshot {
         self.seen.contains_key(lookup)
     }
 
-    /// Drops the answers that told nothing: who asks again may learn more.
+    /// Drops the unknown answers, since a retry may learn more.
     pub fn forget_unknown(&mut self) {
         self.seen.retain(|_, seen| !matches!(seen, Seen::Unknown(_)));
     }

@@ -1,5 +1,5 @@
-//! What the tree of a JSON text takes in memory, told from the text before it is parsed: `[0,0,…]` takes a hundred times
-//! its own bytes, a long string hardly more than them.
+//! Estimates the memory of a JSON tree before parsing: `[0,0,…]` takes a hundred times its own bytes, a long string
+//! hardly more than them.
 
 use memchr::memchr2;
 use serde_json::Value;
@@ -11,7 +11,7 @@ const ENTRY_BYTES: usize = size_of::<Value>() + size_of::<String>() + 4 * size_o
 /// What an allocation takes at least, and what its size is rounded up by.
 const ALLOCATION_BYTES: usize = 16;
 
-/// An upper estimate of the bytes that the tree of a JSON text takes. Of a text that is no JSON it says nothing of use.
+/// An upper estimate of the bytes that the tree of a JSON text takes. Meaningless for invalid JSON.
 pub(crate) fn tree_bytes(json: &str) -> usize {
     let mut bytes = size_of::<Value>();
     let mut rest = json.as_bytes();

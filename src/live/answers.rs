@@ -11,7 +11,7 @@ use crate::workload::{Answers, Fields, SLOTS};
 /// Masters that a Sentinel is asked about.
 const MAX_MASTERS: usize = 100;
 
-/// Asks a server or Sentinel. `directives` are those whose values are wanted. What was refused stands beside the answers.
+/// Asks a server or Sentinel. `directives` are those whose values are wanted. Refusals are returned with the answers.
 ///
 /// # Errors
 /// When nothing is to be had of it.
@@ -28,9 +28,9 @@ pub(super) async fn ask_server(
         "cluster" => ask_cluster(session, &mut answers).await,
         _ => Ok(()),
     };
-    keep(asked, &mut refused)?;
+    record_refusal(asked, &mut refused)?;
     if mode != "sentinel" {
-        keep(ask_config(session, directives, &mut answers).await, &mut refused)?;
+        record_refusal(ask_config(session, directives, &mut answers).await, &mut refused)?;
         // INFO tells of forks, which matter most: without the right to ask for more that is enough.
         answers.pauses =
             session.ask(Command::LatencyLatest).await.map(|events| read_pauses(&events)).unwrap_or_default();
@@ -39,7 +39,7 @@ pub(super) async fn ask_server(
 }
 
 /// Goes on after what only one command was refused for.
-fn keep(asked: Result<(), Refusal>, refused: &mut Vec<Refusal>) -> Result<(), Refusal> {
+fn record_refusal(asked: Result<(), Refusal>, refused: &mut Vec<Refusal>) -> Result<(), Refusal> {
     match asked {
         Err(refusal) if refusal.is_final() => return Err(refusal),
         Err(refusal) => refused.push(refusal),

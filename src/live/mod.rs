@@ -2,7 +2,7 @@
 //! say becomes data of the model.
 //!
 //! Nothing is sent but the commands of one table (`command.rs`), none of which changes anything. A server that hangs, lies or
-//! refuses costs no more than its deadline, and is told as an unknown fact.
+//! refuses costs no more than its deadline, and is reported as an unknown fact.
 
 mod access;
 mod answers;

@@ -50,7 +50,7 @@ impl RunningPods {
                 targets.extend(pod.targets(workload, access.tls.is_some()));
             }
             if targets.is_empty() && workload.replicas.value() != Some(&0) {
-                workload.add_unasked(Needs::Told(Refusal::NoPod.to_string().into()));
+                workload.add_unasked(Needs::Reported(Refusal::NoPod.to_string().into()));
             }
         }
     }

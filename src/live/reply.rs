@@ -55,11 +55,11 @@ impl<S: AsyncBufRead + Unpin + Send> Reader<'_, S> {
             "+" | ":" => Ok(Reply::Text(rest.to_owned())),
             "-" => Ok(Reply::Error(rest.to_owned())),
             "$" | "*" if rest == "-1" => Ok(Reply::Nothing),
-            "$" => self.bulk(length(rest)?).await.map(Reply::Text),
+            "$" => self.bulk(parse_length(rest)?).await.map(Reply::Text),
             "*" if depth >= MAX_DEPTH => Err(Refusal::NotRedis("nested too deeply")),
             "*" => {
                 let mut list = Vec::new(); // Its length is a claim: room is taken as replies come.
-                for _ in 0..length(rest)? {
+                for _ in 0..parse_length(rest)? {
                     list.push(Box::pin(self.read(depth + 1)).await?);
                 }
                 Ok(Reply::List(list))
@@ -90,7 +90,7 @@ impl<S: AsyncBufRead + Unpin + Send> Reader<'_, S> {
     }
 }
 
-fn length(text: &str) -> Result<usize, Refusal> {
+fn parse_length(text: &str) -> Result<usize, Refusal> {
     text.parse().map_err(|_| Refusal::NotRedis("no reply of its protocol"))
 }
 

@@ -66,7 +66,7 @@ impl Asker {
         for ((index, refusal), mut servers) in refusals {
             servers.dedup();
             if let Some(workload) = workloads.get_mut(index) {
-                workload.add_unasked(Needs::Told(format!("{refusal} on {}", servers.join(", ")).into()));
+                workload.add_unasked(Needs::Reported(format!("{refusal} on {}", servers.join(", ")).into()));
             }
         }
     }
@@ -100,20 +100,24 @@ impl Asker {
                 let stream = TcpStream::connect(address).await?;
                 let Some(tls) = &self.access.tls else { return Ok(Box::new(stream)) };
                 let host = address.rsplit_once(':').map_or(address.as_str(), |(host, _)| host);
-                secure(Box::new(stream), &tls.named, host.trim_matches(['[', ']'])).await
+                start_tls(Box::new(stream), &tls.named, host.trim_matches(['[', ']'])).await
             }
             Route::Pod { namespace, name, port } => {
                 let cluster = self.cluster.as_ref().ok_or_else(|| Refusal::Unreachable("no cluster".to_owned()))?;
                 let forwarded = cluster.forward(namespace, name, *port).await;
                 let stream = forwarded.map_err(|error| Refusal::Unreachable(error.to_string()))?;
                 let Some(tls) = &self.access.tls else { return Ok(Box::new(stream)) };
-                secure(Box::new(stream), &tls.forwarded, name).await
+                start_tls(Box::new(stream), &tls.forwarded, name).await
             }
         }
     }
 }
 
-async fn secure(stream: Box<dyn Stream>, config: &Arc<ClientConfig>, host: &str) -> Result<Box<dyn Stream>, Refusal> {
+async fn start_tls(
+    stream: Box<dyn Stream>,
+    config: &Arc<ClientConfig>,
+    host: &str,
+) -> Result<Box<dyn Stream>, Refusal> {
     let name = ServerName::try_from(host.to_owned()).map_err(|error| Refusal::Unreachable(error.to_string()))?;
     let stream = TlsConnector::from(Arc::clone(config)).connect(name, stream).await?;
     Ok(Box::new(stream))

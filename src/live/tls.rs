@@ -28,7 +28,7 @@ impl TlsAccess {
     /// TLS with servers of an authority. `client` is the certificate that they may want, and its key. All in PEM.
     ///
     /// # Errors
-    /// When something of it is no PEM, or does not belong together.
+    /// When a part is not valid PEM, or the parts do not match.
     pub(crate) fn new(authority: &[u8], client: Option<(&[u8], &[u8])>) -> Result<Self, TlsSetupError> {
         let mut roots = RootCertStore::empty();
         let certificates = CertificateDer::pem_slice_iter(authority).filter_map(Result::ok);

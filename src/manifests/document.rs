@@ -84,7 +84,7 @@ impl Document {
         let Some(mut item) = items.pop().filter(|item| items.is_empty() && item.path == self.path) else {
             return Value::Null;
         };
-        renew_version(&mut item.value);
+        upgrade_version(&mut item.value);
         put_into(&mut item.value, &self.name.namespace);
         if ObjectRef::of(&item.value) == self.name { item.value } else { Value::Null }
     }
@@ -108,7 +108,7 @@ impl Document {
 }
 
 /// Makes an object of a version that is no longer served one of the version that took its place.
-pub(super) fn renew_version(object: &mut Value) {
+pub(super) fn upgrade_version(object: &mut Value) {
     let ObjectRef { api_version, kind, .. } = ObjectRef::of(object);
     if let Some(version) = Kind::successor(&api_version, &kind)
         && let Some(fields) = object.as_object_mut()

@@ -23,18 +23,18 @@ pub(crate) fn with_name_label(namespace: &str, mut labels: Labels) -> Labels {
     labels
 }
 
-/// Says which policies ask for labels of a namespace that nobody has given: then another one has judged. Each is told once,
-/// for workloads with the files and the objects that they were read from.
+/// Says which policies ask for labels of a namespace that nobody has given: then another one has judged. Each is
+/// reported once, for workloads with the files and the objects that they were read from.
 pub(crate) fn find_missing_labels<'a>(
     policies: &Policies,
     workloads: impl IntoIterator<Item = (&'a Arc<str>, &'a Workload, &'a Value)>,
 ) -> Vec<Diagnostic> {
-    let (mut told, mut diagnostics) = (BTreeSet::new(), Vec::new());
+    let (mut reported, mut diagnostics) = (BTreeSet::new(), Vec::new());
     for (file, workload, object) in workloads {
         let target = Target::workload(workload, object);
         let Some(policy) = policies.waits_for_labels(&target) else { continue };
         let namespace = &workload.object.namespace;
-        if told.insert((&policy.name, namespace)) {
+        if reported.insert((&policy.name, namespace)) {
             let message = format!(
                 "policy {} selects namespaces by label, but those of {namespace} are not known here, so policy {} \
                  applies",

@@ -1,4 +1,4 @@
-//! From places in objects to spans in files. Texts are read again, and only those that a place lies in.
+//! From places in objects to spans in files. Texts are read again, and only those that a place is in.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -37,7 +37,7 @@ fn locate(wanted: &[(&Document, &Place)], question: Question) -> Vec<Location> {
     located.into_iter().map(|(_, location)| location).collect()
 }
 
-/// Those of the places that lie in one file, each with its index.
+/// Those of the places that are in one file, each with its index.
 fn locate_in_file(wanted: &[(&Document, &Place)], indices: &[usize], question: Question) -> Vec<(usize, Location)> {
     let mut parts: BTreeMap<usize, Vec<(usize, &Document, &Place)>> = BTreeMap::new();
     for index in indices {
@@ -67,14 +67,14 @@ fn place_question(document: &Document, place: &Place) -> Wanted {
         Some(line) => Inside::Line(line, place.column.and_then(number)),
         None => Inside::Whole,
     };
-    Wanted { keys: keys(document, place), inside }
+    Wanted { keys: list_keys(document, place), inside }
 }
 
 fn value_question(document: &Document, place: &Place) -> Wanted {
-    Wanted { keys: keys(document, place), inside: Inside::Value }
+    Wanted { keys: list_keys(document, place), inside: Inside::Value }
 }
 
-fn keys(document: &Document, place: &Place) -> Vec<String> {
+fn list_keys(document: &Document, place: &Place) -> Vec<String> {
     let mut keys = document.path.keys();
     keys.extend(place.at.segments());
     keys

@@ -1,4 +1,4 @@
-//! Amounts that stand where Kubernetes has no field for them: the API server drops them, or refuses the object.
+//! Amounts that are where Kubernetes has no field for them: the API server drops them, or refuses the object.
 
 use serde_json::Value;
 
@@ -15,7 +15,7 @@ const RESOURCE_FIELDS: [&str; 4] = ["limits", "requests", "memory", "cpu"];
 pub(crate) fn find_misplaced(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
     let mut found = Vec::new();
     for workload in workloads {
-        for Misplaced { at, message, help } in misplaced(workload.object(), &workload.workload.template) {
+        for Misplaced { at, message, help } in find_in_template(workload.object(), &workload.workload.template) {
             let message = format!("{}: {message}", workload.workload.object);
             let diagnostic = Diagnostic { message, ..Diagnostic::default() }.with_help(help);
             found.push((workload, workload.workload.place(at), diagnostic));
@@ -42,7 +42,7 @@ struct Misplaced {
 }
 
 /// The misplaced amounts of a Pod template.
-fn misplaced(object: &Value, template: &Pointer) -> Vec<Misplaced> {
+fn find_in_template(object: &Value, template: &Pointer) -> Vec<Misplaced> {
     let spec = template.join("spec");
     let mut found = misplaced_in(object, &spec);
     for field in ["containers", "initContainers"] {
@@ -61,23 +61,23 @@ fn misplaced_in(object: &Value, at: &Pointer) -> Vec<Misplaced> {
         name => format!("container {name}"),
     };
     let mut found = Vec::new();
-    for key in keys(object, at).filter(|key| RESOURCE_FIELDS.contains(&key.as_str())) {
+    for key in list_keys(object, at).filter(|key| RESOURCE_FIELDS.contains(&key.as_str())) {
         let message = format!("`{key}` is not a field of {whose}");
-        found.push(Misplaced { at: at.key(key), message, help: belongs(key) });
+        found.push(Misplaced { at: at.key(key), message, help: suggest_place(key) });
     }
     let resources = at.key("resources");
-    for key in keys(object, &resources).filter(|key| !FIELDS.contains(&key.as_str())) {
+    for key in list_keys(object, &resources).filter(|key| !FIELDS.contains(&key.as_str())) {
         let message = format!("`resources.{key}` is not a field of {whose}");
-        found.push(Misplaced { at: resources.key(key), message, help: belongs(key) });
+        found.push(Misplaced { at: resources.key(key), message, help: suggest_place(key) });
     }
     found
 }
 
-fn keys<'a>(object: &'a Value, at: &Pointer) -> impl Iterator<Item = &'a String> {
+fn list_keys<'a>(object: &'a Value, at: &Pointer) -> impl Iterator<Item = &'a String> {
     at.find(object).and_then(Value::as_object).into_iter().flat_map(|map| map.keys())
 }
 
-fn belongs(key: &str) -> String {
+fn suggest_place(key: &str) -> String {
     match key {
         "limit" | "request" => format!("write `{key}s`"),
         "limits" | "requests" => format!("write it under `resources`, as `resources.{key}`"),
@@ -96,7 +96,7 @@ mod tests {
         let fine = json!({"resources": {"limits": {"memory": "1Gi"}, "requests": {"cpu": "1"}, "claims": []}});
         let wrong = json!({"resources": {"memory": "1Gi", "limits": {}}, "cpu": "1"});
         let template = json!({"spec": {"containers": [fine, wrong], "initContainers": [wrong], "limits": {}}});
-        let found = misplaced(&json!({"spec": {"template": template}}), &Pointer::new("/spec/template"));
+        let found = find_in_template(&json!({"spec": {"template": template}}), &Pointer::new("/spec/template"));
         let found: Vec<&str> = found.iter().map(|misplaced| misplaced.at.as_str()).collect();
         let expected = [
             "/limits",

@@ -1,9 +1,9 @@
 //! Manifests as users have them: files, folders and standard input, in YAML and JSON, with Lists taken apart; and the
 //! objects of a cluster as a set of the same form.
 //!
-//! Bad input is no error of ours: what can't be read becomes a diagnostic, and the rest goes on. A file is read document by
-//! document, so that a bad one takes no other with it. Neither texts nor spans are kept: [`locate_places`] reads those
-//! files again that a finding lies in.
+//! Bad input is not an internal error: what can't be read becomes a diagnostic, and the rest goes on. A file is read
+//! document by document, so that a bad one takes no other with it. Neither texts nor spans are kept: [`locate_places`]
+//! reads those files again that a finding is in.
 
 mod document;
 mod files;

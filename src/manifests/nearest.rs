@@ -26,7 +26,7 @@ impl<'a> NearestFirst<'a> {
         if *name == self.document.name {
             return Some(self.document);
         }
-        self.set.named(name).max_by_key(|document| closeness(&self.document.file, &document.file))
+        self.set.named(name).max_by_key(|document| measure_closeness(&self.document.file, &document.file))
     }
 
     /// Whether the objects are those of a cluster: then they are in no file that somebody edits.
@@ -68,7 +68,7 @@ impl Inventory for NearestFirst<'_> {
 }
 
 /// How many folders two files share, and whether they are one file.
-fn closeness(one: &str, other: &str) -> (bool, usize) {
+fn measure_closeness(one: &str, other: &str) -> (bool, usize) {
     let shared = folder(one).split('/').zip(folder(other).split('/')).take_while(|(one, other)| one == other).count();
     (one == other, shared)
 }

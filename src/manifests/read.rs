@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 
 use serde_json::Value;
 
-use super::document::{Document, Source, renew_version};
+use super::document::{Document, Source, upgrade_version};
 use super::files;
 use super::parallel::{map_in_parallel, run_on_large_stack};
 use super::read_bounded;
@@ -42,7 +42,7 @@ pub(crate) struct Manifests {
     pub(crate) documents: Vec<Document>,
     /// What could not be read.
     pub(crate) diagnostics: Vec<Diagnostic>,
-    /// What was read and is not judged as it stands.
+    /// What was read and is not judged as it is.
     pub(crate) unjudged: Vec<Unjudged>,
     /// How many Kubernetes objects there were, kept or not.
     pub(crate) objects: usize,
@@ -141,13 +141,13 @@ impl Reader<'_> {
     fn read_part(&mut self, part: Part) {
         let read = read_part(&self.file, self.bytes, part);
         if let Some(error) = read.errors.into_iter().next() {
-            // What can't be read is no object, so that a path in it tells nobody anything.
+            // Unreadable input is not an object, so a path into it would not help.
             self.manifests.diagnostics.push(Diagnostic { path: yaml::Path::default(), ..error });
             return;
         }
         let is_alone = read.items.len() == 1;
         for item in read.items {
-            match lacks(&item.value) {
+            match find_missing_fields(&item.value) {
                 None => self.object(item.path, item.value, part, is_alone),
                 Some(Lacks::All) => {}
                 Some(Lacks::One(what)) => {
@@ -168,7 +168,7 @@ impl Reader<'_> {
         }
         let is_served = Kind::successor(&name.api_version, &name.kind).is_none();
         if !is_served {
-            renew_version(&mut object);
+            upgrade_version(&mut object);
             name = ObjectRef::of(&object);
         }
         let is_named = json::at(&object, "/metadata/name").is_some();
@@ -183,7 +183,7 @@ impl Reader<'_> {
     }
 }
 
-/// Why a value is no Kubernetes object.
+/// Why a value is not a Kubernetes object.
 enum Lacks {
     /// It is somebody else's: chart values, for example.
     All,
@@ -191,7 +191,7 @@ enum Lacks {
     One(&'static str),
 }
 
-fn lacks(value: &Value) -> Option<Lacks> {
+fn find_missing_fields(value: &Value) -> Option<Lacks> {
     let has = |key: &str| value.get(key).and_then(Value::as_str).is_some_and(|word| !word.is_empty());
     match (has("apiVersion"), has("kind")) {
         (true, true) => None,

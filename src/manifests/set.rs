@@ -21,7 +21,7 @@ use crate::yaml::Diagnostic;
 pub(crate) struct ManifestSet {
     /// What could not be read.
     pub(crate) diagnostics: Vec<Diagnostic>,
-    /// What is not judged as it stands.
+    /// What is not judged as it is.
     pub(crate) unjudged: Vec<Unjudged>,
     /// Names that are defined more than once in one folder.
     pub(crate) repeats: Vec<Diagnostic>,
@@ -105,7 +105,7 @@ impl ManifestSet {
         }
     }
 
-    /// Says that objects of ours among the manifests count for nothing: nobody would notice.
+    /// Warns that Plimsoll objects among the manifests have no effect, which is easy to miss.
     pub(crate) fn find_own_objects(&self) -> Vec<Diagnostic> {
         let mut diagnostics = Vec::new();
         for document in self.documents.iter().filter(|document| document.name.group() == policy::GROUP) {
@@ -189,13 +189,13 @@ fn choose(name: &ObjectRef, object: &Value, text: &[u8]) -> Keep {
         // By their labels Namespaces decide which policy holds, and a default PriorityClass which quotas count a Pod.
         KindRole::Surroundings | KindRole::Policy => Keep::Value,
         KindRole::Configuration | KindRole::Neighbour if kind.listed => Keep::Value,
-        // Of a workload that is no Redis nothing more is asked; the others count where a workload names them.
+        // A workload that is not Redis is not needed further; the others count if a workload names them.
         KindRole::Workload | KindRole::Controller | KindRole::Configuration | KindRole::Neighbour => Keep::Name,
         KindRole::Revision => Keep::Nothing,
     }
 }
 
-/// Whether a workload may be a Redis: its start script may lie in a ConfigMap, which nobody has read yet.
+/// Whether a workload may be a Redis: its start script may be in a ConfigMap, which nobody has read yet.
 fn may_be_redis(object: &Value, text: &[u8]) -> bool {
     may_concern_redis(text) || !matches!(Reading::of_object(object, &Snapshot::new()), Reading::NotRedis)
 }
@@ -228,7 +228,7 @@ fn find_repeats(documents: &[Document], by_name: &[usize]) -> Vec<Diagnostic> {
     repeats
 }
 
-/// The folder that a file lies in.
+/// The folder that a file is in.
 pub(super) fn folder(file: &str) -> &str {
     file.rsplit_once('/').map_or("", |(folder, _)| folder)
 }

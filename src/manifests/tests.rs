@@ -12,15 +12,15 @@ fn names(manifests: &Manifests) -> Vec<String> {
     manifests.documents.iter().map(|document| document.name.name.clone()).collect()
 }
 
-/// What is told of a text, and where.
+/// What is reported about a text, and where.
 #[track_caller]
 fn wrong(text: &str, expected: &[&str]) {
     let manifests = Manifests::parse("a.yaml", text);
-    let told: Vec<String> = manifests.diagnostics.iter().map(ToString::to_string).collect();
-    assert_eq!(told.len(), expected.len(), "{told:#?}");
-    for (told, expected) in told.iter().zip(expected) {
-        assert!(told.starts_with(expected), "{told}");
-        assert!(!told.contains('\n'), "{told}");
+    let reported: Vec<String> = manifests.diagnostics.iter().map(ToString::to_string).collect();
+    assert_eq!(reported.len(), expected.len(), "{reported:#?}");
+    for (reported, expected) in reported.iter().zip(expected) {
+        assert!(reported.starts_with(expected), "{reported}");
+        assert!(!reported.contains('\n'), "{reported}");
     }
 }
 
@@ -60,7 +60,7 @@ fn numbers_are_those_of_an_api_server() {
 }
 
 #[test]
-fn merges_give_way_to_what_stands_beside_them() {
+fn merges_give_way_to_what_is_beside_them() {
     let text = format!("{CONFIG_MAP}data: &data {{a: b, c: d}}\nbinaryData: {{<<: *data, c: e}}\n");
     let manifests = Manifests::parse("a.yaml", &text);
     assert_eq!(manifests.diagnostics, []);
@@ -97,7 +97,7 @@ fn diagnostics_say_where_and_what() {
 }
 
 #[test]
-fn not_utf8_is_told_with_its_place() {
+fn not_utf8_is_reported_with_its_place() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("a.yaml");
     fs::write(&file, [CONFIG_MAP.as_bytes(), b"---\nx: \xFF\n---\n", CONFIG_MAP.as_bytes()].concat()).unwrap();
@@ -141,9 +141,9 @@ fn folders_are_walked_in_order_without_hidden_ones_and_loops() {
     std::os::unix::fs::symlink("nowhere", folder.path().join("z.yaml")).unwrap();
     let manifests = Manifests::read(&[folder.path().to_owned(), folder.path().join("a.yaml"), "absent.yaml".into()]);
     assert_eq!(names(&manifests), ["a", "c", "d"]);
-    let told: Vec<String> = manifests.diagnostics.iter().map(ToString::to_string).collect();
+    let reported: Vec<String> = manifests.diagnostics.iter().map(ToString::to_string).collect();
     let dangling = format!("{}: there is no such file or folder", folder.path().join("z.yaml").display());
-    assert_eq!(told, [dangling, "absent.yaml: there is no such file or folder".to_owned()]);
+    assert_eq!(reported, [dangling, "absent.yaml: there is no such file or folder".to_owned()]);
 }
 
 #[test]

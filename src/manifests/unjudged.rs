@@ -1,5 +1,5 @@
-//! What runs Redis, as far as can be told, and is not judged as it stands: kinds that we do not know, the resources of
-//! operators, and versions that no API server serves any more. Each kind is named once.
+//! What runs Redis, as far as can be determined, and is not judged as it is: kinds that we do not know, the resources
+//! of operators, and versions that no API server serves any more. Each kind is named once.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use crate::kubernetes::{Kind, ObjectRef, Snapshot, list};
 use crate::workload::{Reading, is_operators};
 use crate::yaml::{Diagnostic, Position, Span};
 
-/// An object that is not judged as it stands.
+/// An object that is not judged as it is.
 #[derive(Debug, Clone)]
 pub(crate) struct Unjudged {
     pub(super) file: Arc<str>,
@@ -21,7 +21,7 @@ pub(crate) struct Unjudged {
     pub(super) reason: Reason,
 }
 
-/// Why it is not judged as it stands.
+/// Why it is not judged as it is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Reason {
     /// We do not know its kind, but it runs Pods of Redis.
@@ -37,7 +37,7 @@ pub(crate) enum Reason {
 }
 
 impl Reason {
-    /// Why an object is not judged as it stands; nothing where it is, or is nothing of Redis'.
+    /// Why an object is not judged as it is; `None` if it is, or is nothing of Redis'.
     pub(super) fn of(name: &ObjectRef, object: &Value) -> Option<Self> {
         if let Some(version) = Kind::successor(&name.api_version, &name.kind) {
             return runs_redis(object).then_some(Self::Former(version));

@@ -18,7 +18,7 @@ impl Unseen {
     pub(crate) fn why(&self, lookup: &Lookup) -> Option<&str> {
         let Some(kind) = lookup.kind() else { return Some("objects of its kind are not read") };
         if *kind == Kind::RESOURCE_QUOTA {
-            // Only fixes hang on them: what is told without them is what happens where none binds.
+            // Only fixes depend on them: without them, the report assumes that none applies.
             return self.kinds.get(kind).map(String::as_str);
         }
         if self.namespace.as_ref().is_some_and(|only| only != lookup.namespace()) {

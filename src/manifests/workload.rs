@@ -39,17 +39,30 @@ impl ManifestSet {
 /// Tells workloads what the Sentinels of others are to them.
 fn join_sentinels(workloads: &mut [ManifestWorkload]) {
     let peers: Vec<Peer> = workloads.iter().map(|workload| workload.workload.peer()).collect();
-    let answers_to = |server: usize, sentinels: usize, host: &str| {
-        let (server, sentinels) = (peers.get(server).zip(workloads.get(server)), workloads.get(sentinels));
-        server.zip(sentinels).is_some_and(|((peer, server), sentinels)| server.is_watched_by(peer, sentinels, host))
-    };
-    let sees = |one: usize, other: usize| {
-        workloads.get(one).zip(workloads.get(other)).is_some_and(|(one, other)| one.sees(other))
-    };
-    let ties = find_ties(&peers, answers_to, sees);
+    let ties = find_ties(
+        &peers,
+        |server, sentinels, host| is_watched(peers.get(server), workloads.get(server), workloads.get(sentinels), host),
+        |one, other| sees_workload(workloads, one, other),
+    );
     for (workload, ties) in workloads.iter_mut().zip(ties) {
         workload.workload.tie(&ties);
     }
+}
+
+/// Whether `host`, which `sentinels` watch, is `server`. False if any of them is missing.
+fn is_watched<'a>(
+    peer: Option<&Peer>,
+    server: Option<&ManifestWorkload<'a>>,
+    sentinels: Option<&ManifestWorkload<'a>>,
+    host: &str,
+) -> bool {
+    let (Some(peer), Some(server), Some(sentinels)) = (peer, server, sentinels) else { return false };
+    server.is_watched_by(peer, sentinels, host)
+}
+
+/// Whether the workload at index `one` sees the workload at index `other`.
+fn sees_workload(workloads: &[ManifestWorkload], one: usize, other: usize) -> bool {
+    workloads.get(one).zip(workloads.get(other)).is_some_and(|(one, other)| one.sees(other))
 }
 
 /// Judges workloads, each as [`ManifestWorkload::judge`] does.
@@ -104,7 +117,7 @@ impl<'a> ManifestWorkload<'a> {
         judged
     }
 
-    /// The words in its annotation that are no rule's id.
+    /// The words in its annotation that are not rule ids.
     pub(crate) fn unknown_rules(&self) -> impl Iterator<Item = Diagnostic> {
         engine::unknown_words(self.object()).map(|word| {
             let message = format!("{}: annotation {IGNORE} names `{word}`, which is not a rule", self.workload.object);

@@ -10,7 +10,7 @@ use crate::yaml::Diagnostic;
 /// A value that has to be a text.
 struct WrongType {
     at: Pointer,
-    /// What stands there, such as `a number`.
+    /// The value there, such as `a number`.
     found: &'static str,
 }
 

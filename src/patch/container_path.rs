@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_start_is_told_from_another() {
+    fn a_start_is_distinguished_from_another() {
         let object = |fields: Value| {
             let mut container = json!({"name": "redis"});
             container.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());

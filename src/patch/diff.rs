@@ -14,7 +14,7 @@ use crate::kubernetes::json;
 #[must_use]
 pub fn diff(from: &Value, to: &Value) -> Vec<PatchOperation> {
     let mut operations = Vec::new();
-    walk(&mut operations, Way::Root, from, to);
+    diff_values(&mut operations, Way::Root, from, to);
     operations
 }
 
@@ -54,7 +54,7 @@ fn remove(path: PointerBuf) -> PatchOperation {
     PatchOperation::Remove(RemoveOperation { path })
 }
 
-fn walk(operations: &mut Vec<PatchOperation>, at: Way, from: &Value, to: &Value) {
+fn diff_values(operations: &mut Vec<PatchOperation>, at: Way, from: &Value, to: &Value) {
     match (from, to) {
         (Value::Object(before), Value::Object(after)) => {
             let mut kept = 0;
@@ -62,7 +62,7 @@ fn walk(operations: &mut Vec<PatchOperation>, at: Way, from: &Value, to: &Value)
                 match other {
                     Some(other) => {
                         kept += 1;
-                        walk(operations, Way::Key(&at, key), value, other);
+                        diff_values(operations, Way::Key(&at, key), value, other);
                     }
                     None => operations.push(remove(at.below(key.as_str()))),
                 }
@@ -73,13 +73,13 @@ fn walk(operations: &mut Vec<PatchOperation>, at: Way, from: &Value, to: &Value)
                 }
             }
         }
-        (Value::Array(before), Value::Array(after)) => lists(operations, at, before, after),
+        (Value::Array(before), Value::Array(after)) => diff_lists(operations, at, before, after),
         _ if from == to => {}
         _ => operations.push(replace(at.pointer(), to)),
     }
 }
 
-fn lists(operations: &mut Vec<PatchOperation>, at: Way, before: &[Value], after: &[Value]) {
+fn diff_lists(operations: &mut Vec<PatchOperation>, at: Way, before: &[Value], after: &[Value]) {
     let same = |(one, other): &(&Value, &Value)| json::equal(one, other);
     let head = before.iter().zip(after).take_while(same).count();
     let (rest_before, rest_after) = (before.get(head..).unwrap_or_default(), after.get(head..).unwrap_or_default());
@@ -87,7 +87,7 @@ fn lists(operations: &mut Vec<PatchOperation>, at: Way, before: &[Value], after:
     let (middle_before, middle_after) = (rest_before.len() - tail, rest_after.len() - tail);
     let common = middle_before.min(middle_after);
     for (offset, (one, other)) in rest_before.iter().zip(rest_after).take(common).enumerate() {
-        walk(operations, Way::Index(&at, head + offset), one, other);
+        diff_values(operations, Way::Index(&at, head + offset), one, other);
     }
     for _ in common..middle_before {
         operations.push(remove(at.below(head + common)));

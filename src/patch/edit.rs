@@ -16,7 +16,7 @@ pub(crate) fn error(at: &Pointer, why: &'static str) -> TreeError {
     TreeError { at: at.clone(), why }
 }
 
-/// Puts `value` at a place, making the objects on the way, and returns what stood there. Nulls on the way count as unset,
+/// Puts `value` at a place, making the objects on the way, and returns what was there. Nulls on the way count as unset,
 /// as they do for Kubernetes. Lists are never made; `-` appends to one.
 ///
 /// # Errors
@@ -31,9 +31,9 @@ pub(crate) fn set(tree: &mut Value, at: &Pointer, value: Value) -> Result<Option
     for segment in way {
         here = match here {
             Value::Array(list) => {
-                index(segment).and_then(|index| list.get_mut(index)).ok_or_else(|| error(at, "no such index"))?
+                parse_index(segment).and_then(|index| list.get_mut(index)).ok_or_else(|| error(at, "no such index"))?
             }
-            other => object(other, at)?.entry(segment.as_str()).or_insert(Value::Null),
+            other => ensure_object(other, at)?.entry(segment.as_str()).or_insert(Value::Null),
         };
     }
     match here {
@@ -42,14 +42,15 @@ pub(crate) fn set(tree: &mut Value, at: &Pointer, value: Value) -> Result<Option
             Ok(None)
         }
         Value::Array(list) => {
-            let place = index(last).and_then(|index| list.get_mut(index)).ok_or_else(|| error(at, "no such index"))?;
+            let place =
+                parse_index(last).and_then(|index| list.get_mut(index)).ok_or_else(|| error(at, "no such index"))?;
             Ok(Some(std::mem::replace(place, value)))
         }
-        other => Ok(object(other, at)?.insert(last.clone(), value).filter(|before| !before.is_null())),
+        other => Ok(ensure_object(other, at)?.insert(last.clone(), value).filter(|before| !before.is_null())),
     }
 }
 
-/// The same for who need not know what stood there. Returns whether anything was changed.
+/// The same without the previous value. Returns whether anything changed.
 ///
 /// # Errors
 /// As [`set`].
@@ -58,18 +59,18 @@ pub(crate) fn put(tree: &mut Value, at: &Pointer, value: Value) -> Result<bool, 
     set(tree, at, value).map(|_| !before)
 }
 
-/// Takes out what stands at a place, if anything does.
+/// Removes the value at a place, if any.
 pub(crate) fn remove(tree: &mut Value, at: &Pointer) -> Option<Value> {
     let parent = tree.pointer_mut(at.parent()?.as_str())?;
     let last = at.segments().last()?;
     match parent {
         Value::Object(map) => map.shift_remove(&last),
-        Value::Array(list) => index(&last).filter(|index| *index < list.len()).map(|index| list.remove(index)),
+        Value::Array(list) => parse_index(&last).filter(|index| *index < list.len()).map(|index| list.remove(index)),
         _ => None,
     }
 }
 
-fn object<'a>(value: &'a mut Value, at: &Pointer) -> Result<&'a mut Map<String, Value>, TreeError> {
+fn ensure_object<'a>(value: &'a mut Value, at: &Pointer) -> Result<&'a mut Map<String, Value>, TreeError> {
     if value.is_null() {
         *value = Value::Object(Map::new());
     }
@@ -77,7 +78,7 @@ fn object<'a>(value: &'a mut Value, at: &Pointer) -> Result<&'a mut Map<String, 
 }
 
 /// An index as RFC 6901 has it: digits without a leading zero.
-fn index(segment: &str) -> Option<usize> {
+fn parse_index(segment: &str) -> Option<usize> {
     let plain = segment == "0" || (!segment.starts_with('0') && segment.bytes().all(|byte| byte.is_ascii_digit()));
     plain.then(|| segment.parse().ok()).flatten()
 }
@@ -89,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn makes_the_way_and_returns_what_stood_there() {
+    fn makes_the_way_and_returns_the_previous_value() {
         let mut tree = json!({"containers": [{"resources": null}]});
         let at = Pointer::new("/containers/0/resources/limits/memory");
         assert_eq!(set(&mut tree, &at, json!("1Gi")), Ok(None));

@@ -21,7 +21,7 @@ const ROUNDS: usize = 5;
 /// What an evaluation of the working copy gives.
 #[derive(Debug, Default)]
 pub struct Evaluation {
-    /// The model; nothing where the object under fix is no workload (a Service).
+    /// The model; `None` if the object under fix is not a workload (a Service).
     pub workload: Option<Arc<Workload>>,
     /// The findings whose fixes are to be applied.
     pub findings: Vec<Finding>,
@@ -58,11 +58,11 @@ pub fn apply_to_fixpoint(
                     fixed.applied.push(finding.clone());
                 }
             }
-            let news = fixed.applied.get(before..).unwrap_or_default();
-            if !news.is_empty() {
+            let new_fixes = fixed.applied.get(before..).unwrap_or_default();
+            if !new_fixes.is_empty() {
                 is_changed = true;
                 drop(evaluation); // Nobody else holds the model then: it is changed in place where it can be.
-                evaluation = evaluate(object, news);
+                evaluation = evaluate(object, new_fixes);
             }
         }
         if !is_changed {
@@ -87,7 +87,7 @@ pub fn apply_fix(object: &mut Value, workload: Option<&Workload>, finding: &Find
     Record { mark: Mark::default(), carried: &Mark::default() }.apply_fix(object, workload, finding)
 }
 
-/// What is ours in the object under fix, and what was before.
+/// The values owned in the object being fixed, now and before.
 struct Record<'a> {
     mark: Mark,
     carried: &'a Mark,
@@ -147,14 +147,14 @@ impl Record<'_> {
         if target.kind != this.kind || target.name != this.name {
             return Ok(false);
         }
-        let stood = edit::set(object, at, value.clone())?;
-        let is_changed = stood.as_ref() != Some(value);
+        let previous = edit::set(object, at, value.clone())?;
+        let is_changed = previous.as_ref() != Some(value);
         if let Some(key) = container_path::key_of(object, at) {
-            // Where what stood there was ours already, what the user wrote is carried over.
+            // If the previous value was already owned, the user's original is carried over.
             let earlier = self.mark.entries.get(&key).or_else(|| self.carried.entries.get(&key));
-            let was = match (earlier, stood) {
-                (Some(earlier), Some(stood)) if same(&stood, &earlier.set) => earlier.was.clone(),
-                (_, stood) => stood,
+            let was = match (earlier, previous) {
+                (Some(earlier), Some(previous)) if same(&previous, &earlier.set) => earlier.was.clone(),
+                (_, previous) => previous,
             };
             let entry = Entry { via: None, set: value.clone(), was, limit: None, derive: None };
             self.mark.entries.insert(key, entry);
@@ -170,7 +170,7 @@ impl Record<'_> {
         }
         let Some(put) = put(object, workload, asked.container, asked.directive)? else { return Ok(false) };
         let via = put.path.name();
-        // What stands in the variable may be another directive of ours: then the user's word is the one before that.
+        // The variable may hold another owned directive: then the user's value is the one from before that.
         let was = self.mark.beside(&key, &via).map_or(put.was, |beside| beside.was.clone());
         let entry = self.entry(&key, via, asked);
         self.mark.entries.insert(key, Entry { was, ..entry });
@@ -204,7 +204,7 @@ impl Record<'_> {
     }
 }
 
-/// The place that stands in the object, and holds all that these edits may change.
+/// The existing place in the object that contains all that these edits may change.
 fn changed_by(object: &Value, edits: &[Edit]) -> Pointer {
     let places = edits.iter().map(|edit| match edit {
         Edit::Set { at, .. } => at.clone(),
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_stands_there_already_is_no_change() {
+    fn a_value_that_is_set_already_is_no_change() {
         let mut object = json!({"kind": "StatefulSet", "metadata": {"name": "a"}, "spec": {"replicas": 1}});
         let finding = finding(&object, &["/spec/replicas"]);
         let edit = |object: &mut Value| apply_fix(object, None, &finding);

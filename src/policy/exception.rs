@@ -52,7 +52,7 @@ impl Exception {
         key(&self.workload) == key(workload)
     }
 
-    /// When it ends where a policy honours it for this many days at most. What stands in a file counts from `now`.
+    /// When it ends where a policy honours it for this many days at most. What is in a file counts from `now`.
     pub(crate) fn ends(&self, max_days: u16, now: Timestamp) -> Timestamp {
         let most = SignedDuration::from_secs(i64::from(max_days) * DAY);
         let capped = self.created.unwrap_or(now).checked_add(most).unwrap_or(Timestamp::MAX);
@@ -60,7 +60,7 @@ impl Exception {
     }
 }
 
-/// The first moment of a day in UTC; nothing where the text is no day.
+/// The first moment of a day in UTC; `None` if the text is not a day.
 pub(crate) fn day(text: &str) -> Option<Timestamp> {
     if text.len() != "2027-03-01".len() {
         return None;

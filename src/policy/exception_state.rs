@@ -37,13 +37,13 @@ fn exception_state(policies: &Policies, exception: &Exception, now: Timestamp, i
     let Some(max_days) = policies.honoured_days(&exception.namespace) else {
         let namespace = &exception.namespace;
         let message = format!("{title} has no effect: no policy honours exceptions of namespace {namespace}");
-        return Some(finding(exception, EXCEPTION_UNUSED, Severity::Low, ("/metadata/namespace", message)));
+        return Some(build_finding(exception, EXCEPTION_UNUSED, Severity::Low, ("/metadata/namespace", message)));
     };
     let ends = exception.ends(max_days, now);
     let by = if ends < exception.expires { format!(" (a policy allows {max_days} days)") } else { String::new() };
     if ends <= now {
         let message = format!("{title} ended on {}{by}: its findings count again; delete it", date(ends));
-        return Some(finding(exception, EXCEPTION_EXPIRED, Severity::Low, ("/spec/expires", message)));
+        return Some(build_finding(exception, EXCEPTION_EXPIRED, Severity::Low, ("/spec/expires", message)));
     }
     if is_idle {
         let (workload, namespace) = (&exception.workload, &exception.namespace);
@@ -51,16 +51,21 @@ fn exception_state(policies: &Policies, exception: &Exception, now: Timestamp, i
             "{title} lets nothing through: {workload} breaks none of its rules, or has a policy that honours no \
              exceptions of namespace {namespace}"
         );
-        return Some(finding(exception, EXCEPTION_UNUSED, Severity::Low, ("/spec/rules", message)));
+        return Some(build_finding(exception, EXCEPTION_UNUSED, Severity::Low, ("/spec/rules", message)));
     }
     if ends.duration_since(now) <= NOTICE {
         let message = format!("{title} ends on {}{by}: then its findings count again", date(ends));
-        return Some(finding(exception, EXCEPTION_EXPIRING, Severity::Info, ("/spec/expires", message)));
+        return Some(build_finding(exception, EXCEPTION_EXPIRING, Severity::Info, ("/spec/expires", message)));
     }
     None
 }
 
-fn finding(exception: &Exception, rule: &'static str, severity: Severity, (at, message): (&str, String)) -> Finding {
+fn build_finding(
+    exception: &Exception,
+    rule: &'static str,
+    severity: Severity,
+    (at, message): (&str, String),
+) -> Finding {
     let subject = format!("{}/{}", exception.namespace, exception.name);
     let identity = Identity { rule: rule.into(), workload: exception.workload.clone(), subject };
     Finding::new(identity, severity, Place::new(exception.object(), Pointer::new(at)), message)

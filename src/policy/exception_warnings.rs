@@ -9,8 +9,8 @@ use crate::kubernetes::Kind;
 use crate::yaml::{Diagnostic, Diagnostics, Path, Warning, hint};
 
 impl Policies {
-    /// What authors of files should know at a moment: of each exception in them what keeps it from counting. What only
-    /// policies can tell is told where the files hold any.
+    /// Warns why exceptions in these files do not count at a given time. Checks that need policies run only if the
+    /// files have some.
     ///
     /// # Errors
     /// With every error, each with file and line, as [`Policies::parse`].
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn what_never_counts_is_told_with_its_line() {
+    fn what_never_counts_is_reported_with_its_line() {
         let both = [POLICY, EXCEPTION];
         assert!(warnings(&both, "", "").is_empty());
         assert_eq!(

@@ -29,7 +29,7 @@ pub struct Policies {
     pub(crate) now: Option<Timestamp>,
 }
 
-/// An object of ours that can't be used.
+/// A policy or exception that can't be used.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Refused {
     /// The object.
@@ -52,7 +52,7 @@ pub enum InactiveError {
     Expired,
 }
 
-/// What there is to say of an object of ours that is being applied.
+/// The feedback on a policy or exception that is being applied.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Reviewed {
     /// Why it can't be used.
@@ -84,8 +84,8 @@ impl Policies {
         Ok(Self::over(load::profile("baseline")?).with(policies, exceptions))
     }
 
-    /// These policies' fallback and caps with other policies and exceptions: objects of a cluster. What can't be used is
-    /// left out and told. Of two policies with the same priority the older is used.
+    /// These policies' fallback and caps with other policies and exceptions: objects of a cluster. What can't be used
+    /// is left out and reported. Of two policies with the same priority the older is used.
     #[must_use]
     pub fn of_objects<'a>(&self, objects: impl IntoIterator<Item = &'a Value>) -> (Self, Vec<Refused>) {
         let mut objects: Vec<&Value> = objects.into_iter().collect();

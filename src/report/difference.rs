@@ -1,4 +1,4 @@
-//! What has changed from one saved report to a later one. A finding is the same by its fingerprint, wherever it stands.
+//! The changes between two saved reports. Findings are matched by fingerprint, not by location.
 
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 
@@ -17,7 +17,7 @@ pub enum DiffStatus {
     New,
     /// It was there, and is more severe now.
     Worse,
-    /// It is no longer there, and all was seen that it takes to say so.
+    /// The finding is gone, and everything needed to confirm that was visible.
     Fixed,
     /// Somebody suppressed it.
     Suppressed,
@@ -50,7 +50,7 @@ pub struct Difference<'a> {
 }
 
 impl DiffStatus {
-    /// All, in the order in which they are told.
+    /// All statuses, in output order.
     pub const ALL: [Self; 7] =
         [Self::New, Self::Worse, Self::Fixed, Self::Suppressed, Self::Gone, Self::Unseen, Self::Unchanged];
 
@@ -68,7 +68,7 @@ impl DiffStatus {
         }
     }
 
-    /// What stands above findings of this status, for people.
+    /// The heading for findings of this status.
     pub(super) fn title(self) -> &'static str {
         match self {
             Self::New => "New",
@@ -88,12 +88,12 @@ impl<'a> Difference<'a> {
     pub fn new(old: &'a SavedReport, new: &'a SavedReport) -> Self {
         // Several files may hold the same workload: then each of its findings is there as often.
         let mut before: HashMap<&str, VecDeque<Severity>> = HashMap::new();
-        for finding in known(old) {
+        for finding in list_known_findings(old) {
             before.entry(&finding.fingerprint).or_default().push_back(finding.severity);
         }
         let mut findings = Vec::new();
         let mut after: HashMap<&str, usize> = HashMap::new();
-        for finding in known(new) {
+        for finding in list_known_findings(new) {
             *after.entry(&finding.fingerprint).or_default() += 1;
             let status = match before.get_mut(&*finding.fingerprint).and_then(VecDeque::pop_front) {
                 None => DiffStatus::New,
@@ -103,7 +103,7 @@ impl<'a> Difference<'a> {
             findings.push(Compared { status, finding });
         }
         let later = Later::of(old, new);
-        for finding in known(old) {
+        for finding in list_known_findings(old) {
             let still = after.entry(&finding.fingerprint).or_default();
             if *still > 0 {
                 *still -= 1;
@@ -133,7 +133,7 @@ impl<'a> Difference<'a> {
 }
 
 /// What counts, without what only says that something could not be seen.
-fn known(report: &SavedReport) -> impl Iterator<Item = &SavedFinding> {
+fn list_known_findings(report: &SavedReport) -> impl Iterator<Item = &SavedFinding> {
     report.counted().filter(|finding| !finding.is_unknown())
 }
 

@@ -50,7 +50,7 @@ pub(super) fn write_json(out: &mut dyn Write, value: &impl Serialize) -> io::Res
     writeln!(out)
 }
 
-/// JSON on its way out: such characters stand in strings alone, and those of ASCII are escaped already, but for one.
+/// Escapes JSON output. Such characters occur only in strings, and all ASCII ones but one are already escaped.
 struct Escaping<'a> {
     out: &'a mut dyn Write,
 }

@@ -23,7 +23,7 @@ pub enum GroupBy {
 pub struct Group {
     /// What they have in common; empty where it is not there.
     pub name: String,
-    /// How many workloads they lie on.
+    /// How many workloads they affect.
     pub workloads: usize,
     /// How many there are.
     pub findings: BySeverity,

@@ -1,4 +1,4 @@
-//! What Plimsoll wrote into workloads, read off their marks: which values, what stood there before, where they come from,
+//! What Plimsoll wrote into workloads, read off their marks: which values, what was there before, where they come from,
 //! and what holds now.
 
 use serde_json::Value;
@@ -35,7 +35,7 @@ pub struct MarkedValue {
     pub path: String,
     /// What was written.
     pub set: String,
-    /// What stood there before; nothing where the value was added.
+    /// The previous value; `None` if the value was added.
     pub was: Option<String>,
     /// For a directive, how it is delivered: `args`, `env:NAME` or `overlay:<mountPath>:<key>`.
     pub via: Option<String>,
@@ -43,7 +43,7 @@ pub struct MarkedValue {
     pub limit: Option<String>,
     /// For a directive, how it was derived: `ratio:0.75`.
     pub derive: Option<String>,
-    /// Whether it still stands there.
+    /// Whether the value is still there.
     pub holds: bool,
     /// What holds now, in words.
     pub now: String,

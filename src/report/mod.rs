@@ -90,20 +90,20 @@ pub struct ReportedWorkload {
     pub workload: Box<Workload>,
     /// Its labels.
     pub labels: BTreeMap<String, String>,
-    /// Where it stands, if in a file.
+    /// Its location, if it is in a file.
     pub spot: Option<Location>,
     /// Most severe first.
     pub findings: Vec<LocatedFinding>,
 }
 
-/// A finding and where it stands.
+/// A finding and its location.
 #[derive(Debug)]
 pub struct LocatedFinding {
     /// The finding and what is done about it.
     pub judged: Judged,
-    /// Where it stands, if in a file.
+    /// Its location, if it is in a file.
     pub spot: Option<Location>,
-    /// Where the places that are related to it stand, in their order.
+    /// The locations of its related places, in order.
     pub related: Vec<Option<Location>>,
     /// What its fix writes in files; nothing where it does more than replace values, and where nobody asked.
     pub edits: Vec<TextEdit>,
@@ -182,9 +182,9 @@ impl Report {
 pub struct Model {
     /// The workload.
     pub workload: Workload,
-    /// Where it stands, if in a file.
+    /// Its location, if it is in a file.
     pub spot: Option<Location>,
-    /// Where the origins of its values stand.
+    /// The locations that its values come from.
     pub origins: HashMap<Place, Location>,
 }
 

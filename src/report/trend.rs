@@ -34,7 +34,7 @@ impl TrendPoint {
             points.push(Self {
                 time: report.time,
                 workloads: report.workloads.len(),
-                deadly: deadly(report),
+                deadly: count_oom_risks(report),
                 findings: report.summary.by_severity,
                 new: count(DiffStatus::New),
                 fixed: count(DiffStatus::Fixed),
@@ -45,6 +45,6 @@ impl TrendPoint {
     }
 }
 
-fn deadly(report: &SavedReport) -> usize {
+fn count_oom_risks(report: &SavedReport) -> usize {
     report.workloads.iter().filter(|workload| workload.headroom().is_some_and(Headroom::is_deadly)).count()
 }

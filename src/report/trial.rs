@@ -84,7 +84,7 @@ pub struct TriedObject {
     pub notes: Vec<String>,
     /// The webhook's warnings.
     pub warnings: Vec<String>,
-    /// What there is to know of what is not told here.
+    /// A note about what is omitted here.
     pub remark: Option<Remark>,
     /// Why it is refused.
     pub denial: Option<Denial>,
@@ -127,14 +127,14 @@ pub enum WebhookEffect {
     Changed,
 }
 
-/// What there is to know of what is not told with an object.
+/// A note about what is omitted from an object's output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Remark {
     /// What a warning calls fixed is not stored, since the object is refused.
     FixNotStored,
     /// The webhook's changes are stored already.
     ChangesStored,
-    /// So many warnings and changes were told before.
+    /// This many warnings and changes were shown earlier.
     Repeated {
         /// Warnings.
         warnings: usize,

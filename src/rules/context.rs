@@ -16,7 +16,7 @@ pub struct Context<'a> {
     pub lifecycle: Lifecycle,
     /// How the policy derives maxmemory.
     pub derivation: Derivation,
-    /// The values that are ours by the mark.
+    /// The values that Plimsoll owns according to the mark.
     pub owned: OwnedValues,
     /// The workload before an update.
     pub old: Option<&'a Workload>,
@@ -27,7 +27,7 @@ pub struct Context<'a> {
 }
 
 impl<'a> Context<'a> {
-    /// A workload of which no value is ours and nothing was there before.
+    /// A workload with no owned values and no previous state.
     #[must_use]
     pub fn new(door: Door, lifecycle: Lifecycle, derivation: Derivation) -> Self {
         Self {
@@ -41,7 +41,7 @@ impl<'a> Context<'a> {
         }
     }
 
-    /// The same with the values that are ours.
+    /// The same with the owned values.
     #[must_use]
     pub fn owned(mut self, owned: OwnedValues) -> Self {
         self.owned = owned;
@@ -69,14 +69,14 @@ impl<'a> Context<'a> {
         self
     }
 
-    /// How far a fix may be trusted that is Safe on CREATE or where the value is ours, and Unsafe on a running data set.
+    /// The applicability of a fix that is Safe on CREATE or for an owned value, and Unsafe on a running data set.
     #[must_use]
     pub fn safe_on_create(&self, container: &str, path: &str) -> Applicability {
         let is_safe = self.lifecycle == Lifecycle::Creating || self.owned.contains(container, path);
         if is_safe { Applicability::Safe } else { Applicability::Unsafe }
     }
 
-    /// The maxmemory of a server for a limit: derived from it, but where ours stands and the limit is the same it never
+    /// The maxmemory of a server, derived from a limit. While the limit is unchanged, an owned value never
     /// gets lower.
     #[must_use]
     pub fn maxmemory_for(&self, workload: &Workload, server: &Container, limit_bytes: u64) -> Option<u64> {
@@ -101,18 +101,18 @@ pub enum Lifecycle {
     MayHoldData,
 }
 
-/// The values of one workload that the mark names as ours.
+/// The values of one workload that the mark names as owned.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct OwnedValues(Vec<OwnedValue>);
 
 impl OwnedValues {
-    /// Whether the value at this path of a container is ours.
+    /// Whether Plimsoll owns the value at this path of a container.
     #[must_use]
     pub fn contains(&self, container: &str, path: &str) -> bool {
         self.find(container, path).is_some_and(|value| !value.is_waiting)
     }
 
-    /// Whether a directive of a server is ours to give once nobody else says anything.
+    /// Whether Plimsoll may set a server's directive once nobody else sets it.
     #[must_use]
     pub fn is_waiting(&self, container: &str, path: &str) -> bool {
         self.find(container, path).is_some_and(|value| value.is_waiting)
@@ -122,7 +122,7 @@ impl OwnedValues {
         self.0.iter().find(|value| value.container == container && value.path == path)
     }
 
-    /// The maxmemory of a container that is ours.
+    /// The owned maxmemory of a container.
     #[must_use]
     pub fn maxmemory(&self, container: &str) -> Option<OwnedMaxmemory> {
         self.find(container, size::MAXMEMORY)?.maxmemory
@@ -135,7 +135,7 @@ impl FromIterator<OwnedValue> for OwnedValues {
     }
 }
 
-/// A value that the mark names as ours.
+/// A value that the mark names as owned.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OwnedValue {
     /// The container.
@@ -165,7 +165,7 @@ mod tests {
     const GIB: u64 = 1 << 30;
 
     #[test]
-    fn ours_is_not_lowered_while_the_limit_stands() {
+    fn an_owned_value_is_not_lowered_while_the_limit_is_unchanged() {
         let maxmemory = OwnedValue {
             container: "redis".to_owned(),
             path: "maxmemory".to_owned(),

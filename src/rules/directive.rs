@@ -41,9 +41,9 @@ impl From<&str> for DirectiveValue {
 }
 
 impl Fix {
-    /// Gives a server a directive, where that takes effect. Safe on CREATE, where the directive is ours already and where the
+    /// Gives a server a directive, where that takes effect. Safe on CREATE, where Plimsoll already owns it and where the
     /// policy gives it to existing servers; else Unsafe on a running data set, and for a human where there is no place that
-    /// is ours to write. It replaces what somebody else has set.
+    /// Plimsoll may write. It replaces what somebody else has set.
     #[must_use]
     pub fn directive(context: &Context, server: &Container, name: &str, value: impl Into<DirectiveValue>) -> Self {
         let DirectiveValue { text, reason, derived } = value.into();
@@ -106,12 +106,13 @@ mod tests {
     }
 
     #[test]
-    fn is_trusted_on_create_and_where_it_is_ours() {
-        let ours = OwnedValue { container: "redis".into(), path: POLICY.into(), maxmemory: None, is_waiting: false };
+    fn is_trusted_on_create_and_where_it_is_owned() {
+        let owned_value =
+            OwnedValue { container: "redis".into(), path: POLICY.into(), maxmemory: None, is_waiting: false };
         let trust = |lifecycle, owned| fix(&context(lifecycle, owned), &["redis-server"]).applicability;
         assert_eq!(trust(Lifecycle::Creating, OwnedValues::default()), Applicability::Safe);
         assert_eq!(trust(Lifecycle::MayHoldData, OwnedValues::default()), Applicability::Unsafe);
-        assert_eq!(trust(Lifecycle::MayHoldData, std::iter::once(ours).collect()), Applicability::Safe);
+        assert_eq!(trust(Lifecycle::MayHoldData, std::iter::once(owned_value).collect()), Applicability::Safe);
     }
 
     #[test]
@@ -132,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn is_for_a_human_where_nothing_is_ours_to_write() {
+    fn is_for_a_human_where_nothing_may_be_written() {
         let fix = fix(&context(Lifecycle::Creating, OwnedValues::default()), &["redis-server", "-"]);
         assert_eq!(fix.applicability, Applicability::Display);
         let at =

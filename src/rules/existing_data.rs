@@ -1,7 +1,7 @@
 //! Whether a server may be given a directive while its data set may be running.
 //!
-//! A lower maxmemory on live data evicts keys or refuses writes. So it is given where it was ours before and nobody has said
-//! otherwise, or as far as the policy lets existing servers be brought under the line; else a human is told why not.
+//! A lower maxmemory on live data evicts keys or refuses writes. So it is set where Plimsoll owned it and nobody has said
+//! otherwise, or as far as the policy lets existing servers be brought under the line; else the finding says why not.
 
 use super::context::{Context, Lifecycle};
 use super::maxmemory::existing::Existing;
@@ -40,7 +40,7 @@ impl Context<'_> {
             return Ok(());
         }
         let why = match before {
-            Before::Value(before) if !is_kept => format!("it had {}", show(name, &before)),
+            Before::Value(before) if !is_kept => format!("it had {}", show_value(name, &before)),
             _ => self.data_holder.clone().unwrap_or_else(|| "its data may be running".to_owned()),
         };
         Err(Withheld { why, is_adoptable })
@@ -78,8 +78,8 @@ fn is_kept(name: &str, before: &str, value: &str) -> bool {
     sizes.is_some_and(|(before, value)| before <= value)
 }
 
-/// A value as messages may show it: a number at most, for it may stand in an object that was looked up.
-fn show(name: &str, value: &str) -> String {
+/// A value as messages may show it: a number at most, since it may come from an object that was looked up.
+fn show_value(name: &str, value: &str) -> String {
     let size = size::of_directive(value).filter(|_| name == MAXMEMORY);
     size.map_or_else(|| "another".to_owned(), size::directive)
 }

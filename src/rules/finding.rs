@@ -57,7 +57,7 @@ pub struct Finding {
     pub severity: Severity,
     /// What is wrong, on one line.
     pub message: String,
-    /// The name or path in `message` that somebody wrote in a configuration: not everybody who is told of it may read that.
+    /// The name or path in `message` that comes from a configuration. Not every recipient may read it.
     pub quoted: Option<String>,
     /// The workload it is about.
     pub workload: ObjectRef,
@@ -285,7 +285,7 @@ impl Fix {
         self
     }
 
-    /// Puts a value at a place of the finding's workload; what stood there is the user's.
+    /// Puts a value at a place of the finding's workload; the previous value is the user's.
     #[must_use]
     pub fn replace(mut self, at: Pointer, value: impl Into<Value>) -> Self {
         self.replaces = true;
@@ -293,7 +293,7 @@ impl Fix {
         self
     }
 
-    /// Puts a value at a place of the finding's workload where nothing stands; parents are made as needed.
+    /// Adds a value at an empty place of the finding's workload; parents are created as needed.
     #[must_use]
     pub fn add(mut self, at: Pointer, value: impl Into<Value>) -> Self {
         self.edits.push(Edit::Set { object: None, at, value: value.into() });

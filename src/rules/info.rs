@@ -12,7 +12,7 @@ use super::profile::{AUDIT, Profiles};
 pub struct RuleInfo {
     /// The id, in kebab-case; it names what is wrong.
     pub id: &'static str,
-    /// The folder that the rule lies in: `memory`, `probes`, `network`, `topology`, `storage` or `live`.
+    /// The rule's folder: `memory`, `probes`, `network`, `topology`, `storage` or `live`.
     pub group: &'static str,
     /// The highest severity of its findings.
     pub severity: Severity,
@@ -32,7 +32,7 @@ pub struct RuleInfo {
     /// The directive with which a finding matters at once: a workload that is given it by a fix is warned of the finding too,
     /// where the policy would only audit that.
     pub reported_with: Option<&'static str>,
-    /// The directive that it keeps in step with the memory limit. A limit may change on the way to a Pod: a value of ours follows
+    /// The directive that it keeps in step with the memory limit. A limit may change on the way to a Pod: an owned value follows
     /// it there in the name of this rule.
     pub follows_limit: Option<&'static str>,
     /// The kind of the object that its fix changes, where that is not the workload: then it is fixed when that object is
@@ -104,7 +104,7 @@ impl Stage {
 pub enum FixSafety {
     /// The webhook may apply it.
     Safe,
-    /// The webhook may apply it when the workload is created, or where the value is ours.
+    /// The webhook may apply it when the workload is created, or where Plimsoll owns the value.
     SafeOnCreate,
     /// Only on the user's word.
     Unsafe,

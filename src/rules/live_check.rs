@@ -48,7 +48,7 @@ pub(crate) fn check_running<R: Rule>(
         let mut wrongs = wrongs.into_iter();
         let Some((server, Wrong { severity, gap, message, fix })) = wrongs.next() else { continue };
         let others: Vec<&str> = wrongs.map(|(server, _)| server.name.as_str()).collect();
-        let message = format!("{}: {message}{}", server.name, likewise(&others));
+        let message = format!("{}: {message}{}", server.name, mention_others(&others));
         let at = workload.container_of(server).map(|container| container.at.clone()).unwrap_or_default();
         let subject = if container.is_empty() { "server" } else { container };
         let finding = R::finding(workload, subject, workload.place(at), message);
@@ -61,7 +61,7 @@ pub(crate) fn is_fresh(server: &LiveServer) -> bool {
     server.answers.info.number("uptime_in_seconds").is_some_and(|seconds| seconds < FRESH_SECONDS)
 }
 
-fn likewise(others: &[&str]) -> String {
+fn mention_others(others: &[&str]) -> String {
     match others {
         [] => String::new(),
         _ if others.len() <= MAX_NAMED => format!("; likewise {}", others.join(", ")),

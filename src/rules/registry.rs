@@ -22,7 +22,7 @@ pub trait Rule: Described + Default + DeserializeOwned + JsonSchema + std::fmt::
     fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload);
 
     /// Adds what is wrong with an object of the kind in [`RuleInfo::fixes_kind`] that is created while no workload names it:
-    /// Helm sends Services first. A fix that is Safe is applied and not told; other findings are told.
+    /// Helm sends Services first. A Safe fix is applied silently; other findings are reported.
     fn check_unnamed(&self, _findings: &mut Vec<Finding>, _object: &Value) {}
 
     /// A finding of this rule on a workload, with the rule's severity.
@@ -107,7 +107,7 @@ fn build<R: Rule>(params: Option<&Value>) -> Result<Box<dyn Check>, ParamError> 
 
 /// Says what is known of a rule: the doc comment becomes its page, and its first line the summary. The fields are those of
 /// [`RuleInfo`]; the first five are every rule's, the others have defaults. `struct` before the name makes the type of a
-/// rule without parameters; with parameters the type stands above.
+/// rule without parameters; with parameters the type is declared above.
 macro_rules! rule {
     (
         $(#[doc = $doc:literal])*

@@ -6,7 +6,7 @@ use std::ops::Deref;
 
 use serde::Serialize;
 
-/// The id of a rule: one of ours, or `custom/<policy>/<name>` for a rule that a policy brings along. It reads as text.
+/// The id of a rule: a built-in one, or `custom/<policy>/<name>` for a rule that a policy brings along. It reads as text.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(transparent)]
 pub struct RuleId(Cow<'static, str>);

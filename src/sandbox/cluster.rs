@@ -128,7 +128,7 @@ impl Cluster {
         };
         applied.notes.extend(note);
         let answer = self.review(stage, &asking).await?;
-        applied.warnings.extend(warnings(&answer));
+        applied.warnings.extend(list_warnings(&answer));
         let refusal = denial_message(&answer).map(|message| Refusal { webhook, message });
         applied.refusal = applied.refusal.take().or(refusal);
         Ok(Some(answer))
@@ -181,7 +181,7 @@ fn denial_message(response: &Value) -> Option<String> {
     Some(message.unwrap_or("no reason was given").to_owned())
 }
 
-fn warnings(response: &Value) -> impl Iterator<Item = String> {
+fn list_warnings(response: &Value) -> impl Iterator<Item = String> {
     let warnings = response.get("warnings").and_then(Value::as_array);
     warnings.into_iter().flatten().filter_map(Value::as_str).map(str::to_owned)
 }

@@ -24,13 +24,13 @@ pub(crate) struct MatchVariables {
 }
 
 impl CompiledCondition {
-    /// Nothing where the expression is no CEL.
+    /// Nothing where the expression is not valid CEL.
     pub(crate) fn parse(name: &str, expression: &str) -> Option<Self> {
         let program = ENV.compile(expression).ok()?;
         Some(Self { name: name.to_owned(), program })
     }
 
-    /// Whether it is met. The error says why that can't be told.
+    /// Whether it is met. The error says why that is unknown.
     pub(crate) fn holds(&self, subject: &MatchVariables) -> Result<bool, EvalError> {
         let mut context = Context::with_env(Arc::clone(&ENV));
         for (name, value) in &subject.variables {
@@ -71,7 +71,7 @@ fn to_cel(json: &Value) -> cel::Value {
     }
 }
 
-/// In words of ours: an error of the interpreter may quote what it read.
+/// Uses Plimsoll's own wording, because an interpreter error may quote what it read.
 fn describe_error(error: &ExecutionError) -> EvalError {
     match error {
         ExecutionError::NoSuchKey(field) => EvalError::MissingField(field.to_string()),
@@ -108,7 +108,7 @@ mod tests {
             ("object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('^redis'))", false),
             ("object.metadata.?annotations.orValue({}).exists(k, k == 'a')", false),
             ("object.?data.orValue({}).exists(k, true)", false),
-            // A text is in no list of numbers; that is no error.
+            // A list of numbers never contains a string; that is not an error.
             ("object.spec.?ports.orValue([]).exists(p, p.?targetPort.orValue(0) in [6379, 26379])", false),
             ("object.spec.?ports.orValue([]).exists(p, p.port in [6379, 26379])", true),
             ("(object.spec.none + object.spec.?other.orValue([])).exists(c, true)", false),
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_is_told_without_what_was_read() {
+    fn an_error_is_reported_without_what_was_read() {
         let object = json!({"metadata": {"labels": {"app": 5, "pass": "hunter2"}}});
         assert_eq!(holds("object.spec.replicas == 1", &object).unwrap_err().to_string(), "the object has no `spec`");
         assert!(holds("authorizer.allowed()", &object).is_err());

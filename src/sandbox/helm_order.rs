@@ -58,7 +58,7 @@ const CLUSTER_SCOPED: [&str; 10] = [
     "APIService",
 ];
 
-/// Where a kind stands in Helm's order.
+/// The position of a kind in Helm's order.
 pub(crate) fn rank(kind: &str) -> usize {
     HELM.iter().position(|other| *other == kind).unwrap_or(HELM.len())
 }
@@ -87,7 +87,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn objects_stand_before_those_that_name_them() {
+    fn objects_precede_those_that_name_them() {
         let order = ["NetworkPolicy", "PodDisruptionBudget", "Secret", "ConfigMap", "PersistentVolumeClaim", "Service"];
         let rest = ["DaemonSet", "Deployment", "StatefulSet", "Job", "CronJob", "ServiceMonitor"];
         let ranks: Vec<usize> = order.iter().chain(&rest).map(|kind| rank(kind)).collect();

@@ -35,15 +35,15 @@ pub(crate) fn apply_over(stored: &Value, manifest: &Value, last: &Value) -> Valu
 
 /// The element of a list that has the name of another one.
 fn find_named<'a>(list: &'a [Value], wanted: &Value) -> Option<&'a Value> {
-    list.iter().find(|item| name(item) == name(wanted))
+    list.iter().find(|item| read_name(item) == read_name(wanted))
 }
 
 fn are_named(list: &[Value]) -> bool {
-    !list.is_empty() && list.iter().all(|item| name(item).is_some())
+    !list.is_empty() && list.iter().all(|item| read_name(item).is_some())
 }
 
 /// The key by which an element of a list is merged. A mount is known by its path, not by its name.
-fn name(item: &Value) -> Option<&str> {
+fn read_name(item: &Value) -> Option<&str> {
     item.get("mountPath").or_else(|| item.get("name")).and_then(Value::as_str)
 }
 

@@ -57,7 +57,7 @@ struct Rule {
     operations: Vec<String>,
 }
 
-/// Labels with exact values are no part of the shipped selectors: a manifest that has them is refused, not misread.
+/// Labels with exact values are not part of the shipped selectors: a manifest that has them is refused, not misread.
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default, deny_unknown_fields)]
 struct Selector {
@@ -340,7 +340,7 @@ mod tests {
         assert_eq!(called(Stage::Validate, &set, false, &[]), away);
     }
 
-    /// The API has no variables: what is said of one kind, and each number, stands in several conditions.
+    /// The API has no variables: what is said of one kind, and each number, is repeated in several conditions.
     #[test]
     fn conditions_that_say_the_same_say_it_alike() {
         let hooks = Hooks::shipped(BTreeMap::new()).unwrap();
@@ -377,7 +377,7 @@ mod tests {
     }
 
     #[test]
-    fn a_condition_that_fails_is_told() {
+    fn a_condition_that_fails_is_reported() {
         let mut broken = object("StatefulSet", "redis");
         broken["spec"] = json!({"template": {}});
         let Called::Yes { note: Some(note), .. } = called(Stage::Validate, &broken, false, &[]) else {

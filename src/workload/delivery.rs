@@ -44,7 +44,7 @@ pub(crate) fn delivery(start: &Startup, read: &Read, servers: usize) -> Delivery
         );
     }
     if let Some(variable) = find_variable(start) {
-        return env(start, variable);
+        return deliver_by_env(start, variable);
     }
     if let Some(name) = flavours::doubtful_flags_variable(start) {
         return Delivery::Display(format!(
@@ -57,7 +57,7 @@ pub(crate) fn delivery(start: &Startup, read: &Read, servers: usize) -> Delivery
             Err(why) => Delivery::Display(why.to_string()),
         };
     }
-    args(mounts.container, process)
+    deliver_by_args(mounts.container, process)
 }
 
 /// Whether `args` are the server's own words: it is named itself, or the image's entrypoint hands them on.
@@ -66,7 +66,7 @@ pub(crate) fn hands_on_args(container: &Value, process: &Process) -> bool {
     is_server || flavours::takes_arguments(text(container, "/image")) || !words(container, "/args").is_empty()
 }
 
-fn args(container: &Value, process: &Process) -> Delivery {
+fn deliver_by_args(container: &Value, process: &Process) -> Delivery {
     // A lone `-` at the end is standard input, and stops being it when words follow.
     if process.argv.last().is_some_and(|word| word == "-") {
         return Delivery::Display("it reads its configuration from standard input: write the line there".to_owned());
@@ -84,7 +84,7 @@ fn args(container: &Value, process: &Process) -> Delivery {
 }
 
 /// The variable of the image's entrypoint, where what is written into `env` is what that reads.
-fn env(start: &Startup, variable: FlagsVariable) -> Delivery {
+fn deliver_by_env(start: &Startup, variable: FlagsVariable) -> Delivery {
     let FlagsVariable { name, file, is_one_line, .. } = variable;
     if let Some(file) =
         file.filter(|file| start.environment.get(file) != Some("") && start.environment.contains_key(file))

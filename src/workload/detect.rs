@@ -41,7 +41,7 @@ const MODULE_IMAGES: [&str; 10] = [
     "falkordb-server",
 ];
 
-/// Words that stand beside a server's name in the names of its images and containers. Any other word may say that it is a
+/// Words that appear beside a server's name in the names of its images and containers. Any other word may say that it is a
 /// tool, a client or a service of somebody's: `redis-ui`, `redis-backup`.
 const SERVER_WORDS: [&str; 36] = [
     "server",
@@ -211,7 +211,7 @@ fn runs_server(script: &str) -> bool {
 }
 
 /// An image that we don't know: unknown where it serves Redis' port under a name of Redis', or where image and container are
-/// both called a server; else nothing of ours.
+/// both called a server; else unrelated to Redis.
 fn guess_role(container: &Value) -> Role {
     let [name, image] = [text(container, "/name"), image_name(text(container, "/image"))];
     let looks_like_server = MODULE_IMAGES.contains(&image)
@@ -358,13 +358,16 @@ mod tests {
     }
 
     #[test]
-    fn a_command_that_is_one_word_is_told() {
+    fn a_command_that_is_one_word_is_reported() {
         let needs = |argv: &[&str]| {
             let argv = argv.iter().map(|word| (*word).to_owned()).collect();
             needs_of_role(&json!({"image": "redis"}), &Process { argv, has_command: true, ..Process::default() })
         };
-        let told = needs(&["redis-server --requirepass x"]).to_string();
-        assert!(told.contains("no program is called `redis-server …`") && !told.contains("requirepass"), "{told}");
+        let message = needs(&["redis-server --requirepass x"]).to_string();
+        assert!(
+            message.contains("no program is called `redis-server …`") && !message.contains("requirepass"),
+            "{message}"
+        );
         assert_eq!(needs(&["run me"]), Needs::answer("whether this container runs a Redis server"));
     }
 }

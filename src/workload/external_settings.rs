@@ -6,7 +6,7 @@ use super::needs::Needs;
 use super::unknown::unknown_facts;
 use crate::kubernetes::{Lookup, Quantity};
 
-/// The directives that are told, by their names.
+/// The names of the recorded directives.
 const DIRECTIVES: [&str; 2] = ["maxmemory", "maxmemory-policy"];
 /// The name of the memory limit.
 const LIMIT: &str = "limit";
@@ -22,6 +22,12 @@ pub struct ExternalSetting {
     pub value: Option<String>,
 }
 
+impl ExternalSetting {
+    fn new(server: &Container, name: &str, value: Option<String>) -> Self {
+        Self { container: server.name.clone(), name: name.to_owned(), value }
+    }
+}
+
 impl Workload {
     /// All such facts that are known. A workload that reads no ConfigMap says the whole configuration itself.
     #[must_use]
@@ -29,17 +35,16 @@ impl Workload {
         let reads_config_maps = self.references.iter().any(is_config_map);
         let mut facts = Vec::new();
         for server in self.servers() {
-            let mut add = |name: &str, value: Option<String>| {
-                facts.push(ExternalSetting { container: server.name.clone(), name: name.to_owned(), value });
-            };
             for name in DIRECTIVES.iter().filter(|_| reads_config_maps) {
                 let Some(setting) = server.config.as_ref().map(|config| config.directive(name)) else { continue };
                 if setting.is_known() {
-                    add(name, setting.value().map(|setting| setting.value.clone()));
+                    let value = setting.value().map(|setting| setting.value.clone());
+                    facts.push(ExternalSetting::new(server, name, value));
                 }
             }
             if takes_default_limit(server) {
-                add(LIMIT, server.memory.default_limit.map(|limit| Quantity::of_bytes(limit).to_string()));
+                let value = server.memory.default_limit.map(|limit| Quantity::of_bytes(limit).to_string());
+                facts.push(ExternalSetting::new(server, LIMIT, value));
             }
         }
         facts
@@ -63,7 +68,7 @@ impl Workload {
         self.unknown = unknown_facts(self);
     }
 
-    /// Takes over from a later state of it what is not known of this one: what may have been so is no news.
+    /// Fills unknown facts from a later state, so that a value that may have been the same does not count as a change.
     pub fn fill_unknown(&mut self, later: &Self) {
         for server in &mut self.containers {
             let Some(now) = later.containers.iter().find(|now| now.name == server.name) else { continue };
@@ -131,32 +136,32 @@ mod tests {
         Workload::read(object, &Snapshot::complete([&Arc::new(conf), &Arc::new(range)])).unwrap()
     }
 
-    fn told(workload: &Workload) -> Vec<(String, Option<String>)> {
+    fn list_settings(workload: &Workload) -> Vec<(String, Option<String>)> {
         workload.outside_facts().into_iter().map(|fact| (fact.name, fact.value)).collect()
     }
 
     #[test]
-    fn what_comes_from_elsewhere_is_told_and_taken_back() {
+    fn what_comes_from_elsewhere_is_recorded_and_restored() {
         let object = set(json!({"args": ["/conf/redis.conf"]}));
         let then = read(&object, "maxmemory 100mb\n");
         let some = |text: &str| Some(text.to_owned());
         let expected = [("maxmemory", some("100mb")), ("maxmemory-policy", None), ("limit", some("512Mi"))];
-        assert_eq!(told(&then), expected.map(|(name, value)| (name.to_owned(), value)));
+        assert_eq!(list_settings(&then), expected.map(|(name, value)| (name.to_owned(), value)));
         let mut now = read(&object, "maxmemory 1gb\nmaxmemory-policy allkeys-lru\n");
         for fact in then.outside_facts() {
             now.assume(&fact);
         }
-        assert_eq!(told(&now), told(&then));
+        assert_eq!(list_settings(&now), list_settings(&then));
         assert_eq!(now.to_json()["maxmemory_bytes"], 100 << 20);
         assert_eq!(now.to_json()["maxmemory_policy"], Value::Null);
     }
 
     #[test]
-    fn what_the_workload_says_itself_needs_no_telling() {
+    fn what_the_workload_says_itself_is_not_recorded() {
         let mut object = set(json!({"args": ["--maxmemory", "100mb"], "resources": {"limits": {"memory": "1Gi"}}}));
         object["spec"]["template"]["spec"]["volumes"] = json!([{"name": "conf", "emptyDir": {}}]);
         let mut workload = read(&object, "");
-        assert_eq!(told(&workload), []);
+        assert_eq!(list_settings(&workload), []);
         let limit = ExternalSetting { container: "redis".into(), name: LIMIT.into(), value: Some("64Mi".into()) };
         workload.assume(&limit);
         assert_eq!(workload.containers[0].memory.limit_bytes(), Some(1 << 30));

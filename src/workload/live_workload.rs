@@ -48,7 +48,7 @@ impl Workload {
     /// Says that running servers could not be asked, and what that would take.
     pub fn add_unasked(&mut self, needs: Needs) {
         match self.unknown.iter_mut().find(|unknown| unknown.fact == FactName::Live) {
-            Some(unknown) => unknown.needs = Needs::Told(format!("{}; {needs}", unknown.needs).into()),
+            Some(unknown) => unknown.needs = Needs::Reported(format!("{}; {needs}", unknown.needs).into()),
             None => self.unknown.push(UnknownFact { fact: FactName::Live, needs, at: Pointer::root() }),
         }
     }

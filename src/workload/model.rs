@@ -26,7 +26,7 @@ pub struct Workload {
     pub flavour: Flavour,
     /// How its servers belong together.
     pub topology: Topology,
-    /// `spec.replicas`, 1 where that is unset; unset for a DaemonSet or a bare Pod, unknown where no number stands there.
+    /// `spec.replicas`, 1 where that is unset; unset for a DaemonSet or a bare Pod, unknown where it is not a number.
     pub replicas: Fact<u64>,
     /// Where the Pod template is: `/spec/template` (the root for a bare Pod).
     pub template: Pointer,
@@ -104,7 +104,7 @@ pub struct Container {
     pub config: Option<Config>,
     /// Where the server writes its data set; nothing for containers that run no server.
     pub storage: Option<Storage>,
-    /// Whether words at the end of `args` reach the program: no shell or script stands between.
+    /// Whether words at the end of `args` reach the program: no shell or script is in between.
     pub hands_on_args: bool,
     /// How a directive reaches this server; of one directive [`Container::delivery_of`] knows more.
     pub delivery: Delivery,
@@ -119,7 +119,7 @@ pub enum Delivery {
     Env(String),
     /// The mounted folder of configuration files is swapped for one in which the winning file ends in our line.
     Overlay(Overlay),
-    /// No place that is ours to write: a human must choose; the text says why, and where the line belongs.
+    /// Plimsoll has no place to write: a human must choose; the text says why, and where the line belongs.
     Display(String),
     /// The start could not be followed, and what it would take.
     Unknown(Needs),

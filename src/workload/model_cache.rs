@@ -21,15 +21,15 @@ const MAX_OF_OBJECT: usize = 8;
 /// The models that were read last, bounded in memory.
 #[derive(Debug, Default)]
 pub struct ModelCache {
-    known: Mutex<Known>,
+    entries: Mutex<Entries>,
     scripts: ScriptCache,
 }
 
 #[derive(Debug, Default)]
-struct Known {
+struct Entries {
     objects: HashMap<ObjectRef, OfObject>,
     bytes: usize,
-    /// Counts what is asked for: who was asked for last has the highest number.
+    /// Counts accesses: the most recently used object has the highest number.
     clock: u64,
 }
 
@@ -56,12 +56,12 @@ impl ModelCache {
         reading
     }
 
-    fn lock(&self) -> MutexGuard<'_, Known> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, Entries> {
+        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Known {
+impl Entries {
     fn models_of(&mut self, name: &ObjectRef) -> Vec<Arc<CachedModel>> {
         self.clock += 1;
         let Some(found) = self.objects.get_mut(name) else { return Vec::new() };
@@ -69,7 +69,7 @@ impl Known {
         found.models.clone()
     }
 
-    /// Adds a model; the objects that nobody asked for the longest make room.
+    /// Adds a model, evicting the least recently used objects.
     fn insert(&mut self, name: ObjectRef, model: CachedModel) {
         self.bytes += model.bytes;
         self.clock += 1;
@@ -120,14 +120,14 @@ mod tests {
     }
 
     #[test]
-    fn a_model_is_known_as_long_as_all_that_it_was_read_from_is_the_same() {
-        let known = ModelCache::default();
+    fn a_model_is_cached_as_long_as_all_that_it_was_read_from_is_the_same() {
+        let cache = ModelCache::default();
         let (object, config) = (set("a", "1Gi"), with_config("maxmemory 1mb"));
-        assert!(known.recall(&object, &config).is_none());
-        let read = Surroundings::new(&config, &known).read(&object);
+        assert!(cache.recall(&object, &config).is_none());
+        let read = Surroundings::new(&config, &cache).read(&object);
         assert!(matches!(read, Reading::Workload(_)));
-        assert!(known.recall(&object, &with_config("maxmemory 1mb")).is_some());
-        assert!(known.recall(&set("a", "2Gi"), &config).is_some());
+        assert!(cache.recall(&object, &with_config("maxmemory 1mb")).is_some());
+        assert!(cache.recall(&set("a", "2Gi"), &config).is_some());
         let mut scaled = object.clone();
         Arc::make_mut(&mut scaled)["spec"]["replicas"] = json!(2);
         for (object, inventory) in [
@@ -136,37 +136,37 @@ mod tests {
             (&object, &with_config("maxmemory 2mb")),
             (&object, &Snapshot::new()),
         ] {
-            assert!(known.recall(object, inventory).is_none(), "{object}");
+            assert!(cache.recall(object, inventory).is_none(), "{object}");
         }
     }
 
     #[test]
     fn what_a_review_had_no_time_for_is_not_kept() {
-        let known = ModelCache::default();
+        let cache = ModelCache::default();
         let (object, config) = (set("a", "1Gi"), with_config("maxmemory 1mb"));
         let mut late = config.clone();
         let budget = Budget::default();
         budget.end();
         late.draw_on(budget);
-        assert!(Surroundings::new(&late, &known).read(&object).is_cut_short());
-        assert!(known.recall(&object, &config).is_none());
-        assert!(!Surroundings::new(&config, &known).read(&object).is_cut_short());
-        assert!(known.recall(&object, &late).is_some());
+        assert!(Surroundings::new(&late, &cache).read(&object).is_cut_short());
+        assert!(cache.recall(&object, &config).is_none());
+        assert!(!Surroundings::new(&config, &cache).read(&object).is_cut_short());
+        assert!(cache.recall(&object, &late).is_some());
     }
 
     #[test]
     fn what_was_not_asked_for_the_longest_makes_room() {
-        let known = ModelCache::default();
+        let cache = ModelCache::default();
         let config = with_config(&format!("# {}", "x".repeat(100_000)));
-        let surroundings = Surroundings::new(&config, &known);
+        let surroundings = Surroundings::new(&config, &cache);
         let first = set("0", "1Gi");
         for index in 0..200 {
             let _ = surroundings.read(&set(&index.to_string(), "1Gi"));
-            assert!(known.recall(&first, &config).is_some(), "{index}");
+            assert!(cache.recall(&first, &config).is_some(), "{index}");
         }
-        assert!(known.recall(&set("1", "1Gi"), &config).is_none());
-        assert!(known.recall(&set("199", "1Gi"), &config).is_some());
-        let Known { objects, bytes, .. } = &*known.lock();
+        assert!(cache.recall(&set("1", "1Gi"), &config).is_none());
+        assert!(cache.recall(&set("199", "1Gi"), &config).is_some());
+        let Entries { objects, bytes, .. } = &*cache.lock();
         assert!((MAX_BYTES / 2..=MAX_BYTES).contains(bytes), "{bytes}");
         let kept = objects.values().flat_map(|found| &found.models);
         assert_eq!(kept.map(|model| model.bytes).sum::<usize>(), *bytes);
@@ -174,19 +174,19 @@ mod tests {
 
     #[test]
     fn what_a_configuration_makes_of_little_text_counts() {
-        let known = ModelCache::default();
-        let _ = Surroundings::new(&with_config(&"hz 1\n".repeat(2000)), &known).read(&set("a", "1Gi"));
-        assert!(known.lock().bytes > 200_000, "{}", known.lock().bytes);
+        let cache = ModelCache::default();
+        let _ = Surroundings::new(&with_config(&"hz 1\n".repeat(2000)), &cache).read(&set("a", "1Gi"));
+        assert!(cache.lock().bytes > 200_000, "{}", cache.lock().bytes);
     }
 
     #[test]
     fn containers_count_however_little_is_written_of_them() {
-        let (known, mut object) = (ModelCache::default(), set("a", "1Gi"));
+        let (cache, mut object) = (ModelCache::default(), set("a", "1Gi"));
         Arc::make_mut(&mut object)["spec"]["template"]["spec"]["containers"]
             .as_array_mut()
             .unwrap()
             .resize(250, json!({}));
-        let _ = Surroundings::new(&Snapshot::new(), &known).read(&object);
-        assert!(known.lock().bytes > 250 * size_of::<crate::workload::Container>(), "{}", known.lock().bytes);
+        let _ = Surroundings::new(&Snapshot::new(), &cache).read(&object);
+        assert!(cache.lock().bytes > 250 * size_of::<crate::workload::Container>(), "{}", cache.lock().bytes);
     }
 }

@@ -35,12 +35,12 @@ pub(super) fn has_resource_field(container: &Value) -> bool {
     list(container, "/env").iter().any(of_resource)
 }
 
-/// Where in an object two values stand.
+/// The position of two values in an object.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Level {
     Object,
     Metadata,
-    /// Those of a workload. Ours are not read: the mark comes with every patch.
+    /// Those of a workload. Plimsoll's own are ignored: the mark comes with every patch.
     Annotations,
     /// A Pod is its own template, so that its scripts may read any annotation.
     Pod,
@@ -52,7 +52,7 @@ enum Level {
 }
 
 impl Level {
-    /// Whether the model says the same whatever stands in a field.
+    /// Whether a field has no effect on the model.
     fn leaves_out(self, key: &str) -> bool {
         match self {
             Self::Object | Self::Pod => key == "status",
@@ -92,7 +92,7 @@ fn compare_at(level: Level, before: &Value, after: &Value) -> Likeness {
     match (before, after) {
         (Value::Object(before), Value::Object(after)) => compare_maps(level, before, after),
         (Value::Array(before), Value::Array(after)) if before.len() == after.len() => {
-            strongest(before.iter().zip(after).map(|(before, after)| compare_at(level, before, after)))
+            pick_strongest(before.iter().zip(after).map(|(before, after)| compare_at(level, before, after)))
         }
         _ if before == after => Likeness::Same,
         (Value::String(before), Value::String(after))
@@ -114,14 +114,14 @@ fn say_the_same(before: &str, after: &str) -> bool {
 
 fn compare_maps(level: Level, before: &Map<String, Value>, after: &Map<String, Value>) -> Likeness {
     let found =
-        strongest(json::pairs(before, after).map(|(key, value, other)| compare_field(level, key, value, other)));
+        pick_strongest(json::pairs(before, after).map(|(key, value, other)| compare_field(level, key, value, other)));
     // Where every field of one is in the other, and both have as many, none was added.
     let is_whole = level == Level::Below && before.len() == after.len();
     if found == Likeness::Other || is_whole {
         return found;
     }
     let added = json::pairs(after, before).filter(|(_, _, other)| other.is_none());
-    found.max(strongest(added.map(|(key, value, _)| compare_field(level, key, value, None))))
+    found.max(pick_strongest(added.map(|(key, value, _)| compare_field(level, key, value, None))))
 }
 
 /// What a field comes to, beside the one of the same name; nothing where there is none.
@@ -133,7 +133,7 @@ fn compare_field(level: Level, key: &str, value: &Value, other: Option<&Value>) 
     other.map_or_else(|| within.difference(value), |other| compare_at(within, value, other))
 }
 
-fn strongest(found: impl Iterator<Item = Likeness>) -> Likeness {
+fn pick_strongest(found: impl Iterator<Item = Likeness>) -> Likeness {
     let mut strongest = Likeness::Same;
     for likeness in found {
         strongest = strongest.max(likeness);
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn tells_amounts_from_what_a_container_runs() {
+    fn distinguishes_amounts_from_what_a_container_runs() {
         let before = set(&json!({"name": "a", "readinessProbe": {"exec": {"command": ["ping"]}, "timeoutSeconds": 1}}));
         for (container, likeness) in [
             (

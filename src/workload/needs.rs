@@ -16,8 +16,8 @@ pub enum Needs {
     Lookup(Arc<Lookup>),
     /// An object that is not there, or not yet.
     Absent(Arc<ObjectRef>),
-    /// What a look-up would have taken that failed, as whoever made it says.
-    Told(Arc<str>),
+    /// What a failed look-up needed, as its caller reported it.
+    Reported(Arc<str>),
     /// The value of an environment variable.
     Variable(Arc<str>),
     /// Scripts and files that take less work and memory to read.
@@ -42,7 +42,7 @@ pub enum Words {
     Named(Arc<Named>),
 }
 
-/// Words with a name wherever `{}` stands in them.
+/// A phrase with a name for each `{}`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Named {
     words: &'static str,
@@ -87,25 +87,25 @@ impl Needs {
         Self::thing("the value that {} gets at the start").with(Name::Directive(name.to_owned()))
     }
 
-    /// Something that stands behind "it needs": `the text of {}`. [`Needs::with`] says which.
+    /// Something that follows "it needs": `the text of {}`. [`Needs::with`] says which.
     #[must_use]
     pub const fn thing(words: &'static str) -> Self {
         Self::Thing(Words::Plain(words))
     }
 
-    /// What stands behind "it needs to know": `what {} prints`. [`Needs::with`] says which.
+    /// What follows "it needs to know": `what {} prints`. [`Needs::with`] says which.
     #[must_use]
     pub const fn answer(words: &'static str) -> Self {
         Self::Answer(Words::Plain(words))
     }
 
-    /// What stands behind "which branch of the start script": `sets {}`. [`Needs::with`] says which.
+    /// What follows "which branch of the start script": `sets {}`. [`Needs::with`] says which.
     #[must_use]
     pub const fn branch(words: &'static str) -> Self {
         Self::Branch(Words::Plain(words))
     }
 
-    /// Puts a name where the next `{}` stands in its words.
+    /// Puts a name where the next `{}` is in its words.
     #[must_use]
     pub fn with(self, name: impl Into<Name>) -> Self {
         match self {
@@ -127,7 +127,7 @@ impl Needs {
             },
             Self::Absent(name) => Self::absent(shown(name)),
             Self::Variable(name) => Self::variable(&show(name)),
-            Self::Told(_) | Self::Budget => self.clone(),
+            Self::Reported(_) | Self::Budget => self.clone(),
             Self::Thing(words) => Self::Thing(words.with_names(show)),
             Self::Answer(words) => Self::Answer(words.with_names(show)),
             Self::Branch(words) => Self::Branch(words.with_names(show)),
@@ -153,7 +153,7 @@ impl Needs {
                 Lookup::Pods(namespace, _) => write!(formatter, "Pod objects of {namespace}"),
             },
             Self::Absent(name) => write!(formatter, "{name}, which is not there (yet)"),
-            Self::Told(text) => formatter.write_str(text),
+            Self::Reported(text) => formatter.write_str(text),
             Self::Variable(name) => write!(formatter, "the value of {name}"),
             Self::Budget => formatter.write_str(budget::NEEDS),
             Self::Thing(words) | Self::Answer(words) => words.write(formatter),
@@ -171,7 +171,7 @@ impl Needs {
     }
 }
 
-/// As it stands behind "it needs": `ConfigMap shop/cart`, `to know what sed prints`.
+/// Worded to follow "it needs": `ConfigMap shop/cart`, `to know what sed prints`.
 impl fmt::Display for Needs {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         if matches!(self, Self::Answer(_) | Self::Branch(_)) {

@@ -9,7 +9,7 @@ use super::long_names::shorten_name;
 use super::needs::Needs;
 use crate::kubernetes::{Inventory, ObjectRef, Seen, json, list, member, text};
 
-/// Ports that are kept of those which stand in the way of a headless Service. One is enough for that.
+/// How many of the ports that prevent a headless Service are kept. One is enough to prevent it.
 const MAX_PORTS: usize = 16;
 
 /// The governing Service of a StatefulSet.
@@ -32,7 +32,7 @@ pub struct Service {
     pub headless: bool,
     /// Whether it exists, or is given, with a cluster IP that can no longer be changed.
     pub allocated: bool,
-    /// Why it can't be headless, as it stands behind its name: only a Service of type `ClusterIP` can.
+    /// Why it can't be headless, worded to follow its name: only a Service of type `ClusterIP` can.
     pub exposed: Option<String>,
     /// Ports whose number differs from their target: a headless Service ignores the mapping. Texts like `6379 -> 6380`.
     pub mapped_ports: Vec<String>,
@@ -68,7 +68,7 @@ fn read_service(reference: ObjectRef, found: &Value, workload: &Value) -> Servic
         object: reference,
         headless: ip == "None",
         allocated: !ip.is_empty() && ip != "None",
-        exposed: exposure(found).or_else(|| variable_in_use(found, workload)),
+        exposed: describe_exposure(found).or_else(|| variable_in_use(found, workload)),
         mapped_ports: Vec::new(),
         unresolved_ports: Vec::new(),
     };
@@ -94,7 +94,7 @@ fn read_service(reference: ObjectRef, found: &Value, workload: &Value) -> Servic
 }
 
 /// What a Service does for clients outside of the cluster, which a headless one can't.
-fn exposure(service: &Value) -> Option<String> {
+fn describe_exposure(service: &Value) -> Option<String> {
     match text(service, "/spec/type") {
         "" | "ClusterIP" if list(service, "/spec/externalIPs").is_empty() => None,
         "" | "ClusterIP" => Some("has externalIPs".to_owned()),

@@ -2,7 +2,7 @@
 
 use crate::redis::has_placeholder;
 
-/// Whether a text that is no number is one to be filled in: `${MEMORY}`, `$MEMORY`, `$(MEMORY)`, `{{ memory }}`, `<memory>`,
+/// Whether a text that is not a number is one to be filled in: `${MEMORY}`, `$MEMORY`, `$(MEMORY)`, `{{ memory }}`, `<memory>`,
 /// `@MEMORY@`. No number that anybody writes has such signs.
 pub(crate) fn is_to_be_filled_in(text: &str) -> bool {
     let text = text.trim();
@@ -15,7 +15,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_tools_fill_in_is_told_from_what_is_wrong() {
+    fn what_tools_fill_in_is_distinguished_from_what_is_wrong() {
         for open in
             ["${MEM}", "${MEM:=1Gi}", "$MEM", "$(MEM)Mi", "{{ .Values.memory }}", "%MEM%", "__MEM__", "<mem>", "@MEM@"]
         {

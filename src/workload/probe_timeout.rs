@@ -40,7 +40,7 @@ pub(super) enum Inner {
     Unread,
 }
 
-/// The time limit inside a command whose words stand at `at`.
+/// The time limit inside a command whose words are at `at`.
 pub(super) fn find_inner_timeout(command: &[String], at: &Pointer) -> Inner {
     if command.iter().map(|word| 1 + word.len()).sum::<usize>() > MAX_BYTES {
         return Inner::Unread;
@@ -95,10 +95,10 @@ fn find_duration<'t, 'a>(words: &'t [Token<'a>]) -> Option<&'t Token<'a>> {
 /// A word of a command, or of a script in one of its words.
 struct Token<'a> {
     text: &'a str,
-    /// The word of the command that it stands in, and where.
+    /// The command word that contains it, and its position.
     word: usize,
     start: usize,
-    /// Whether a program stands there, and no argument.
+    /// Whether this position holds a program rather than an argument.
     is_command: bool,
 }
 
@@ -172,7 +172,7 @@ mod tests {
         find_inner_timeout(&command, &Pointer::new("/command"))
     }
 
-    /// The limit, the word that it stands in, and that word with 5 seconds.
+    /// The limit, the word that contains it, and that word with 5 seconds.
     #[track_caller]
     fn limit(command: &[&str]) -> (i64, String, String) {
         let Inner::Limited(limit) = read(command) else { panic!("{command:?} has no limit") };
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn the_limit_is_found_wherever_it_stands() {
+    fn the_limit_is_found_wherever_it_appears() {
         let script = |script: &str| limit(&["sh", "-c", script]);
         for (text, seconds, raised) in [
             ("timeout 1 redis-cli ping | grep PONG", 1, "timeout 5 redis-cli ping | grep PONG"),

@@ -43,7 +43,7 @@ pub struct Probe {
     pub inner: Option<InnerTimeout>,
     /// Whether it runs a command whose own time limit we can't see.
     pub script_unknown: bool,
-    /// Whether a text stands where one of its numbers belongs: somebody fills it in, or the API server refuses it.
+    /// Whether one of its numeric fields holds text: somebody fills it in, or the API server refuses it.
     pub is_open: bool,
     /// The probe as declared.
     pub declared: Value,

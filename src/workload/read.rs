@@ -194,7 +194,7 @@ fn add_default_limits(workload: &mut Workload, inventory: &dyn Inventory) {
         match inventory.look(&reference) {
             Seen::Found(ranges) => container.memory.add_defaults(ranges),
             Seen::Absent => {}
-            Seen::Unknown(needs) => container.memory.default_unseen = Some(Needs::Told(needs.into())),
+            Seen::Unknown(needs) => container.memory.default_unseen = Some(Needs::Reported(needs.into())),
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::kubernetes::{ObjectRef, Place, Pointer, Quantity, json, list, plain, 
 /// Memory request and limit of a container as declared, and the limit of its Pod.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Memory {
-    /// `resources.requests.memory`. Unset while a limit stands means that the API server copies the limit.
+    /// `resources.requests.memory`. Unset while a limit is set means that the API server copies the limit.
     pub request: Option<Amount>,
     /// `resources.limits.memory`.
     pub limit: Option<Amount>,
@@ -19,13 +19,13 @@ pub struct Memory {
     pub default_limit: Option<u64>,
     /// The request in bytes that one gives where `request` is unset too.
     pub default_request: Option<u64>,
-    /// Where the first of these stands: the entry of the LimitRange.
+    /// The source of the first of these: the LimitRange entry.
     pub defaults_from: Option<Place>,
     /// What it takes to see whether a LimitRange gives a limit, where `limit` is unset and that could not be seen.
     pub default_unseen: Option<Needs>,
     /// The limit of the whole Pod, `spec.resources.limits.memory`, where the Pod has one.
     pub pod_limit: Option<PodLimit>,
-    /// What stands where the request or the limit belongs, and is no amount of memory.
+    /// Requests and limits that are not valid memory quantities.
     pub malformed: Vec<Malformed>,
     /// Whether something in the Pod is given the request (`resourceFieldRef`): what is started may follow it.
     pub is_request_read: bool,
@@ -47,7 +47,7 @@ pub struct PodMemory {
     pub request: Option<Amount>,
     /// Its memory limit.
     pub limit: Option<Amount>,
-    /// What stands where one of these belongs, and is no amount of memory.
+    /// Those of these that are not valid memory quantities.
     pub malformed: Vec<Malformed>,
 }
 
@@ -100,18 +100,18 @@ impl Memory {
         }
     }
 
-    /// What stands where a limit belongs, and is none.
+    /// The malformed limit, if any.
     #[must_use]
     pub fn malformed_limit(&self) -> Option<&Malformed> {
         self.malformed.iter().find(|malformed| malformed.is_limit)
     }
 
-    /// Whether something stands where a limit belongs: then no LimitRange gives one.
+    /// Whether the limit field holds anything: then no LimitRange gives one.
     pub(crate) fn has_limit_field(&self) -> bool {
         self.limit.is_some() || self.malformed_limit().is_some()
     }
 
-    /// What stands where a request belongs, and is none.
+    /// The malformed request, if any.
     #[must_use]
     pub fn malformed_request(&self) -> Option<&Malformed> {
         self.malformed.iter().find(|malformed| !malformed.is_limit)
@@ -156,10 +156,10 @@ pub struct Malformed {
     pub wrong: Wrong,
 }
 
-/// What is wrong with a text that is no amount of memory.
+/// What is wrong with a text that is not an amount of memory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Wrong {
-    /// It is no quantity: the API server refuses it.
+    /// It is not a quantity: the API server refuses it.
     NoQuantity,
     /// It is below zero, which the API server refuses too.
     Negative,
@@ -221,7 +221,7 @@ pub(crate) fn read_pod_memory(object: &Value, template: &Pointer) -> PodMemory {
     PodMemory { request, limit, malformed }
 }
 
-/// An amount of whole bytes. The API server refuses what is no quantity, and warns of a part of a byte.
+/// An amount of whole bytes. The API server refuses what is not a quantity, and warns of a part of a byte.
 fn read_amount(value: &Value, at: Pointer) -> Result<Amount, Malformed> {
     let text = plain(value);
     let wrong = match Quantity::parse(&text) {
@@ -320,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_meant_is_told_where_it_is_likely() {
+    fn what_was_meant_is_reported_where_it_is_likely() {
         let meant = |text: &str| {
             let at = Pointer::root();
             Malformed { is_limit: true, text: text.to_owned(), at, wrong: Wrong::NoQuantity }.meant()
@@ -335,7 +335,7 @@ mod tests {
         }
     }
 
-    /// Every text that Go refuses is no amount; every other one that is not negative is one, from a whole byte on.
+    /// Every text that Go refuses is not an amount; every other one that is not negative is one, from a whole byte on.
     #[test]
     fn what_go_refuses_is_no_amount() {
         for line in include_str!("../../tests/data/quantity-go.txt").lines() {

@@ -15,14 +15,14 @@ use crate::kubernetes::{Inventory, Lookup, Seen};
 pub struct Surroundings<'a> {
     /// The objects.
     pub inventory: &'a dyn Inventory,
-    known: Option<&'a ModelCache>,
+    cache: Option<&'a ModelCache>,
 }
 
 impl<'a> Surroundings<'a> {
-    /// These objects. No model that is known among `known` is read again.
+    /// These objects. Models in `cache` are not read again.
     #[must_use]
-    pub fn new(inventory: &'a dyn Inventory, known: &'a ModelCache) -> Self {
-        Self { inventory, known: Some(known) }
+    pub fn new(inventory: &'a dyn Inventory, cache: &'a ModelCache) -> Self {
+        Self { inventory, cache: Some(cache) }
     }
 
     /// Other objects in the place of these.
@@ -31,7 +31,7 @@ impl<'a> Surroundings<'a> {
     where
         'a: 'b,
     {
-        Surroundings { inventory, known: self.known }
+        Surroundings { inventory, cache: self.cache }
     }
 
     /// The model of a workload among these objects; see [`Workload::read`].
@@ -43,7 +43,7 @@ impl<'a> Surroundings<'a> {
     /// The same for an object that is still being changed. It is copied only where its model is not cached.
     #[must_use]
     pub fn read_draft(&self, object: &Value) -> Option<Arc<Workload>> {
-        match self.known.and_then(|known| known.recall(object, self.inventory)) {
+        match self.cache.and_then(|cache| cache.recall(object, self.inventory)) {
             Some(reading) => reading.workload(),
             None => self.read_workload(&Arc::new(object.clone())),
         }
@@ -52,17 +52,17 @@ impl<'a> Surroundings<'a> {
     /// What reading an object among these comes to.
     #[must_use]
     pub fn read(&self, object: &Arc<Value>) -> Reading {
-        match self.known {
-            Some(known) => known.recall(object, self.inventory).unwrap_or_else(|| known.read(object, self.inventory)),
+        match self.cache {
+            Some(cache) => cache.recall(object, self.inventory).unwrap_or_else(|| cache.read(object, self.inventory)),
             None => Reading::of_object(object, self.inventory),
         }
     }
 }
 
 impl<'a> From<&'a dyn Inventory> for Surroundings<'a> {
-    /// These objects, of which nothing is known yet.
+    /// These objects, without a model cache.
     fn from(inventory: &'a dyn Inventory) -> Self {
-        Self { inventory, known: None }
+        Self { inventory, cache: None }
     }
 }
 

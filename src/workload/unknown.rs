@@ -51,7 +51,7 @@ fn add_container(facts: &mut Facts, container: &Container) {
     facts.add(FactName::Storage, container.storage.as_ref().and_then(Storage::needs), &container.at);
 }
 
-/// What stands where an amount belongs and is none, and a limit of the whole Pod that nobody knows how it is shared.
+/// Invalid quantities, and a Pod-level limit whose split between containers is unknown.
 fn add_memory(facts: &mut Facts, workload: &Workload) {
     let containers = workload.redis_containers().flat_map(|redis| &redis.memory.malformed);
     if let Some(malformed) = containers.chain(&workload.pod_memory.malformed).next() {

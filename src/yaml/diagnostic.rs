@@ -13,7 +13,7 @@ pub struct Diagnostic {
     pub file: Option<Arc<str>>,
     /// Where in the file, where that is known.
     pub span: Option<Span>,
-    /// Where in the object; the root for what lies in no object.
+    /// Where in the object; the root for what is in no object.
     pub path: Path,
     /// What is wrong, on one line.
     pub message: String,

@@ -20,7 +20,7 @@ pub(crate) struct Document {
     file: Arc<str>,
     text: Arc<str>,
     part: Part,
-    /// Where it stands in its document.
+    /// Where it is in its document.
     above: Path,
 }
 
@@ -85,7 +85,7 @@ impl Document {
 }
 
 impl Diagnostic {
-    /// The same as seen from an object that stands at `above`; nothing where it lies elsewhere.
+    /// The same as seen from an object at `above`; `None` if it is elsewhere.
     fn below(&self, above: &Path) -> Option<Self> {
         let path = self.path.below(above)?;
         Some(Self { path, ..self.clone() })
@@ -132,24 +132,27 @@ mod tests {
 
     /// What can't be read, or is read in another way, as it is printed.
     #[track_caller]
-    fn told(text: &str, expected: &[&str]) {
+    fn assert_diagnostics(text: &str, expected: &[&str]) {
         let documents = read_documents("x.yaml", text);
         let misread = documents.objects.iter().flat_map(|object| &object.misread);
-        let told: Vec<String> = documents.errors.iter().chain(misread).map(ToString::to_string).collect();
-        assert_eq!(told, expected);
+        let reported: Vec<String> = documents.errors.iter().chain(misread).map(ToString::to_string).collect();
+        assert_eq!(reported, expected);
     }
 
     #[test]
-    fn a_key_that_stands_twice_is_told_with_both_lines() {
-        told(
+    fn a_key_that_occurs_twice_is_reported_with_both_lines() {
+        assert_diagnostics(
             "k: v\n---\nb: {x: 1, x: 2}\n",
             &["x.yaml:3:11: b.x: key `x` is duplicated in this mapping; first on line 3"],
         );
         let broken = read_documents("x.yaml", "b: {c: 1, c: 2}\nd: *nope\n").errors;
         let places = broken.iter().map(|error| error.span.unwrap().start);
         assert_eq!(places.map(|start| (start.line, start.column)).collect::<Vec<_>>(), [(1, 11), (2, 4)], "{broken:?}");
-        told("a: 1\nb: {c: 1}\na: 2\n", &["x.yaml:3:1: a: key `a` is duplicated in this mapping; first on line 1"]);
-        told(
+        assert_diagnostics(
+            "a: 1\nb: {c: 1}\na: 2\n",
+            &["x.yaml:3:1: a: key `a` is duplicated in this mapping; first on line 1"],
+        );
+        assert_diagnostics(
             "a: 1\nb: {c: 1, c: 2, c: 3}\na: 2\n",
             &[
                 "x.yaml:2:11: b.c: key `c` is duplicated in this mapping; first on line 2",
@@ -161,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn what_yaml_reads_as_a_tag_is_told_and_kept() {
+    fn what_yaml_reads_as_a_tag_is_reported_and_kept() {
         for (text, column, meant) in [
             ("a:\n- expression: !has(x.y) # none\n", 15, "!has(x.y)"),
             ("a:\n- expression: !x.y == 3\n", 15, "!x.y == 3"),
@@ -171,10 +174,10 @@ mod tests {
                 "x.yaml:2:{column}: a[0].expression: YAML reads what starts with `!` as a tag and leaves it out; put \
                  the expression in quotes, or write it as a block after `|`"
             );
-            told(text, &[&expected]);
+            assert_diagnostics(text, &[&expected]);
             assert_eq!(only(text).value["a"][0]["expression"], meant);
         }
-        told("a: \"!x\"\nb: !!str 3\nc: '!x: y'\n", &[]); // Quoted texts and tags of YAML's own.
+        assert_diagnostics("a: \"!x\"\nb: !!str 3\nc: '!x: y'\n", &[]); // Quoted texts and tags of YAML's own.
     }
 
     /// The position of `mark` in the text of `b.a`.
@@ -212,21 +215,27 @@ mod tests {
     }
 
     #[test]
-    fn what_yaml_does_not_take_is_told_in_the_words_of_its_author() {
-        let told = |text: &str| read_documents("x.yaml", text).errors[0].to_string();
+    fn what_yaml_does_not_take_is_reported_in_the_words_of_its_author() {
+        let first_error = |text: &str| read_documents("x.yaml", text).errors[0].to_string();
         let quote = "put the expression in quotes, or write it as a block after `|`";
-        assert!(told("a:\n- expression: x ? y : z\n").ends_with(quote));
-        assert!(told("a:\n- expression: 'a' + x\n").ends_with(quote), "{}", told("a:\n- expression: 'a' + x\n"));
-        assert!(told("a:\n- messageExpression: \"a\" + x\n").ends_with(quote));
-        assert!(told("a:\n- expression: ['a'].exists(x, true)\n").ends_with(quote));
-        assert!(told("message: note: it breaks\n").contains("put the text of `message` in quotes"));
-        assert!(told("a: 1\n b: 2\n").contains("unexpected `b`"));
-        assert!(told("a: 1\n b: 2\n").starts_with("x.yaml:2:"));
-        assert!(told("a:\n\tb: 2\n").contains("not with tabs"));
-        assert!(told("a: .nan\n").contains("not numbers that a field can take"));
-        assert!(told("a: 1\nb: {{ .Values.b }}\n").starts_with("x.yaml:2:4: a template, not a manifest; render it"));
+        assert!(first_error("a:\n- expression: x ? y : z\n").ends_with(quote));
+        assert!(
+            first_error("a:\n- expression: 'a' + x\n").ends_with(quote),
+            "{}",
+            first_error("a:\n- expression: 'a' + x\n")
+        );
+        assert!(first_error("a:\n- messageExpression: \"a\" + x\n").ends_with(quote));
+        assert!(first_error("a:\n- expression: ['a'].exists(x, true)\n").ends_with(quote));
+        assert!(first_error("message: note: it breaks\n").contains("put the text of `message` in quotes"));
+        assert!(first_error("a: 1\n b: 2\n").contains("unexpected `b`"));
+        assert!(first_error("a: 1\n b: 2\n").starts_with("x.yaml:2:"));
+        assert!(first_error("a:\n\tb: 2\n").contains("not with tabs"));
+        assert!(first_error("a: .nan\n").contains("not numbers that a field can take"));
+        assert!(
+            first_error("a: 1\nb: {{ .Values.b }}\n").starts_with("x.yaml:2:4: a template, not a manifest; render it")
+        );
         for text in ["a: .nan\n", "a:\n\tb: 2\n", "a: [1\n", "a: *b\n", "a: 1\n b: 2\n"] {
-            assert!(!told(text).contains(" at line "), "the line is told once: {}", told(text));
+            assert!(!first_error(text).contains(" at line "), "the line is told once: {}", first_error(text));
         }
     }
 

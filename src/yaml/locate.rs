@@ -16,7 +16,7 @@ use super::text::position_in_text;
 pub(crate) struct Wanted {
     /// The keys and indices from the root of the document.
     pub(crate) keys: Vec<String>,
-    /// Where in the text that stands there.
+    /// The position in the text at that place.
     pub(crate) inside: Inside,
 }
 
@@ -35,7 +35,7 @@ pub(crate) enum Inside {
 }
 
 impl Wanted {
-    /// A place in an object that stands at `above` in its document.
+    /// A place in an object at `above` in its document.
     pub(crate) fn new(above: &Path, path: &Path) -> Self {
         let mut keys = above.keys();
         keys.extend(path.keys());
@@ -82,7 +82,7 @@ struct Found {
     scalar: Option<(Position, ScalarStyle)>,
     /// The text of a scalar, where a place in it is wanted.
     text: Option<String>,
-    /// Whether it has an anchor, so that it may stand elsewhere as well.
+    /// Whether it has an anchor, so that it may appear elsewhere as well.
     is_anchored: bool,
 }
 
@@ -95,7 +95,7 @@ impl Node {
         let mut node = self;
         for key in &wanted.keys {
             let below = node.below.get(key).and_then(|below| Some((below, below.found.as_ref()?)));
-            // What is around a place is no text that the place could lie in.
+            // A node around a place is not a text that could contain it.
             let Some((below, found)) = below else { return nearest.span(text) };
             (node, nearest) = (below, found);
         }

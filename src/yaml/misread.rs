@@ -1,4 +1,4 @@
-//! What YAML takes in another way than its author meant it: a key that stands twice, and a text behind `!`, which is a tag.
+//! What YAML takes in another way than its author meant it: a duplicate key, and a text behind `!`, which is a tag.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ pub(crate) struct Misread {
     span: Span,
     message: String,
     help: Option<String>,
-    /// The line of the text, from 1, on which a key that stands twice stands first.
+    /// The line, from 1, of a duplicate key's first occurrence.
     first: Option<usize>,
     /// The text that was meant, where YAML leaves it out.
     pub(crate) meant: Option<String>,
@@ -39,7 +39,7 @@ impl Misread {
     }
 }
 
-/// The keys of a document that stand twice in one mapping, each where it stands again.
+/// Finds a document's duplicate keys, each at its repeated occurrence.
 pub(crate) fn find_duplicates(text: &str) -> Vec<Misread> {
     search(text).into_iter().filter(|found| found.meant.is_none()).collect()
 }
@@ -112,7 +112,7 @@ impl Search<'_> {
         let start = position(place.start);
         let Some(first) = lines.insert(key.to_owned(), start.line) else { return };
         lines.insert(key.to_owned(), first);
-        // Several merges are no error.
+        // Several merges are not an error.
         if key == "<<" {
             return;
         }

@@ -22,7 +22,7 @@ const MAX_ALIASED_BYTES: usize = 16 << 20;
 /// One value of a document: its root, or an item of a List in it.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Item {
-    /// Where it stands in the document: `items[3]` in a List.
+    /// Where it is in the document: `items[3]` in a List.
     pub(crate) path: Path,
     pub(crate) value: Value,
 }
@@ -30,7 +30,7 @@ pub(crate) struct Item {
 /// What was read of a document.
 #[derive(Debug, Default)]
 pub(crate) struct ReadPart {
-    /// What it holds. Where a key stands twice, the last value counts.
+    /// What it holds. Where a key occurs twice, the last value counts.
     pub(crate) items: Vec<Item>,
     /// Why it can't be read as it is.
     pub(crate) errors: Vec<Diagnostic>,
@@ -90,14 +90,14 @@ fn parse_yaml<const LENIENT: bool>(text: &str) -> Result<Vec<Value>, SyntaxError
 where
     Tree<LENIENT>: DeserializeOwned,
 {
-    match serde_saphyr::from_multiple_with_options::<Tree<LENIENT>>(text, options(text)) {
+    match serde_saphyr::from_multiple_with_options::<Tree<LENIENT>>(text, build_options(text)) {
         Ok(values) => Ok(values.into_iter().map(|Tree(value)| value).collect()),
         Err(error) => Err(SyntaxError::of_yaml(text, &error)),
     }
 }
 
 /// What a text holds can't be more than its bytes; only aliases make more of it.
-fn options(text: &str) -> serde_saphyr::Options {
+fn build_options(text: &str) -> serde_saphyr::Options {
     let mut budget = serde_saphyr::budget::Budget::default();
     budget.max_depth = MAX_DEPTH;
     budget.max_events = text.len().saturating_mul(2).saturating_add(MAX_ALIASED_NODES);
@@ -132,7 +132,7 @@ fn unpack_all(values: Vec<Value>) -> Vec<Item> {
 
 /// A value, or the items of a List, also of one in a List, as `kubectl get -o yaml` prints several objects.
 fn unpack(mut value: Value, path: Path, items: &mut Vec<Item>) {
-    let (listed, path) = match listed(&mut value) {
+    let (listed, path) = match take_list_items(&mut value) {
         Some(listed) => (listed, path.key("items")),
         None => match value {
             Value::Array(listed) => (listed, path),
@@ -145,7 +145,7 @@ fn unpack(mut value: Value, path: Path, items: &mut Vec<Item>) {
 }
 
 /// The items of a List. Those of a `PodList`, as the API server sends it, carry no kind of their own: they get it.
-fn listed(value: &mut Value) -> Option<Vec<Value>> {
+fn take_list_items(value: &mut Value) -> Option<Vec<Value>> {
     let word = |key: &str| value.get(key).and_then(Value::as_str).filter(|word| !word.is_empty());
     let (version, kind) = (word("apiVersion")?.to_owned(), word("kind")?.strip_suffix("List")?.to_owned());
     let Some(Value::Array(mut items)) = value.get_mut("items").filter(|items| items.is_array()).map(Value::take) else {

@@ -33,9 +33,9 @@ impl Part {
 /// Logs of containers, which `kubectl cluster-info dump` prints between its lists.
 const LOGS: [&[u8]; 2] = [b"==== START logs for ", b"==== END logs for "];
 
-/// Cuts a file before each `---` line and after each `...` line. Such a line ends a document wherever it stands, also in a
-/// block of text. Likewise between JSON objects that follow one another, as kubectl prints several lists. A byte order mark
-/// belongs to no document.
+/// Cuts a file before each `---` line and after each `...` line. Such a line ends a document wherever it is, also in a
+/// block of text. Likewise between JSON objects that follow one another, as kubectl prints several lists. A byte order
+/// mark belongs to no document.
 pub(crate) fn split_parts(bytes: &[u8]) -> Vec<Part> {
     let from = if bytes.starts_with(b"\xEF\xBB\xBF") { 3 } else { 0 };
     let mut parts = Vec::new();
@@ -73,7 +73,7 @@ pub(crate) fn says_nothing(text: &str) -> bool {
 
 /// How many lines say nothing before one does.
 fn silent_lines(bytes: &[u8]) -> usize {
-    // The piece behind the last line end is no line.
+    // The piece behind the last line end is not a line.
     let bytes = bytes.strip_suffix(b"\n").unwrap_or(bytes);
     if bytes.is_empty() { 0 } else { bytes.split(|byte| *byte == b'\n').take_while(|line| is_silent(line)).count() }
 }

@@ -1,4 +1,4 @@
-//! Where something stands in an object, as a user writes it: `spec.rules.maxmemory-missing`.
+//! Where something is in an object, as a user writes it: `spec.rules.maxmemory-missing`.
 
 use std::fmt;
 
@@ -14,7 +14,7 @@ pub struct Path {
 pub(crate) enum Segment {
     Key(String),
     Index(usize),
-    /// So many characters into the text that stands there; it is told in words, not in the path.
+    /// So many characters into the text there; it is reported in words, not in the path.
     Character(usize),
 }
 
@@ -25,19 +25,19 @@ impl Path {
         Self::default().key(key)
     }
 
-    /// The place of a field in what stands here.
+    /// The place of a field in what is here.
     #[must_use]
     pub fn key(&self, key: &str) -> Self {
         self.with(Segment::Key(key.to_owned()))
     }
 
-    /// The place of an item, from 0, in the list that stands here.
+    /// The place of an item, from 0, in the list here.
     #[must_use]
     pub fn index(&self, index: usize) -> Self {
         self.with(Segment::Index(index))
     }
 
-    /// A place in the text that stands here: so many characters from its start.
+    /// A place in the text here: so many characters from its start.
     pub(crate) fn character(&self, characters: usize) -> Self {
         self.with(Segment::Character(characters))
     }
@@ -83,7 +83,7 @@ impl Path {
         keys
     }
 
-    /// What stands here in a value.
+    /// The node at this path in a value.
     pub(crate) fn find_mut<'a>(&self, value: &'a mut Value) -> Option<&'a mut Value> {
         self.segments.iter().try_fold(value, |value, segment| match segment {
             Segment::Key(key) => value.get_mut(key),

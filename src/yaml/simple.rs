@@ -43,7 +43,7 @@ pub(super) fn read_simple(text: &str) -> Option<Value> {
     nodes.pop().filter(|root| root.is_object() && nodes.is_empty())
 }
 
-/// Keys and values in turn, where each key is a text and stands once.
+/// Keys and values in turn, where each key is a text and occurs once.
 fn pair_up(mut nodes: impl ExactSizeIterator<Item = Value>) -> Option<Map<String, Value>> {
     let mut map = Map::with_capacity(nodes.len() / 2);
     while let Some(key) = nodes.next() {

@@ -75,7 +75,7 @@ fn merge_conflict(text: &str) -> Option<SyntaxError> {
     Some(SyntaxError { span: Some(span), message: "a merge conflict that nobody has resolved".to_owned(), help: None })
 }
 
-/// The column of an expression of a template that is no quoted text, from 1.
+/// The column of an expression of a template that is not a quoted text, from 1.
 fn template_column(line: &str) -> Option<usize> {
     let (before, _) = line.split_once("{{")?;
     let is_open = |quote: char| before.matches(quote).count() % 2 == 1;
@@ -109,7 +109,7 @@ fn explain(written: &str, said: &str) -> (String, Option<String>) {
     if said.contains("budget breached: Depth") {
         return ("it is nested too deeply".to_owned(), None);
     }
-    field(written).map_or_else(|| (said.to_owned(), None), |key| explain_field(key, written, said))
+    read_key(written).map_or_else(|| (said.to_owned(), None), |key| explain_field(key, written, said))
 }
 
 /// What to do with a text that YAML misreads.
@@ -122,7 +122,7 @@ pub(crate) fn quote(key: &str) -> String {
 }
 
 /// The key that a line starts with.
-fn field(line: &str) -> Option<&str> {
+fn read_key(line: &str) -> Option<&str> {
     let (key, value) = line.trim_start().trim_start_matches("- ").split_once(':')?;
     let is_word = !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte));
     (is_word && (value.is_empty() || value.starts_with(' '))).then_some(key)
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_said_whatever_braces_stand_elsewhere() {
+    fn what_is_wrong_is_said_whatever_braces_are_elsewhere() {
         let broken =
             ["a: 1\n  b: 2\n", "a: [1\n", "a: 1\na: 2\n", "a: *none\n", "a: 'x\n", "a: x: y\n", "a:\n\tb: 1\n"];
         let surroundings = [

@@ -1,4 +1,4 @@
-//! Where a place inside a text stands in the file, however the text is written.
+//! Where a place inside a text is in the file, however the text is written.
 
 use serde_saphyr::granit_parser::ScalarStyle;
 
@@ -19,7 +19,7 @@ pub(crate) fn position_in_text(text: &str, start: Position, style: ScalarStyle, 
     let mut due = before.chars().filter(|letter| !letter.is_whitespace()).count();
     while let Some((at, letter)) = letters.next() {
         let letter = match (quote, letter) {
-            (Some('"'), '\\') => unescaped(letters.next()?.1),
+            (Some('"'), '\\') => unescape_letter(letters.next()?.1),
             // A quote twice is one of the text.
             (Some('\''), '\'') if letters.next_if(|(_, next)| *next == '\'').is_some() => '\'',
             (Some(quote), letter) if letter == quote => return Some(start.after(written.get(..at)?)),
@@ -37,6 +37,6 @@ pub(crate) fn position_in_text(text: &str, start: Position, style: ScalarStyle, 
 }
 
 /// The letter behind a backslash: of those that stand for blanks, a blank.
-fn unescaped(letter: char) -> char {
+fn unescape_letter(letter: char) -> char {
     if matches!(letter, 'n' | 't' | 'r') { ' ' } else { letter }
 }

@@ -7,13 +7,13 @@ use serde::de::{self, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Number, Value};
 
-/// A tree on its way in. A `LENIENT` one takes the last value of a key that stands twice.
+/// A tree on its way in. A `LENIENT` one takes the last value of a duplicate key.
 pub(crate) struct Tree<const LENIENT: bool>(pub(crate) Value);
 
 /// No real object nests deeper, and a stack is finite.
 pub(crate) const MAX_DEPTH: usize = 100;
 
-/// What the error of a key that stands twice says of it.
+/// What the error for a duplicate key says.
 pub(crate) const TWICE: &str = "is duplicated in this mapping";
 
 /// Up to here every integer has its float.

@@ -30,10 +30,10 @@ pub(super) struct Changes {
 
 /// What an answer to this look-up rests on.
 pub(super) fn grounds_of(lookup: &Lookup) -> [Ground; 2] {
-    [number(lookup), number(&lookup.kind())]
+    [hash_ground(lookup), hash_ground(&lookup.kind())]
 }
 
-fn number(ground: &impl Hash) -> Ground {
+fn hash_ground(ground: &impl Hash) -> Ground {
     let mut hasher = DefaultHasher::new();
     ground.hash(&mut hasher);
     hasher.finish()
@@ -57,7 +57,7 @@ impl LastLook {
             changes.add(&gone);
         }
         for kind in Kind::all().iter().filter(|kind| self.unseen.get(kind) != unseen.kinds.get(kind)) {
-            changes.grounds.insert(number(&Some(kind)));
+            changes.grounds.insert(hash_ground(&Some(kind)));
         }
         self.unseen.clone_from(&unseen.kinds);
         changes
@@ -66,9 +66,9 @@ impl LastLook {
 
 impl Changes {
     fn add(&mut self, name: &ObjectRef) {
-        self.grounds.insert(number(&Lookup::Object(name.clone())));
+        self.grounds.insert(hash_ground(&Lookup::Object(name.clone())));
         if let Some(kind) = Kind::of(name) {
-            self.grounds.insert(number(&Lookup::All(kind, name.namespace.clone())));
+            self.grounds.insert(hash_ground(&Lookup::All(kind, name.namespace.clone())));
             self.has_policies |= kind.role == KindRole::Policy;
         }
     }

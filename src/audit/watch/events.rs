@@ -1,8 +1,8 @@
-//! An Event on a workload for each finding of high severity that is new: whoever describes the workload, or follows Events, hears
-//! of it. What a report held already is no news, so that a restart says nothing again.
+//! An Event on a workload for each finding of high severity that is new: whoever describes the workload, or follows
+//! Events, hears of it. What a report held already is not new, so that a restart says nothing again.
 //!
-//! The Event comes before the report. Who ends between the two finds the same news after a restart, and writes it by the same name,
-//! of which the API server takes one.
+//! The Event is written before the report. After a restart between the two, the same Event is written under the same
+//! name, and the API server keeps one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -39,9 +39,9 @@ pub(super) type StoredReports = Arc<BTreeMap<Name, StoredReport>>;
 /// Writes Events.
 pub(super) struct EventWriter {
     client: Client,
-    /// The findings of each report that were told.
+    /// The findings of each report that got an Event.
     reported: BTreeMap<Name, BTreeSet<String>>,
-    /// The reports that are stored, of each kind: one that moves to another kind is no news.
+    /// The reports that are stored, of each kind: one that moves to another kind is not new.
     stored: Vec<StoredReports>,
     allowance: Allowance,
 }
@@ -66,21 +66,22 @@ impl EventWriter {
 
     /// Tells what is new in reports that are about to be written.
     pub(super) async fn report(&mut self, reports: &[(&Name, &ReportObject)]) {
-        let mut news = Vec::new();
+        let mut new_findings = Vec::new();
         for (name, report) in reports {
-            news.extend(self.find_news(name, report.high()).into_iter().map(|finding| (*name, finding)));
+            new_findings
+                .extend(self.keep_new_findings(name, report.high()).into_iter().map(|finding| (*name, finding)));
         }
-        let found = news.len();
-        let allowed = news.iter().take_while(|_| self.allowance.take()).count();
-        news.truncate(allowed);
+        let found = new_findings.len();
+        let allowed = new_findings.iter().take_while(|_| self.allowance.take()).count();
+        new_findings.truncate(allowed);
         if allowed < found {
             let left_out = found - allowed;
             tracing::info!(left_out, "too many Events at once: the reports say the rest");
         }
         let written = answer_within(WRITE_TIMEOUT, async {
-            for (name, finding) in news {
+            for (name, finding) in new_findings {
                 let fingerprint = finding.fingerprint.clone();
-                write(Api::namespaced(self.client.clone(), &name.0), event(finding)).await?;
+                write(Api::namespaced(self.client.clone(), &name.0), build_event(finding)).await?;
                 self.reported.entry(name.clone()).or_default().insert(fingerprint);
             }
             Ok(())
@@ -91,8 +92,8 @@ impl EventWriter {
         }
     }
 
-    /// The findings of a report that were neither told nor stored.
-    fn find_news(&mut self, name: &Name, mut findings: Vec<HighFinding>) -> Vec<HighFinding> {
+    /// The findings of a report that have no Event and are not stored.
+    fn keep_new_findings(&mut self, name: &Name, mut findings: Vec<HighFinding>) -> Vec<HighFinding> {
         if let Some(reported) = self.reported.get_mut(name) {
             reported.retain(|reported| findings.iter().any(|finding| finding.fingerprint == *reported));
         }
@@ -107,7 +108,7 @@ impl EventWriter {
     }
 }
 
-fn event(finding: HighFinding) -> Event {
+fn build_event(finding: HighFinding) -> Event {
     let HighFinding { rule, message, owner, owner_uid, fingerprint } = finding;
     let digest = Sha256::digest(format!("{owner_uid} {fingerprint}"));
     let digest: String = digest.iter().take(8).map(|byte| format!("{byte:02x}")).collect();

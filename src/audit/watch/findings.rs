@@ -15,7 +15,7 @@ pub(super) struct ClusterFindings {
     pub(super) reports: BTreeMap<Name, Arc<ReportObject>>,
     /// The kinds of workloads that could not be listed: what was reported of them stays.
     pub(super) unread_kinds: BTreeSet<&'static str>,
-    /// Reports on workloads of which it can't be told now whether they are Redis: likewise.
+    /// Reports on workloads of which it can't be determined now whether they are Redis: likewise.
     pub(super) undecided: BTreeSet<Name>,
     pub(super) workloads: usize,
     pub(super) counts: BTreeMap<FindingKind, usize>,

@@ -42,7 +42,7 @@ impl JudgedCluster {
         let count = objects.len();
         let scene = Scene { candidates, cluster: ManifestSet::of_cluster(objects, count, unseen), policies };
         self.workloads
-            .retain(|name, known| scene.candidates.contains_key(name) && !known.is_stale(&changes, policies.now));
+            .retain(|name, cached| scene.candidates.contains_key(name) && !cached.is_stale(&changes, policies.now));
         let unknown = scene.candidates.keys().filter(|name| !self.workloads.contains_key(*name));
         self.judge(&scene, unknown.cloned().collect());
         // Who watches whom is known once all were read; few are watched by others.
@@ -53,7 +53,7 @@ impl JudgedCluster {
             found.unread_kinds.insert(kind.name);
         }
         if !unread.is_empty() {
-            let undecided = self.workloads.iter().filter(|(_, known)| known.redis.is_none());
+            let undecided = self.workloads.iter().filter(|(_, cached)| cached.redis.is_none());
             found.undecided = undecided.map(|(name, _)| (name.namespace.clone(), report_name(name))).collect();
         }
         found
@@ -72,7 +72,7 @@ impl JudgedCluster {
     }
 
     fn redis(&self) -> impl Iterator<Item = (&ObjectRef, &JudgedRedis)> {
-        self.workloads.iter().filter_map(|(name, known)| Some((name, known.redis.as_ref()?)))
+        self.workloads.iter().filter_map(|(name, cached)| Some((name, cached.redis.as_ref()?)))
     }
 
     fn find_ties(&self, scene: &Scene) -> BTreeMap<ObjectRef, Ties> {

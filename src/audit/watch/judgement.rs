@@ -24,7 +24,7 @@ pub(super) struct Judgement {
     grounds: Box<[Ground]>,
     /// When it has to be judged anew though nothing has changed: an exception ends.
     ends: Option<Timestamp>,
-    /// Nothing where it is no Redis, or where the workload that made it speaks for it.
+    /// Nothing where it is not Redis, or where the workload that made it speaks for it.
     pub(super) redis: Option<JudgedRedis>,
 }
 

@@ -55,7 +55,7 @@ pub(crate) struct ContinuousAudit {
     pub(crate) policies: Policies,
     /// Whether the policies and exceptions of the cluster hold over these.
     pub(crate) follows_cluster: bool,
-    /// Told of each look.
+    /// Notified after each look.
     pub(crate) status: Arc<AuditStatus>,
 }
 
@@ -83,11 +83,11 @@ impl ContinuousAudit {
             active.update(self.cluster_state(&cluster));
             let policies = Policies::clone(&in_force.load()).at(Timestamp::now());
             let began = Instant::now();
-            let mut known = std::mem::take(&mut judged);
-            let look = spawn_blocking(move || (known.look(cluster, &policies), known));
+            let mut cache = std::mem::take(&mut judged);
+            let look = spawn_blocking(move || (cache.look(cluster, &policies), cache));
             // A panic was logged, and the next look may go well: it judges all anew.
-            if let Ok((found, known)) = look.await {
-                judged = known;
+            if let Ok((found, cache)) = look.await {
+                judged = cache;
                 tracing::debug!(workloads = found.workloads, reports = found.reports.len(), "looked");
                 self.status.record_look(&found);
                 findings.send_replace(Some(Arc::new(found)));

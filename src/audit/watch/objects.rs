@@ -83,7 +83,7 @@ impl WatchedObjects {
     /// # Errors
     /// When the API server can't be asked now.
     pub(super) async fn read(&mut self) -> Result<ObservedCluster, ReadError> {
-        // All at once: while one of them is stale, so may be what is told of the others.
+        // All at once: while one of them is stale, so may be what is reported about the others.
         let _ = timeout(SETTLE_TIMEOUT, async {
             for (_, objects) in &mut self.kinds {
                 let _ = objects.wait_for(Observed::is_settled).await;
@@ -96,12 +96,12 @@ impl WatchedObjects {
         let (mut objects, mut unread) = (Vec::new(), Vec::new());
         for (kind, observed) in &mut self.kinds {
             let observed = observed.borrow_and_update();
-            let known = observed.objects.iter().flat_map(|known| known.values());
+            let cached = observed.objects.iter().flat_map(|cached| cached.values());
             match &observed.trouble {
-                None => objects.extend(known.cloned()),
+                None => objects.extend(cached.cloned()),
                 Some(_) if observed.is_forbidden() => unread.push((*kind, ReadError::Forbidden)),
                 // Policies that can't be followed now stay in force, as at admission.
-                Some(_) if kind.role == KindRole::Policy => objects.extend(known.cloned()),
+                Some(_) if kind.role == KindRole::Policy => objects.extend(cached.cloned()),
                 Some(trouble) => unread.push((*kind, ReadError::Unreachable(trouble.clone()))),
             }
         }

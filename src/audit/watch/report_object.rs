@@ -68,7 +68,8 @@ impl ReportObject {
     pub(super) fn new(owner: &ObjectRef, owner_uid: &str, report: &ObjectReport) -> Self {
         let content = serde_json::to_string(report).unwrap_or_default();
         let left_out = report.left_out();
-        let digest = digest(&[&owner.name, owner_uid, &mark(left_out).unwrap_or_default(), MANAGED_BY.1, &content]);
+        let digest =
+            digest(&[&owner.name, owner_uid, &format_left_out(left_out).unwrap_or_default(), MANAGED_BY.1, &content]);
         Self { owner: owner.clone(), owner_uid: owner_uid.to_owned(), left_out, content, digest }
     }
 
@@ -103,7 +104,7 @@ impl ReportObject {
                 "apiVersion": owner.api_version, "kind": owner.kind, "name": owner.name, "uid": self.owner_uid,
             }],
         });
-        if let Some(mark) = mark(self.left_out) {
+        if let Some(mark) = format_left_out(self.left_out) {
             object["metadata"]["annotations"] = json!({LEFT_OUT: mark});
         }
         object
@@ -130,7 +131,7 @@ impl StoredReport {
     }
 }
 
-fn mark(left_out: usize) -> Option<String> {
+fn format_left_out(left_out: usize) -> Option<String> {
     (left_out > 0).then(|| left_out.to_string())
 }
 

@@ -55,7 +55,7 @@ struct WrittenReport {
     digest: Digest,
     version: Option<String>,
     time: Instant,
-    /// Whether the watch has told of it: until then what it knows is older.
+    /// Whether the watch has delivered it: until then the watch's copy is older.
     is_seen: bool,
 }
 
@@ -159,8 +159,8 @@ impl ReportKind {
         let stored = self.stored.borrow_and_update().objects.clone().unwrap_or_default();
         self.written.retain(|name, _| reports.contains_key(name));
         for (name, written) in &mut self.written {
-            let seen = stored.get(name).map(|stored| number(stored.version.as_ref()));
-            written.is_seen |= seen.is_some_and(|seen| seen >= number(written.version.as_ref()));
+            let seen = stored.get(name).map(|stored| parse_version(stored.version.as_ref()));
+            written.is_seen |= seen.is_some_and(|seen| seen >= parse_version(written.version.as_ref()));
         }
         let changes = self.changes(&stored, reports, findings);
         let written: Vec<_> = changes.iter().filter_map(Change::report).collect();
@@ -178,7 +178,7 @@ impl ReportKind {
         self.make_all(&changes).await && !is_contested
     }
 
-    /// What is to be done so that these reports are stored, and no others of ours.
+    /// The changes that store these reports and delete our other ones.
     fn changes<'a>(
         &self,
         stored: &BTreeMap<Name, StoredReport>,
@@ -200,7 +200,8 @@ impl ReportKind {
     async fn make_all(&mut self, changes: &[Change<'_>]) -> bool {
         let (mut applied, mut deleted, mut failed) = (0, 0, 0);
         for changes in changes.chunks(AT_ONCE) {
-            let writes: Vec<_> = changes.iter().map(|change| make(&self.client, &self.resource, change)).collect();
+            let writes: Vec<_> =
+                changes.iter().map(|change| apply_change(&self.client, &self.resource, change)).collect();
             for (result, change) in join_all(writes).await.into_iter().zip(changes) {
                 match (result, change) {
                     (Err(error), _) => {
@@ -223,7 +224,8 @@ impl ReportKind {
     /// Whether a report that we wrote just so was written otherwise since.
     fn is_contested(&self, stored: Option<&StoredReport>, name: &Name, report: &ReportObject) -> bool {
         let Some((stored, written)) = stored.zip(self.written.get(name)) else { return false };
-        written.digest == report.digest && number(stored.version.as_ref()) > number(written.version.as_ref())
+        written.digest == report.digest
+            && parse_version(stored.version.as_ref()) > parse_version(written.version.as_ref())
     }
 
     fn is_stored(&self, stored: Option<&StoredReport>, name: &Name, report: &ReportObject) -> bool {
@@ -235,7 +237,7 @@ impl ReportKind {
     }
 }
 
-fn number(version: Option<&String>) -> Option<u64> {
+fn parse_version(version: Option<&String>) -> Option<u64> {
     version?.parse().ok()
 }
 
@@ -249,7 +251,11 @@ struct WriteError {
 }
 
 /// Makes one change; gives the version that is stored now.
-async fn make(client: &Client, resource: &ApiResource, change: &Change<'_>) -> Result<Option<String>, WriteError> {
+async fn apply_change(
+    client: &Client,
+    resource: &ApiResource,
+    change: &Change<'_>,
+) -> Result<Option<String>, WriteError> {
     let (Change::Apply((namespace, name), _) | Change::Delete((namespace, name))) = change;
     let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, resource);
     let work = async {

@@ -1,4 +1,4 @@
-//! What the continuous audit tells of itself: whether it has looked, and how much it found, as OpenMetrics text.
+//! What the continuous audit reports about itself: whether it has looked, and how much it found, as OpenMetrics text.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -29,7 +29,7 @@ struct Look {
     findings: BTreeMap<FindingKind, usize>,
 }
 
-/// Held by the replica that works; nothing that it found is told any more once it does not.
+/// Held by the replica that works; nothing that it found is reported any more once it does not.
 pub(super) struct Working<'a>(&'a AuditStatus);
 
 impl Drop for Working<'_> {

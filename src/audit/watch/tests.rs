@@ -25,7 +25,7 @@ const RELEASES: [&str; 4] = [
     include_str!("../../../tests/fixtures/cases/topology/sentinel-in-own-deployment.yaml"),
 ];
 
-/// What stands around them, and what people decided.
+/// What is around them, and what people decided.
 const AROUND: &str = "
 {apiVersion: v1, kind: Namespace, metadata: {name: shop, labels: {tier: gold}}}
 ---
@@ -139,7 +139,7 @@ impl World {
     }
 }
 
-/// The same object, of which something else is told.
+/// The same object, changed so that its report differs.
 fn change(mut object: Value) -> Value {
     match object["kind"].as_str().unwrap() {
         "ConfigMap" => {
@@ -189,7 +189,7 @@ fn only_what_a_change_concerns_is_judged_again() {
     let mut world = World::new();
     let mut judged = JudgedCluster::default();
     let mut before = world.look(&mut judged);
-    let mut news = |kind: &str, name: &str, presence: Presence| {
+    let mut changed_reports = |kind: &str, name: &str, presence: Presence| {
         *world.find(kind, name) = presence;
         let found = world.look(&mut judged);
         let is_new =
@@ -199,11 +199,14 @@ fn only_what_a_change_concerns_is_judged_again() {
         before = found;
         names
     };
-    assert_eq!(news("Deployment", "sessions", Presence::First), [""; 0], "nothing has changed");
-    assert_eq!(news("ConfigMap", "sessions", Presence::Changed), ["deployment-sessions"]);
+    assert_eq!(changed_reports("Deployment", "sessions", Presence::First), [""; 0], "nothing has changed");
+    assert_eq!(changed_reports("ConfigMap", "sessions", Presence::Changed), ["deployment-sessions"]);
     // The Sentinels watch another one now.
-    assert_eq!(news("ConfigMap", "watchers", Presence::Changed), ["statefulset-prices-master", "statefulset-watchers"]);
-    assert!(news("RedisPolicy", "gold", Presence::Gone).len() > 4);
+    assert_eq!(
+        changed_reports("ConfigMap", "watchers", Presence::Changed),
+        ["statefulset-prices-master", "statefulset-watchers"]
+    );
+    assert!(changed_reports("RedisPolicy", "gold", Presence::Gone).len() > 4);
 }
 
 /// Where there is no object, only that none could be seen is a change.
@@ -252,8 +255,8 @@ fn an_exception_ends_at_all_doors_at_once() {
             old: None,
             user: "jane".to_owned(),
         };
-        let is_told = counts(&decide(&policies, Hook::Validate, &request, &set).judged);
-        assert_eq!([is_reported, is_audited, is_told], [day > 4; 3], "on day {day}");
+        let is_at_admission = counts(&decide(&policies, Hook::Validate, &request, &set).judged);
+        assert_eq!([is_reported, is_audited, is_at_admission], [day > 4; 3], "on day {day}");
     }
 }
 

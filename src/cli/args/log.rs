@@ -54,12 +54,12 @@ impl LogArgs {
             LogFormat::Text => registry.with(log).init(),
             LogFormat::Json => registry.with(log.json()).init(),
         }
-        std::panic::set_hook(Box::new(panicked));
+        std::panic::set_hook(Box::new(log_panic));
     }
 }
 
 /// A panic's message may quote what was being read: the place is enough.
-fn panicked(info: &PanicHookInfo<'_>) {
+fn log_panic(info: &PanicHookInfo<'_>) {
     let at = info.location().map_or_else(String::new, ToString::to_string);
     tracing::error!(at, "internal error");
 }

@@ -42,7 +42,7 @@ impl OutputArgs {
     pub(crate) fn resolve(&self) -> Result<Outputs, Failure> {
         let printed: Vec<&Output> = self.output.iter().filter(|output| output.file.is_none()).collect();
         if let [_, second, ..] = printed.as_slice() {
-            let name = name(second.format);
+            let name = name_format(second.format);
             let what = format!("only one format can be printed; write the other to a file: `-o {name}=FILE`");
             return Err(Failure::Usage(what));
         }
@@ -128,11 +128,11 @@ fn invalid_value(command: &Command, argument: Option<&Arg>, value: &str) -> Erro
         error.insert(ContextKind::InvalidArg, ContextValue::String(argument.to_string()));
     }
     error.insert(ContextKind::InvalidValue, ContextValue::String(value.to_owned()));
-    let names = FindingsFormat::value_variants().iter().map(|format| name(*format)).collect();
+    let names = FindingsFormat::value_variants().iter().map(|format| name_format(*format)).collect();
     error.insert(ContextKind::ValidValue, ContextValue::Strings(names));
     error
 }
 
-fn name(format: FindingsFormat) -> String {
+fn name_format(format: FindingsFormat) -> String {
     format.to_possible_value().map_or(String::new(), |value| value.get_name().to_owned())
 }

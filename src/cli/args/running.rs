@@ -46,14 +46,14 @@ pub(crate) struct RunningArgs {
 /// An address, and whose server is there.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ServerAddress {
-    /// `KIND/NAMESPACE/NAME`, `NAMESPACE/NAME` or a name alone; nothing for a server that stands alone.
+    /// `KIND/NAMESPACE/NAME`, `NAMESPACE/NAME` or a name alone; nothing for a standalone server.
     workload: Option<String>,
     address: String,
 }
 
 impl RunningArgs {
     /// Whether nothing is asked but servers that belong to no workload: then no cluster has to be read.
-    pub(crate) fn stand_alone(&self) -> bool {
+    pub(crate) fn are_standalone(&self) -> bool {
         let mut addresses = self.live_address.iter();
         !self.live && !self.live_address.is_empty() && addresses.all(|address| !address.contains('='))
     }

@@ -1,4 +1,4 @@
-//! Texts that a command is told to read: policies and what is expected of them.
+//! The text files given to a command: policies and their expected results.
 
 use std::io;
 use std::path::Path;

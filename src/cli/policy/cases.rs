@@ -1,7 +1,7 @@
 //! The cases of `policy test`: manifests, what is expected of each Redis workload in them, and what admission would do.
 //!
 //! `cases/NAME/expect.yaml` lists the workloads; every other file there is a manifest; `before.yaml`, where it is there,
-//! holds the objects as they are stored already, and what stands in it too is sent as an update. `.yml` will do as well.
+//! holds the objects as they are stored already, and what is in it too is sent as an update. `.yml` will do as well.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
@@ -24,7 +24,7 @@ use crate::report::CaseResult;
 use crate::workload::Workload;
 use crate::yaml::{Diagnostic, Path as YamlPath};
 
-/// The files of a case that are no manifests, without their ending.
+/// The files of a case that are not manifests, without their ending.
 const EXPECT: &str = "expect";
 const BEFORE: &str = "before";
 const WHOLE_CASE: &str = "a folder with `expect.yaml` and manifests";
@@ -183,7 +183,7 @@ fn read_objects(paths: &[PathBuf]) -> Result<Vec<Arc<Value>>, Failure> {
     }
 }
 
-/// A cluster that holds the objects of the case and nothing else. No Pods run in it: what stands in `before.yaml` is
+/// A cluster that holds the objects of the case and nothing else. No Pods run in it: what is in `before.yaml` is
 /// updated.
 impl Inventory for Case {
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {

@@ -43,7 +43,7 @@ enum Command {
 }
 
 impl ReportCommand {
-    /// Shows the newest report; it ends well whatever was found, since that was told when it was found.
+    /// Shows the newest report. It succeeds whatever the findings are: they were reported when they were found.
     pub(crate) fn run(self) -> Result<ExitCode, Failure> {
         if let Some(Command::Diff(diff)) = self.command {
             return diff.run();

@@ -29,10 +29,10 @@ pub(crate) async fn try_release(trial: &mut Trial, policies: Policies, by: &str)
     }
 
     trial.add(TrialEvent::Stage(TrialStage::Production));
-    let mut cluster = Cluster::start(production()?, BTreeMap::new()).await?;
+    let mut cluster = Cluster::start(load_production_policies()?, BTreeMap::new()).await?;
     let second = apply_all(&mut cluster, &mut tally, &release).await?;
     for applied in &second {
-        trial.object(verdict::describe_news(FILE, applied, &first));
+        trial.object(verdict::describe_without_repeats(FILE, applied, &first));
     }
 
     try_fixed_release(trial, &mut tally, &release, &first).await?;
@@ -54,12 +54,12 @@ async fn try_fixed_release(
             trial.object(describe_edit(&ObjectRef::of(after), change));
         }
     }
-    let mut cluster = Cluster::start(production()?, BTreeMap::new()).await?;
+    let mut cluster = Cluster::start(load_production_policies()?, BTreeMap::new()).await?;
     for stage in [TrialStage::Applied, TrialStage::AppliedAgain] {
         trial.add(TrialEvent::Stage(stage));
         let applied = apply_all(&mut cluster, tally, &fixed).await?;
         for applied in &applied {
-            trial.object(verdict::describe_news(FILE, applied, earlier));
+            trial.object(verdict::describe_without_repeats(FILE, applied, earlier));
         }
     }
     Ok(())
@@ -78,7 +78,7 @@ fn describe_edit(object: &ObjectRef, change: ObjectChange) -> TriedObject {
     }
 }
 
-fn production() -> Result<Policies, SandboxError> {
+fn load_production_policies() -> Result<Policies, SandboxError> {
     Policies::profile("production").map_err(|_| SandboxError::NotLoaded("the profile production"))
 }
 

@@ -1,5 +1,5 @@
 //! `plimsoll try`: the main job with nothing installed. It starts the real webhook on loopback, asks it as an API server
-//! would about a release of ours or the user's manifests, and shows each verdict.
+//! would about the demo release or the user's manifests, and shows each verdict.
 
 mod demo;
 mod manifests;

@@ -23,8 +23,8 @@ pub(crate) fn describe(file: &str, applied: &AppliedObject) -> TriedObject {
     object
 }
 
-/// An object whose warnings and changes are left out where an earlier stage told them.
-pub(crate) fn describe_news(file: &str, applied: &AppliedObject, earlier: &[AppliedObject]) -> TriedObject {
+/// An object whose warnings and changes are left out where an earlier stage showed them.
+pub(crate) fn describe_without_repeats(file: &str, applied: &AppliedObject, earlier: &[AppliedObject]) -> TriedObject {
     let mut object = describe_result(applied);
     let before = earlier.iter().find(|other| other.object == applied.object);
     let known = before.map_or(&[][..], |before| &before.warnings);
@@ -41,8 +41,8 @@ pub(crate) fn describe_news(file: &str, applied: &AppliedObject, earlier: &[Appl
         // Nothing more is to say.
     } else if stored_as(applied) == StoredAs::Unchanged {
         object.remark = Some(Remark::ChangesStored);
-    } else if before.is_some_and(|before| changes(before) == changes(applied)) {
-        object.remark = remark_repeated(known_warnings, changes(applied).len());
+    } else if before.is_some_and(|before| collect_changes(before) == collect_changes(applied)) {
+        object.remark = remark_repeated(known_warnings, collect_changes(applied).len());
     } else {
         object.remark = remark_repeated(known_warnings, 0);
         object.change = ObjectChange::between(&applied.received, &applied.patched);
@@ -101,11 +101,11 @@ fn what_is_wrong(warning: &str) -> Option<&str> {
     warning.split("; ").next()
 }
 
-/// How much of what an earlier stage told would be told again.
+/// How much of an earlier stage's output would be repeated.
 fn remark_repeated(warnings: usize, changes: usize) -> Option<Remark> {
     (warnings + changes > 0).then_some(Remark::Repeated { warnings, changes })
 }
 
-fn changes(applied: &AppliedObject) -> Vec<json_patch::PatchOperation> {
+fn collect_changes(applied: &AppliedObject) -> Vec<json_patch::PatchOperation> {
     patch::diff(&applied.received, &applied.patched)
 }

@@ -22,7 +22,7 @@ use crate::kubernetes::{self, Kind, Lookup, LookupFuture, Lookups, ObjectRef, Se
 
 /// Items per page of a list: what the API server's own clients ask for.
 const PAGE: usize = 500;
-/// Pods of a workload that are asked for: whether any stays can be told from so many.
+/// How many Pods of a workload are requested: enough to see whether any stays.
 const PODS: usize = 100;
 /// Pages of one list, begun anew where one was too large. A namespace with more is not judged by its neighbours.
 const PAGES: usize = 40;
@@ -99,7 +99,7 @@ impl ClusterLookups {
         let mut reading = self.answers.begin(&name.namespace).await;
         let text = reading.read(requests.get(&name.name, &GetParams::default()), accept).await;
         match text.and_then(|text| parse_object(&text)) {
-            Ok(object) => Seen::Found(vec![Arc::new(named(object, &name.api_version, &name.kind))]),
+            Ok(object) => Seen::Found(vec![Arc::new(set_version_and_kind(object, &name.api_version, &name.kind))]),
             Err(AnswerError::NotFound) => Seen::Absent,
             Err(AnswerError::TooLarge) => Seen::Unknown(format!("a look at {name}, which is too large")),
             Err(AnswerError::Other(needs)) => Seen::Unknown(format!("a look at {name}: {needs}")),
@@ -252,7 +252,7 @@ impl Drop for Waiter<'_> {
 }
 
 /// Metadata alone carries the version and kind of metadata.
-fn named(mut object: Value, version: &str, kind: &str) -> Value {
+fn set_version_and_kind(mut object: Value, version: &str, kind: &str) -> Value {
     if let Some(fields) = object.as_object_mut() {
         fields.insert("apiVersion".to_owned(), version.into());
         fields.insert("kind".to_owned(), kind.into());

@@ -17,7 +17,7 @@ pub(crate) fn capacity_lookups(
     workload: &Workload,
     seen: &dyn Inventory,
 ) -> Vec<Lookup> {
-    // What a validation finds raised already is no news. A request that replaces the object comes without its mark.
+    // An amount that validation finds already raised is not new. A request that replaces the object has no mark.
     let may_return =
         hook == Hook::Mutate && request.old.iter().chain([&request.object]).any(|object| owns_amounts(object));
     if !may_return && !may_be_raised(workload) {
@@ -52,7 +52,7 @@ fn may_be_raised(workload: &Workload) -> bool {
     })
 }
 
-/// Whether a request or a limit is ours.
+/// Whether a request or a limit is owned.
 fn owns_amounts(object: &Value) -> bool {
     still_owned(object).entries.keys().any(|key| key.path.starts_with("resources."))
 }

@@ -1,5 +1,5 @@
-//! Whether a namespace holds the memory that a fix adds to the Pods of a workload. A Pod that the API server refuses is a
-//! replica that never comes back, so such a fix is withheld, and the user is told the numbers.
+//! Checks that a namespace has room for the memory that a fix adds to a workload's Pods. A Pod that the API server
+//! refuses is a lost replica, so such a fix is withheld and the user sees the numbers.
 
 pub(super) mod lookups;
 mod namespace;
@@ -16,7 +16,7 @@ use crate::policy::{Action, Policies, Policy};
 use crate::rules::{Edit, Finding, Fix};
 use crate::workload::Workload;
 
-/// Where the memory of a container stands in its fields.
+/// The paths of a container's memory fields.
 const MEMORY: [&str; 2] = ["/resources/requests/memory", "/resources/limits/memory"];
 
 /// Asks a namespace whether it holds the fixes of a policy.
@@ -29,18 +29,15 @@ pub(crate) struct Capacity<'a> {
 }
 
 impl Capacity<'_> {
-    /// Withholds fixes of `object` that its namespace does not hold. Those that are not applied anyway are told of too, where
-    /// it is known: whoever makes them by hand would lose a Pod as well.
+    /// Withholds the fixes of `object` that do not fit its namespace. Fixes that would not be applied are flagged too,
+    /// if the capacity is known: applying them by hand would also lose a Pod.
     pub(crate) fn withhold(&self, findings: &mut [Finding], object: &Value, workload: &Workload) {
-        let is_asked = |finding: &Finding| {
-            raises_memory(finding) && self.policy.action(&finding.rule, finding.severity).0 == Action::Mutate
-        };
-        if !findings.iter().any(is_asked) {
+        if !findings.iter().any(|finding| self.wants_more_memory(finding)) {
             return;
         }
         let Some(namespace) = Namespace::read(&ObjectRef::of(object), self.stored, self.inventory) else { return };
         let mut held = object.clone();
-        for finding in findings.iter_mut().filter(|finding| is_asked(finding)) {
+        for finding in findings.iter_mut().filter(|finding| self.wants_more_memory(finding)) {
             let is_applied = may_apply_fix(self.policies, self.policy, finding);
             let mut fixed = held.clone();
             let is_left = !is_applied && namespace.unseen.is_some();
@@ -55,8 +52,13 @@ impl Capacity<'_> {
         }
     }
 
-    /// Gives the requests that the user wrote back, where the namespace no longer holds ours. Where that can't be seen, what
-    /// runs stays.
+    /// Whether the policy asks for the fix of this finding, and the fix raises memory.
+    fn wants_more_memory(&self, finding: &Finding) -> bool {
+        raises_memory(finding) && self.policy.action(&finding.rule, finding.severity).0 == Action::Mutate
+    }
+
+    /// Restores the user's requests if the raised ones no longer fit the namespace. If that is unknown, nothing
+    /// changes.
     pub(crate) fn return_requests(&self, rollout: &mut Rollout) {
         let Some(namespace) = Namespace::read(&ObjectRef::of(&rollout.object), self.stored, self.inventory) else {
             return;

@@ -72,15 +72,12 @@ impl<'a> Namespace<'a> {
         }
         if let Some(needs) = &self.unseen {
             let running = self.stored.map(|stored| Pods::read(stored, self.inventory));
-            let is_more = |than: &Pods| {
-                [Counted::Requests, Counted::Limits].iter().any(|counted| pods.memory(*counted) > than.memory(*counted))
-            };
-            let is_news = is_more(&before) && running.is_none_or(|running| is_more(&running));
-            return is_news.then(|| format!("whether a ResourceQuota holds it can't be seen: it needs {needs}"));
+            let grows = takes_more_memory(&pods, &before) && running.is_none_or(|old| takes_more_memory(&pods, &old));
+            return grows.then(|| format!("whether a ResourceQuota holds it can't be seen: it needs {needs}"));
         }
         for quota in &self.quotas {
             for bound in &quota.bounds {
-                if counted(&pods, quota, bound) > counted(&before, quota, bound)
+                if count_memory(&pods, quota, bound) > count_memory(&before, quota, bound)
                     && let Some(why) = self.excess(after, quota, bound)
                 {
                     let (name, hard, resource) = (&quota.name, Quantity::of_bytes(bound.hard), bound.resource);
@@ -102,7 +99,8 @@ impl<'a> Namespace<'a> {
         let number = scheduled.map_or(pods.number, |running| running.number);
         let surge = count_surge(object, number);
         let at_once = number.saturating_add(surge);
-        let each = running.map_or(0, |running| counted(&running, quota, bound)).max(counted(&pods, quota, bound));
+        let each =
+            running.map_or(0, |running| count_memory(&running, quota, bound)).max(count_memory(&pods, quota, bound));
         let key = (quota.name.clone(), bound.resource);
         let others = *self.taken.borrow_mut().entry(key).or_insert_with(|| self.taken_by_others(quota, bound));
         if at_once.saturating_mul(each).saturating_add(others) <= bound.hard {
@@ -131,7 +129,7 @@ impl<'a> Namespace<'a> {
             let pods = Pods::read(other, self.inventory);
             let made = if bound.used.is_some() { count_updated(other) } else { 0 };
             let waiting = pods.number.saturating_sub(made);
-            taken = taken.saturating_add(counted(&pods, quota, bound).saturating_mul(waiting));
+            taken = taken.saturating_add(count_memory(&pods, quota, bound).saturating_mul(waiting));
         }
         taken
     }
@@ -154,7 +152,12 @@ pub(super) fn read_quotas(seen: Seen<&[Arc<Value>]>) -> Vec<ResourceQuota> {
     seen.found().unwrap_or_default().iter().filter_map(|quota| ResourceQuota::read(quota)).collect()
 }
 
+/// Whether `pods` have a higher memory request or limit than `other`.
+fn takes_more_memory(pods: &Pods, other: &Pods) -> bool {
+    [Counted::Requests, Counted::Limits].iter().any(|counted| pods.memory(*counted) > other.memory(*counted))
+}
+
 /// What a quota may count of one Pod, in bytes.
-fn counted(pods: &Pods, quota: &ResourceQuota, bound: &Bound) -> u64 {
+fn count_memory(pods: &Pods, quota: &ResourceQuota, bound: &Bound) -> u64 {
     if quota.may_count(pods) { pods.memory(bound.counted) } else { 0 }
 }

@@ -1,4 +1,4 @@
-//! A directive that the policy does not put into the workload itself: then a human writes it, and is told where.
+//! A directive that the policy does not put into the workload: the message says where to write it by hand.
 
 use super::fixes::is_delivered_here;
 use crate::policy::Policy;

@@ -1,4 +1,4 @@
-//! The annotation by which one workload is brought under the line, whatever its policy says of existing ones.
+//! The annotation that opts one workload in, whatever its policy says about existing ones.
 
 use serde_json::Value;
 

@@ -1,4 +1,4 @@
-//! What both hooks do when a workload is created, told to who only wants to know.
+//! Simulates what both hooks do when a workload is created.
 
 use std::sync::Arc;
 
@@ -45,7 +45,7 @@ impl Creation {
             model = read_patched(workload, object, &request.object, surroundings).map_or(model, Arc::new);
         }
         let mut review = Review::with_model(Hook::Validate, &request, surroundings, model);
-        // What is denied when it is created is told of what runs too.
+        // A finding that is denied at creation is also reported for a running workload.
         review.lifecycle = Lifecycle::Creating;
         review.past = Past::nothing();
         let validated = validate(policies, &review);
@@ -54,8 +54,8 @@ impl Creation {
 
     /// What becomes of a finding on the workload as it is written.
     pub(crate) fn action_for(&self, policy: &Policy, finding: &Finding) -> Action {
-        let told = action_in(&self.mutated.judged, finding).filter(|action| *action != Action::Mutate);
-        if let Some(action) = action_in(&self.validated.judged, finding).max(told) {
+        let reported = action_in(&self.mutated.judged, finding).filter(|action| *action != Action::Mutate);
+        if let Some(action) = action_in(&self.validated.judged, finding).max(reported) {
             return action;
         }
         let action =

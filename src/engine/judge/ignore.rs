@@ -16,7 +16,7 @@ const ALL: &str = "*";
 /// Marks the findings that the annotation of `object` suppresses, and adds one for each of its words that suppresses none.
 pub fn suppress(judged: &mut Vec<Judged>, workload: &Workload, object: &Value) {
     let mut unused = Vec::new();
-    for word in words(object).filter(|word| is_known(word)) {
+    for word in read_ignored_ids(object).filter(|word| is_known(word)) {
         let mut is_used = false;
         for judged in judged.iter_mut().filter(|judged| word == ALL || judged.finding.rule == *word) {
             judged.suppressed_by = Some(format!("annotation {IGNORE}"));
@@ -37,16 +37,16 @@ fn unused_word(word: &str, workload: &Workload) -> Finding {
     Finding::new(identity, Severity::Info, workload.place(at), message)
 }
 
-/// The words of the annotation that are no rule's id: a typo would suppress nothing, silently.
+/// The words of the annotation that are not rule ids: a typo would silently suppress nothing.
 pub fn unknown_words(object: &Value) -> impl Iterator<Item = &str> {
-    words(object).filter(|word| !is_known(word))
+    read_ignored_ids(object).filter(|word| !is_known(word))
 }
 
 fn is_known(word: &str) -> bool {
     word == ALL || word == UNKNOWN_FACT || word.starts_with("custom/") || rules::entry(word).is_some()
 }
 
-fn words(object: &Value) -> impl Iterator<Item = &str> {
+fn read_ignored_ids(object: &Value) -> impl Iterator<Item = &str> {
     let text = object.pointer("/metadata/annotations").and_then(|annotations| annotations.get(IGNORE)?.as_str());
     text.unwrap_or_default().split(',').map(str::trim).filter(|word| !word.is_empty())
 }

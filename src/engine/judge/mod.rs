@@ -32,7 +32,7 @@ pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory
     let workload = &*as_its_maker_leaves_it(workload, object);
     let is_stored = object.pointer("/metadata/uid").is_some() || !workload.live.is_empty();
     let door = if is_stored { Door::Cluster } else { Door::Files };
-    // A manifest may lie beside the claims that its workload left behind.
+    // The manifests may include claims that the workload left behind.
     let data = if is_stored { None } else { describe_old_claims((&workload.object, object), inventory, None) };
     let may_hold_data = is_stored || data.is_some();
     let lifecycle = if may_hold_data { Lifecycle::MayHoldData } else { Lifecycle::Creating };
@@ -47,8 +47,8 @@ pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory
     }
     let capacity = Capacity { policies, policy, inventory, stored: is_stored.then_some(object) };
     capacity.withhold(&mut findings, object, workload);
-    let known = ModelCache::default();
-    let surroundings = Surroundings::new(inventory, &known);
+    let cache = ModelCache::default();
+    let surroundings = Surroundings::new(inventory, &cache);
     let creation = Creation::simulate(policies, (workload, object), surroundings, lifecycle);
     let mut judged = Vec::with_capacity(findings.len());
     for mut finding in findings {
@@ -64,7 +64,7 @@ pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory
         if maker_kind(object).is_some() {
             finding.fix = finding.fix.map(|fix| Fix::display(&fix.description));
         }
-        let patches = patches(&finding, workload, object, inventory);
+        let patches = build_patches(&finding, workload, object, inventory);
         let suppressed_by = policies.excepted(policy, &finding).map(Exception::title);
         judged.push(Judged { patches, unapplied, ..Judged::new(finding, action, suppressed_by) });
     }
@@ -72,7 +72,12 @@ pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory
 }
 
 /// The fix of a finding as one patch for each object that it touches.
-fn patches(finding: &Finding, workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<ObjectPatch> {
+fn build_patches(
+    finding: &Finding,
+    workload: &Workload,
+    object: &Value,
+    inventory: &dyn Inventory,
+) -> Vec<ObjectPatch> {
     let Some(fix) = finding.fix.as_ref().filter(|fix| fix.applicability != Applicability::Display) else {
         return Vec::new();
     };

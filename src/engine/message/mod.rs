@@ -16,10 +16,10 @@ const WARNINGS_LENGTH: usize = 4096;
 pub(crate) fn denial_line(finding: &Finding, target: &ObjectRef) -> String {
     // A custom rule has no page: its message is all that its author says.
     let more = if finding.rule.is_custom() { String::new() } else { format!(" (plimsoll explain {})", finding.rule) };
-    printable(&format!("{}{more}", warning(finding, target)))
+    printable(&format!("{}{more}", format_warning(finding, target)))
 }
 
-/// A finding as it is told.
+/// A finding as it is reported.
 pub enum ReportedFinding<'f> {
     /// Facts that wait for the same thing to be seen.
     Unseen(String),
@@ -27,11 +27,11 @@ pub enum ReportedFinding<'f> {
     Finding(&'f Finding),
 }
 
-/// Findings as they are told, in their order: facts that wait for the same thing to be seen make one.
+/// Groups findings for reporting, in order: facts that wait for the same input are merged.
 #[must_use]
 pub fn group_findings<'f>(findings: &[&'f Finding]) -> Vec<ReportedFinding<'f>> {
     let mut needed: Vec<&Needs> = Vec::new();
-    let mut told = Vec::new();
+    let mut reported = Vec::new();
     for finding in findings {
         match finding.needs.as_ref().filter(|_| finding.fact.is_some()) {
             Some(needs) if needed.contains(&needs) => {}
@@ -39,22 +39,23 @@ pub fn group_findings<'f>(findings: &[&'f Finding]) -> Vec<ReportedFinding<'f>> 
                 needed.push(needs);
                 let same = findings.iter().filter(|other| other.needs.as_ref() == Some(needs));
                 let facts: Vec<FactName> = same.filter_map(|other| other.fact).collect();
-                told.push(ReportedFinding::Unseen(describe_unseen(&facts, needs)));
+                reported.push(ReportedFinding::Unseen(describe_unseen(&facts, needs)));
             }
-            None => told.push(ReportedFinding::Finding(finding)),
+            None => reported.push(ReportedFinding::Finding(finding)),
         }
     }
-    told
+    reported
 }
 
 /// Warnings of findings that are left as they are.
 pub(crate) fn warnings(findings: &[&Finding], target: &ObjectRef) -> Vec<String> {
-    let told = group_findings(findings).into_iter();
-    told.map(|told| match told {
-        ReportedFinding::Unseen(text) => format!("{UNKNOWN_FACT}: {text}"),
-        ReportedFinding::Finding(finding) => warning(finding, target),
-    })
-    .collect()
+    let reported = group_findings(findings).into_iter();
+    reported
+        .map(|reported| match reported {
+            ReportedFinding::Unseen(text) => format!("{UNKNOWN_FACT}: {text}"),
+            ReportedFinding::Finding(finding) => format_warning(finding, target),
+        })
+        .collect()
 }
 
 /// What is said of facts that wait for the same thing to be seen.
@@ -64,9 +65,15 @@ pub(crate) fn describe_unseen(facts: &[FactName], needs: &Needs) -> String {
 }
 
 /// A warning of a finding that is left as it is.
-fn warning(finding: &Finding, target: &ObjectRef) -> String {
+fn format_warning(finding: &Finding, target: &ObjectRef) -> String {
     let fix = finding.fix.as_ref().map_or(String::new(), describe_fix);
-    format!("{}: {}{}{}{fix}", finding.rule, whose(finding, target), line(finding, target), finding.message)
+    format!(
+        "{}: {}{}{}{fix}",
+        finding.rule,
+        describe_workload(finding, target),
+        describe_line(finding, target),
+        finding.message
+    )
 }
 
 /// What would fix it, and why that is not done.
@@ -80,7 +87,7 @@ fn describe_fix(fix: &Fix) -> String {
 }
 
 /// The workload of a finding, where the user is writing something else (a ConfigMap, a Service, a claim).
-fn whose(finding: &Finding, target: &ObjectRef) -> String {
+fn describe_workload(finding: &Finding, target: &ObjectRef) -> String {
     let (workload, kind) = (&finding.workload, &finding.workload.kind);
     if (kind, &workload.name) == (&target.kind, &target.name) {
         return String::new();
@@ -88,9 +95,8 @@ fn whose(finding: &Finding, target: &ObjectRef) -> String {
     format!("{kind} {}: ", workload.name)
 }
 
-/// The line of a configuration file that a finding speaks of. Keys are told only of the object under review: they are
-/// free text.
-fn line(finding: &Finding, target: &ObjectRef) -> String {
+/// The configuration line of a finding. Keys are free text, so only those of the object under review are shown.
+fn describe_line(finding: &Finding, target: &ObjectRef) -> String {
     let place = &finding.at;
     let Some(line) = place.line else { return String::new() };
     let column = place.column.map_or(String::new(), |column| format!(", column {column}"));
@@ -113,7 +119,7 @@ pub(crate) fn fit(warnings: Vec<String>) -> Vec<String> {
     let mut fitting: Vec<String> = Vec::new();
     let mut sum = 0;
     for warning in warnings {
-        let warning = cut(&printable(&warning));
+        let warning = truncate_text(&printable(&warning));
         if sum + warning.len() > WARNINGS_LENGTH {
             break;
         }
@@ -126,7 +132,7 @@ pub(crate) fn fit(warnings: Vec<String>) -> Vec<String> {
 }
 
 /// At most 256 bytes, which is at most as many characters.
-fn cut(text: &str) -> String {
+fn truncate_text(text: &str) -> String {
     const MORE: &str = "…";
     if text.len() <= WARNING_LENGTH {
         return text.to_owned();

@@ -10,11 +10,11 @@ use crate::kubernetes::{Inventory, KindRole, json};
 use crate::rules::Finding;
 use crate::workload::{Needs, Workload};
 
-/// What stands where a word was taken out.
+/// The placeholder for a hidden word.
 const HIDDEN: &str = "…";
-/// What stands between the names in a text.
+/// The separators between names in a text.
 const SIGNS: [char; 9] = [' ', '/', '`', ',', ';', ':', '(', ')', '='];
-/// Shorter parts count only with all that stands before them: any object spells single letters.
+/// Shorter parts count only with their whole prefix: single letters occur in any object.
 const MIN_WORD: usize = 5;
 /// Parts of a name that are looked for in the object.
 const MAX_PARTS: usize = 16;
@@ -38,7 +38,7 @@ impl<'a> Quotes<'a> {
         quotes
     }
 
-    /// Of an object, and of all others that these models were read from.
+    /// Built from an object and all others that these models were read from.
     pub(crate) fn of_surroundings<'m>(
         own: &'a Value,
         models: impl IntoIterator<Item = &'m Workload>,
@@ -68,7 +68,7 @@ impl<'a> Quotes<'a> {
                 *text = text.replace(&path, &shown);
             }
         }
-        // Wherever it stands: a variable or a script may have it from elsewhere.
+        // Wherever it is: a variable or a script may have it from elsewhere.
         if let Some(quoted) = finding.quoted.take().filter(|quoted| !self.is_own(quoted))
             && let Some((before, after)) = finding.message.rsplit_once(&format!("{quoted}:"))
         {
@@ -91,7 +91,7 @@ impl<'a> Quotes<'a> {
         *text = words.map(|word| if is_path(word) { self.without_foreign(word) } else { word.to_owned() }).collect();
     }
 
-    /// The same for whoever is told the subject too: it may be a word of a configuration.
+    /// Hides the subject as well, for output that shows it: it may be a word from a configuration.
     pub(crate) fn hide_with_subject(&self, finding: &mut Finding) {
         if let Some(quoted) = finding.quoted.as_deref().filter(|quoted| !self.is_own(quoted)) {
             finding.subject = finding.subject.replace(quoted, HIDDEN);
@@ -113,7 +113,7 @@ impl<'a> Quotes<'a> {
             end += part.len();
             let (word, so_far) = (part.trim_end_matches(SIGNS), name[..end].trim_matches(SIGNS));
             let is_own = so_far == DATA || self.is_own(if word.len() < MIN_WORD { so_far } else { word });
-            shown.push_str(&if word.is_empty() || is_own { part.to_owned() } else { hide(part) });
+            shown.push_str(&if word.is_empty() || is_own { part.to_owned() } else { hide_name(part) });
         }
         shown
     }
@@ -123,12 +123,12 @@ fn is_path(word: &str) -> bool {
     word.trim_start_matches(SIGNS).len() < word.len() && word.contains('/')
 }
 
-/// What stands for a name, with the signs behind it.
-fn hide(part: &str) -> String {
+/// Replaces a name with the placeholder and keeps trailing punctuation.
+fn hide_name(part: &str) -> String {
     format!("{HIDDEN}{}", &part[part.trim_end_matches(SIGNS).len()..])
 }
 
-/// Whether this stands in any text or key of a tree.
+/// Whether this is in any text or key of a tree.
 fn contains(tree: &Value, word: &str) -> bool {
     match tree {
         Value::String(text) => text.contains(word),

@@ -1,9 +1,9 @@
 //! A derived maxmemory in the mounted ConfigMap, where a policy wants it there (`delivery: configmap`), and with it the
 //! maxmemory-policy that the policy gives to servers without one.
 //!
-//! It is written where exactly one known workload reads the ConfigMap and that one has no maxmemory: when the ConfigMap is
-//! created and no Pod of the workload is ready (it may be made anew, or be optional); later only where a line of ours
-//! stood. The user's own maxmemory ends ours.
+//! It is written if exactly one known workload reads the ConfigMap and has no maxmemory: when the ConfigMap is created
+//! and no Pod of the workload is ready (it may be recreated, or optional); later only if it had an owned line. A
+//! maxmemory from the user ends our ownership.
 
 use std::sync::Arc;
 
@@ -25,8 +25,8 @@ const MAXMEMORY: &str = "maxmemory";
 
 pub(crate) fn patch_config_map(policies: &Policies, review: &Review) -> Verdict {
     let request = review.request;
-    let Some(policy) = policy(policies, review) else { return Verdict::default() };
-    // A line of ours that comes in with a CREATE counts as one that stood before.
+    let Some(policy) = choose_policy(policies, review) else { return Verdict::default() };
+    // An owned line that arrives with a CREATE counts as already present.
     let stored = request.old.as_deref().unwrap_or(&request.object);
     let is_wanted = policy.adds_to_config_map(MAXMEMORY);
     if patch::lines(stored).is_empty() && !(is_wanted && request.operation == Operation::Create) {
@@ -47,7 +47,7 @@ pub(crate) fn patch_config_map(policies: &Policies, review: &Review) -> Verdict 
 }
 
 /// The policy of the one workload that reads the ConfigMap; of the namespace where none is seen.
-fn policy<'a>(policies: &'a Policies, review: &Review) -> Option<&'a Policy> {
+fn choose_policy<'a>(policies: &'a Policies, review: &Review) -> Option<&'a Policy> {
     let policy = match review.related.first() {
         Some(RelatedWorkload { workload, object }) => policies.of(&Target::workload(workload, object)),
         None => policies.of(&Target::namespace(&review.request.target.namespace)),
@@ -55,15 +55,15 @@ fn policy<'a>(policies: &'a Policies, review: &Review) -> Option<&'a Policy> {
     (policies.mode(policy) == Mode::Enforce).then_some(policy)
 }
 
-/// The lines that `object`, which holds none of ours, should end with, as far as the one workload that reads it is seen.
+/// The lines that `object` should end with, based on the one workload that reads it. `object` has no owned lines.
 fn wanted_lines(policy: &Policy, review: &Review, stored: &Value, object: &Value) -> Vec<Line> {
     let Some((maxmemory, workload)) = maxmemory_line(policy, review, stored, object) else { return Vec::new() };
     let before = patch::lines(stored);
     let beside = policy_lines(policy, &workload, &maxmemory.key);
     let mut lines = vec![maxmemory];
     for line in beside {
-        // On data that was never evicted a policy is no fix of ours.
-        if before.is_empty() || before.iter().any(|stood| stood.name == line.name) {
+        // We do not set an eviction policy on data that was never evicted.
+        if before.is_empty() || before.iter().any(|previous| previous.name == line.name) {
             lines.push(line);
         }
     }

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::engine::capacity::Capacity;
 use crate::engine::findings::evaluate::builtin_findings;
-use crate::engine::findings::fixes::{is_audited, is_delivered_here, is_told_with, may_apply_fix, touches_others};
+use crate::engine::findings::fixes::{is_audited, is_delivered_here, is_reported_with, may_apply_fix, touches_others};
 use crate::engine::message;
 use crate::engine::verdict::{Judged, Verdict};
 use crate::kubernetes::ObjectRef;
@@ -22,7 +22,7 @@ pub(super) struct Fixes<'a> {
     capacity: &'a Capacity<'a>,
     context: &'a Context<'a>,
     surroundings: Surroundings<'a>,
-    /// What the policy only audits, and what may be told with a fix all the same.
+    /// Findings that the policy only audits, but that may be reported with a fix.
     audited: Vec<Finding>,
 }
 
@@ -61,12 +61,12 @@ impl<'a> Fixes<'a> {
             && is_delivered_here(policy, &self.context.owned, finding)
     }
 
-    /// The verdict with what the policy only audits and has to be told beside these fixes.
-    pub(super) fn tell_beside(&self, fixed: &[&Finding], target: &ObjectRef, mut verdict: Verdict) -> Verdict {
-        let is_told = |finding: &&Finding| fixed.iter().any(|fixed| is_told_with(finding, fixed));
-        let told: Vec<&Finding> = self.audited.iter().filter(is_told).collect();
-        verdict.judged.extend(told.iter().map(|finding| Judged::new((*finding).clone(), Action::Warn, None)));
-        verdict.warnings.extend(message::warnings(&told, target));
+    /// Adds warnings for the audited findings that must be reported with these fixes.
+    pub(super) fn add_audit_warnings(&self, fixed: &[&Finding], target: &ObjectRef, mut verdict: Verdict) -> Verdict {
+        let is_reported = |finding: &&Finding| fixed.iter().any(|fixed| is_reported_with(finding, fixed));
+        let reported: Vec<&Finding> = self.audited.iter().filter(is_reported).collect();
+        verdict.judged.extend(reported.iter().map(|finding| Judged::new((*finding).clone(), Action::Warn, None)));
+        verdict.warnings.extend(message::warnings(&reported, target));
         verdict.warnings = message::fit(verdict.warnings);
         verdict
     }

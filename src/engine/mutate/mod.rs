@@ -1,4 +1,4 @@
-//! The patch of a request: Safe fixes in stages, and what is ours kept as it stands.
+//! The patch of a request: applies Safe fixes in stages and keeps owned values.
 
 mod config_map;
 mod fixes;

@@ -1,5 +1,5 @@
-//! What was ours before a rollout: directives go back where the configuration can't be seen, and what only stands as before is
-//! no news.
+//! Values owned before a rollout: directives are restored if the configuration can't be seen, and unchanged values are
+//! not reported again.
 
 use serde_json::Value;
 
@@ -10,13 +10,13 @@ use crate::rules::maxmemory::size;
 use crate::rules::{Edit, Finding};
 use crate::workload::{Container, Surroundings, Workload};
 
-/// Whether a fix only put back what stood there before, if by another derivation: no news to anybody.
-pub(super) fn stands_as_before(finding: &Finding, object: &Value, carried: &Mark, mark: &Mark) -> bool {
+/// Whether a fix only restored the previous value, even by another derivation. Such a fix is not reported.
+pub(super) fn restores_previous(finding: &Finding, object: &Value, carried: &Mark, mark: &Mark) -> bool {
     let edits: Vec<&Edit> = finding.fix.iter().flat_map(|fix| &fix.edits).collect();
     !edits.is_empty() && edits.into_iter().all(|edit| is_kept(edit, object, carried, mark))
 }
 
-/// Whether what an edit sets is ours in both marks, and the same.
+/// Whether what an edit sets is owned in both marks, and the same.
 fn is_kept(edit: &Edit, object: &Value, carried: &Mark, mark: &Mark) -> bool {
     let key = match edit {
         Edit::Directive { container, name, .. } => Some(Key::directive(container, name)),
@@ -29,7 +29,7 @@ fn is_kept(edit: &Edit, object: &Value, carried: &Mark, mark: &Mark) -> bool {
     })
 }
 
-/// Where the effective configuration can't be seen, directives of ours go back; a maxmemory lowered to the new limit if
+/// Where the effective configuration can't be seen, owned directives go back; a maxmemory lowered to the new limit if
 /// need be. None goes where it would no longer reach the server.
 pub(super) fn restore_unseen(
     policy: &Policy,
@@ -53,13 +53,13 @@ pub(super) fn restore_unseen(
         if !is_reached && !patch::starts_alike(&stored, &rollout.object, &key.container) {
             continue;
         }
-        let wanted = lowered(policy, &workload, server, entry).filter(|_| key.path == size::MAXMEMORY);
+        let wanted = lower_maxmemory(policy, &workload, server, entry).filter(|_| key.path == size::MAXMEMORY);
         rollout.restore(before, key, wanted.as_deref());
     }
 }
 
-/// A maxmemory of ours that is above what the limit of now allows, lowered to that.
-fn lowered(policy: &Policy, workload: &Workload, server: &Container, entry: &Entry) -> Option<String> {
+/// Lowers an owned maxmemory that exceeds what the current limit allows.
+fn lower_maxmemory(policy: &Policy, workload: &Workload, server: &Container, entry: &Entry) -> Option<String> {
     let allowed = policy.derivation.maxmemory_for(workload, server, server.memory.limit_bytes()?)?;
     (allowed < entry.maxmemory_bytes()?).then(|| size::directive(allowed))
 }

@@ -1,4 +1,4 @@
-//! A Pod that a controller makes: a maxmemory of ours follows a limit that somebody changed on the way (a
+//! A Pod that a controller makes: an owned maxmemory follows a limit that somebody changed on the way (a
 //! VerticalPodAutoscaler, a LimitRange). Nothing else is ever touched, or the controller would fight.
 
 use crate::engine::request::review::Review;

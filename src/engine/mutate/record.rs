@@ -27,7 +27,7 @@ pub(crate) fn record_rollout(
     });
     let owned = ownership::still_owned(object);
     let mut facts = workload.outside_facts();
-    // What is ours stands in the template, for as long as it does.
+    // Owned values are in the template for as long as it lasts.
     facts.retain(|fact| !owned.entries.contains_key(&Key::directive(&fact.container, &fact.name)));
     Record::of_rollout(object, &owned, facts, earlier).write(object);
 }

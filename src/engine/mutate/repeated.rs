@@ -1,7 +1,7 @@
 //! An update that holds our own patch already: another mutating webhook came after us, and the API server asks again.
 //!
-//! The mark in a request proves nothing: anybody can write one. What it calls ours is taken out, and the update is answered
-//! as it was the first time; where that answer makes the same values ours, it holds again.
+//! The mark in a request proves nothing: anybody can write one. The values it claims are removed and the update is
+//! answered as it was the first time. If that answer owns the same values, it applies again.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use crate::policy::Policies;
 /// The patch of a workload, which may hold that patch already.
 pub(crate) fn patch_once(policies: &Policies, review: Review) -> Verdict {
     let Some(again) = answer_again(policies, &review) else { return patch_workload(policies, review) };
-    // The mark does not say how the first request spelled a value. An object that needs nothing as it stands is left so.
+    // The mark does not say how the first request spelled a value. An object that needs no change is left so.
     let is_settled = !again.patch.is_empty() && {
         let as_received = patch_workload(policies, review);
         as_received.patch.is_empty() && !as_received.unsettled
@@ -33,6 +33,6 @@ fn answer_again(policies: &Policies, review: &Review) -> Option<Verdict> {
     let mut patched = (*object).clone();
     json_patch::patch(&mut patched, &answer.patch).ok()?;
     let owned = ownership::still_owned(&patched);
-    let is_ours = before.keys.iter().all(|key| owned.entries.contains_key(key));
-    is_ours.then(|| Verdict { patch: patch::diff(&request.object, &patched), ..Verdict::default() })
+    let is_owned = before.keys.iter().all(|key| owned.entries.contains_key(key));
+    is_owned.then(|| Verdict { patch: patch::diff(&request.object, &patched), ..Verdict::default() })
 }

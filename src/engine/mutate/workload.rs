@@ -1,4 +1,4 @@
-//! The patch of a workload: on a rollout all Safe fixes of its policy, else only what is ours put back.
+//! The patch of a workload: a rollout gets all Safe fixes of its policy; other updates only get owned values restored.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::fixes::Fixes;
-use super::owned::{restore_unseen, stands_as_before};
+use super::owned::{restore_unseen, restores_previous};
 use super::patched::patched;
 use super::record::record_rollout;
 use crate::engine::capacity::Capacity;
@@ -44,8 +44,8 @@ pub(crate) fn patch_workload(policies: &Policies, mut review: Review) -> Verdict
     fix_rollout(&capacity, &review, workload, rollout)
 }
 
-/// The patch of a rollout: what is ours goes back, then the policy's fixes are applied. `workload` is the model of the object as
-/// received.
+/// The patch of a rollout: owned values go back, then the policy's fixes are applied. `workload` is the model of the
+/// object as received.
 fn fix_rollout(capacity: &Capacity, review: &Review, workload: Arc<Workload>, mut rollout: Rollout) -> Verdict {
     let Review { request, surroundings, lifecycle, past, old, .. } = review;
     let (policy, received) = (capacity.policy, &*request.object);
@@ -85,9 +85,9 @@ fn fix_rollout(capacity: &Capacity, review: &Review, workload: Arc<Workload>, mu
         // The mark is too large to be read again, so the next update would take our values away.
         return Verdict { unsettled: true, ..Verdict::default() };
     }
-    let mut news: Vec<&Finding> = fixed.applied.iter().collect();
-    news.retain(|finding| !stands_as_before(finding, &object, &carried, &mark));
-    fixes.tell_beside(&news, &request.target, patched(patch::diff(received, &object), &news, gitops))
+    let mut new_fixes: Vec<&Finding> = fixed.applied.iter().collect();
+    new_fixes.retain(|finding| !restores_previous(finding, &object, &carried, &mark));
+    fixes.add_audit_warnings(&new_fixes, &request.target, patched(patch::diff(received, &object), &new_fixes, gitops))
 }
 
 /// The rollout of a workload of which nothing is stored.
@@ -95,7 +95,7 @@ fn begin_rollout(received: &Value, lifecycle: Lifecycle) -> Rollout {
     let mark = ownership::still_owned(received);
     match lifecycle {
         Lifecycle::Creating => ownership::roll_out(received, mark),
-        // It exists already, whatever the request says: nothing in it counts as ours.
+        // It exists already, whatever the request says: nothing in it counts as owned.
         Lifecycle::MayHoldData => {
             let none = Mark::default();
             Rollout { object: received.clone(), carried: none.clone(), waiting: none, mark }
@@ -103,7 +103,7 @@ fn begin_rollout(received: &Value, lifecycle: Lifecycle) -> Rollout {
     }
 }
 
-/// What an update leaves behind that runs no Redis any more: what was ours for a server goes with that.
+/// Removes the owned server values when an update leaves a workload without Redis.
 fn take_back(policies: &Policies, review: Review) -> Verdict {
     if review.is_undecided() {
         return Verdict::default();
@@ -127,15 +127,11 @@ fn may_be_patched(workload: &Workload) -> bool {
     workload.operator.is_none() && names.all(|name| !name.is_empty() && !name.contains('/') && seen.insert(name))
 }
 
-/// The directives that a new workload would be given if all that it is configured by could be seen: a ConfigMap may come a
-/// moment later. They are ours to give at the next rollout.
+/// The directives that a new workload would get if all its configuration were visible: a ConfigMap may come a moment
+/// later. We may add them at the next rollout.
 fn awaited_directives(policy: &Policy, workload: &Workload, inventory: &dyn Inventory) -> Mark {
     let mut awaited = Mark::default();
-    let is_unseen = |lookup: &Lookup| {
-        let is_configuration = lookup.kind().is_some_and(|kind| kind.role == KindRole::Configuration);
-        matches!(lookup, Lookup::Object(_)) && is_configuration && inventory.look(lookup).found().is_none()
-    };
-    if !workload.references.iter().any(is_unseen) {
+    if !workload.references.iter().any(|lookup| is_unseen_configuration(lookup, inventory)) {
         return awaited;
     }
     for setting in policy.active_at(Door::Admission).filter(|setting| setting.fixes_workload()) {
@@ -149,13 +145,19 @@ fn awaited_directives(policy: &Policy, workload: &Workload, inventory: &dyn Inve
     awaited
 }
 
+/// Whether a look-up names a configuration object that was not found.
+fn is_unseen_configuration(lookup: &Lookup, inventory: &dyn Inventory) -> bool {
+    let is_configuration = lookup.kind().is_some_and(|kind| kind.role == KindRole::Configuration);
+    matches!(lookup, Lookup::Object(_)) && is_configuration && inventory.look(lookup).found().is_none()
+}
+
 /// Whether somebody sets a directive, as far as that can be seen.
 fn may_be_set(workload: Option<&Workload>, key: &Key) -> bool {
     let server = workload.and_then(|workload| workload.containers.iter().find(|server| server.name == key.container));
     server.and_then(|server| server.config.as_ref()).is_none_or(|config| !config.directive(&key.path).is_unset())
 }
 
-/// The model of an object that differs from the one that `workload` was read from only by what is ours.
+/// The model of an object that differs from the one that `workload` was read from only by owned values.
 fn read_again(
     workload: Arc<Workload>,
     read: &Value,

@@ -21,7 +21,7 @@ pub(crate) enum RequestKind {
     Service,
     /// A `PersistentVolumeClaim`.
     Claim,
-    /// Nothing that is ours to judge.
+    /// Nothing that we judge.
     Other,
 }
 

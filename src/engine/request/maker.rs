@@ -1,5 +1,5 @@
-//! Who makes an object from another one: a controller of Kubernetes, or an operator. To deny them turns the drain of a node
-//! into an outage, and what is patched they undo.
+//! The Kubernetes controller or operator that creates an object from another. Denying it turns a node drain into an
+//! outage, and it undoes patches.
 //!
 //! An owner reference alone proves nothing, since anybody may write one. It takes the account that works for such an owner.
 
@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::kubernetes::{ObjectRef, controller, is_custom, list, text};
 use crate::workload::{Needs, Workload};
 
-/// Who makes an object from another one.
+/// The controller or operator that creates an object from another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Maker {
     /// A controller of Kubernetes, such as that of StatefulSets.
@@ -36,13 +36,13 @@ const CONTROLLER_MANAGER: &str = "system:kube-controller-manager";
 const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
 
 impl Maker {
-    /// Who made the object of a request, by its owners and by who asks; nothing where it is that user's own work.
+    /// Finds the maker from the object's owners and the requesting user; `None` if that user wrote the object.
     pub(crate) fn of(object: &Value, user: &str) -> Option<Self> {
         if user.starts_with(SERVICE_ACCOUNT) && custom_owner(object).is_some() {
             return Some(Self::Operator);
         }
         let owner = controller(object)?;
-        let is_its_account = account(&owner).is_some_and(|account| account == user || user == CONTROLLER_MANAGER);
+        let is_its_account = find_account(&owner).is_some_and(|account| account == user || user == CONTROLLER_MANAGER);
         is_its_account.then_some(Self::Controller)
     }
 
@@ -62,12 +62,12 @@ pub fn usual_user(object: &Value) -> Option<String> {
     if custom_owner(object).is_some() {
         return Some(format!("{SERVICE_ACCOUNT}operators:operator"));
     }
-    controller(object).as_ref().and_then(account)
+    controller(object).as_ref().and_then(find_account)
 }
 
 /// The kind of the object that one like this is usually made from; nothing where somebody writes it.
 pub(crate) fn maker_kind(object: &Value) -> Option<String> {
-    let built_in = || controller(object).filter(|owner| account(owner).is_some()).map(|owner| owner.kind);
+    let built_in = || controller(object).filter(|owner| find_account(owner).is_some()).map(|owner| owner.kind);
     custom_owner(object).map(str::to_owned).or_else(built_in)
 }
 
@@ -87,7 +87,7 @@ pub(crate) fn as_its_maker_leaves_it<'w>(workload: &'w Workload, object: &Value)
 }
 
 /// The account that works for a built-in owner. A kubelet's is that of its node, to which its static Pods belong.
-fn account(owner: &ObjectRef) -> Option<String> {
+fn find_account(owner: &ObjectRef) -> Option<String> {
     if (owner.group(), owner.kind.as_str()) == ("", "Node") {
         return Some(format!("system:node:{}", owner.name));
     }

@@ -10,7 +10,7 @@ use crate::workload;
 
 /// What the active rules of a policy need beyond a workload and its configuration.
 #[derive(Default)]
-pub(crate) struct Needs {
+pub(crate) struct LookupNeeds {
     /// The names of kinds.
     kinds: Vec<&'static str>,
     /// Custom rules may read all that the model shows.
@@ -21,7 +21,7 @@ pub(crate) struct Needs {
     pub(crate) claims: bool,
 }
 
-impl Needs {
+impl LookupNeeds {
     /// What a hook needs under a policy for a workload, or for one that the object under review belongs to.
     pub(crate) fn of_hook(hook: Hook, policies: &Policies, policy: &Policy, request: &Request) -> Self {
         match hook {
@@ -38,7 +38,7 @@ impl Needs {
             needs.pods = true;
             needs.kinds.extend(setting.info.needs);
         }
-        // What a mark says is ours counts only on a workload that is new.
+        // A mark's claims count only on a new workload.
         needs.claims |= !ownership::still_owned(&request.object).entries.is_empty();
         needs
     }
@@ -97,7 +97,7 @@ pub(crate) fn may_be_patched(kind: RequestKind, request: &Request, policies: &Po
     }
 }
 
-/// Whether a ConfigMap may get or lose a line of ours.
+/// Whether a ConfigMap may get or lose an owned line.
 fn may_get_line(request: &Request, policies: &Policies) -> bool {
     let is_created = request.operation == Operation::Create;
     let stored = request.old.as_deref().unwrap_or(&request.object);
@@ -138,7 +138,7 @@ mod tests {
     fn is_looked_up_by_name(kind: &Kind) -> bool {
         match kind.role {
             KindRole::Workload | KindRole::Revision => true,
-            // Of owners only those in group `apps` are asked for.
+            // Only owners in group `apps` are looked up.
             KindRole::Controller => kind.group() == "apps",
             KindRole::Configuration | KindRole::Neighbour => !kind.listed,
             KindRole::Surroundings | KindRole::Policy => false,

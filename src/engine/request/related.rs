@@ -43,7 +43,7 @@ pub(crate) fn candidates(kind: RequestKind, request: &Request, inventory: &dyn I
                 RequestKind::Service => {
                     json::at(object, "/spec/serviceName").and_then(Value::as_str) == Some(&own.name)
                 }
-                // Of a set's claims the model names the first alone, so all are known by their names.
+                // The model names only the first claim of a set, so all are matched by name.
                 RequestKind::Claim => Workload::mounts_claim(object, &request.target.name),
                 _ => false,
             };

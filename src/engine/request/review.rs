@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::kind::RequestKind;
 use super::maker::{Maker, as_its_maker_leaves_it};
-use super::needs::{self, Needs};
+use super::needs::{self, LookupNeeds};
 use super::past::{Past, past_lookups};
 use super::related::{self, RelatedWorkload};
 use crate::engine::capacity::lookups::{capacity_lookups, shortage_lookup};
@@ -27,7 +27,7 @@ pub(crate) struct Review<'a> {
     pub(crate) kind: RequestKind,
     /// Who made the object under review from another one.
     pub(crate) maker: Option<Maker>,
-    /// The model of the object under review; nothing where it is no Redis workload.
+    /// The model of the object under review; `None` if it is not a Redis workload.
     pub(crate) new: Option<Arc<Workload>>,
     /// The model of the object before. A patch depends on what it means only where the Pods are rolled out.
     pub(crate) old: Option<Arc<Workload>>,
@@ -43,7 +43,7 @@ pub(crate) struct Review<'a> {
     pub(crate) lifecycle: Lifecycle,
     /// When it was asked. The core has no clock: nothing where nobody says it.
     pub(crate) now: Option<Timestamp>,
-    /// For a mutation, what an update does to values of ours.
+    /// For a mutation, what an update does to owned values.
     pub(crate) update: Option<Update>,
     /// What has to be seen to know whether the objects are Redis workloads.
     undecided: Vec<Lookup>,
@@ -51,12 +51,12 @@ pub(crate) struct Review<'a> {
     pub(crate) passes: bool,
 }
 
-/// What an earlier reading of the same request has told, and no look-up changes; by default nothing.
+/// Results of an earlier reading of this request that no look-up changes; empty by default.
 #[derive(Default)]
 pub(crate) struct Earlier<'a> {
     /// The workloads that say the name of a ConfigMap, Service or claim.
     pub(crate) candidates: Option<&'a [Arc<Value>]>,
-    /// For a mutation, what an update does to values of ours.
+    /// For a mutation, what an update does to owned values.
     pub(crate) update: Option<Update>,
     /// When it was asked.
     pub(crate) now: Option<Timestamp>,
@@ -94,7 +94,7 @@ impl<'a> Review<'a> {
         Self { new: Some(model), ..Self::begin(hook, request, surroundings, Earlier::default()) }
     }
 
-    /// What can be told before any model is read.
+    /// What can be decided before any model is read.
     fn begin(hook: Hook, request: &'a Request, surroundings: Surroundings<'a>, earlier: Earlier<'_>) -> Self {
         let kind = RequestKind::of(request);
         let past = Past::read(request, surroundings.inventory, earlier.now);
@@ -104,7 +104,7 @@ impl<'a> Review<'a> {
             }
             (known, _) => known,
         };
-        // Most updates leave the Pod template alone, and all that is ours where it is.
+        // Most updates change neither the Pod template nor any owned value.
         let is_kept = matches!(&update, Some(Update::Unchanged(kept)) if json::equal(kept, &request.object));
         Self {
             hook,
@@ -175,7 +175,7 @@ impl<'a> Review<'a> {
         if self.hook == Hook::Mutate && policies.mode(policy) != Mode::Enforce {
             return; // Nothing is patched.
         }
-        let needs = Needs::of_hook(self.hook, policies, policy, self.request);
+        let needs = LookupNeeds::of_hook(self.hook, policies, policy, self.request);
         let old = self.old.as_ref().filter(|_| self.hook == Hook::Validate || self.depends_on_old(policy, &needs));
         for model in [Some(new), old].into_iter().flatten() {
             wanted.extend(model.references.iter().filter(|lookup| needs.include(lookup)).cloned());
@@ -195,9 +195,9 @@ impl<'a> Review<'a> {
         }
     }
 
-    /// Whether a patch depends on what the workload had before: a directive of ours waits until that is gone, or a new one may
-    /// not be lower.
-    fn depends_on_old(&self, policy: &Policy, needs: &Needs) -> bool {
+    /// Whether a patch depends on what the workload had before: an owned directive waits until that is gone, or a new
+    /// one may not be lower.
+    fn depends_on_old(&self, policy: &Policy, needs: &LookupNeeds) -> bool {
         let waits = matches!(&self.update, Some(Update::Rollout(rollout)) if !rollout.waiting.entries.is_empty());
         waits || (needs.claims && policy.derivation.existing != Existing::Keep)
     }
@@ -206,7 +206,7 @@ impl<'a> Review<'a> {
         wanted.extend(related::workload_lookups(&self.request.target.namespace));
         for RelatedWorkload { workload, object } in &self.related {
             let policy = policies.of(&Target::workload(workload, object));
-            let needs = Needs::of_hook(self.hook, policies, policy, self.request);
+            let needs = LookupNeeds::of_hook(self.hook, policies, policy, self.request);
             wanted.extend(workload.references.iter().filter(|lookup| needs.include(lookup)).cloned());
         }
     }

@@ -29,7 +29,7 @@ pub(super) fn is_denied_when_new(policy: &Policy, review: &Review, finding: &Fin
     action_without_fix(policy, finding).min(strongest_action(review.kind, review.request, finding)) == Action::Deny
 }
 
-/// The policy's action for a finding that still stands: what could have been fixed follows `otherwise`.
+/// The policy's action for a remaining finding: a fixable one follows `otherwise`.
 pub(crate) fn action_without_fix(policy: &Policy, finding: &Finding) -> Action {
     if finding.needs.is_some() {
         return Action::Audit;

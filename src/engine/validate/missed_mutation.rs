@@ -1,8 +1,8 @@
 //! A workload that is created past the mutating webhook, which the API server skips where it gets no answer. Each workload that
 //! is mutated gets a mark, so one without was not.
 //!
-//! Later nothing tells it from one that ran before Plimsoll came, and so may hold more than a maxmemory would leave it. So its
-//! next rollout follows the policy's `existing`, and whoever creates it is told what would have it fixed then.
+//! Later it looks like one that ran before Plimsoll was installed, which may hold more data than a maxmemory allows. So
+//! its next rollout follows the policy's `existing`, and its creator learns how to have it fixed then.
 
 use crate::engine::findings::fixes::{is_delivered_here, may_apply_fix, touches_others};
 use crate::engine::request::kind::{RequestKind, why_never_patched};

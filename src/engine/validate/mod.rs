@@ -23,7 +23,7 @@ use super::findings::evaluate::evaluate;
 use super::message;
 use super::message::quotes::Quotes;
 use super::request::kind::RequestKind;
-use super::request::needs::Needs;
+use super::request::needs::LookupNeeds;
 use super::request::review::Review;
 use super::verdict::{Hook, Judged, Verdict};
 use crate::patch::ownership;
@@ -139,7 +139,7 @@ fn workload_findings<'a>(policies: &'a Policies, review: &Review) -> Findings<'a
         capacity.withhold(&mut now, &request.object, new);
     }
     // What no active rule needs was not looked up, so nobody has to hear that it could not be seen.
-    let needs = Needs::of_hook(Hook::Validate, policies, policy, request);
+    let needs = LookupNeeds::of_hook(Hook::Validate, policies, policy, request);
     now.retain(|finding| finding.needs.as_ref().is_none_or(|unseen| needs.include_unseen(unseen)));
     let before = find_before(policy, review, &now);
     Findings { now: now.into_iter().map(|finding| (policy, finding)).collect(), before }
@@ -172,7 +172,7 @@ fn find_before(policy: &Policy, review: &Review, now: &[Finding]) -> Before {
     before
 }
 
-/// What the rules are told besides a workload under review.
+/// The context that rules get with a workload under review.
 fn read_context<'a>(review: &Review, policy: &Policy, object: &Value, old: Option<&'a Workload>) -> Context<'a> {
     Context::new(Door::Admission, review.lifecycle, derivation_for(policy, object))
         .owned(ownership::owned_values(object))

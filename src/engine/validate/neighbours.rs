@@ -23,8 +23,8 @@ pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) ->
     let mut findings = Findings::default();
     if review.related.is_empty() && review.past.object.is_none() {
         let policy = policies.of(&Target::namespace(&review.request.target.namespace));
-        let told = unnamed_findings(policy, &review.request.object).into_iter().filter(|finding| !is_safe(finding));
-        findings.now.extend(told.map(|finding| (policy, finding)));
+        let reported = unnamed_findings(policy, &review.request.object).into_iter().filter(|finding| !is_safe(finding));
+        findings.now.extend(reported.map(|finding| (policy, finding)));
     }
     for RelatedWorkload { workload, object } in &review.related {
         let policy = policies.of(&Target::workload(workload, object));
@@ -41,7 +41,7 @@ pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) ->
     findings
 }
 
-/// Warnings of directives that a ConfigMap now sets, while ours hide them until the next rollout.
+/// Warns about directives that a ConfigMap now sets, but that owned ones override until the next rollout.
 pub(super) fn hidden_directives(review: &Review) -> Vec<String> {
     let before = before_request(review);
     let after = Layered::with(review.surroundings.inventory, Arc::clone(&review.request.object));
@@ -56,7 +56,9 @@ pub(super) fn hidden_directives(review: &Review) -> Vec<String> {
         }
         let bare = Arc::new(ownership::roll_out(object, carried).object);
         let (before, after) = (before.read_workload(&bare), after.read_workload(&bare));
-        for name in names.iter().filter(|name| values(after.as_deref(), name) != values(before.as_deref(), name)) {
+        for name in
+            names.iter().filter(|name| read_values(after.as_deref(), name) != read_values(before.as_deref(), name))
+        {
             let object = ObjectRef::of(object);
             warnings.push(format!("{name} takes effect at the next rollout of {}/{}", object.kind, object.name));
         }
@@ -73,7 +75,7 @@ fn before_request<'a>(review: &Review<'a>) -> Layered<'a> {
 }
 
 /// The value of a directive in each server, as far as it can be seen.
-fn values(workload: Option<&Workload>, directive: &str) -> Option<Vec<Option<String>>> {
+fn read_values(workload: Option<&Workload>, directive: &str) -> Option<Vec<Option<String>>> {
     workload.map(|workload| workload.servers().map(|server| read_value(server, directive)).collect())
 }
 

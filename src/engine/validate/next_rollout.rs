@@ -26,8 +26,8 @@ pub(crate) fn warn_of_next_rollouts(policies: &Policies, review: &Review, judged
     let mut warnings = Vec::new();
     let mut asked = 0;
     for RelatedWorkload { workload, object } in &review.related {
-        let news = judged.iter().filter(|judged| judged.finding.workload == workload.object && is_told(judged));
-        let rules: BTreeSet<&str> = news.map(|judged| judged.finding.rule.as_str()).collect();
+        let reported = judged.iter().filter(|judged| judged.finding.workload == workload.object && is_reported(judged));
+        let rules: BTreeSet<&str> = reported.map(|judged| judged.finding.rule.as_str()).collect();
         if rules.is_empty() || json::left_after(object, MAX_BYTES).is_none() {
             continue;
         }
@@ -48,7 +48,7 @@ pub(crate) fn warn_of_next_rollouts(policies: &Policies, review: &Review, judged
     warnings
 }
 
-fn is_told(judged: &Judged) -> bool {
+fn is_reported(judged: &Judged) -> bool {
     judged.action == Action::Warn && judged.suppressed_by.is_none()
 }
 

@@ -1,8 +1,8 @@
 //! The ratchet: on an update only what gets worse may be denied.
 //!
-//! What was wrong before is found twice, by the policy of now: with the objects as they are, and with what held at the last
-//! rollout, where the mark tells that. The better of the two counts: a ConfigMap that was changed a second ago makes no
-//! workload wrong before. What an earlier revision had is no news either, where somebody goes back to it.
+//! Earlier findings are computed twice with the current policy: from the objects as they are, and from the state at the
+//! last rollout, if the mark records it. The better result counts, so a ConfigMap changed a second ago creates no
+//! earlier finding. On a rollback, the findings of the target revision are not new either.
 
 use std::sync::Arc;
 
@@ -35,16 +35,16 @@ pub(crate) struct Before {
 impl Before {
     /// Whether a finding is no worse than what was there.
     pub(crate) fn holds(&self, finding: &Finding) -> bool {
-        let held_at_rollout = self.at_rollout.as_ref().is_none_or(|before| holds(before, finding));
-        (holds(&self.found, finding) && held_at_rollout) || holds(&self.returned, finding)
+        let held_at_rollout = self.at_rollout.as_ref().is_none_or(|before| is_no_worse(before, finding));
+        (is_no_worse(&self.found, finding) && held_at_rollout) || is_no_worse(&self.returned, finding)
     }
 }
 
-fn holds(before: &[Finding], finding: &Finding) -> bool {
+fn is_no_worse(before: &[Finding], finding: &Finding) -> bool {
     before.iter().any(|before| before.is_same(finding) && finding.gap <= before.gap)
 }
 
-/// What the record in the mark of the stored object tells of an update that rolls out.
+/// What the record in the stored object's mark says about an update that rolls out.
 pub(crate) struct Rollout<'a> {
     review: &'a Review<'a>,
     stored: &'a Value,
@@ -64,7 +64,7 @@ impl<'a> Rollout<'a> {
     /// The stored workload with what held when it rolled out.
     pub(crate) fn model_at_rollout(&self, old: &Workload) -> Option<Workload> {
         let facts = self.record.facts_of_stored(self.stored)?;
-        Some(assume(old.clone(), facts))
+        Some(assume_settings(old.clone(), facts))
     }
 
     /// The stored object with each revision of it to which the update goes back. Only the Pods are gone back to: how many
@@ -80,7 +80,7 @@ impl<'a> Rollout<'a> {
             }
             let object = Arc::new(object);
             if let Some(workload) = self.review.surroundings.read_workload(&object) {
-                models.push((object, assume(Arc::unwrap_or_clone(workload), facts)));
+                models.push((object, assume_settings(Arc::unwrap_or_clone(workload), facts)));
             }
         }
         models
@@ -90,10 +90,10 @@ impl<'a> Rollout<'a> {
 /// A stored workload with what held when it rolled out last; nothing where that is not known.
 pub(crate) fn model_at_last_rollout(stored: &Value, old: &Workload) -> Option<Workload> {
     let record = Record::of(stored)?;
-    Some(assume(old.clone(), record.facts_of_stored(stored)?))
+    Some(assume_settings(old.clone(), record.facts_of_stored(stored)?))
 }
 
-fn assume(mut workload: Workload, facts: &[ExternalSetting]) -> Workload {
+fn assume_settings(mut workload: Workload, facts: &[ExternalSetting]) -> Workload {
     for fact in facts {
         workload.assume(fact);
     }

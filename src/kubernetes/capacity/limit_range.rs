@@ -18,7 +18,7 @@ pub(crate) fn refusal_by_limit_range(pods: &Pods, ranges: &[Arc<Value>]) -> Opti
                 "Pod" => ("Pod", vec![[Counted::Requests, Counted::Limits].map(|counted| pods.memory(counted))]),
                 _ => continue,
             };
-            let refused = amounts.into_iter().find_map(|amounts| refusal(entry, amounts));
+            let refused = amounts.into_iter().find_map(|amounts| find_exceeded_bound(entry, amounts));
             if let Some(why) = refused {
                 return Some(format!("LimitRange {} allows each {whose} {why}", ObjectRef::of(range).name));
             }
@@ -28,7 +28,7 @@ pub(crate) fn refusal_by_limit_range(pods: &Pods, ranges: &[Arc<Value>]) -> Opti
 }
 
 /// What an entry allows of which these amounts, request and limit, are more.
-fn refusal(entry: &Value, [request, limit]: [u64; 2]) -> Option<String> {
+fn find_exceeded_bound(entry: &Value, [request, limit]: [u64; 2]) -> Option<String> {
     let max = entry.pointer("/max/memory").and_then(bytes);
     if let Some(max) = max.filter(|max| request.max(limit) > *max) {
         let [max, amount] = [max, request.max(limit)].map(|bytes| Quantity::of_bytes(bytes).to_string());

@@ -218,7 +218,7 @@ fn memory_limit(requester: &Value) -> Option<u64> {
 /// Whether a container or a Pod asks for memory or CPU, or limits it.
 fn names_amounts(requester: &Value) -> bool {
     ["requests/memory", "requests/cpu", "limits/memory", "limits/cpu"].iter().any(|at| {
-        let amount = requester.pointer(&format!("/resources/{at}")).and_then(quantity);
+        let amount = requester.pointer(&format!("/resources/{at}")).and_then(parse_quantity);
         amount.is_some_and(|amount| amount > Quantity::of_bytes(0))
     })
 }
@@ -249,7 +249,7 @@ fn text<'a>(value: &'a Value, at: &str) -> Option<&'a str> {
     value.pointer(at)?.as_str()
 }
 
-fn quantity(amount: &Value) -> Option<Quantity> {
+fn parse_quantity(amount: &Value) -> Option<Quantity> {
     match amount {
         Value::String(text) => Quantity::parse(text).ok(),
         Value::Number(number) => Quantity::parse(&number.to_string()).ok(),
@@ -259,7 +259,7 @@ fn quantity(amount: &Value) -> Option<Quantity> {
 
 /// An amount in bytes; nothing where it is none, or a negative one.
 pub(crate) fn bytes(amount: &Value) -> Option<u64> {
-    quantity(amount)?.bytes()
+    parse_quantity(amount)?.bytes()
 }
 
 #[cfg(test)]

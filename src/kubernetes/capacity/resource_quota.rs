@@ -14,7 +14,7 @@ const RESOURCES: [(&str, Counted); 3] =
 #[derive(Debug)]
 pub(crate) struct ResourceQuota {
     pub(crate) name: String,
-    /// Which Pods it counts, or why that can't be told.
+    /// Which Pods it counts, or why that can't be determined.
     pub(crate) scopes: Result<Scopes, ScopeError>,
     /// At least one.
     pub(crate) bounds: Vec<Bound>,
@@ -47,7 +47,7 @@ impl ResourceQuota {
         is_bound.then(|| Self { name: ObjectRef::of(quota).name, scopes: Scopes::read(quota), bounds })
     }
 
-    /// Whether it counts these Pods, as far as that can be told.
+    /// Whether it counts these Pods, as far as that can be determined.
     pub(crate) fn may_count(&self, pods: &Pods) -> bool {
         match &self.scopes {
             Ok(scopes) => scopes.may_count(pods),

@@ -10,7 +10,7 @@ use super::pods::{Class, Pods};
 #[derive(Debug, Default)]
 pub(crate) struct Scopes(Vec<Scope>);
 
-/// Why it can't be told what a quota counts.
+/// Why it can't be determined what a quota counts.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ScopeError {
     /// So it is in no cluster.
@@ -38,7 +38,7 @@ enum Operator {
 }
 
 impl Scopes {
-    /// Those of a quota that bounds memory; else why it can't be told what it counts.
+    /// Those of a quota that bounds memory; else why it can't be determined what it counts.
     pub(crate) fn read(quota: &Value) -> Result<Self, ScopeError> {
         let mut scopes = Vec::new();
         for name in list(quota, "/spec/scopes") {

@@ -1,4 +1,4 @@
-//! Directives of ours as the last lines of a ConfigMap's key (`delivery: configmap`): put in, recognised, taken out.
+//! Owned directives as the last lines of a ConfigMap's key (`delivery: configmap`): put in, recognised, taken out.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ use crate::rules::{Derived, OwnedValue};
 /// How the mark of a ConfigMap names the path.
 const PATH: &str = "configmap";
 
-/// A directive of ours in a ConfigMap.
+/// An owned directive in a ConfigMap.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Line {
     /// The key of `data` that it ends.
@@ -61,31 +61,31 @@ fn marked_lines(config_map: &Value) -> Vec<Line> {
     marked
 }
 
-/// The lines of ours that a ConfigMap's keys end in, by its mark.
+/// The owned lines that a ConfigMap's keys end in, by its mark.
 #[must_use]
 pub fn lines(config_map: &Value) -> Vec<Line> {
     let marked = marked_lines(config_map);
     let mut lines = marked.clone();
-    lines.retain(|line| stands(config_map, line, &marked));
+    lines.retain(|line| has_line(config_map, line, &marked));
     lines
 }
 
-fn stands(config_map: &Value, line: &Line, marked: &[Line]) -> bool {
-    text(config_map, &line.key).is_some_and(|text| tail(text, &line.key, marked).holds(line.directive()))
+fn has_line(config_map: &Value, line: &Line, marked: &[Line]) -> bool {
+    text(config_map, &line.key).is_some_and(|text| read_tail(text, &line.key, marked).holds(line.directive()))
 }
 
 /// Takes our lines out, and the mark.
 pub fn take_out_lines(config_map: &mut Value) {
     let (marked, lines) = (marked_lines(config_map), lines(config_map));
-    for key in keys(&lines) {
+    for key in list_keys(&lines) {
         let Some(text) = text(config_map, key) else { continue };
-        let mut tail = tail(text, key, &marked);
+        let mut tail = read_tail(text, key, &marked);
         for line in lines.iter().filter(|line| line.key == key) {
             tail.remove(&line.name);
         }
         let kept = tail.text();
         // The key was just read.
-        let _ = edit::set(config_map, &at(key), Value::from(kept));
+        let _ = edit::set(config_map, &point_to_key(key), Value::from(kept));
     }
     Mark::default().write(config_map);
 }
@@ -96,14 +96,14 @@ pub fn keep_lines(config_map: &mut Value, stored: &Value) {
     take_out_lines(&mut bare);
     let lines = lines(stored);
     let carried = Mark::of(stored);
-    // The line end before ours may be ours too.
+    // We may also have added the line break before our line.
     let trimmed = |object: &Value, key: &str| text(object, key).map(|text| text.trim_end_matches('\n').to_owned());
     let mut mark = Mark::default();
-    for key in keys(&lines) {
+    for key in list_keys(&lines) {
         let Some(text) = text(stored, key).filter(|_| trimmed(&bare, key) == trimmed(config_map, key)) else {
             continue;
         };
-        if edit::set(config_map, &at(key), Value::from(text)).is_err() {
+        if edit::set(config_map, &point_to_key(key), Value::from(text)).is_err() {
             continue;
         }
         for line in lines.iter().filter(|line| line.key == key) {
@@ -115,19 +115,19 @@ pub fn keep_lines(config_map: &mut Value, stored: &Value) {
     mark.write(config_map);
 }
 
-/// Ends a key with our line, and marks it. Lines of ours that the key ends in already stay, in the order of their names.
+/// Ends a key with our line, and marks it. Owned lines that the key ends in already stay, in the order of their names.
 ///
 /// # Errors
 /// When the ConfigMap has no such key.
 pub fn put_line(config_map: &mut Value, line: &Line) -> Result<(), TreeError> {
-    let standing = lines(config_map);
+    let present = lines(config_map);
     let mut before = text(config_map, &line.key).unwrap_or_default().to_owned();
     if !before.is_empty() && !before.ends_with('\n') {
         before.push('\n');
     }
-    let mut tail = tail(&before, &line.key, &standing);
+    let mut tail = read_tail(&before, &line.key, &present);
     tail.insert(line.directive());
-    edit::set(config_map, &at(&line.key), Value::from(tail.text()))?;
+    edit::set(config_map, &point_to_key(&line.key), Value::from(tail.text()))?;
     let mut mark = Mark::of(config_map);
     mark.entries.insert(Key::directive(&line.key, &line.name), line.entry());
     mark.write(config_map);
@@ -135,22 +135,22 @@ pub fn put_line(config_map: &mut Value, line: &Line) -> Result<(), TreeError> {
 }
 
 /// The keys that hold these lines.
-fn keys(lines: &[Line]) -> BTreeSet<&str> {
+fn list_keys(lines: &[Line]) -> BTreeSet<&str> {
     lines.iter().map(|line| line.key.as_str()).collect()
 }
 
 /// The text of a key, cut before those of these lines that it ends in.
-fn tail<'t>(text: &'t str, key: &str, lines: &[Line]) -> Tail<'t> {
-    let ours: Vec<Directive> = lines.iter().filter(|line| line.key == key).map(Line::directive).collect();
-    Tail::read(Form::Lines, text, &ours)
+fn read_tail<'t>(text: &'t str, key: &str, lines: &[Line]) -> Tail<'t> {
+    let owned: Vec<Directive> = lines.iter().filter(|line| line.key == key).map(Line::directive).collect();
+    Tail::read(Form::Lines, text, &owned)
 }
 
-fn at(key: &str) -> Pointer {
+fn point_to_key(key: &str) -> Pointer {
     Pointer::new("/data").key(key)
 }
 
 fn text<'a>(config_map: &'a Value, key: &str) -> Option<&'a str> {
-    at(key).find(config_map)?.as_str()
+    point_to_key(key).find(config_map)?.as_str()
 }
 
 #[cfg(test)]
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn one_line_stays_ours_where_the_user_has_changed_the_other() {
+    fn one_line_stays_owned_where_the_user_has_changed_the_other() {
         let mut config_map = users();
         put_line(&mut config_map, &maxmemory("768mb")).unwrap();
         put_line(&mut config_map, &line("maxmemory-policy", "allkeys-lru")).unwrap();

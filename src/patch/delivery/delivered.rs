@@ -1,4 +1,4 @@
-//! The directives of ours that reach one container by one path: each is recognised, taken out, put back and rewritten
+//! The owned directives that reach one container by one path: each is recognised, taken out, put back and rewritten
 //! alone.
 
 use serde_json::Value;
@@ -12,7 +12,7 @@ use crate::kubernetes::Pointer;
 use crate::patch::container_path;
 use crate::patch::edit::TreeError;
 
-/// The directives of ours that reach one container by one path.
+/// The owned directives that reach one container by one path.
 #[derive(Debug, Clone)]
 pub(crate) struct Delivered<'a> {
     pub(crate) container: &'a str,
@@ -33,7 +33,7 @@ impl Delivered<'_> {
         self.position(object, directive).is_some()
     }
 
-    /// Where a directive stands among others by the same path; nothing where it does not stand.
+    /// The position of a directive among those on the same path; `None` if it is absent.
     pub(crate) fn position(&self, object: &Value, directive: Directive) -> Option<usize> {
         let container = self.container_in(object)?;
         match self.place(&container) {
@@ -53,7 +53,7 @@ impl Delivered<'_> {
         }
     }
 
-    /// What the user has in the environment variable beside ours; nothing for another path.
+    /// What the user has in the environment variable besides the owned directives; nothing for another path.
     pub(crate) fn users_word(&self, object: &Value) -> Option<Value> {
         let container = self.container_in(object)?;
         match self.place(&container) {
@@ -82,7 +82,7 @@ impl Delivered<'_> {
         }
     }
 
-    /// Puts a directive back into `object` as it stands in `stored`, verbatim and without look-ups; beside what the user
+    /// Puts a directive back into `object` as it is in `stored`, verbatim and without look-ups; beside what the user
     /// has in the same environment variable.
     ///
     /// # Errors
@@ -104,7 +104,7 @@ impl Delivered<'_> {
         }
     }
 
-    /// Gives a directive that stands in `object` another value.
+    /// Gives a directive in `object` another value.
     pub(crate) fn rewrite(&self, object: &mut Value, directive: Directive, wanted: &str) {
         let Some(container) = self.container_in(object) else { return };
         match self.place(&container) {
@@ -121,9 +121,9 @@ impl Delivered<'_> {
     fn place<'a>(&'a self, container: &'a Pointer) -> Place<'a> {
         match &self.path {
             DeliveryPath::Args => Place::Args(container),
-            DeliveryPath::Env(name) => Place::Env(Variable { container, name, ours: &self.directives }),
+            DeliveryPath::Env(name) => Place::Env(Variable { container, name, owned: &self.directives }),
             DeliveryPath::Overlay { mount_path, .. } => {
-                Place::Overlay(Mounted { container, mount_path, ours: &self.directives })
+                Place::Overlay(Mounted { container, mount_path, owned: &self.directives })
             }
         }
     }

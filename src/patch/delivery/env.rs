@@ -1,4 +1,5 @@
-//! Directives of ours as the last words of an environment variable that the image's entrypoint appends to the command line.
+//! Owned directives as the last words of an environment variable that the image's entrypoint appends to the command
+//! line.
 
 use serde_json::{Value, json};
 
@@ -10,39 +11,44 @@ use crate::patch::edit::{self, TreeError};
 
 static EMPTY: Value = Value::String(String::new());
 
-/// A variable of a container, and the directives in it that are ours.
+/// A variable of a container, and the directives in it that are owned.
 pub(crate) struct Variable<'a> {
     pub(crate) container: &'a Pointer,
     pub(crate) name: &'a str,
-    pub(crate) ours: &'a [Directive<'a>],
+    pub(crate) owned: &'a [Directive<'a>],
 }
 
 impl Variable<'_> {
     /// Puts a directive behind all other words.
     pub(crate) fn append(&self, object: &mut Value, directive: Directive) -> Result<(), TreeError> {
-        let ours = Form::Words.write(directive);
+        let owned = Form::Words.write(directive);
         if let Some((index, before)) = self.find(object) {
             // A block in YAML ends in a line break, behind which some entrypoints read nothing.
             let text = before.as_str().unwrap_or_default().trim_end();
-            let joined = if text.is_empty() { ours } else { format!("{text} {ours}") };
+            let joined = if text.is_empty() { owned } else { format!("{text} {owned}") };
             return self.write(object, index, joined);
         }
-        insert(object, &self.container.key("env"), usize::MAX, json!({"name": self.name, "value": ours}))
+        insert(object, &self.container.key("env"), usize::MAX, json!({"name": self.name, "value": owned}))
     }
 
-    /// Puts a directive back, into a variable that stands where it did in `stored` if it has to be made.
-    pub(crate) fn put_back(&self, object: &mut Value, stored: Option<usize>, ours: Directive) -> Result<(), TreeError> {
+    /// Restores a directive. A missing variable is created at its position in `stored`.
+    pub(crate) fn put_back(
+        &self,
+        object: &mut Value,
+        stored: Option<usize>,
+        owned: Directive,
+    ) -> Result<(), TreeError> {
         match self.find(object) {
             Some((index, _)) if self.comes_from_elsewhere(object, index) => Ok(()),
-            Some(_) => self.append(object, ours),
+            Some(_) => self.append(object, owned),
             None => {
-                let entry = json!({"name": self.name, "value": Form::Words.write(ours)});
+                let entry = json!({"name": self.name, "value": Form::Words.write(owned)});
                 insert(object, &self.container.key("env"), stored.unwrap_or(usize::MAX), entry)
             }
         }
     }
 
-    /// Whether another source than in `stored` may set the variable: an entry of ours would hide what that gives.
+    /// Whether another source than in `stored` may set the variable: an owned entry would hide what that gives.
     pub(crate) fn is_given_anew(&self, object: &Value, stored: (&Value, &Pointer)) -> bool {
         let sources = |object, container: &Pointer| container.key("envFrom").find(object)?.as_array();
         let now = sources(object, self.container).filter(|sources| !sources.is_empty());
@@ -67,27 +73,27 @@ impl Variable<'_> {
         options.into_iter().any(|option| option.eq_ignore_ascii_case(name))
     }
 
-    /// What the user has in the variable beside ours; nothing where there is no such variable.
+    /// What the user has in the variable besides the owned directives; `None` if there is no such variable.
     pub(crate) fn users_word(&self, object: &Value) -> Option<Value> {
         let (_, value) = self.find(object)?;
         let Some(mut tail) = self.tail(object) else { return Some(value.clone()) };
-        let ours: Vec<Directive> = self.ours.iter().copied().filter(|ours| tail.holds(*ours)).collect();
-        if ours.is_empty() {
+        let owned: Vec<Directive> = self.owned.iter().copied().filter(|owned| tail.holds(*owned)).collect();
+        if owned.is_empty() {
             return Some(value.clone());
         }
-        for ours in ours {
-            tail.remove(ours.name);
+        for owned in owned {
+            tail.remove(owned.name);
         }
         Some(Value::from(tail.text()))
     }
 
-    /// Whether the user has in it what he had before ours was added; `was` is nothing where there was no such variable.
+    /// Whether the user's part is what it was before we added to it; `was` is `None` if there was no such variable.
     pub(crate) fn is_users_as_before(&self, object: &Value, was: Option<&Value>) -> bool {
         let users = self.users_word(object);
         if !self.holds_any(object) {
             return users.as_ref() == was;
         }
-        // Beside ours nobody sees a blank at the end, nor whether an empty variable was there.
+        // Our words hide a trailing blank, and whether an empty variable existed.
         let [users, was] = [users.as_ref(), was].map(|value| value.and_then(Value::as_str).unwrap_or_default());
         users.trim_end() == was.trim_end()
     }
@@ -107,7 +113,7 @@ impl Variable<'_> {
         }
     }
 
-    /// Gives a directive that stands there another value.
+    /// Changes the value of an existing directive.
     pub(crate) fn rewrite(&self, object: &mut Value, directive: Directive, wanted: &str) {
         let Some(index) = self.index(object) else { return };
         let Some(mut tail) = self.tail(object).filter(|tail| tail.holds(directive)) else { return };
@@ -128,11 +134,11 @@ impl Variable<'_> {
 
     fn tail<'o>(&self, object: &'o Value) -> Option<Tail<'o>> {
         let (_, value) = self.find(object)?;
-        Some(Tail::read(Form::Words, value.as_str()?, self.ours))
+        Some(Tail::read(Form::Words, value.as_str()?, self.owned))
     }
 
     fn holds_any(&self, object: &Value) -> bool {
-        self.tail(object).is_some_and(|tail| self.ours.iter().any(|ours| tail.holds(*ours)))
+        self.tail(object).is_some_and(|tail| self.owned.iter().any(|owned| tail.holds(*owned)))
     }
 
     fn write(&self, object: &mut Value, index: usize, text: String) -> Result<(), TreeError> {
@@ -152,7 +158,7 @@ mod tests {
     #[test]
     fn a_variable_without_a_value_is_an_empty_one() {
         let container = Pointer::new("");
-        let variable = Variable { container: &container, name: "FLAGS", ours: &[] };
+        let variable = Variable { container: &container, name: "FLAGS", owned: &[] };
         let users_word = |entry: Value| variable.users_word(&json!({"env": [entry]}));
         assert_eq!(users_word(json!({"name": "FLAGS"})), Some(json!("")));
         assert_eq!(users_word(json!({"name": "FLAGS", "value": null})), Some(json!("")));

@@ -1,6 +1,6 @@
-//! How directives of ours stand in an object: pairs of words in `args`, words of an environment variable, lines of the
-//! overlay, or lines of a ConfigMap. Any set of them can be put in; each can be recognised, taken out, put back as it
-//! stood in the stored object, and rewritten.
+//! How owned directives are stored in an object: pairs of words in `args`, words of an environment variable, lines of
+//! the overlay, or lines of a ConfigMap. Any set can be added; each can be recognised, removed, restored from the
+//! stored object, and rewritten.
 
 mod args;
 pub(crate) mod config_map;

@@ -15,9 +15,9 @@ use crate::patch::container_path;
 use crate::patch::edit::{self, TreeError};
 use crate::workload::{OVERLAY_ANNOTATION, OVERLAY_FOLDER, Overlay, Workload, is_overlay_volume, overlay_volume_name};
 
-/// Lines of the winning file that may be ours. Anybody can write more into its annotation.
+/// Lines of the winning file that may be owned. Anybody can write more into its annotation.
 const MAX_LINES: usize = 16;
-/// Volumes whose name is compared with ours: a long one takes a hash.
+/// How many volume names are compared with the overlay's: a long name costs a hash.
 const MAX_HASHED: usize = 16;
 
 /// Ends the winning file in a directive, in an overlay that is made where there is none. Returns whether that changed
@@ -39,13 +39,13 @@ pub(crate) fn install(
     let mount = mount.ok_or_else(|| edit::error(&overlay.mount, "there is no such mount"))?;
     let name = overlay_volume_name(&overlay.volume);
     let place = position(list, &name);
-    let stands = annotation(object).filter(|_| mount.get("name").and_then(Value::as_str) == Some(&name));
-    let text = stands.map_or_else(|| new_text(overlay, directive), |text| with_line(text, directive));
+    let existing = read_annotation(object).filter(|_| mount.get("name").and_then(Value::as_str) == Some(&name));
+    let text = existing.map_or_else(|| new_text(overlay, directive), |text| with_line(text, directive));
     let at = template.join("metadata/annotations").key(OVERLAY_ANNOTATION);
     let mut changed = edit::put(object, &at, Value::from(text))?;
     changed |= match place {
-        Some(index) => edit::put(object, &volumes.key(index), volume(&name, overlay))?,
-        None => edit::put(object, &volumes.key("-"), volume(&name, overlay))?,
+        Some(index) => edit::put(object, &volumes.key(index), build_volume(&name, overlay))?,
+        None => edit::put(object, &volumes.key("-"), build_volume(&name, overlay))?,
     };
     changed |= edit::put(object, &overlay.mount.key("name"), Value::from(name))?;
     Ok(changed)
@@ -57,7 +57,7 @@ fn new_text(overlay: &Overlay, directive: Directive) -> String {
     format!("include {folder}/{OVERLAY_FOLDER}/{}\n{}", overlay.key, Form::Lines.write(directive))
 }
 
-/// The winning file with one more line of ours behind the first, which includes the user's.
+/// The winning file with one more owned line behind the first, which includes the user's.
 fn with_line(text: &str, directive: Directive) -> String {
     let lines = text.split_once('\n').map_or("", |(_, lines)| lines);
     let mut names = vec![directive];
@@ -76,11 +76,11 @@ pub(crate) struct Stored<'a> {
     pub(crate) container: Pointer,
 }
 
-/// The overlay of one mount, and the lines in it that are ours.
+/// The overlay of one mount, and the lines in it that are owned.
 pub(crate) struct Mounted<'a> {
     pub(crate) container: &'a Pointer,
     pub(crate) mount_path: &'a str,
-    pub(crate) ours: &'a [Directive<'a>],
+    pub(crate) owned: &'a [Directive<'a>],
 }
 
 impl Mounted<'_> {
@@ -90,13 +90,13 @@ impl Mounted<'_> {
         tail.position(directive.name)
     }
 
-    /// Whether an overlay stands there that does not hold what is ours, or that has a directive of this name.
+    /// Whether an existing overlay lacks the owned lines, or has a directive of this name.
     pub(crate) fn is_occupied(&self, object: &Value, name: &str) -> bool {
         if !self.mount(object).is_some_and(|mount| is_swapped(object, &mount)) {
             return false;
         }
         let Some(tail) = self.tail(object) else { return true };
-        tail.position(name).is_some() || !self.ours.iter().any(|ours| tail.holds(*ours))
+        tail.position(name).is_some() || !self.owned.iter().any(|owned| tail.holds(*owned))
     }
 
     /// Takes a line out, and the overlay with the last one.
@@ -111,12 +111,12 @@ impl Mounted<'_> {
         let _ = edit::set(object, &annotation_at(object), Value::from(text));
     }
 
-    /// Puts a line back as it stands in `stored`, with the overlay where that is not there.
-    pub(crate) fn put_back(&self, object: &mut Value, stored: &Stored, ours: Directive) -> Result<(), TreeError> {
+    /// Puts a line back as it is in `stored`, with the overlay where that is not there.
+    pub(crate) fn put_back(&self, object: &mut Value, stored: &Stored, owned: Directive) -> Result<(), TreeError> {
         let there = Mounted { container: &stored.container, ..*self };
         let stored = stored.object;
         let (Some(here), Some(mount)) = (self.mount(object), there.mount(stored)) else { return Ok(()) };
-        let Some(text) = self.text_as_stored(object, stored, ours) else { return Ok(()) };
+        let Some(text) = self.text_as_stored(object, stored, owned) else { return Ok(()) };
         let name = mount.key("name").find(stored).cloned().unwrap_or_default();
         let volumes = container_path::template(stored).join("spec/volumes");
         let Some(index) = find_volume(stored, &volumes, &name) else { return Ok(()) };
@@ -138,23 +138,23 @@ impl Mounted<'_> {
         let _ = edit::set(object, &annotation_at(object), Value::from(text));
     }
 
-    /// The winning file of `stored`, without those lines of ours that do not stand in `object` and are not this one.
+    /// The winning file of `stored`, without the other owned lines that `object` lacks.
     fn text_as_stored(&self, object: &Value, stored: &Value, directive: Directive) -> Option<String> {
         let here = self.tail(object);
-        let mut tail = Tail::read(Form::Lines, annotation(stored)?, self.ours);
+        let mut tail = Tail::read(Form::Lines, read_annotation(stored)?, self.owned);
         tail.directives.retain(|line| {
-            !self.ours.contains(line) || *line == directive || here.as_ref().is_some_and(|here| here.holds(*line))
+            !self.owned.contains(line) || *line == directive || here.as_ref().is_some_and(|here| here.holds(*line))
         });
         Some(tail.text())
     }
 
-    /// The winning file, where the overlay stands.
+    /// The winning file, if the overlay is installed.
     fn tail<'o>(&self, object: &'o Value) -> Option<Tail<'o>> {
         let mount = self.mount(object)?;
         if !is_swapped(object, &mount) {
             return None;
         }
-        Some(Tail::read(Form::Lines, annotation(object)?, self.ours))
+        Some(Tail::read(Form::Lines, read_annotation(object)?, self.owned))
     }
 
     fn mount(&self, object: &Value) -> Option<Pointer> {
@@ -166,23 +166,23 @@ impl Mounted<'_> {
     }
 }
 
-/// Takes the overlay of a mount out: the mount gets the user's volume back, ours goes, the annotation goes.
+/// Removes a mount's overlay, with its volume and annotation. The mount gets the user's volume back.
 fn remove(object: &mut Value, mount: &Pointer) {
     let template = container_path::template(object);
-    let Some(ours) = mount.key("name").find(object).and_then(Value::as_str).map(str::to_owned) else {
+    let Some(owned) = mount.key("name").find(object).and_then(Value::as_str).map(str::to_owned) else {
         return;
     };
     let volumes = template.join("spec/volumes");
     let Some(list) = volumes.find(object).and_then(Value::as_array) else { return };
-    let Some(theirs) = find_users_volume(list, &ours).map(str::to_owned) else {
+    let Some(original) = find_users_volume(list, &owned).map(str::to_owned) else {
         return;
     };
-    if let Some(index) = position(list, &ours) {
+    if let Some(index) = position(list, &owned) {
         edit::remove(object, &volumes.key(index));
     }
     edit::remove(object, &annotation_at(object));
     // The mount exists, so this can't fail.
-    let _ = edit::set(object, &mount.key("name"), Value::from(theirs));
+    let _ = edit::set(object, &mount.key("name"), Value::from(original));
 }
 
 /// Takes out what is left of an overlay that no container mounts any more: while we are away, or where the user's manifest
@@ -192,15 +192,15 @@ pub(crate) fn sweep(object: &mut Value) {
     let volumes = template.join("spec/volumes");
     let Some(list) = volumes.find(object).and_then(Value::as_array) else { return };
     let spec = template.join("spec").find(object).unwrap_or(&Value::Null);
-    let ours: Vec<usize> = (0..list.len()).filter(|&index| is_overlay_volume(&list[index])).collect();
-    let idle: Vec<usize> = ours.iter().copied().filter(|&index| !is_mounted(spec, &list[index])).collect();
+    let owned: Vec<usize> = (0..list.len()).filter(|&index| is_overlay_volume(&list[index])).collect();
+    let idle: Vec<usize> = owned.iter().copied().filter(|&index| !is_mounted(spec, &list[index])).collect();
     if idle.is_empty() {
         return;
     }
     for index in idle.iter().rev() {
         edit::remove(object, &volumes.key(index));
     }
-    if idle.len() == ours.len() {
+    if idle.len() == owned.len() {
         edit::remove(object, &annotation_at(object));
     }
 }
@@ -218,23 +218,23 @@ fn is_swapped(object: &Value, mount: &Pointer) -> bool {
     volumes.is_some_and(|volumes| find_users_volume(volumes, name).is_some())
 }
 
-/// The name of the volume in whose place ours stands. Ours begins as that does.
-fn find_users_volume<'a>(volumes: &'a [Value], ours: &str) -> Option<&'a str> {
+/// The name of the volume that the overlay replaces. Both names start alike.
+fn find_users_volume<'a>(volumes: &'a [Value], owned: &str) -> Option<&'a str> {
     const KEPT: usize = 32;
     let names = volumes.iter().map(|volume| text(volume, "/name"));
-    let alike = names.filter(|name| ours.starts_with(name.get(..KEPT).unwrap_or(name)));
-    alike.take(MAX_HASHED).find(|name| overlay_volume_name(name) == ours)
+    let alike = names.filter(|name| owned.starts_with(name.get(..KEPT).unwrap_or(name)));
+    alike.take(MAX_HASHED).find(|name| overlay_volume_name(name) == owned)
 }
 
 fn annotation_at(object: &Value) -> Pointer {
     container_path::template(object).join("metadata/annotations").key(OVERLAY_ANNOTATION)
 }
 
-fn annotation(object: &Value) -> Option<&str> {
+fn read_annotation(object: &Value) -> Option<&str> {
     annotation_at(object).find(object)?.as_str()
 }
 
-/// Where a volume stands in a list.
+/// Where a volume is in a list.
 fn find_volume(object: &Value, volumes: &Pointer, name: &Value) -> Option<usize> {
     volumes.find(object)?.as_array()?.iter().position(|volume| volume.get("name") == Some(name))
 }
@@ -244,7 +244,7 @@ fn position(volumes: &[Value], name: &str) -> Option<usize> {
 }
 
 /// Our volume: what the user's holds, the winning file under another name, and our annotation under its own.
-fn volume(name: &str, overlay: &Overlay) -> Value {
+fn build_volume(name: &str, overlay: &Overlay) -> Value {
     let source = &overlay.source["configMap"];
     let items: &[Value] = source["items"].as_array().map_or(&[], Vec::as_slice);
     let is_winning = |item: &&Value| item["key"] == overlay.key.as_str();
@@ -254,8 +254,8 @@ fn volume(name: &str, overlay: &Overlay) -> Value {
     if items.is_empty() || !others.is_empty() {
         sources.push(config_map_source(overlay, others));
     }
-    let theirs = json!({"key": overlay.key, "path": format!("{OVERLAY_FOLDER}/{}", overlay.key)});
-    sources.push(config_map_source(overlay, vec![theirs]));
+    let original = json!({"key": overlay.key, "path": format!("{OVERLAY_FOLDER}/{}", overlay.key)});
+    sources.push(config_map_source(overlay, vec![original]));
     let field = json!({"apiVersion": "v1", "fieldPath": format!("metadata.annotations['{OVERLAY_ANNOTATION}']")});
     let file = path_of_key.unwrap_or(&overlay.key);
     sources.push(json!({"downwardAPI": {"items": [{"path": file, "fieldRef": field}]}}));
@@ -278,7 +278,7 @@ fn config_map_source(overlay: &Overlay, items: Vec<Value>) -> Value {
 mod tests {
     use super::*;
 
-    fn with_volume_of_ours(mounted: &str) -> Value {
+    fn with_overlay_volume(mounted: &str) -> Value {
         json!({"kind": "StatefulSet", "spec": {"template": {
             "metadata": {"annotations": {OVERLAY_ANNOTATION: "x", "theirs": "y"}},
             "spec": {
@@ -295,10 +295,10 @@ mod tests {
 
     #[test]
     fn sweeps_only_what_nobody_mounts() {
-        let mut object = with_volume_of_ours("config-plimsoll");
+        let mut object = with_overlay_volume("config-plimsoll");
         sweep(&mut object);
-        assert_eq!(object, with_volume_of_ours("config-plimsoll"));
-        let mut object = with_volume_of_ours("config");
+        assert_eq!(object, with_overlay_volume("config-plimsoll"));
+        let mut object = with_overlay_volume("config");
         sweep(&mut object);
         let template = &object["spec"]["template"];
         assert_eq!(template["spec"]["volumes"], json!([{"name": "config", "configMap": {"name": "old"}}]));

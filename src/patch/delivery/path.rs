@@ -1,4 +1,4 @@
-//! By which path a directive of ours reaches its server, as the mark names it.
+//! By which path an owned directive reaches its server, as the mark names it.
 
 /// A path into a workload.
 #[derive(Debug, Clone, PartialEq, Eq)]

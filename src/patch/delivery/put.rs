@@ -13,9 +13,9 @@ use crate::workload::{Delivery, Workload};
 #[derive(Debug)]
 pub(crate) struct Put {
     pub(crate) path: DeliveryPath,
-    /// What stood in the environment variable before, if it was there.
+    /// What was in the environment variable before, if it was there.
     pub(crate) was: Option<Value>,
-    /// Whether it did not stand there already.
+    /// Whether it was newly added.
     pub(crate) is_change: bool,
 }
 
@@ -36,7 +36,7 @@ pub(crate) fn put(
             Some(Put { path: DeliveryPath::Args, was: None, is_change: true })
         }
         Delivery::Env(name) => {
-            let variable = Variable { container: &server.at, name, ours: &[] };
+            let variable = Variable { container: &server.at, name, owned: &[] };
             let was = variable.users_word(object);
             variable.append(object, directive)?;
             Some(Put { path: DeliveryPath::Env(name.clone()), was, is_change: true })

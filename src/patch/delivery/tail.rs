@@ -1,4 +1,4 @@
-//! Directives at the end of a text: the last words of an environment variable, or the last lines of a file. What stands
+//! Directives at the end of a text: the last words of an environment variable, or the last lines of a file. What is
 //! before them is the user's. A text has a tail only as far as it ends in directives of the names asked for.
 
 use super::directive::Directive;
@@ -19,7 +19,7 @@ pub(crate) enum Form {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Tail<'t> {
     form: Form,
-    /// What stands before.
+    /// The text before the directives.
     pub(crate) users: &'t str,
     /// The directives in their order, each name once.
     pub(crate) directives: Vec<Directive<'t>>,
@@ -40,7 +40,7 @@ impl<'t> Tail<'t> {
         tail
     }
 
-    /// Whether this directive stands in it, with this value.
+    /// Whether this directive is in it, with this value.
     pub(crate) fn holds(&self, directive: Directive) -> bool {
         self.directives.contains(&directive)
     }
@@ -91,7 +91,7 @@ impl Form {
         }
     }
 
-    /// The last directive of a text, and what stands before it.
+    /// The last directive of a text, and what is before it.
     fn split_last(self, text: &str) -> Option<(&str, Directive<'_>)> {
         let mut starts = (0..text.len()).rev().take(MAX_BYTES);
         let start = starts.find(|start| self.begins_at(text.as_bytes(), *start))?;
@@ -118,20 +118,20 @@ impl Form {
 mod tests {
     use super::*;
 
-    const OURS: [Directive; 2] =
+    const OWNED: [Directive; 2] =
         [Directive { name: "maxmemory", value: "768mb" }, Directive { name: "maxmemory-policy", value: "allkeys-lru" }];
 
     #[test]
     fn a_text_is_cut_before_what_it_ends_in() {
-        let words = Tail::read(Form::Words, "--io-threads 2 --maxmemory 768mb --maxmemory-policy allkeys-lru", &OURS);
-        assert_eq!((words.users, words.directives.as_slice()), ("--io-threads 2", &OURS[..]));
-        let lines = Tail::read(Form::Lines, "hz 10\nmaxmemory 1gb\nmaxmemory 768mb\n", &OURS);
-        assert_eq!((lines.users, lines.directives.as_slice()), ("hz 10\nmaxmemory 1gb\n", &OURS[..1]));
+        let words = Tail::read(Form::Words, "--io-threads 2 --maxmemory 768mb --maxmemory-policy allkeys-lru", &OWNED);
+        assert_eq!((words.users, words.directives.as_slice()), ("--io-threads 2", &OWNED[..]));
+        let lines = Tail::read(Form::Lines, "hz 10\nmaxmemory 1gb\nmaxmemory 768mb\n", &OWNED);
+        assert_eq!((lines.users, lines.directives.as_slice()), ("hz 10\nmaxmemory 1gb\n", &OWNED[..1]));
         for foreign in ["", "\n", "maxmemory 768mb", "maxmemory 768mb\nhz 10\n", "maxmemory 768mb\n\n"] {
-            assert!(Tail::read(Form::Lines, foreign, &OURS).directives.is_empty(), "{foreign:?}");
+            assert!(Tail::read(Form::Lines, foreign, &OWNED).directives.is_empty(), "{foreign:?}");
         }
         for foreign in ["", "x--maxmemory 768mb", "--maxmemory 768mb --hz 10", "--maxmemory"] {
-            assert!(Tail::read(Form::Words, foreign, &OURS).directives.is_empty(), "{foreign:?}");
+            assert!(Tail::read(Form::Words, foreign, &OWNED).directives.is_empty(), "{foreign:?}");
         }
     }
 
@@ -141,7 +141,7 @@ mod tests {
             (Form::Words, "--hz 10 --maxmemory 1mb --maxmemory-policy x"),
             (Form::Lines, "hz 10\nmaxmemory 1mb\nmaxmemory-policy x\n"),
         ] {
-            let mut tail = Tail::read(form, text, &OURS);
+            let mut tail = Tail::read(form, text, &OWNED);
             assert_eq!(tail.text(), text);
             tail.rewrite(Directive { name: "maxmemory", value: "2mb" });
             assert_eq!(tail.text(), text.replace("1mb", "2mb"));

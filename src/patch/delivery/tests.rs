@@ -1,4 +1,4 @@
-//! Several directives of ours through each delivery: in, recognised, rewritten, taken out one by one, put back.
+//! Several owned directives through each delivery: in, recognised, rewritten, taken out one by one, put back.
 
 use std::sync::Arc;
 
@@ -119,7 +119,7 @@ fn container(object: &Value) -> &Value {
     object.pointer(CONTAINER).unwrap()
 }
 
-/// What stands in the object of ours, as text.
+/// The owned part of the object, as text.
 fn text(object: &Value) -> String {
     let annotation = object["spec"]["template"]["metadata"]["annotations"][OVERLAY_ANNOTATION].as_str();
     let env = object.pointer(&format!("{CONTAINER}/env/1/value")).unwrap_or(&Value::Null);
@@ -127,7 +127,7 @@ fn text(object: &Value) -> String {
     annotation.or(env.as_str()).map_or_else(|| args.collect::<Vec<_>>().join(" "), str::to_owned)
 }
 
-/// Takes one directive of ours out.
+/// Takes one owned directive out.
 fn take_out(object: &mut Value, mark: &Mark, name: &str) {
     let key = Key::directive("redis", name);
     let entry = &mark.entries[&key];
@@ -145,7 +145,7 @@ fn bare(object: &Value) -> Value {
 }
 
 #[test]
-fn two_directives_stand_one_behind_the_other() {
+fn two_directives_follow_each_other() {
     let written = |server: &Server| text(&create(&server.object, BOTH, false));
     let words = "--maxmemory 768mb --maxmemory-policy allkeys-lru";
     let [args, env, _, new_env, script] = servers();
@@ -222,7 +222,7 @@ fn one_that_was_removed_by_an_edit_comes_back() {
 }
 
 #[test]
-fn the_users_word_on_one_leaves_the_other_ours() {
+fn the_users_word_on_one_leaves_the_other_owned() {
     let own = |server: &Server, policy: &str| {
         let mut object = server.object.clone();
         let container = object.pointer_mut(CONTAINER).unwrap();

@@ -1,9 +1,9 @@
-//! What is ours in a workload that a chart made, as values of that chart, where they can say it to the letter: the same Pod
-//! template comes out, so nothing restarts.
+//! A workload's owned values as values of its chart, if the chart can express them exactly. The same Pod template
+//! results, so nothing restarts.
 
 use serde_json::{Map, Value, json};
 
-use super::takeover::lines_of_ours;
+use super::takeover::extract_owned_lines;
 use crate::kubernetes::{Pointer, list};
 use crate::patch::container_path;
 use crate::redis::Redacted;
@@ -26,10 +26,10 @@ pub struct ChartValues {
     pub left: Vec<(String, String)>,
 }
 
-/// What is ours in a workload as values of its chart; nothing where nothing is, or where the chart is not known.
+/// A workload's owned values as chart values; `None` if there are none or the chart is unknown.
 #[must_use]
 pub fn chart_values(workload: &Workload, object: &Value) -> Option<ChartValues> {
-    let lines = lines_of_ours(object)?;
+    let lines = extract_owned_lines(object)?;
     let mut found = ChartValues { values: json!({}), left: Vec::new() };
     for field in ["containers", "initContainers"] {
         for container in list(&lines, &format!("/spec/template/spec/{field}")) {
@@ -43,7 +43,7 @@ pub fn chart_values(workload: &Workload, object: &Value) -> Option<ChartValues> 
 }
 
 impl ChartValues {
-    /// Adds the fields of one container, as they stand in the object.
+    /// Adds the fields of one container, as they are in the object.
     fn add(&mut self, section: &str, at: &Pointer, object: &Value, fields: &Map<String, Value>) {
         for field in fields.keys().filter(|field| *field != "name") {
             let value = at.key(field).find(object).unwrap_or(&Value::Null);

@@ -1,12 +1,12 @@
-//! Derived directives of ours in a Pod that a controller makes follow a limit that somebody changed on the way.
+//! In a Pod that a controller creates, owned derived directives follow a limit that was changed on the way.
 
 use serde_json::Value;
 
 use super::mark::{Key, Mark};
 use super::owned::{delivered, directive};
 
-/// Lets each derived directive of ours that stands in a Pod follow its limit. `wanted` says what it should be, given its
-/// key and the limit that ours was derived from; nothing leaves it. True where anything was changed.
+/// Makes each owned derived directive in a Pod follow its limit. `wanted` returns the new value from the key and the
+/// limit it was derived from; `None` keeps it. Returns whether anything changed.
 pub fn follow_limits(pod: &mut Value, mark: &Mark, wanted: &dyn Fn(&Key, u64) -> Option<String>) -> bool {
     let mut is_changed = false;
     for (key, entry) in &mark.entries {

@@ -1,10 +1,10 @@
-//! The mark: which values of a workload are ours, as an annotation on the workload (not on its Pod template, where it
+//! The mark: which values of a workload are owned, as an annotation on the workload (not on its Pod template, where it
 //! would roll out).
 //!
 //! `{"v":1,"redis/maxmemory":{"via":"args","set":"768mb","limit":"1Gi","derive":"ratio:0.75"},
-//! "redis/resources.requests.memory":{"set":"1Gi","was":"256Mi"}}`. The key is the container and the JSON path in it, or
-//! the directive of its server; no `was` means that we added the value. A directive that does not stand waits: once nobody
-//! else says anything, it is ours to give again. `{"set":null}` is one that could not be given yet.
+//! "redis/resources.requests.memory":{"set":"1Gi","was":"256Mi"}}`. The key is the container and the JSON path in it,
+//! or the directive of its server; no `was` means that we added the value. A directive that is absent waits: once
+//! nobody else says anything, we may add it again. `{"set":null}` is one that could not be given yet.
 
 use std::collections::BTreeMap;
 
@@ -26,10 +26,10 @@ const MAX_TREE_BYTES: usize = 256 << 10;
 const MAX_DIRECTIVES: usize = 64;
 const MAX_OF_CONTAINER: usize = 8;
 
-/// The member that holds no value of ours, but what held at the last rollouts.
+/// The member that holds no owned value, but what held at the last rollouts.
 const RECORD: &str = "revisions";
 
-/// The values of one workload that are ours.
+/// The values of one workload that are owned.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Mark {
     /// By container and path in it.
@@ -46,14 +46,14 @@ pub struct Key {
 }
 
 impl Key {
-    /// Of a directive of a container's server.
+    /// The key for a directive of a container's server.
     #[must_use]
     pub fn directive(container: &str, name: &str) -> Self {
         Self { container: container.to_owned(), path: name.to_owned() }
     }
 }
 
-/// One value of ours.
+/// One owned value.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Entry {
     /// For a directive, by which path it is delivered: `args`, `env:NAME` or `overlay:<mountPath>:<key>`.
@@ -73,7 +73,7 @@ pub struct Entry {
 }
 
 impl Mark {
-    /// Reads the mark of an object. Anything unreadable counts as no mark: then nothing is ours.
+    /// Reads the mark of an object. Anything unreadable counts as no mark: then nothing is owned.
     #[must_use]
     pub fn of(object: &Value) -> Self {
         let members = read_members(object).unwrap_or_default();
@@ -88,7 +88,7 @@ impl Mark {
             || containers.chunk_by(PartialEq::eq).any(|of_one| of_one.len() > MAX_OF_CONTAINER)
     }
 
-    /// Writes the mark into an object, or takes it out where nothing is ours. The record in it stays.
+    /// Writes the mark into an object, or takes it out where nothing is owned. The record in it stays.
     pub fn write(&self, object: &mut Value) {
         let mut members = Map::new();
         for (key, entry) in &self.entries {
@@ -116,7 +116,7 @@ impl Mark {
     }
 }
 
-/// The record of revisions that stands in an object's mark.
+/// The record of revisions in an object's mark.
 pub(crate) fn read_record(object: &Value) -> Option<Value> {
     read_members(object)?.remove(RECORD)
 }
@@ -148,7 +148,7 @@ fn write_members(object: &mut Value, members: Map<String, Value>) {
     }
     let mut mark = Map::from_iter([("v".to_owned(), Value::from(VERSION))]);
     mark.extend(members);
-    // An object whose metadata is no object can't be stored anyway.
+    // An object whose metadata is not an object can't be stored anyway.
     let _ = edit::set(object, &at, Value::from(Value::Object(mark).to_string()));
 }
 
@@ -160,14 +160,14 @@ fn parse_entry(key: &str, value: Value) -> Option<(Key, Entry)> {
 }
 
 impl Entry {
-    /// Of a directive that was added.
+    /// The entry for an added directive.
     pub(crate) fn delivered(via: String, value: &str, derived: Option<&Derived>) -> Self {
         let limit = derived.map(|derived| derived.limit.clone());
         let derive = derived.map(|derived| derived.by.clone());
         Self { via: Some(via), set: Value::from(value), was: None, limit, derive }
     }
 
-    /// Of a directive that is to be given at the next rollout, once it can be seen whether anybody sets it.
+    /// The entry for a directive to add at the next rollout, once we can see whether anybody sets it.
     #[must_use]
     pub fn awaited() -> Self {
         Self { via: None, set: Value::Null, was: None, limit: None, derive: None }
@@ -199,14 +199,14 @@ impl Entry {
     }
 }
 
-/// Whether two values are the same to the API server: amounts by value, everything else as it stands.
+/// Whether two values are the same to the API server: amounts by value, everything else as it is.
 #[must_use]
 pub(crate) fn same(one: &Value, other: &Value) -> bool {
-    one == other || quantity(one).is_some_and(|one| quantity(other).is_some_and(|other| one == other))
+    one == other || parse_quantity(one).is_some_and(|one| parse_quantity(other).is_some_and(|other| one == other))
 }
 
 /// An amount, as text or as a number.
-fn quantity(value: &Value) -> Option<Quantity> {
+fn parse_quantity(value: &Value) -> Option<Quantity> {
     match value {
         Value::String(text) => Quantity::parse(text).ok(),
         Value::Number(number) => Quantity::parse(&number.to_string()).ok(),

@@ -1,4 +1,4 @@
-//! Which values of a workload are ours, and how they survive an update: neither lost nor the reason for a rollout.
+//! Which values of a workload are owned, and how they survive an update: neither lost nor the reason for a rollout.
 
 mod chart_values;
 mod follow;
@@ -19,6 +19,6 @@ pub use self::owned::{owned_values, still_owned};
 pub use self::record::{Record, forget_record};
 pub use self::resubmitted::take_out_resubmitted;
 pub use self::rollout::{ObjectStates, Rollout, roll_out};
-pub use self::takeover::lines_of_ours;
+pub use self::takeover::extract_owned_lines;
 pub(crate) use self::template::same_template;
 pub use self::update::{Update, update};

@@ -1,4 +1,4 @@
-//! Which values in a mark still stand in an object.
+//! Which values in a mark are still in an object.
 
 use serde_json::Value;
 
@@ -18,8 +18,8 @@ pub fn still_owned(object: &Value) -> Mark {
 /// What the rules need to know of an object's mark.
 #[must_use]
 pub fn owned_values(object: &Value) -> OwnedValues {
-    let (standing, waiting) = split_mark(object);
-    list_values(&standing, &waiting)
+    let (present, waiting) = split_mark(object);
+    list_values(&present, &waiting)
 }
 
 /// The entries of an object's mark that it still holds, and the directives that it does not: the user has set another value, or
@@ -32,11 +32,11 @@ pub(super) fn split_mark(object: &Value) -> (Mark, Mark) {
     (owned, waiting)
 }
 
-/// The values that stand, and the directives that wait.
-pub(crate) fn list_values(standing: &Mark, waiting: &Mark) -> OwnedValues {
-    let standing = standing.entries.iter().map(|(key, entry)| entry.owned_value(key));
+/// Lists the present values and the waiting directives.
+pub(crate) fn list_values(present: &Mark, waiting: &Mark) -> OwnedValues {
+    let present = present.entries.iter().map(|(key, entry)| entry.owned_value(key));
     let waiting = waiting.entries.iter().map(|(key, entry)| OwnedValue { is_waiting: true, ..entry.owned_value(key) });
-    standing.chain(waiting).collect()
+    present.chain(waiting).collect()
 }
 
 /// Whether an object holds what an entry of this mark has set.
@@ -49,7 +49,7 @@ pub(crate) fn holds(object: &Value, mark: &Mark, key: &Key) -> bool {
     delivered.is_some_and(|(delivered, directive)| delivered.holds(object, directive))
 }
 
-/// All directives of ours that reach the same container by the same path as this one; nothing for another value.
+/// All owned directives that reach the same container by the same path as this one; nothing for another value.
 pub(crate) fn delivered<'m>(mark: &'m Mark, key: &'m Key) -> Option<Delivered<'m>> {
     let via = mark.entries.get(key)?.via.as_deref()?;
     let mut directives = Vec::new();
@@ -66,7 +66,7 @@ pub(crate) fn directive<'m>(key: &'m Key, entry: &'m Entry) -> Option<Directive<
     Some(Directive { name: &key.path, value: entry.set.as_str()? })
 }
 
-/// What stands at the place of a key.
+/// The value at the place of a key.
 pub(crate) fn value_of<'a>(object: &'a Value, key: &Key) -> Option<&'a Value> {
     container_path::of_key(object, key)?.find(object).filter(|value| !value.is_null())
 }

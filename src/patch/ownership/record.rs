@@ -1,10 +1,11 @@
 //! What held at the rollouts that were let through. A ConfigMap changes without one: judged by what it says now, a workload
 //! would be wrong before the very update that makes it wrong.
 //!
-//! The mark holds it as `revisions`, the newest first: `{"template":"9f2c41aa0b7d3e58","seen":[{"pod":"41aa0b7d3e589f2c",
-//! "redis/maxmemory":"100mb","redis/maxmemory-policy":null}]}`. `template` tells whether the stored Pod template is still that
-//! of the newest, `pod` knows a revision again to which somebody goes back. Both leave out what is ours, and there are facts
-//! only where other objects decide: the template says the rest.
+//! The mark holds it as `revisions`, the newest first:
+//! `{"template":"9f2c41aa0b7d3e58","seen":[{"pod":"41aa0b7d3e589f2c",
+//! "redis/maxmemory":"100mb","redis/maxmemory-policy":null}]}`. `template` tells whether the stored Pod template is
+//! still that of the newest, `pod` knows a revision again to which somebody goes back. Both leave out owned values, and
+//! there are facts only where other objects decide: the template says the rest.
 
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -128,14 +129,14 @@ pub(crate) fn put_back(object: &mut Value, stored: &Value) {
 
 /// What tells the Pod templates of a user apart.
 struct Digests {
-    /// Of the whole template: with its labels and annotations, by which people restart Pods.
+    /// The digest of the whole template, with the labels and annotations that people use to restart Pods.
     template: String,
-    /// Of the spec of its Pods.
+    /// The digest of the Pod spec.
     pod: String,
 }
 
 impl Digests {
-    /// Of the template of an object, without what is ours in it.
+    /// Computed from an object's template, without owned values.
     fn of(object: &Value, owned: &Mark) -> Self {
         let template_at = container_path::template(object);
         let template = template_at.find(object).unwrap_or(&Value::Null);
@@ -151,11 +152,11 @@ impl Digests {
 /// The first 16 hex digits of SHA-256 over a tree: amounts by value, keys in any order, unset and empty alike.
 fn digest(value: &Value) -> String {
     let mut hasher = Sha256::new();
-    feed(&mut hasher, value, false);
+    hash_value(&mut hasher, value, false);
     hasher.finalize().iter().take(8).map(|byte| format!("{byte:02x}")).collect()
 }
 
-fn feed(hasher: &mut Sha256, value: &Value, amounts: bool) {
+fn hash_value(hasher: &mut Sha256, value: &Value, amounts: bool) {
     match value {
         Value::Object(map) => {
             let mut members: Vec<(&String, &Value)> = map.iter().filter(|(_, value)| !is_empty(value)).collect();
@@ -163,14 +164,14 @@ fn feed(hasher: &mut Sha256, value: &Value, amounts: bool) {
             hasher.update(b"{");
             for (key, value) in members {
                 feed_text(hasher, key);
-                feed(hasher, value, amounts || key == "requests" || key == "limits");
+                hash_value(hasher, value, amounts || key == "requests" || key == "limits");
             }
             hasher.update(b"}");
         }
         Value::Array(list) => {
             hasher.update(b"[");
             for value in list {
-                feed(hasher, value, amounts);
+                hash_value(hasher, value, amounts);
             }
             hasher.update(b"]");
         }
@@ -244,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_revision_is_known_again_whatever_its_labels_are() {
+    fn a_revision_is_recognised_whatever_its_labels_are() {
         let first = roll_out(set(&["/conf"], "1"), "900mb", None);
         let second = roll_out(set(&["/conf", "--save", ""], "2"), "100mb", Some(&first));
         let record = Record::of(&second).unwrap();
@@ -256,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_ours_is_no_part_of_a_revision() {
+    fn what_is_owned_is_no_part_of_a_revision() {
         let plain = set(&["/conf"], "1");
         let mut patched = set(&["/conf", "--maxmemory", "768mb"], "1");
         patched["spec"]["template"]["spec"]["containers"][0]["resources"]["requests"]["memory"] = json!("1Gi");
@@ -289,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_is_brought_along_is_replaced() {
+    fn one_that_is_submitted_is_replaced() {
         let stored = roll_out(set(&["/conf"], "1"), "100mb", None);
         let forged = roll_out(set(&["/conf"], "1"), "4gb", None);
         let mut object = forged.clone();

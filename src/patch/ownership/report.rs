@@ -1,4 +1,4 @@
-//! What became of the values in a mark: whether each still stands in the object.
+//! What became of the values in a mark: whether each is still in the object.
 
 use serde_json::Value;
 
@@ -6,7 +6,7 @@ use super::mark::{self, Entry, Key, Mark};
 use super::owned::still_owned;
 use crate::patch::container_path;
 
-/// A value that we applied, and what stands there now.
+/// A value that we applied, and what is there now.
 #[derive(Debug, Clone, PartialEq)]
 pub struct AppliedValue {
     /// The container and the path in it.
@@ -15,7 +15,7 @@ pub struct AppliedValue {
     pub entry: Entry,
     /// Whether the object still holds what we set.
     pub holds: bool,
-    /// The value that stands there now; nothing for a directive, which stands in words, variables or files.
+    /// The current value; `None` for a directive, which is stored in words, variables or files.
     pub now: Option<Value>,
     /// The memory limit of the container now.
     pub limit: Option<Value>,

@@ -1,5 +1,5 @@
-//! What a request brings along that its object's own mark calls ours, and the stored object's mark does not: our patch of
-//! a moment ago, where another mutating webhook followed and the API server asks again, or what somebody copied.
+//! Values that the request's mark claims and the stored mark does not. They are our own recent patch, when the API
+//! server calls again after another mutating webhook, or somebody copied them.
 
 use serde_json::Value;
 
@@ -11,7 +11,7 @@ use crate::patch::edit;
 
 /// A request's object as it was before what it brings along was written into it.
 #[derive(Debug)]
-pub struct WithoutBrought {
+pub struct WithoutResubmitted {
     /// The object.
     pub object: Value,
     /// What was taken out.
@@ -20,26 +20,26 @@ pub struct WithoutBrought {
 
 /// Takes out of a received object what it brings along; nothing where there is nothing of the kind.
 #[must_use]
-pub fn take_out_resubmitted(received: &Value, stored: &Value) -> Option<WithoutBrought> {
+pub fn take_out_resubmitted(received: &Value, stored: &Value) -> Option<WithoutResubmitted> {
     let owned = still_owned(received);
     if owned.entries.is_empty() {
         return None;
     }
-    let known = still_owned(stored);
-    let mut brought = owned.clone();
-    brought.entries.retain(|key, entry| known.entries.get(key) != Some(entry));
-    if brought.entries.is_empty() {
+    let stored_mark = still_owned(stored);
+    let mut resubmitted = owned.clone();
+    resubmitted.entries.retain(|key, entry| stored_mark.entries.get(key) != Some(entry));
+    if resubmitted.entries.is_empty() {
         return None;
     }
     let mut object = received.clone();
-    take_out(&mut object, &owned, &brought);
+    take_out(&mut object, &owned, &resubmitted);
     let mut rest = Mark::of(received);
-    rest.entries.retain(|key, _| !brought.entries.contains_key(key));
+    rest.entries.retain(|key, _| !resubmitted.entries.contains_key(key));
     rest.write(&mut object);
-    Some(WithoutBrought { object, keys: brought.entries.into_keys().collect() })
+    Some(WithoutResubmitted { object, keys: resubmitted.entries.into_keys().collect() })
 }
 
-/// Puts back what stood in an object before these entries, of all that it holds of ours, were written into it.
+/// Restores what the object held before these entries, a subset of its owned values, were written.
 pub(crate) fn take_out(object: &mut Value, owned: &Mark, entries: &Mark) {
     for (key, entry) in &entries.entries {
         if let Some((delivered, directive)) = delivered(owned, key).zip(directive(key, entry)) {
@@ -48,7 +48,7 @@ pub(crate) fn take_out(object: &mut Value, owned: &Mark, entries: &Mark) {
         }
         let Some(at) = container_path::of_key(object, key) else { continue };
         match &entry.was {
-            // The value stands there: the place can be written.
+            // The value exists, so the place can be written.
             Some(was) => drop(edit::set(object, &at, was.clone())),
             None => drop(edit::remove(object, &at)),
         }

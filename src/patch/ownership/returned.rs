@@ -1,4 +1,4 @@
-//! Requests of ours given back: the user's own stand again.
+//! Replaces owned requests with the user's originals.
 
 use super::mark::Key;
 use super::rollout::Rollout;
@@ -7,12 +7,12 @@ use crate::patch::{container_path, edit};
 const REQUEST: &str = "resources.requests.memory";
 
 impl Rollout {
-    /// The same rollout with the memory requests that the user wrote where ours stood; nothing where none did.
+    /// The same rollout with the user's memory requests instead of the owned ones; `None` if none was owned.
     #[must_use]
     pub(crate) fn with_requests_returned(&self) -> Option<Self> {
         let (mut object, mut mark) = (self.object.clone(), self.mark.clone());
         mark.entries.retain(|key: &Key, entry| {
-            // A request that only looks like ours, since it is its limit, may as well be what the user writes now.
+            // A request that only looks owned because it equals its limit may be what the user writes now.
             let is_certain = self.carried.entries.get(key).is_some_and(|carried| carried.set == entry.set);
             let Some(was) = entry.was.as_ref().filter(|_| key.path == REQUEST && is_certain) else { return true };
             let at = container_path::of_key(&object, key);

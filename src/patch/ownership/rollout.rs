@@ -1,4 +1,4 @@
-//! A rollout: what is ours is taken out of the new object, which is then evaluated afresh.
+//! A rollout: owned values are taken out of the new object, which is then evaluated afresh.
 
 use serde_json::Value;
 
@@ -16,16 +16,16 @@ use crate::workload::declared_limit;
 const REQUEST: &str = "resources.requests.memory";
 const LIMIT: &str = "resources.limits.memory";
 
-/// A rollout: the new object without what is ours, to be evaluated afresh.
+/// A rollout: the new object without owned values, to be evaluated afresh.
 #[derive(Debug)]
 pub struct Rollout {
-    /// The new object with added values of ours taken out; replaced ones stay.
+    /// The new object with the values we added taken out; replaced ones stay.
     pub object: Value,
-    /// What was ours in the stored object.
+    /// What was owned in the stored object.
     pub carried: Mark,
     /// The directives that waited in the stored object.
     pub waiting: Mark,
-    /// Values of ours that still stand in `object`.
+    /// Owned values that are still in `object`.
     pub mark: Mark,
 }
 
@@ -38,7 +38,7 @@ pub struct ObjectStates<'a> {
     pub stored: &'a Value,
 }
 
-/// The new object with what is ours taken out, `carried` being what was ours before.
+/// Removes the owned values from the new object. `carried` lists what was owned before.
 #[must_use]
 pub fn roll_out(new: &Value, carried: Mark) -> Rollout {
     let mut object = new.clone();
@@ -46,7 +46,7 @@ pub fn roll_out(new: &Value, carried: Mark) -> Rollout {
     for (key, entry) in &carried.entries {
         let entry = &as_of_revision(&object, key, entry);
         if let Some(delivered) = delivered(&carried, key)
-            && let Some(value) = held(&object, &delivered, key, entry)
+            && let Some(value) = find_owned_value(&object, &delivered, key, entry)
         {
             let directive = Directive { name: &key.path, value: &value };
             delivered.take_out(&mut object, directive, entry.was.as_ref());
@@ -67,20 +67,20 @@ pub fn roll_out(new: &Value, carried: Mark) -> Rollout {
 }
 
 impl Rollout {
-    /// What the rules need to know of what was ours.
+    /// What the rules need to know of what was owned.
     #[must_use]
     pub fn owned_values(&self) -> OwnedValues {
         list_values(&self.carried, &self.waiting)
     }
 
-    /// Whether the memory limit of a container was ours.
+    /// Whether the memory limit of a container was owned.
     #[must_use]
     pub fn had_limit(&self, container: &str) -> bool {
         self.carried.entries.keys().any(|key| key.container == container && key.path == LIMIT)
     }
 
-    /// The mark that the object is stored with: what stands in it, and the directives of ours that wait from now on, since
-    /// somebody else `may_set` them. One that nobody sets, and that was not given again, is no longer ours.
+    /// The mark to store: the present values, and the owned directives that now wait because somebody else `may_set`
+    /// them. A directive that nobody sets and that was not added again is no longer owned.
     #[must_use]
     pub fn mark_to_store(&self, may_set: &dyn Fn(&Key) -> bool) -> Mark {
         let mut mark = self.mark.clone();
@@ -93,7 +93,7 @@ impl Rollout {
         mark
     }
 
-    /// Puts a directive of ours back where the effective configuration can't be seen, with the value that is `wanted`
+    /// Puts an owned directive back where the effective configuration can't be seen, with the value that is `wanted`
     /// where that is not the old one.
     pub fn restore(&mut self, before: &ObjectStates, key: &Key, wanted: Option<&str>) {
         let Some(entry) = self.carried.entries.get(key) else { return };
@@ -117,9 +117,9 @@ impl Rollout {
     }
 }
 
-/// The value of ours that an object holds: the entry's, or what its derivation makes of the object's own limit, since a
-/// rollback brings an older template of ours back, but not the older mark.
-fn held(object: &Value, delivered: &Delivered, key: &Key, entry: &Entry) -> Option<String> {
+/// The owned value in an object: the entry's, or the one derived from the object's limit. A rollback restores an older
+/// patched template, but not the older mark.
+fn find_owned_value(object: &Value, delivered: &Delivered, key: &Key, entry: &Entry) -> Option<String> {
     let values = [entry.set.as_str().map(str::to_owned), derive_value(object, key, entry)];
     values.into_iter().flatten().find(|value| delivered.holds(object, Directive { name: &key.path, value }))
 }
@@ -131,27 +131,30 @@ fn derive_value(object: &Value, key: &Key, entry: &Entry) -> Option<String> {
     Some(size::directive(bytes))
 }
 
-/// The entry of a request as it was when this template was stored: a rollback brings an older one of ours back, which is
-/// its limit, but not the older mark.
+/// The entry of a request at the time this template was stored. A rollback restores an older owned request, which
+/// equals its limit, but not the older mark.
 fn as_of_revision(object: &Value, key: &Key, entry: &Entry) -> Entry {
-    let set = || {
-        let limit = Key { container: key.container.clone(), path: LIMIT.to_owned() };
-        let request = value_of(object, key).filter(|_| key.path == REQUEST)?;
-        let is_users = entry.was.as_ref().is_some_and(|was| same(request, was));
-        let is_limit = value_of(object, &limit).is_some_and(|limit| same(request, limit));
-        (is_limit && !is_users).then(|| request.clone())
-    };
-    Entry { set: set().unwrap_or_else(|| entry.set.clone()), ..entry.clone() }
+    let set = find_raised_request(object, key, entry).unwrap_or_else(|| entry.set.clone());
+    Entry { set, ..entry.clone() }
 }
 
-/// A request of ours that is now above its limit, because only the limit was lowered, becomes the limit.
+/// The memory request at `key`, if it equals the limit and is not what the user wrote.
+fn find_raised_request(object: &Value, key: &Key, entry: &Entry) -> Option<Value> {
+    let limit = Key { container: key.container.clone(), path: LIMIT.to_owned() };
+    let request = value_of(object, key).filter(|_| key.path == REQUEST)?;
+    let is_users = entry.was.as_ref().is_some_and(|was| same(request, was));
+    let is_limit = value_of(object, &limit).is_some_and(|limit| same(request, limit));
+    (is_limit && !is_users).then(|| request.clone())
+}
+
+/// An owned request that is now above its limit, because only the limit was lowered, becomes the limit.
 fn lower_requests(object: &mut Value, mark: &mut Mark) {
     for (key, entry) in mark.entries.iter_mut().filter(|(key, _)| key.path == REQUEST) {
         let Some(at) = container_path::container(object, &key.container) else { continue };
         let at_request = at.join("resources/requests/memory");
         let Some((request, _)) = read_amount(object, &at_request) else { continue };
         let Some((limit, value)) = read_amount(object, &at.join("resources/limits/memory")) else { continue };
-        // A limit of 0 is none, and gives no request: the user's own stands again.
+        // A limit of 0 means no limit and gives no request: the user's request is restored.
         let value = entry.was.clone().filter(|_| limit.bytes() == Some(0)).unwrap_or(value);
         if request > limit && edit::set(object, &at_request, value.clone()).is_ok() {
             entry.set = value;

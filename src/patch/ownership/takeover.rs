@@ -1,5 +1,5 @@
-//! What is ours in a workload, as lines that its author can write himself: a strategic merge patch from the object without
-//! ours to the object as it is stored. Once his manifest says the same, taking Plimsoll away changes nothing.
+//! A workload's owned values as lines for its manifest: a strategic merge patch from the object without them to the
+//! stored object. Once the manifest has them, removing Plimsoll changes nothing.
 
 use serde_json::{Map, Value, json};
 
@@ -15,9 +15,9 @@ const MERGED_LISTS: [(&str, &str); 5] = [
     ("volumeMounts", "mountPath"),
 ];
 
-/// The part of a workload that holds what is ours in its Pods, with its version, kind and name; nothing where nothing is.
+/// The part of a workload with the owned values of its Pods, plus version, kind and name; `None` if nothing is owned.
 #[must_use]
-pub fn lines_of_ours(object: &Value) -> Option<Value> {
+pub fn extract_owned_lines(object: &Value) -> Option<Value> {
     let without = take_out_resubmitted(object, &Value::Null)?.object;
     let spec = merge_patch("spec", &without["spec"], &object["spec"])?;
     // Manifests leave their namespace to whoever applies them, and Kustomize compares it.
@@ -82,12 +82,12 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_ours_is_named() {
+    fn only_what_is_owned_is_named() {
         let mark = json!({"v": 1, "redis/resources.requests.memory": {"set": "1Gi", "was": "256Mi"},
             "redis/maxmemory": {"via": "args", "set": "768mb"}});
         let container = json!({"name": "redis", "image": "redis:7", "args": ["--save", "", "--maxmemory", "768mb"],
             "resources": {"requests": {"cpu": "1", "memory": "1Gi"}, "limits": {"memory": "1Gi"}}});
-        let lines = lines_of_ours(&stored(&mark, &container)).unwrap();
+        let lines = extract_owned_lines(&stored(&mark, &container)).unwrap();
         let expected = json!({"template": {"spec": {"containers": [{"name": "side"}, {
             "name": "redis",
             "args": ["--save", "", "--maxmemory", "768mb"],
@@ -95,7 +95,7 @@ mod tests {
         }]}}});
         assert_eq!(lines["spec"], expected);
         assert_eq!(lines["metadata"], json!({"name": "cart"}));
-        assert_eq!(lines_of_ours(&stored(&json!({"v": 1}), &container)), None);
+        assert_eq!(extract_owned_lines(&stored(&json!({"v": 1}), &container)), None);
     }
 
     #[test]
@@ -104,7 +104,7 @@ mod tests {
         let container = json!({"name": "redis", "image": "redis/redis-stack-server", "env": [
             {"name": "A", "value": "1"}, {"name": "REDIS_ARGS", "value": "--maxmemory 768mb"},
         ]});
-        let lines = lines_of_ours(&stored(&mark, &container)).unwrap();
+        let lines = extract_owned_lines(&stored(&mark, &container)).unwrap();
         assert_eq!(
             lines["spec"]["template"]["spec"]["containers"][1]["env"],
             json!([{"name": "A"}, {"name": "REDIS_ARGS", "value": "--maxmemory 768mb"}])

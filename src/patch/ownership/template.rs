@@ -9,7 +9,7 @@ use crate::patch::container_path;
 /// Whether two objects have the same Pod template: amounts by value, unset and empty alike.
 pub(crate) fn same_template(one: &Value, other: &Value) -> bool {
     let [one, other] = [one, other].map(|object| template_of(object).find(object).unwrap_or(&Value::Null));
-    alike(one, other, false)
+    are_equivalent(one, other, false)
 }
 
 fn template_of(object: &Value) -> Pointer {
@@ -20,11 +20,11 @@ fn template_of(object: &Value) -> Pointer {
     }
 }
 
-fn alike(one: &Value, other: &Value, amounts: bool) -> bool {
+fn are_equivalent(one: &Value, other: &Value, amounts: bool) -> bool {
     match (one, other) {
         (Value::Object(one), Value::Object(other)) => maps_alike(one, other, amounts),
         (Value::Array(one), Value::Array(other)) => {
-            one.len() == other.len() && one.iter().zip(other).all(|(one, other)| alike(one, other, amounts))
+            one.len() == other.len() && one.iter().zip(other).all(|(one, other)| are_equivalent(one, other, amounts))
         }
         _ if amounts => same(one, other),
         _ => one == other || (is_empty(one) && is_empty(other)),
@@ -36,7 +36,7 @@ fn maps_alike(one: &Map<String, Value>, other: &Map<String, Value>, amounts: boo
     let held = json::pairs(one, other).all(|(key, value, other)| match other {
         Some(other) => {
             shared += 1;
-            alike(value, other, amounts || key == "requests" || key == "limits")
+            are_equivalent(value, other, amounts || key == "requests" || key == "limits")
         }
         None => is_empty(value),
     });

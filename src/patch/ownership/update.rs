@@ -1,5 +1,5 @@
-//! An update must not roll out because of us: a label, a scale, a sync, a new policy or a new version of ours leaves the
-//! stored Pod template as it is, and an apply of the user's unchanged manifest finds the same object again.
+//! An update must not roll out because of us: a label, a scale, a sync, a new policy or a new Plimsoll version leaves
+//! the stored Pod template as it is, and an apply of the user's unchanged manifest finds the same object again.
 
 use serde_json::Value;
 
@@ -13,7 +13,7 @@ use crate::patch::{container_path, edit};
 /// What an update is.
 #[derive(Debug)]
 pub enum Update {
-    /// The Pod template stays what it was: this object, with ours put back, is the whole answer.
+    /// The Pod template stays what it was: this object, with owned values put back, is the whole answer.
     Unchanged(Value),
     /// The user is rolling out.
     Rollout(Rollout),
@@ -31,8 +31,8 @@ pub fn update(stored: &Value, new: &Value) -> Update {
     Update::Rollout(Rollout { waiting, ..roll_out(new, carried) })
 }
 
-/// A copy of the new object in which ours stands as it did in the stored one, wherever the user has not said otherwise.
-/// What waits goes on waiting.
+/// A copy of the new object with owned values restored from the stored one, unless the user changed them. Waiting
+/// directives keep waiting.
 fn put_back(stored: &Value, new: &Value, carried: &Mark, waiting: &Mark) -> Value {
     let mut copy = new.clone();
     take_out_incomplete(&mut copy, carried);
@@ -53,7 +53,7 @@ fn put_back(stored: &Value, new: &Value, carried: &Mark, waiting: &Mark) -> Valu
     copy
 }
 
-/// The entries, directives as they stand one behind the other: put back in this order they stand so again.
+/// The entries, with directives in stored order, so that restoring them keeps that order.
 fn in_stored_order<'m>(stored: &Value, carried: &'m Mark) -> Vec<(&'m Key, &'m Entry)> {
     let mut entries: Vec<(&Key, &Entry)> = carried.entries.iter().collect();
     entries.sort_by_cached_key(|(key, entry)| {
@@ -63,7 +63,7 @@ fn in_stored_order<'m>(stored: &Value, carried: &'m Mark) -> Vec<(&'m Key, &'m E
     entries
 }
 
-/// Where only some of the directives by one path are left, takes these out too: put back together they stand in order.
+/// Removes the rest of a path's directives if some are missing, so that all are restored in order.
 fn take_out_incomplete(copy: &mut Value, carried: &Mark) {
     let keys = carried.entries.keys();
     let incomplete: Vec<&Key> = keys.filter(|key| is_incomplete(copy, carried, key)).collect();
@@ -75,7 +75,7 @@ fn take_out_incomplete(copy: &mut Value, carried: &Mark) {
     }
 }
 
-/// Whether any of the directives that reach the same container by the same path as this one does not stand.
+/// Whether any of the directives that reach the same container by the same path as this one is absent.
 fn is_incomplete(object: &Value, carried: &Mark, key: &Key) -> bool {
     let Some(delivered) = delivered(carried, key) else { return false };
     delivered.directives.iter().any(|directive| !delivered.holds(object, *directive))
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn another_image_rolls_out_without_ours() {
+    fn another_image_rolls_out_without_owned_values() {
         let mut new = manifest();
         new["spec"]["template"]["spec"]["containers"][0]["image"] = json!("redis:8");
         let rollout = rolls_out(&new);
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_of_ours_follows_a_lowered_limit() {
+    fn an_owned_request_follows_a_lowered_limit() {
         let mut new = stored();
         new["spec"]["template"]["spec"]["containers"][0]["resources"]["limits"]["memory"] = json!("512Mi");
         let rollout = rolls_out(&new);
@@ -236,20 +236,20 @@ mod tests {
                 "spec": {"template": {"spec": {"containers": [container]}}},
             })
         };
-        let ours = json!([{"name": "REDIS_ARGS", "value": "--maxmemory 768mb"}]);
-        let stored = with(json!({"name": "redis", "image": "a", "env": ours}));
+        let owned_env = json!([{"name": "REDIS_ARGS", "value": "--maxmemory 768mb"}]);
+        let stored = with(json!({"name": "redis", "image": "a", "env": owned_env}));
         let key = Key { container: "redis".to_owned(), path: "maxmemory".to_owned() };
         for (sources, is_back) in [(json!([]), true), (json!([{"secretRef": {"name": "flags"}}]), false)] {
             let new = with(json!({"name": "redis", "image": "b", "envFrom": sources}));
             let Update::Rollout(mut rollout) = update(&stored, &new) else { panic!("leaves it alone") };
             rollout.restore(&ObjectStates { received: &new, stored: &stored }, &key, None);
             let env = &rollout.object["spec"]["template"]["spec"]["containers"][0]["env"];
-            assert_eq!(*env == ours, is_back, "{sources}");
+            assert_eq!(*env == owned_env, is_back, "{sources}");
         }
     }
 
     #[test]
-    fn an_older_template_of_ours_is_ours() {
+    fn an_older_template_that_we_patched_is_owned() {
         let mut older = stored();
         let container = &mut older["spec"]["template"]["spec"]["containers"][0];
         container["args"] = json!(["--appendonly", "no", "--maxmemory", "384mb"]);

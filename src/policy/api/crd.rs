@@ -33,12 +33,12 @@ pub fn custom_resource_definitions() -> [(&'static str, Value); 2] {
             "description": "The mode that holds: the lower of spec.mode and --mode.",
         }}),
         columns: json!([
-            column("Mode", "string", ".status.mode", 0),
-            column("Extends", "string", ".spec.extends", 0),
-            column("Priority", "integer", ".spec.priority", 0),
-            condition("Accepted"),
-            condition("Active"),
-            column("Age", "date", ".metadata.creationTimestamp", 0),
+            build_column("Mode", "string", ".status.mode", 0),
+            build_column("Extends", "string", ".spec.extends", 0),
+            build_column("Priority", "integer", ".spec.priority", 0),
+            build_condition_column("Accepted"),
+            build_condition_column("Active"),
+            build_column("Age", "date", ".metadata.creationTimestamp", 0),
         ]),
     };
     let exception = KindDefinition {
@@ -49,12 +49,12 @@ pub fn custom_resource_definitions() -> [(&'static str, Value); 2] {
         spec: &EXCEPTION_SPEC,
         status: json!({}),
         columns: json!([
-            column("Namespace-Of", "string", ".spec.workload.namespace", 1),
-            column("Workload", "string", ".spec.workload.name", 0),
-            column("Rules", "string", ".spec.rules", 0),
-            column("Expires", "string", ".spec.expires", 0),
-            condition("Active"),
-            column("Age", "date", ".metadata.creationTimestamp", 0),
+            build_column("Namespace-Of", "string", ".spec.workload.namespace", 1),
+            build_column("Workload", "string", ".spec.workload.name", 0),
+            build_column("Rules", "string", ".spec.rules", 0),
+            build_column("Expires", "string", ".spec.expires", 0),
+            build_condition_column("Active"),
+            build_column("Age", "date", ".metadata.creationTimestamp", 0),
         ]),
     };
     [("redispolicies.yaml", policy.definition()), ("redispolicyexceptions.yaml", exception.definition())]
@@ -99,7 +99,7 @@ impl KindDefinition<'_> {
                     "schema": {"openAPIV3Schema": {
                         "type": "object",
                         "required": ["spec"],
-                        "properties": {"spec": structural(self.spec), "status": status(&self.status)},
+                        "properties": {"spec": make_structural(self.spec), "status": build_status_schema(&self.status)},
                     }},
                 }],
             },
@@ -107,15 +107,15 @@ impl KindDefinition<'_> {
     }
 }
 
-fn column(name: &str, kind: &str, path: &str, priority: u8) -> Value {
+fn build_column(name: &str, kind: &str, path: &str, priority: u8) -> Value {
     json!({"name": name, "type": kind, "jsonPath": path, "priority": priority})
 }
 
-fn condition(name: &str) -> Value {
-    column(name, "string", &format!(".status.conditions[?(@.type==\"{name}\")].status"), 0)
+fn build_condition_column(name: &str) -> Value {
+    build_column(name, "string", &format!(".status.conditions[?(@.type==\"{name}\")].status"), 0)
 }
 
-fn status(fields: &Value) -> Value {
+fn build_status_schema(fields: &Value) -> Value {
     let text = |description: &str| json!({"type": "string", "description": description});
     let condition = json!({
         "type": "object",
@@ -207,7 +207,7 @@ fn tidy_object(fields: &mut Map<String, Value>) {
     for word in ["oneOf", "anyOf"] {
         let Some(Value::Array(mut branches)) = fields.shift_remove(word) else { continue };
         branches.retain(|branch| branch.get("type") != Some(&null));
-        if let Some(words) = words(&branches) {
+        if let Some(words) = read_enum_words(&branches) {
             fields.insert("type".to_owned(), json!("string"));
             fields.insert("enum".to_owned(), words.keys().cloned().map(Value::from).collect());
             fields.insert(WORDS.to_owned(), Value::Object(words));
@@ -222,7 +222,7 @@ fn tidy_object(fields: &mut Map<String, Value>) {
 }
 
 /// The words of an enumeration with what they mean; nothing where the branches are something else.
-fn words(branches: &[Value]) -> Option<Map<String, Value>> {
+fn read_enum_words(branches: &[Value]) -> Option<Map<String, Value>> {
     branches.iter().map(read_word).collect::<Option<Map<_, _>>>().filter(|words| !words.is_empty())
 }
 
@@ -232,23 +232,23 @@ fn read_word(branch: &Value) -> Option<(String, Value)> {
 }
 
 /// As the API server takes a schema: typed throughout, and where a type would have to be two, untyped.
-fn structural(schema: &Value) -> Value {
+fn make_structural(schema: &Value) -> Value {
     let Some(fields) = schema.as_object() else { return schema.clone() };
     if ["oneOf", "anyOf", UNTYPED].iter().any(|word| fields.contains_key(*word)) {
-        return json!({"description": description(fields), UNTYPED: true});
+        return json!({"description": build_description(fields), UNTYPED: true});
     }
     let mut result = Map::new();
-    result.insert("description".to_owned(), description(fields).into());
+    result.insert("description".to_owned(), build_description(fields).into());
     for (key, value) in fields {
         match key.as_str() {
             "properties" => {
                 let properties = value.as_object().into_iter().flatten();
-                let properties = properties.map(|(name, schema)| (name.clone(), structural(schema))).collect();
+                let properties = properties.map(|(name, schema)| (name.clone(), make_structural(schema))).collect();
                 result.insert(key.clone(), Value::Object(properties));
             }
-            "items" => drop(result.insert(key.clone(), structural(value))),
-            "additionalProperties" if value.is_object() => drop(result.insert(key.clone(), structural(value))),
-            // What we know and a user mistypes is told by us, with the nearest name.
+            "items" => drop(result.insert(key.clone(), make_structural(value))),
+            "additionalProperties" if value.is_object() => drop(result.insert(key.clone(), make_structural(value))),
+            // We report mistyped names ourselves, with the nearest match.
             NOUN => drop(result.insert(UNTYPED.to_owned(), true.into())),
             "exclusiveMinimum" => {
                 result.insert("minimum".to_owned(), value.clone());
@@ -264,7 +264,7 @@ fn structural(schema: &Value) -> Value {
     Value::Object(result)
 }
 
-fn description(fields: &Map<String, Value>) -> String {
+fn build_description(fields: &Map<String, Value>) -> String {
     let mut text = fields.get("description").and_then(Value::as_str).unwrap_or_default().to_owned();
     for (word, meaning) in fields.get(WORDS).and_then(Value::as_object).into_iter().flatten() {
         for part in [" ", word, ": ", meaning.as_str().unwrap_or_default()] {
@@ -310,7 +310,7 @@ mod tests {
 
     #[test]
     fn words_are_listed_and_explained() {
-        let mode = structural(&POLICY_SPEC["properties"]["mode"]);
+        let mode = make_structural(&POLICY_SPEC["properties"]["mode"]);
         assert_eq!(mode["enum"], json!(["observe", "warn", "enforce"]));
         assert!(mode["description"].as_str().unwrap().contains("enforce: As written."), "{mode}");
     }

@@ -19,7 +19,7 @@ pub(crate) fn exception(object: &Value) -> Result<Exception, Vec<Diagnostic>> {
     let spec = Path::root("spec");
     let name = ObjectRef::of(object);
     let Some(raw) = raw else { return Err(errors) };
-    workload(&raw.workload, &spec.key("workload"), &mut errors);
+    check_workload(&raw.workload, &spec.key("workload"), &mut errors);
     for (index, id) in raw.rules.iter().enumerate() {
         if let Some(what) = wrong_rule(id) {
             errors.push(Diagnostic::new(spec.key("rules").index(index), what));
@@ -57,7 +57,7 @@ pub(crate) fn twice<'a>(mut others: impl Iterator<Item = &'a Exception>, one: &E
 }
 
 /// What no workload that we judge can be called.
-fn workload(raw: &RawWorkload, at: &Path, errors: &mut Vec<Diagnostic>) {
+fn check_workload(raw: &RawWorkload, at: &Path, errors: &mut Vec<Diagnostic>) {
     let mut refuse = |field: &str, what: String| errors.push(Diagnostic::new(at.key(field), what));
     let kind = &raw.kind;
     match Kind::named(kind) {

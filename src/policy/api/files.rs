@@ -15,7 +15,7 @@ use crate::yaml::{Diagnostic, Diagnostics, Document, Path, hint, read_documents}
 pub(crate) struct Loaded {
     pub(crate) policies: Vec<Policy>,
     pub(crate) exceptions: Vec<Exception>,
-    /// Where each exception stands.
+    /// Where each exception is.
     pub(crate) places: Vec<Document>,
 }
 
@@ -42,7 +42,7 @@ impl Loaded {
     fn add(&mut self, document: Document) -> Vec<Diagnostic> {
         let mut errors = document.misread.clone();
         let misread: Vec<Path> = errors.iter().map(|error| error.path.clone()).collect();
-        // What follows from something misread is no error of its own.
+        // Errors that follow from a misread value are not reported separately.
         let found = self.read(&document.value).into_iter();
         errors.extend(found.filter(|error| !misread.contains(&error.path.in_text().0)));
         let errors = document.with_spans(errors);

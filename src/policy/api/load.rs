@@ -206,7 +206,7 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
         priority: spec.priority,
         matches: spec.matches,
         mode: spec.mode.unwrap_or(base.mode),
-        derivation: derivation(&spec.maxmemory, base.derivation),
+        derivation: build_derivation(&spec.maxmemory, base.derivation),
         delivery: spec.delivery.unwrap_or(base.delivery),
         replaces: spec.replaces.unwrap_or(base.replaces),
         on_error: spec.on_error.unwrap_or(base.on_error),
@@ -225,7 +225,7 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
     }
     policy.custom = custom_rules::load(&policy.name, &spec.custom_rules, &at.key("customRules"), diagnostics);
     if let Some(written) = spec.ruleset {
-        match ruleset(&written) {
+        match parse_ruleset(&written) {
             Some(version) => policy.audit_newer_than(version),
             None => diagnostics.push(Diagnostic::new(at.key("ruleset"), "write a version as 0.1".to_owned())),
         }
@@ -238,7 +238,7 @@ fn no_rule(id: &str) -> String {
     format!("there is no rule `{id}`{} (`plimsoll rules` lists them)", hint(id, &ids))
 }
 
-fn derivation(raw: &RawMaxmemory, base: Derivation) -> Derivation {
+fn build_derivation(raw: &RawMaxmemory, base: Derivation) -> Derivation {
     let mut writes = base.headroom.unwrap_or_default();
     writes.per_second = raw.writes_per_second.unwrap_or(writes.per_second);
     writes.snapshot_seconds = raw.snapshot_seconds.unwrap_or(writes.snapshot_seconds);
@@ -255,7 +255,7 @@ fn derivation(raw: &RawMaxmemory, base: Derivation) -> Derivation {
 }
 
 /// Major and minor of a version such as `0.1`.
-fn ruleset(text: &str) -> Option<(u16, u16)> {
+fn parse_ruleset(text: &str) -> Option<(u16, u16)> {
     let (major, minor) = text.split_once('.')?;
     let number = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit()).then(|| text.parse().ok()).flatten();
     Some((number(major)?, number(minor)?))
@@ -289,18 +289,18 @@ fn set_rule(policy: &mut Policy, entry: &rules::Entry, rule: RawRule, at: &Path)
     let inherited = profile.map(|setting| setting.response);
     let inherited = inherited.unwrap_or(Response { action: Action::Audit, otherwise: Action::Audit });
     let fallback = if inherited.action == Action::Mutate { inherited.otherwise } else { Action::Warn };
-    let response = respond(rule.action.unwrap_or(inherited.action), rule.otherwise, fallback);
+    let response = build_response(rule.action.unwrap_or(inherited.action), rule.otherwise, fallback);
     let action = if rule.is_short { at.clone() } else { at.key("action") };
     diagnostics.extend(rule.action.and_then(|written| without_fix(entry.info, written, &action)));
-    diagnostics.extend(rule.otherwise.and_then(|_| idle(response.action, &at.key("otherwise"))));
+    diagnostics.extend(rule.otherwise.and_then(|_| check_unused_otherwise(response.action, &at.key("otherwise"))));
     let kept = profile.filter(|_| rule.action.is_none()).map(|setting| setting.severities.clone());
     let mut severities = kept.unwrap_or_default();
     severities.extend(rule.severities.into_iter().map(|(severity, raw)| {
         let at = at.key("severities").key(severity.name());
         let action = if raw.is_short { at.clone() } else { at.key("action") };
         diagnostics.extend(without_fix(entry.info, raw.action, &action));
-        diagnostics.extend(raw.otherwise.and_then(|_| idle(raw.action, &at.key("otherwise"))));
-        (severity, respond(raw.action, raw.otherwise, Action::Warn))
+        diagnostics.extend(raw.otherwise.and_then(|_| check_unused_otherwise(raw.action, &at.key("otherwise"))));
+        (severity, build_response(raw.action, raw.otherwise, Action::Warn))
     }));
     let check = match (profile, &rule.params) {
         (Some(profile), None) => Ok(Arc::clone(&profile.check)),
@@ -317,7 +317,7 @@ fn set_rule(policy: &mut Policy, entry: &rules::Entry, rule: RawRule, at: &Path)
 }
 
 /// The response of an action: only a mutation may come to something else.
-fn respond(action: Action, otherwise: Option<Action>, fallback: Action) -> Response {
+fn build_response(action: Action, otherwise: Option<Action>, fallback: Action) -> Response {
     let otherwise = if action == Action::Mutate { otherwise.unwrap_or(fallback) } else { action };
     Response { action, otherwise }
 }
@@ -329,7 +329,7 @@ fn without_fix(info: &RuleInfo, written: Action, at: &Path) -> Option<Diagnostic
 }
 
 /// `otherwise` beside an action, written or inherited, that leaves nothing to it.
-fn idle(action: Action, at: &Path) -> Option<Diagnostic> {
+fn check_unused_otherwise(action: Action, at: &Path) -> Option<Diagnostic> {
     let what = format!(
         "is for what `mutate` can't fix, and the action here is {}; leave it out, or write action: mutate",
         action.name()

@@ -46,7 +46,7 @@ pub(crate) fn head(object: &Value, kind: &str, errors: &mut Vec<Diagnostic>) -> 
     Ok(())
 }
 
-/// What is wrong with the kind of an object that should be one of ours.
+/// What is wrong with the kind of an object that should be a Plimsoll resource.
 pub(crate) fn wrong_kind(object: &Value) -> Option<Diagnostic> {
     const POLICY_KINDS: [&str; 2] = [POLICY, EXCEPTION];
     let root = Path::default();

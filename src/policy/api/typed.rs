@@ -1,4 +1,4 @@
-//! YAML files of a type of somebody else's, checked and told of as policies are.
+//! YAML files of a caller's type, checked and reported like policies.
 
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;

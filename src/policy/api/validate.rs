@@ -13,17 +13,22 @@ pub(crate) fn check(schema: &Value, value: &Value, at: &Path, errors: &mut Vec<D
     if let Some(wrong) = wrong_choice(schema, value) {
         return say(wrong);
     }
-    if let Some(branch) = branch(schema, value) {
+    if let Some(branch) = find_branch(schema, value) {
         return check(branch, value, at, errors);
     }
-    if let Some(expected) = schema.get("type").and_then(Value::as_str).filter(|expected| !is(value, expected)) {
-        return say(format!("must be {}, found {}{}", article(expected), described(value), advice(expected, value)));
+    if let Some(expected) = schema.get("type").and_then(Value::as_str).filter(|expected| !is_of_type(value, expected)) {
+        return say(format!(
+            "must be {}, found {}{}",
+            describe_type(expected),
+            described(value),
+            suggest_value(expected, value)
+        ));
     }
     if let Some(wrong) = out_of_range(schema, value) {
         return say(wrong);
     }
     match value {
-        Value::Object(fields) => object(schema, fields, at, errors),
+        Value::Object(fields) => check_object(schema, fields, at, errors),
         Value::Array(items) => {
             let Some(schema) = schema.get("items") else { return };
             for (index, item) in items.iter().enumerate() {
@@ -34,7 +39,7 @@ pub(crate) fn check(schema: &Value, value: &Value, at: &Path, errors: &mut Vec<D
     }
 }
 
-fn object(schema: &Value, fields: &Map<String, Value>, at: &Path, errors: &mut Vec<Diagnostic>) {
+fn check_object(schema: &Value, fields: &Map<String, Value>, at: &Path, errors: &mut Vec<Diagnostic>) {
     let known = schema.get("properties").and_then(Value::as_object);
     let others = schema.get("additionalProperties");
     for (key, value) in fields {
@@ -43,18 +48,21 @@ fn object(schema: &Value, fields: &Map<String, Value>, at: &Path, errors: &mut V
             Some(Value::Bool(false)) => {
                 let names: Vec<&str> = known.into_iter().flatten().map(|(name, _)| name.as_str()).collect();
                 let noun = schema.get(NOUN).and_then(Value::as_str).unwrap_or("field");
-                errors.push(Diagnostic::new(at, format!("there is no {noun} `{key}`{}", near(key, &names, noun))));
+                errors.push(Diagnostic::new(
+                    at,
+                    format!("there is no {noun} `{key}`{}", suggest_name(key, &names, noun)),
+                ));
             }
             Some(schema) => check(schema, value, &at, errors),
             None => {}
         }
     }
-    for required in strings(schema, "required").filter(|name| !fields.contains_key(*name)) {
+    for required in read_strings(schema, "required").filter(|name| !fields.contains_key(*name)) {
         errors.push(Diagnostic::new(at.clone(), format!("`{required}` is required")));
     }
 }
 
-fn near(key: &str, names: &[&str], noun: &str) -> String {
+fn suggest_name(key: &str, names: &[&str], noun: &str) -> String {
     let more = if noun == "rule" { " (`plimsoll rules` lists them)" } else { "" };
     match (names, hint(key, names)) {
         ([], _) => format!("; it takes no {noun}s"),
@@ -64,8 +72,8 @@ fn near(key: &str, names: &[&str], noun: &str) -> String {
 
 /// Where `value` has to be one of a few words and is another.
 fn wrong_choice(schema: &Value, value: &Value) -> Option<String> {
-    let words: Vec<&str> = match alternatives(schema) {
-        None => strings(schema, "enum").collect(),
+    let words: Vec<&str> = match list_alternatives(schema) {
+        None => read_strings(schema, "enum").collect(),
         Some(branches) => {
             let words: Vec<&str> = branches.iter().flat_map(list_words).collect();
             return wrong_word(&words, has_mapping(branches), value);
@@ -77,7 +85,7 @@ fn wrong_choice(schema: &Value, value: &Value) -> Option<String> {
 /// The words that a branch stands for.
 fn list_words(branch: &Value) -> impl Iterator<Item = &str> {
     let one = branch.get("const").and_then(Value::as_str);
-    one.into_iter().chain(strings(branch, "enum"))
+    one.into_iter().chain(read_strings(branch, "enum"))
 }
 
 fn wrong_word(words: &[&str], or_mapping: bool, value: &Value) -> Option<String> {
@@ -111,21 +119,21 @@ fn has_mapping(branches: &[Value]) -> bool {
 }
 
 /// The alternative that has the type of `value`.
-fn branch<'a>(schema: &'a Value, value: &Value) -> Option<&'a Value> {
-    let branches = alternatives(schema)?;
+fn find_branch<'a>(schema: &'a Value, value: &Value) -> Option<&'a Value> {
+    let branches = list_alternatives(schema)?;
     branches.iter().find(|branch| !value.is_string() && has_type(branch, value))
 }
 
 fn has_type(branch: &Value, value: &Value) -> bool {
-    branch.get("type").and_then(Value::as_str).is_none_or(|expected| is(value, expected))
+    branch.get("type").and_then(Value::as_str).is_none_or(|expected| is_of_type(value, expected))
 }
 
-fn alternatives(schema: &Value) -> Option<&Vec<Value>> {
+fn list_alternatives(schema: &Value) -> Option<&Vec<Value>> {
     schema.get("oneOf").or_else(|| schema.get("anyOf")).and_then(Value::as_array)
 }
 
 /// What the author of a value of another type may have meant.
-fn advice(expected: &str, value: &Value) -> String {
+fn suggest_value(expected: &str, value: &Value) -> String {
     match (expected, value) {
         ("string", Value::Bool(_) | Value::Number(_)) => format!("; put it in quotes: \"{value}\""),
         ("boolean", Value::String(text)) if matches!(text.as_str(), "true" | "false") => {
@@ -176,7 +184,7 @@ fn is_shorter(schema: &Value, key: &str, length: usize) -> bool {
     schema.get(key).and_then(Value::as_u64).is_some_and(|least| (length as u64) < least)
 }
 
-fn is(value: &Value, expected: &str) -> bool {
+fn is_of_type(value: &Value, expected: &str) -> bool {
     match expected {
         "object" => value.is_object(),
         "array" => value.is_array(),
@@ -189,7 +197,7 @@ fn is(value: &Value, expected: &str) -> bool {
     }
 }
 
-fn article(name: &str) -> &'static str {
+fn describe_type(name: &str) -> &'static str {
     match name {
         "object" => "a mapping",
         "array" => "a list",
@@ -211,7 +219,7 @@ pub(crate) fn described(value: &Value) -> String {
     }
 }
 
-fn strings<'a>(schema: &'a Value, key: &str) -> impl Iterator<Item = &'a str> {
+fn read_strings<'a>(schema: &'a Value, key: &str) -> impl Iterator<Item = &'a str> {
     schema.get(key).and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str)
 }
 

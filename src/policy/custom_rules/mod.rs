@@ -89,13 +89,13 @@ pub(crate) fn load(
             let what = format!("there are two custom rules `{}`", raw.name);
             diagnostics.push(Diagnostic::new(at.key("name"), what));
         }
-        diagnostics.extend(shape(raw).into_iter().map(|(field, what)| Diagnostic::new(at.key(field), what)));
+        diagnostics.extend(check_shape(raw).into_iter().map(|(field, what)| Diagnostic::new(at.key(field), what)));
         let expression =
-            compiled(&at.key("expression"), Expression::condition(&LANGUAGE, &raw.expression), diagnostics);
+            compile_field(&at.key("expression"), Expression::condition(&LANGUAGE, &raw.expression), diagnostics);
         // What a message may read depends on the condition: of a condition with an error nobody knows.
         let Some(expression) = expression else { continue };
         let message = raw.message_expression.as_ref().map(|text| Expression::message(&LANGUAGE, text, &expression));
-        let message = message.map(|message| compiled(&at.key("messageExpression"), message, diagnostics));
+        let message = message.map(|message| compile_field(&at.key("messageExpression"), message, diagnostics));
         if message.as_ref().is_some_and(Option::is_none) {
             continue;
         }
@@ -121,7 +121,7 @@ pub(crate) fn load(
 }
 
 /// The compiled expression of a field; its error lies in the field's text.
-fn compiled(
+fn compile_field(
     field: &Path,
     expression: Result<Expression, cel::CompileError>,
     diagnostics: &mut Vec<Diagnostic>,
@@ -137,7 +137,7 @@ fn compiled(
 }
 
 /// What is wrong with everything but the expressions: the field, and what.
-fn shape(raw: &RawCustomRule) -> Vec<(&'static str, String)> {
+fn check_shape(raw: &RawCustomRule) -> Vec<(&'static str, String)> {
     let mut diagnostics = Vec::new();
     if !is_rule_name(&raw.name) {
         let name = raw.name.escape_debug();

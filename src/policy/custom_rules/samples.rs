@@ -20,7 +20,7 @@ pub(crate) fn all() -> Vec<Sample> {
         sample("in which everything is set", full(), &[]),
         sample("in which nothing is set", empty(), &[]),
         sample("in which nothing could be seen", empty(), &facts),
-        sample("with odd values", odd(), &[]),
+        sample("with odd values", build_odd_sample(), &[]),
     ]
 }
 
@@ -63,8 +63,8 @@ pub(crate) fn empty() -> Value {
     })
 }
 
-/// Containers with nothing set, probes that are no probes.
-fn odd() -> Value {
+/// Containers with nothing set, probes that are invalid.
+fn build_odd_sample() -> Value {
     let mut odd = empty();
     odd["containers"] =
         json!([{"name": "", "role": "other"}, {"name": "x", "role": "unknown", "probes": {"liveness": 3}}]);

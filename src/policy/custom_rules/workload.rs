@@ -1,4 +1,4 @@
-//! The language of custom rules: the model as they see it, which is the JSON of `inspect`. What the fields mean stands in
+//! The language of custom rules: the model as they see it, which is the JSON of `inspect`. What the fields mean is in
 //! `workload/fields.rs`; this table adds what CEL needs beside it, bounds, words and an example, and a test holds that
 //! both have the same fields of the same types.
 
@@ -25,7 +25,7 @@ pub(crate) fn can_read(kind: &kubernetes::Kind) -> bool {
     kind.name != kubernetes::Kind::POD_DISRUPTION_BUDGET.name
 }
 
-/// Of a field that there is not: as many names are told as a `workload` has.
+/// For an unknown field, at most as many names are listed as a `workload` has.
 const MAX_NAMES: usize = 30;
 const LONG: u64 = 1024;
 const COMMAND_WORD: u64 = 4096;

@@ -29,14 +29,14 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport) -> io::Result<()>
     let mut table = csv::Writer::from_writer(out);
     table.write_record(COLUMNS)?;
     for finding in &report.findings {
-        let cells = cells(finding);
-        table.write_record(cells.iter().map(|cell| harmless(cell).into_owned()))?;
+        let cells = build_row(finding);
+        table.write_record(cells.iter().map(|cell| escape_formula(cell).into_owned()))?;
     }
     table.flush()
 }
 
 /// In the order of the columns.
-fn cells(finding: &SavedFinding) -> [String; 16] {
+fn build_row(finding: &SavedFinding) -> [String; 16] {
     let number = |number: Option<usize>| number.map_or(String::new(), |number| number.to_string());
     [
         finding.severity.name().to_owned(),
@@ -59,7 +59,7 @@ fn cells(finding: &SavedFinding) -> [String; 16] {
 }
 
 /// A spreadsheet runs what begins with one of these as a formula; behind an apostrophe it is text.
-fn harmless(cell: &str) -> Cow<'_, str> {
+fn escape_formula(cell: &str) -> Cow<'_, str> {
     let cell = if cell.contains(is_unprintable) { Cow::Owned(printable(cell)) } else { Cow::Borrowed(cell) };
     // Some spreadsheets skip blanks before they look, and take the wide forms too.
     if cell.trim_start().starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']) {
@@ -82,7 +82,7 @@ mod tests {
             ("redis-0", "redis-0"),
             ("a\r\nb", "a  b"),
         ] {
-            assert_eq!(harmless(cell), written);
+            assert_eq!(escape_formula(cell), written);
         }
     }
 }

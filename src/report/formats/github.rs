@@ -9,9 +9,9 @@ use crate::rules::Severity;
 /// What is suppressed or could not be seen makes no annotation: GitHub shows ten of each kind for a step.
 pub(super) fn write(out: &mut dyn Write, report: &SavedReport) -> io::Result<()> {
     for unread in &report.unread {
-        let file = unread.file.as_ref().map_or(String::new(), |file| format!("file={},", property(file)));
+        let file = unread.file.as_ref().map_or(String::new(), |file| format!("file={},", escape_property(file)));
         let line = unread.line.map_or(String::new(), |line| format!("line={line},"));
-        writeln!(out, "::warning {file}{line}title=could not be read::{}", data(&unread.why))?;
+        writeln!(out, "::warning {file}{line}title=could not be read::{}", escape_data(&unread.why))?;
     }
     annotate(out, report.counted().filter(|finding| !finding.is_unknown()))
 }
@@ -22,12 +22,18 @@ pub(super) fn annotate<'a>(
     findings: impl IntoIterator<Item = &'a SavedFinding>,
 ) -> io::Result<()> {
     for finding in findings {
-        writeln!(out, "::{} {}::{}", command(finding.severity), properties(finding), data(&message(finding)))?;
+        writeln!(
+            out,
+            "::{} {}::{}",
+            choose_command(finding.severity),
+            format_properties(finding),
+            escape_data(&format_message(finding))
+        )?;
     }
     Ok(())
 }
 
-fn command(severity: Severity) -> &'static str {
+fn choose_command(severity: Severity) -> &'static str {
     match severity {
         Severity::High => "error",
         Severity::Medium => "warning",
@@ -35,10 +41,10 @@ fn command(severity: Severity) -> &'static str {
     }
 }
 
-fn properties(finding: &SavedFinding) -> String {
+fn format_properties(finding: &SavedFinding) -> String {
     let mut properties = Vec::new();
     if let Some(file) = &finding.file {
-        properties.push(format!("file={}", property(file)));
+        properties.push(format!("file={}", escape_property(file)));
         for (name, number) in [("line", finding.line), ("endLine", finding.end_line)] {
             properties.extend(number.map(|number| format!("{name}={number}")));
         }
@@ -49,23 +55,23 @@ fn properties(finding: &SavedFinding) -> String {
             }
         }
     }
-    properties.push(format!("title={}", property(&finding.rule)));
+    properties.push(format!("title={}", escape_property(&finding.rule)));
     properties.join(",")
 }
 
-fn message(finding: &SavedFinding) -> String {
+fn format_message(finding: &SavedFinding) -> String {
     let advice = finding.advice().map_or(String::new(), |advice| format!("\n{advice}"));
     format!("{}: {}{advice}", finding.workload, finding.message)
 }
 
 /// Text behind the last `::`: a new line would start another command.
-fn data(text: &str) -> String {
+fn escape_data(text: &str) -> String {
     printable(&text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A"))
 }
 
 /// The value of a property: it ends at a comma, and all end at `::`.
-fn property(text: &str) -> String {
-    data(text).replace(':', "%3A").replace(',', "%2C")
+fn escape_property(text: &str) -> String {
+    escape_data(text).replace(':', "%3A").replace(',', "%2C")
 }
 
 #[cfg(test)]
@@ -74,7 +80,7 @@ mod tests {
 
     #[test]
     fn no_text_ends_its_command() {
-        assert_eq!(data("a\n::error::b 100%"), "a%0A::error::b 100%25");
-        assert_eq!(property("a,line=1::x\r"), "a%2Cline=1%3A%3Ax%0D");
+        assert_eq!(escape_data("a\n::error::b 100%"), "a%0A::error::b 100%25");
+        assert_eq!(escape_property("a,line=1::x\r"), "a%2Cline=1%3A%3Ax%0D");
     }
 }

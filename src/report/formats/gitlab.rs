@@ -30,17 +30,17 @@ struct Lines {
 
 /// Without what is suppressed or could not be seen: GitLab has no word for either.
 pub(super) fn issues(report: &SavedReport) -> Vec<Issue<'_>> {
-    report.counted().filter(|finding| !finding.is_unknown()).map(issue).collect()
+    report.counted().filter(|finding| !finding.is_unknown()).map(build_issue).collect()
 }
 
-fn issue(finding: &SavedFinding) -> Issue<'_> {
+fn build_issue(finding: &SavedFinding) -> Issue<'_> {
     let advice = finding.advice().map_or(String::new(), |advice| format!("; {advice}"));
     let path = finding.path();
     Issue {
         description: format!("{}: {}{advice}", finding.workload, finding.message),
         check_name: &finding.rule,
-        fingerprint: fingerprint(finding, &path),
-        severity: severity(finding.severity),
+        fingerprint: compute_fingerprint(finding, &path),
+        severity: map_severity(finding.severity),
         location: Location {
             path: path.strip_prefix("./").unwrap_or(&path).to_owned(),
             lines: Lines { begin: finding.line.unwrap_or(1) },
@@ -49,7 +49,7 @@ fn issue(finding: &SavedFinding) -> Issue<'_> {
 }
 
 /// GitLab shows one issue for a fingerprint, and overlays may hold the same workload in several files.
-fn fingerprint(finding: &SavedFinding, path: &str) -> String {
+fn compute_fingerprint(finding: &SavedFinding, path: &str) -> String {
     let digest = Sha256::digest(format!("{}\0{path}", finding.fingerprint).as_bytes());
     digest.iter().take(16).fold(String::new(), |mut text, byte| {
         let _ = write!(text, "{byte:02x}");
@@ -57,7 +57,7 @@ fn fingerprint(finding: &SavedFinding, path: &str) -> String {
     })
 }
 
-fn severity(severity: Severity) -> &'static str {
+fn map_severity(severity: Severity) -> &'static str {
     match severity {
         Severity::High => "critical",
         Severity::Medium => "major",

@@ -9,7 +9,7 @@ use crate::kubernetes::printable_lines;
 use crate::report::gate::Gate;
 use crate::report::saved::{SavedFinding, SavedReport, SavedUnread};
 
-/// A suite: what its findings lie on.
+/// A suite: the subject of its findings.
 struct Suite<'a> {
     name: String,
     file: Option<&'a str>,
@@ -30,15 +30,15 @@ enum Outcome {
 type Xml<'a> = Writer<&'a mut dyn Write>;
 
 pub(super) fn write(out: &mut dyn Write, report: &SavedReport, gate: Gate) -> io::Result<()> {
-    let suites = suites(report);
-    let outcomes: Vec<Outcome> = report.findings.iter().map(|finding| outcome(finding, gate)).collect();
+    let suites = build_suites(report);
+    let outcomes: Vec<Outcome> = report.findings.iter().map(|finding| classify_finding(finding, gate)).collect();
     let mut xml = Writer::new_with_indent(out, b' ', 2);
     xml.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
     let cases: usize = suites.iter().map(|suite| suite.findings.len().max(1)).sum::<usize>() + report.unread.len();
     let skipped = outcomes.iter().filter(|outcome| **outcome == Outcome::Skipped).count() + report.unread.len();
     let element = xml.create_element("testsuites").with_attribute(("name", "plimsoll"));
     let element = element.with_attribute(("tests", cases.to_string().as_str()));
-    let element = element.with_attribute(("failures", count(&outcomes, Outcome::Failed).as_str()));
+    let element = element.with_attribute(("failures", count_outcomes(&outcomes, Outcome::Failed).as_str()));
     element.with_attribute(("skipped", skipped.to_string().as_str())).write_inner_content(|xml| {
         write_unread(xml, &report.unread)?;
         for suite in &suites {
@@ -49,7 +49,7 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport, gate: Gate) -> io
     writeln!(xml.into_inner())
 }
 
-fn suites(report: &SavedReport) -> Vec<Suite<'_>> {
+fn build_suites(report: &SavedReport) -> Vec<Suite<'_>> {
     let (workloads, others) = report.by_workload();
     let mut suites = Vec::with_capacity(workloads.len() + 1);
     for reported in workloads {
@@ -63,7 +63,7 @@ fn suites(report: &SavedReport) -> Vec<Suite<'_>> {
     suites
 }
 
-fn outcome(finding: &SavedFinding, gate: Gate) -> Outcome {
+fn classify_finding(finding: &SavedFinding, gate: Gate) -> Outcome {
     if !finding.counts() || finding.is_unknown() {
         Outcome::Skipped
     } else if gate.fails(finding.severity, finding.action) {
@@ -73,17 +73,17 @@ fn outcome(finding: &SavedFinding, gate: Gate) -> Outcome {
     }
 }
 
-fn count(outcomes: &[Outcome], wanted: Outcome) -> String {
+fn count_outcomes(outcomes: &[Outcome], wanted: Outcome) -> String {
     outcomes.iter().filter(|outcome| **outcome == wanted).count().to_string()
 }
 
 fn write_suite(xml: &mut Xml, suite: &Suite, gate: Gate) -> io::Result<()> {
-    let outcomes: Vec<Outcome> = suite.findings.iter().map(|finding| outcome(finding, gate)).collect();
-    let name = text(&suite.name);
+    let outcomes: Vec<Outcome> = suite.findings.iter().map(|finding| classify_finding(finding, gate)).collect();
+    let name = sanitize_text(&suite.name);
     let element = xml.create_element("testsuite").with_attribute(("name", name.as_str()));
     let element = element.with_attribute(("tests", outcomes.len().max(1).to_string().as_str()));
-    let element = element.with_attribute(("failures", count(&outcomes, Outcome::Failed).as_str()));
-    let element = element.with_attribute(("skipped", count(&outcomes, Outcome::Skipped).as_str()));
+    let element = element.with_attribute(("failures", count_outcomes(&outcomes, Outcome::Failed).as_str()));
+    let element = element.with_attribute(("skipped", count_outcomes(&outcomes, Outcome::Skipped).as_str()));
     element.write_inner_content(|xml| {
         // A suite without cases looks as if nobody had looked.
         if suite.findings.is_empty() {
@@ -108,11 +108,11 @@ fn write_unread(xml: &mut Xml, unread: &[SavedUnread]) -> io::Result<()> {
     let element = element.with_attribute(("tests", count.as_str())).with_attribute(("skipped", count.as_str()));
     element.write_inner_content(|xml| {
         for unread in unread {
-            let name = text(unread.file.as_deref().unwrap_or("cluster"));
+            let name = sanitize_text(unread.file.as_deref().unwrap_or("cluster"));
             let case = xml.create_element("testcase").with_attribute(("name", name.as_str()));
             let case = case.with_attribute(("classname", "could not be read"));
             case.write_inner_content(|xml| {
-                let why = text(&unread.text());
+                let why = sanitize_text(&unread.text());
                 xml.create_element("skipped").with_attribute(("message", why.as_str())).write_empty()?;
                 Ok(())
             })?;
@@ -123,19 +123,19 @@ fn write_unread(xml: &mut Xml, unread: &[SavedUnread]) -> io::Result<()> {
 }
 
 fn write_case(xml: &mut Xml, suite: &Suite, finding: &SavedFinding, outcome: Outcome) -> io::Result<()> {
-    let (name, class) = (text(&format!("{} ({})", finding.rule, finding.subject)), text(&suite.name));
+    let (name, class) = (sanitize_text(&format!("{} ({})", finding.rule, finding.subject)), sanitize_text(&suite.name));
     let mut case = xml.create_element("testcase").with_attribute(("name", name.as_str()));
     case = case.with_attribute(("classname", class.as_str()));
     if let Some(file) = finding.file.as_deref().or(suite.file) {
-        case = case.with_attribute(("file", text(file).as_str()));
+        case = case.with_attribute(("file", sanitize_text(file).as_str()));
     }
     if let Some(line) = finding.line {
         case = case.with_attribute(("line", line.to_string().as_str()));
     }
-    let said = text(&finding.message);
+    let said = sanitize_text(&finding.message);
     let advice = finding.advice().map_or(String::new(), |advice| format!("\n{advice}"));
     let severity = finding.severity.name();
-    let whole = text(&format!("{severity}: {}\n{}{advice}", finding.message, finding.place()));
+    let whole = sanitize_text(&format!("{severity}: {}\n{}{advice}", finding.message, finding.place()));
     case.write_inner_content(|xml| {
         match outcome {
             Outcome::Failed => {
@@ -143,7 +143,7 @@ fn write_case(xml: &mut Xml, suite: &Suite, finding: &SavedFinding, outcome: Out
                 failure.with_attribute(("message", said.as_str())).write_text_content(BytesText::new(&whole))?;
             }
             Outcome::Skipped => {
-                let by = finding.suppressed_by.as_ref().map(|by| text(&format!("suppressed by {by}")));
+                let by = finding.suppressed_by.as_ref().map(|by| sanitize_text(&format!("suppressed by {by}")));
                 let why = by.as_deref().unwrap_or(&said);
                 xml.create_element("skipped").with_attribute(("message", why)).write_empty()?;
             }
@@ -157,6 +157,6 @@ fn write_case(xml: &mut Xml, suite: &Suite, finding: &SavedFinding, outcome: Out
 }
 
 /// Without the characters that XML 1.0 can't hold, not even escaped.
-fn text(text: &str) -> String {
+fn sanitize_text(text: &str) -> String {
     printable_lines(text).replace(['\u{fffe}', '\u{ffff}'], " ")
 }

@@ -17,7 +17,7 @@ const MAX_BYTES: usize = 50_000;
 const MAX_LISTED: usize = 50;
 
 pub(super) fn write(out: &mut dyn Write, report: &SavedReport) -> io::Result<()> {
-    writeln!(out, "## Plimsoll: {}", headline(report))?;
+    writeln!(out, "## Plimsoll: {}", format_headline(report))?;
     let (workloads, others) = report.by_workload();
     let (mut room, mut left_out) = (MAX_BYTES, 0);
     for reported in workloads {
@@ -26,7 +26,7 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport) -> io::Result<()>
             continue;
         }
         let mut section = Vec::new();
-        writeln!(section, "\n### {}\n", escaped(&reported.workload.object.to_string()))?;
+        writeln!(section, "\n### {}\n", escape_markdown(&reported.workload.object.to_string()))?;
         write_table(&mut section, &shown)?;
         match room.checked_sub(section.len()) {
             Some(left) => {
@@ -64,8 +64,8 @@ pub(super) fn write_difference(out: &mut dyn Write, difference: &Difference) -> 
         }
         writeln!(out, "\n### {}\n\n| Severity | Rule | Workload | What is wrong |\n|---|---|---|---|", status.title())?;
         for finding in findings {
-            let (rule, workload) = (escaped(&finding.rule), escaped(&finding.workload.to_string()));
-            writeln!(out, "| {} | {rule} | {workload} | {} |", finding.severity, escaped(&finding.message))?;
+            let (rule, workload) = (escape_markdown(&finding.rule), escape_markdown(&finding.workload.to_string()));
+            writeln!(out, "| {} | {rule} | {workload} | {} |", finding.severity, escape_markdown(&finding.message))?;
         }
     }
     Ok(())
@@ -76,7 +76,7 @@ fn is_shown(finding: &SavedFinding) -> bool {
 }
 
 /// `2 high, 1 low on 3 Redis workloads`.
-fn headline(report: &SavedReport) -> String {
+fn format_headline(report: &SavedReport) -> String {
     let mut parts = Vec::new();
     for severity in Severity::ALL.into_iter().rev() {
         let count = report.counted().filter(|finding| !finding.is_unknown() && finding.severity == severity).count();
@@ -95,9 +95,9 @@ fn headline(report: &SavedReport) -> String {
 fn write_table(out: &mut dyn Write, findings: &[&SavedFinding]) -> io::Result<()> {
     writeln!(out, "| Severity | Rule | What is wrong | Where | At admission |\n|---|---|---|---|---|")?;
     for finding in findings {
-        let advice = finding.advice().map_or(String::new(), |advice| format!("<br>{}", escaped(&advice)));
-        let (rule, message) = (escaped(&finding.rule), escaped(&finding.message));
-        let (severity, place, action) = (finding.severity, escaped(&finding.place()), finding.action.name());
+        let advice = finding.advice().map_or(String::new(), |advice| format!("<br>{}", escape_markdown(&advice)));
+        let (rule, message) = (escape_markdown(&finding.rule), escape_markdown(&finding.message));
+        let (severity, place, action) = (finding.severity, escape_markdown(&finding.place()), finding.action.name());
         writeln!(out, "| {severity} | {rule} | {message}{advice} | {place} | {action} |")?;
     }
     Ok(())
@@ -109,7 +109,7 @@ fn write_unread(out: &mut dyn Write, report: &SavedReport) -> io::Result<()> {
     }
     writeln!(out, "\n### Could not be read\n")?;
     for unread in report.unread.iter().take(MAX_LISTED) {
-        writeln!(out, "- {}", escaped(&unread.text()))?;
+        writeln!(out, "- {}", escape_markdown(&unread.text()))?;
     }
     Ok(())
 }
@@ -122,13 +122,13 @@ fn write_unseen(out: &mut dyn Write, report: &SavedReport) -> io::Result<()> {
     }
     writeln!(out, "\n<details><summary>{} could not be seen</summary>\n", counted(unseen.len(), "fact"))?;
     for finding in unseen.into_iter().take(MAX_LISTED) {
-        writeln!(out, "- {}: {}", escaped(&finding.workload.to_string()), escaped(&finding.message))?;
+        writeln!(out, "- {}: {}", escape_markdown(&finding.workload.to_string()), escape_markdown(&finding.message))?;
     }
     writeln!(out, "\n</details>")
 }
 
 /// Text that is nothing but text: no markup, no HTML, no link, no mention, no end of a table's cell.
-fn escaped(text: &str) -> String {
+fn escape_markdown(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for (at, letter) in text.char_indices() {
         match letter {
@@ -158,7 +158,7 @@ mod tests {
             ("@all #1", "\\@\u{2060}all \\#\u{2060}1"),
             ("memory-request 1.5Gi (limit)", "memory-request 1.5Gi (limit)"),
         ] {
-            assert_eq!(escaped(text), written);
+            assert_eq!(escape_markdown(text), written);
         }
     }
 }

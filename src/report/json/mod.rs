@@ -56,11 +56,11 @@ fn join_lines(schema: &mut Schema) {
 /// What `rules -o json` prints: each rule with its actions, named by the profiles.
 impl ToJson for RuleTable {
     fn to_json(&self) -> Value {
-        rules(&self.rules, &self.profiles)
+        rules_to_json(&self.rules, &self.profiles)
     }
 }
 
-fn rules(rules: &[RuleInfo], profiles: &[(&str, Policies)]) -> Value {
+fn rules_to_json(rules: &[RuleInfo], profiles: &[(&str, Policies)]) -> Value {
     let rules: Vec<Value> = rules.iter().map(|rule| rule_json(rule, profiles)).collect();
     json!({"version": VERSION, "rules": rules})
 }

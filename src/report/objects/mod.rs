@@ -28,7 +28,7 @@ pub(crate) struct ObjectReport {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) scope: Option<Reference>,
     pub(crate) summary: ResultCounts,
-    /// Of ours the most severe first.
+    /// Plimsoll's reports list the most severe first.
     pub(crate) results: Vec<ObjectResult>,
 }
 

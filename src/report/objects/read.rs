@@ -18,7 +18,7 @@ use crate::rules::{Applicability, Severity, UNKNOWN_FACT};
 type Key = (String, String, String, String);
 
 impl ObjectReport {
-    /// Reads a stored object, whatever tool wrote it; nothing where it is no report.
+    /// Reads a stored object, whatever tool wrote it; nothing where it is not a report.
     pub(crate) fn read(item: &str) -> Option<Self> {
         let object: Value = serde_json::from_str(item).ok()?;
         let namespace = object.pointer("/metadata/namespace").and_then(Value::as_str).unwrap_or_default().to_owned();
@@ -85,7 +85,7 @@ impl ObjectResult {
         let full_name = parts.map(String::as_str).collect::<Vec<_>>().join("/");
         let rule = if is_own { self.rule.clone() } else { full_name };
         let property = |name: &str| self.properties.get(name).filter(|_| is_own).cloned();
-        let (object, at, line) = place(workload, &property("place").unwrap_or_default());
+        let (object, at, line) = parse_place(workload, &property("place").unwrap_or_default());
         let fix = property("fix").map(|description| SavedFix {
             applicability: read(&property("applicability").unwrap_or_default()).unwrap_or(Applicability::Display),
             description,
@@ -96,9 +96,9 @@ impl ObjectResult {
             order: None,
         });
         SavedFinding {
-            severity: severity(&self.severity),
+            severity: parse_severity(&self.severity),
             message: self.message.replace(['\n', '\r', '\t'], " "),
-            fingerprint: property("fingerprint").unwrap_or_else(|| fingerprint(&rule, workload)),
+            fingerprint: property("fingerprint").unwrap_or_else(|| compute_fingerprint(&rule, workload)),
             subject: property("subject").unwrap_or_default(),
             workload: workload.clone(),
             workload_file: None,
@@ -121,13 +121,13 @@ impl ObjectResult {
     }
 }
 
-/// What a word of ours means, as JSON has it.
+/// Parses one of Plimsoll's keywords by its JSON name.
 fn read<T: DeserializeOwned>(word: &str) -> Option<T> {
     serde_json::from_value(json!(word)).ok()
 }
 
 /// Where a report says that a finding is: a path in the workload, or another object, and a line.
-fn place(workload: &ObjectRef, text: &str) -> (ObjectRef, Pointer, Option<u32>) {
+fn parse_place(workload: &ObjectRef, text: &str) -> (ObjectRef, Pointer, Option<u32>) {
     let (text, line) = match text.rsplit_once(" line ") {
         Some((before, line)) => (before, line.parse().ok()),
         None => (text, None),
@@ -141,11 +141,11 @@ fn place(workload: &ObjectRef, text: &str) -> (ObjectRef, Pointer, Option<u32>) 
 }
 
 /// Many tools give none: that is worth knowing, and no more is known.
-fn severity(word: &str) -> Severity {
+fn parse_severity(word: &str) -> Severity {
     if word == "critical" { Severity::High } else { read(word).unwrap_or(Severity::Info) }
 }
 
-fn fingerprint(rule: &str, workload: &ObjectRef) -> String {
+fn compute_fingerprint(rule: &str, workload: &ObjectRef) -> String {
     let digest = Sha256::digest([rule, &workload.kind, &workload.namespace, &workload.name].join("\0"));
     digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect()
 }
@@ -180,16 +180,16 @@ mod tests {
     #[test]
     fn others_count_where_they_speak_of_the_same_workload() {
         let scope = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "cart"});
-        let ours = json!({"metadata": {"namespace": "shop"}, "source": "plimsoll", "scope": scope, "results": [
+        let own_report = json!({"metadata": {"namespace": "shop"}, "source": "plimsoll", "scope": scope, "results": [
             {"policy": "baseline", "rule": "maxmemory-missing", "result": "fail", "severity": "high", "message": "a",
                 "properties": {"place": "ConfigMap cart line 3", "action": "deny", "fingerprint": "f"}}]});
-        let theirs = |name: &str| {
+        let foreign_report = |name: &str| {
             json!({"metadata": {"namespace": "shop"}, "results": [
                 {"source": "kyverno", "policy": "limits", "rule": "cpu", "result": "fail", "message": "b",
                     "resources": [{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": name}]},
                 {"source": "kyverno", "policy": "limits", "rule": "ram", "result": "pass"}]})
         };
-        let objects = [theirs("cart"), ours, theirs("web")];
+        let objects = [foreign_report("cart"), own_report, foreign_report("web")];
         let reports: Vec<_> = objects.iter().filter_map(|object| ObjectReport::read(&object.to_string())).collect();
         let report = SavedReport::of_objects(&reports, Timestamp::UNIX_EPOCH);
         let found: Vec<_> = report.findings.iter().map(|finding| (&*finding.rule, finding.severity)).collect();

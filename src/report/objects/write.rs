@@ -14,7 +14,7 @@ const MAX_RESULTS_BYTES: usize = 16 << 10;
 const MAX_TEXT_BYTES: usize = 1 << 10;
 
 impl ObjectReport {
-    /// The report on a workload that this policy judges. What is told of other objects has to be taken out before.
+    /// The report on a workload that this policy judges. The caller must first remove details of other objects.
     pub(crate) fn new(workload: &ObjectRef, policy: &str, judged: &[Judged]) -> Self {
         let mut report = Self { source: SOURCE.to_owned(), scope: Some(Reference::of(workload)), ..Self::default() };
         let mut room = MAX_RESULTS_BYTES;
@@ -32,7 +32,7 @@ impl ObjectReport {
         report
     }
 
-    /// How many results found no room in a report of ours.
+    /// How many results did not fit into a Plimsoll report.
     pub(crate) fn left_out(&self) -> usize {
         if self.source == SOURCE { self.summary.all().saturating_sub(self.results.len()) } else { 0 }
     }
@@ -58,19 +58,19 @@ impl ObjectResult {
         let mut properties = BTreeMap::from([
             ("action".to_owned(), judged.action.name().to_owned()),
             (FINGERPRINT.to_owned(), finding.fingerprint()),
-            ("place".to_owned(), cut(&place(finding))),
-            ("subject".to_owned(), cut(&finding.subject)),
+            ("place".to_owned(), truncate_text(&format_place(finding))),
+            ("subject".to_owned(), truncate_text(&finding.subject)),
         ]);
         if let Some(fix) = &finding.fix {
-            properties.insert("fix".to_owned(), cut(&fix.description));
+            properties.insert("fix".to_owned(), truncate_text(&fix.description));
             properties.insert("applicability".to_owned(), fix.applicability.name().to_owned());
         }
         Self {
             policy: policy.to_owned(),
             rule: finding.rule.to_string(),
-            result: result(finding).to_owned(),
+            result: classify_result(finding).to_owned(),
             severity: finding.severity.name().to_owned(),
-            message: cut(&finding.message),
+            message: truncate_text(&finding.message),
             properties,
             ..Self::default()
         }
@@ -78,15 +78,15 @@ impl ObjectResult {
 }
 
 /// An outage or loss of data to come fails; what could not be seen is an error, as the field's definition has it.
-fn result(finding: &Finding) -> &'static str {
+fn classify_result(finding: &Finding) -> &'static str {
     if finding.rule == UNKNOWN_FACT {
         return "error";
     }
     if finding.severity >= Severity::Medium { "fail" } else { "warn" }
 }
 
-/// Where it is. Of another object only its name is told: keys are free text.
-fn place(finding: &Finding) -> String {
+/// The location of a finding. Another object is only named, because its keys are free text.
+fn format_place(finding: &Finding) -> String {
     let at = &finding.at;
     let place = if at.object == finding.workload {
         at.at.to_string()
@@ -96,7 +96,7 @@ fn place(finding: &Finding) -> String {
     at.line.map_or_else(|| place.clone(), |line| format!("{place} line {line}"))
 }
 
-fn cut(text: &str) -> String {
+fn truncate_text(text: &str) -> String {
     if text.len() <= MAX_TEXT_BYTES {
         return text.to_owned();
     }

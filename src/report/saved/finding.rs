@@ -14,7 +14,7 @@ use crate::rules::{
 };
 use crate::yaml::Location;
 
-/// A finding, where it stands and what the policy does about it.
+/// A finding, its location and what the policy does about it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SavedFinding {
@@ -24,7 +24,7 @@ pub struct SavedFinding {
     pub severity: Severity,
     /// What is wrong, on one line.
     pub message: String,
-    /// The same for the same finding over time, wherever it stands.
+    /// Identifies a finding over time, even if it moves.
     pub fingerprint: String,
     /// The container, volume or directive.
     pub subject: String,
@@ -34,11 +34,11 @@ pub struct SavedFinding {
     pub workload_file: Option<String>,
     /// The line on which the workload starts there, from 1.
     pub workload_line: Option<usize>,
-    /// The object that it lies in.
+    /// The object that contains it.
     pub object: ObjectRef,
     /// Where in that object.
     pub at: Pointer,
-    /// Where in the text that stands there.
+    /// The position within that text.
     pub inner: Option<Inner>,
     /// The file as it was named; nothing for an object of a cluster.
     pub file: Option<String>,
@@ -97,7 +97,7 @@ pub struct SavedFix {
     pub description: String,
     /// One patch (RFC 6902) for each object that it touches.
     pub patches: Value,
-    /// The same as text for files; nothing where it does more than replace values that stand on one line.
+    /// The same as text edits; `None` if the fix does more than replace single-line values.
     pub edits: Vec<SavedEdit>,
     /// Why it is refused, where an API server was asked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -127,7 +127,7 @@ pub struct SavedEdit {
 }
 
 impl SavedFinding {
-    /// A finding on a workload that stands at `workload`, if in a file.
+    /// A finding on a workload; `workload` is its location, if it is in a file.
     pub(super) fn new(found: &LocatedFinding, workload: Option<&Location>) -> Self {
         let judged = &found.judged;
         let finding = &judged.finding;
@@ -196,7 +196,7 @@ impl SavedFinding {
         Some(format!("{}: {}{effect}{answer}", introduce_fix(fix.applicability, self.action), fix.description))
     }
 
-    /// The file that it stands in. For an object of a cluster a path that names it: some programs take nothing without one.
+    /// The finding's file. A cluster object gets a path that names it, because some programs require one.
     #[must_use]
     pub fn path(&self) -> String {
         let ObjectRef { namespace, kind, name, .. } = &self.object;
@@ -248,7 +248,7 @@ impl SavedEdit {
     }
 }
 
-/// What stands before the description of a fix: `fix (safe)`. What admission does not apply is no fix of ours.
+/// The label before a fix's description: `fix (safe)`. Only what admission applies counts as a Plimsoll fix.
 pub(crate) fn introduce_fix(applicability: Applicability, action: Action) -> &'static str {
     match applicability {
         Applicability::Safe if action == Action::Mutate => "fix (safe)",

@@ -33,7 +33,7 @@ pub struct SavedOrigin {
     pub object: ObjectRef,
     /// Where in it.
     pub at: Pointer,
-    /// The line in the text that stands there, from 1.
+    /// The line within that text, from 1.
     pub line: Option<u32>,
 }
 

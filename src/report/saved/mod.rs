@@ -170,7 +170,7 @@ impl SavedReport {
         }
     }
 
-    /// The workloads, each with its findings, and the findings that lie on none of them, such as those on exceptions.
+    /// The workloads, each with its findings, and the findings that belong to none of them, such as those on exceptions.
     #[must_use]
     pub fn by_workload(&self) -> (Vec<WorkloadFindings<'_>>, Vec<&SavedFinding>) {
         let mut indices = HashMap::with_capacity(self.workloads.len());
@@ -182,7 +182,7 @@ impl SavedReport {
         let mut others = Vec::new();
         for finding in &self.findings {
             let key = (&finding.workload, finding.workload_file.as_deref(), finding.workload_line);
-            // An exception speaks of a workload, and lies elsewhere.
+            // An exception refers to a workload but is defined elsewhere.
             let index = indices.get(&key).filter(|_| !finding.is_of_exception());
             match index.and_then(|index| all.get_mut(*index)) {
                 Some(reported) => reported.findings.push(finding),

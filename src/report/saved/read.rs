@@ -4,7 +4,7 @@ use serde::Deserialize;
 
 use super::{SavedReport, VERSION};
 
-/// Why a text is no saved report.
+/// Why a text is not a saved report.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     /// It is something else, or is cut off.

@@ -42,9 +42,9 @@ pub(crate) struct SavedQuota {
     pub(crate) left_bytes: Option<i64>,
     pub(crate) for_each_node_bytes: Option<i64>,
     pub(crate) scopes: Option<Vec<String>>,
-    /// What the numbers depend on that nobody told.
+    /// Missing inputs that the numbers depend on.
     pub(crate) assumes: Option<String>,
-    /// Why it can't be told what the quota counts.
+    /// Why the quota's usage is unknown.
     pub(crate) undecided: Option<String>,
 }
 

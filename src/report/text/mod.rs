@@ -76,10 +76,10 @@ impl Page<'_> {
             self.line(1, "sentinels", &format!("those of {watcher}"))?;
         }
         if let Some(strategy) = workload.strategy {
-            self.line(1, "strategy", self::strategy(strategy))?;
+            self.line(1, "strategy", self::describe_strategy(strategy))?;
         }
         if let Some(governing) = &workload.governing {
-            self.line(1, "service", &service(governing))?;
+            self.line(1, "service", &describe_service(governing))?;
         }
         if let Some(tool) = workload.gitops {
             self.line(1, "tracked by", tool)?;
@@ -118,13 +118,13 @@ impl Page<'_> {
         if !is_redis {
             return Ok(());
         }
-        self.line(2, "memory", &memory(&container.memory))?;
+        self.line(2, "memory", &describe_memory(&container.memory))?;
         if let Some(from) = &container.memory.defaults_from {
-            self.line(2, "given", &format!("{}, from {}", defaults(&container.memory), model.origin(from)))?;
+            self.line(2, "given", &format!("{}, from {}", describe_defaults(&container.memory), model.origin(from)))?;
         }
         if let Some(config) = container.config.as_ref().filter(|_| container.role == Role::Server) {
             self.config(model, config, container.storage.as_ref())?;
-            self.line(2, "delivery", &delivery(&container.delivery_of("maxmemory")))?;
+            self.line(2, "delivery", &describe_delivery(&container.delivery_of("maxmemory")))?;
         }
         let probes = [
             ("liveness", &container.probes.liveness),
@@ -132,7 +132,7 @@ impl Page<'_> {
             ("startup", &container.probes.startup),
         ];
         for (name, declared) in probes {
-            self.line(2, name, &declared.as_ref().map_or_else(|| "none".to_owned(), probe))?;
+            self.line(2, name, &declared.as_ref().map_or_else(|| "none".to_owned(), describe_probe))?;
         }
         Ok(())
     }
@@ -182,7 +182,7 @@ fn replicas_text(replicas: u64) -> String {
     if replicas == 1 { "1 replica".to_owned() } else { format!("{replicas} replicas") }
 }
 
-fn service(governing: &GoverningService) -> String {
+fn describe_service(governing: &GoverningService) -> String {
     if governing.name.is_empty() {
         return "none named".to_owned();
     }
@@ -195,7 +195,7 @@ fn service(governing: &GoverningService) -> String {
     format!("{}, {what}", governing.name)
 }
 
-fn strategy(strategy: Strategy) -> &'static str {
+fn describe_strategy(strategy: Strategy) -> &'static str {
     match strategy {
         Strategy::Recreate => "Recreate: the old Pods end before new ones start",
         Strategy::Rolling { surges: true } => "RollingUpdate: new Pods start before old ones end",
@@ -203,11 +203,11 @@ fn strategy(strategy: Strategy) -> &'static str {
     }
 }
 
-fn memory(memory: &Memory) -> String {
+fn describe_memory(memory: &Memory) -> String {
     let limit = memory.limit.as_ref().map(|amount| amount.text.as_str());
     let request = memory.request.as_ref().map(|amount| amount.text.as_str());
     let own = match (request, limit) {
-        _ if !memory.malformed.is_empty() => malformed(memory),
+        _ if !memory.malformed.is_empty() => describe_malformed(memory),
         (Some(request), Some(limit)) => format!("request {request}, limit {limit}"),
         (None, Some(limit)) => format!("limit {limit}, which is the request too"),
         (Some(request), None) => format!("request {request}, no limit"),
@@ -219,8 +219,8 @@ fn memory(memory: &Memory) -> String {
     }
 }
 
-/// Both as they are written, where one of them is no amount of memory.
-fn malformed(memory: &Memory) -> String {
+/// Both as written, if one of them is not a valid memory quantity.
+fn describe_malformed(memory: &Memory) -> String {
     let wrong = memory.malformed.iter().map(|wrong| {
         let name = if wrong.is_limit { "limit" } else { "request" };
         let why = if wrong.wrong == Wrong::Open { "is to be filled in" } else { "is not an amount of memory" };
@@ -232,14 +232,14 @@ fn malformed(memory: &Memory) -> String {
 }
 
 /// What a LimitRange gives.
-fn defaults(memory: &Memory) -> String {
+fn describe_defaults(memory: &Memory) -> String {
     let amount = |bytes: u64| Quantity::of_bytes(bytes).to_string();
     let limit = memory.default_limit.map(|bytes| format!("limit {}", amount(bytes)));
     let request = memory.default_request.map(|bytes| format!("request {}", amount(bytes)));
     request.into_iter().chain(limit).collect::<Vec<_>>().join(", ")
 }
 
-fn delivery(delivery: &Delivery) -> String {
+fn describe_delivery(delivery: &Delivery) -> String {
     match delivery {
         Delivery::Args => "a maxmemory would go to the end of args".to_owned(),
         Delivery::Env(name) => format!("a maxmemory would go into the variable {name}"),
@@ -254,7 +254,7 @@ fn delivery(delivery: &Delivery) -> String {
     }
 }
 
-fn probe(probe: &Probe) -> String {
+fn describe_probe(probe: &Probe) -> String {
     let kinds = ["exec", "httpGet", "tcpSocket", "grpc"];
     let kind = kinds.iter().find(|kind| probe.declared.get(**kind).is_some()).unwrap_or(&"empty");
     let inner = match (&probe.inner, probe.script_unknown) {

@@ -22,7 +22,7 @@ const INDENT: usize = 4;
 /// Writes what differs.
 pub(super) fn write_diff(page: &mut Page<'_>, change: &ObjectChange) -> io::Result<()> {
     let (before, after) = (yaml_lines::lines(change.before.value()), yaml_lines::lines(change.after.value()));
-    let (old, new) = (texts(&before), texts(&after));
+    let (old, new) = (collect_texts(&before), collect_texts(&after));
     let groups = group_diff_ops(capture_diff_slices(Algorithm::Patience, &old, &new), CONTEXT);
     if groups.iter().flatten().all(|operation| operation.tag() == DiffTag::Equal) {
         return write_wrapped(page, INDENT, DIM, "(the change is next to a password: not shown)");
@@ -30,11 +30,11 @@ pub(super) fn write_diff(page: &mut Page<'_>, change: &ObjectChange) -> io::Resu
     groups.iter().try_for_each(|group| write_hunk(page, &changed_lines(group, &before, &after)))
 }
 
-fn texts(lines: &[Line]) -> Vec<&str> {
+fn collect_texts(lines: &[Line]) -> Vec<&str> {
     lines.iter().map(|line| line.text.as_str()).collect()
 }
 
-/// The lines of one group of changes. What stands before a change says where it is; what comes after says nothing.
+/// The lines of one group of changes. Leading context locates a change; trailing context adds nothing.
 fn changed_lines<'a>(group: &[DiffOp], before: &'a [Line], after: &'a [Line]) -> Vec<(ChangeTag, &'a Line)> {
     let mut lines = Vec::new();
     for operation in group {
@@ -55,21 +55,21 @@ fn write_hunk(page: &mut Page<'_>, lines: &[(ChangeTag, &Line)]) -> io::Result<(
     let changed = lines.iter().find(|(tag, _)| *tag != ChangeTag::Equal);
     let place = changed.map_or("", |(_, line)| line.place.as_str());
     writeln!(page.out, "{:INDENT$}{PLACE}@@ {place} @@{PLACE:#}", "")?;
-    let common = lines.iter().map(|(_, line)| indentation(&line.text)).min().unwrap_or(0);
+    let common = lines.iter().map(|(_, line)| measure_indent(&line.text)).min().unwrap_or(0);
     for (tag, line) in lines {
         let (sign, style) = match tag {
             ChangeTag::Equal => (' ', DIM),
             ChangeTag::Delete => ('-', REMOVED),
             ChangeTag::Insert => ('+', ADDED),
         };
-        let text = cut(line.text.get(common..).unwrap_or_default(), page_width(page));
+        let text = truncate_line(line.text.get(common..).unwrap_or_default(), page_width(page));
         writeln!(page.out, "{:INDENT$}{style}{sign} {text}{style:#}", "")?;
     }
     Ok(())
 }
 
 /// A line of YAML is cut rather than wrapped: the mark is long and says nothing that the rest does not.
-fn cut(text: &str, width: usize) -> String {
+fn truncate_line(text: &str, width: usize) -> String {
     let text = printable(text);
     let room = width.saturating_sub(INDENT + 2).max(20);
     if text.chars().count() <= room {
@@ -78,7 +78,7 @@ fn cut(text: &str, width: usize) -> String {
     text.chars().take(room - 1).chain(['…']).collect()
 }
 
-fn indentation(text: &str) -> usize {
+fn measure_indent(text: &str) -> usize {
     text.len() - text.trim_start().len()
 }
 

@@ -24,7 +24,7 @@ impl ToText for Overview<'_> {
         }
         writeln!(page.out, "\n{}", self.groups())?;
         if self.trend.len() > 1 {
-            writeln!(page.out, "\n{}", trend(self.trend))?;
+            writeln!(page.out, "\n{}", format_trend(self.trend))?;
         }
         Ok(())
     }
@@ -39,17 +39,17 @@ impl Overview<'_> {
         let mut table = empty_table([self.by.title(), "with findings", "high", "medium", "low", "info"]);
         for group in groups {
             let name = if group.name.is_empty() { "(none)".to_owned() } else { printable(&group.name) };
-            let [high, medium, low, info] = cells(group.findings);
+            let [high, medium, low, info] = format_counts(group.findings);
             table.add_row([name, group.workloads.to_string(), high, medium, low, info]);
         }
         table.trim_fmt()
     }
 }
 
-fn trend(points: &[TrendPoint]) -> String {
+fn format_trend(points: &[TrendPoint]) -> String {
     let mut table = empty_table(["over time", "workloads", "high", "medium", "low", "new", "fixed"]);
     for point in points {
-        let [high, medium, low, _] = cells(point.findings);
+        let [high, medium, low, _] = format_counts(point.findings);
         let change = |count: Option<usize>| count.map_or_else(String::new, |count| count.to_string());
         let time = point.time.strftime("%Y-%m-%d %H:%M").to_string();
         table.add_row([time, point.workloads.to_string(), high, medium, low, change(point.new), change(point.fixed)]);
@@ -63,8 +63,8 @@ fn empty_table<const N: usize>(head: [&str; N]) -> Table {
     table
 }
 
-/// Zeros are left out: what stands in a table is what there is to do.
-fn cells(findings: BySeverity) -> [String; 4] {
+/// Zeros are left out, so the table shows only what needs work.
+fn format_counts(findings: BySeverity) -> [String; 4] {
     [findings.high, findings.medium, findings.low, findings.info].map(count_cell)
 }
 

@@ -45,8 +45,8 @@ pub fn page(
         rule.doors,
         actions.collect::<Vec<_>>().join(", ")
     );
-    head(out, &Head { id: rule.id, summary: rule.summary, facts: &facts }, width)?;
-    body(out, rule.page, width)
+    write_head(out, &Head { id: rule.id, summary: rule.summary, facts: &facts }, width)?;
+    write_body(out, rule.page, width)
 }
 
 /// Prints the page of a finding that no rule makes, alike.
@@ -55,8 +55,8 @@ pub fn page(
 /// When `out` can't be written to.
 pub fn notice_page(out: &mut dyn Write, notice: &Notice, width: Option<usize>) -> io::Result<()> {
     let facts = format!("severity {}, doors {}; reported, whatever the policy", notice.severity, notice.doors);
-    head(out, &Head { id: notice.id, summary: notice.summary, facts: &facts }, width)?;
-    body(out, notice.page, width)
+    write_head(out, &Head { id: notice.id, summary: notice.summary, facts: &facts }, width)?;
+    write_body(out, notice.page, width)
 }
 
 /// What a page begins with.
@@ -66,14 +66,14 @@ struct Head<'a> {
     facts: &'a str,
 }
 
-fn head(out: &mut dyn Write, Head { id, summary, facts }: &Head, width: Option<usize>) -> io::Result<()> {
+fn write_head(out: &mut dyn Write, Head { id, summary, facts }: &Head, width: Option<usize>) -> io::Result<()> {
     let summary = summary.trim();
     let Some(width) = width else { return writeln!(out, "# {id}\n\n{summary}\n\n{facts}\n") };
     let (summary, facts) = (textwrap::fill(summary, width), textwrap::fill(facts, width));
     writeln!(out, "{BOLD}{id}{BOLD:#}\n\n{summary}\n{DIM}{facts}{DIM:#}\n")
 }
 
-fn body(out: &mut dyn Write, page: &str, width: Option<usize>) -> io::Result<()> {
+fn write_body(out: &mut dyn Write, page: &str, width: Option<usize>) -> io::Result<()> {
     let mut in_code = false;
     let mut paragraph: Vec<&str> = Vec::new();
     // Doc comments carry one blank before each line.
@@ -89,7 +89,7 @@ fn body(out: &mut dyn Write, page: &str, width: Option<usize>) -> io::Result<()>
             paragraph.push(line);
             continue;
         }
-        flush(out, &mut paragraph, width)?;
+        flush_paragraph(out, &mut paragraph, width)?;
         if line.starts_with("```") {
             in_code = !in_code;
         } else if in_code {
@@ -100,14 +100,14 @@ fn body(out: &mut dyn Write, page: &str, width: Option<usize>) -> io::Result<()>
             paragraph.push(line);
         }
         if line.is_empty() && !in_code {
-            flush(out, &mut paragraph, width)?;
+            flush_paragraph(out, &mut paragraph, width)?;
         }
     }
-    flush(out, &mut paragraph, width.unwrap_or(80))
+    flush_paragraph(out, &mut paragraph, width.unwrap_or(80))
 }
 
 /// Prints the paragraph so far, with its code marked.
-fn flush(out: &mut dyn Write, paragraph: &mut Vec<&str>, width: usize) -> io::Result<()> {
+fn flush_paragraph(out: &mut dyn Write, paragraph: &mut Vec<&str>, width: usize) -> io::Result<()> {
     if paragraph.is_empty() {
         return Ok(());
     }

@@ -42,7 +42,7 @@ fn format_table(rules: &[RuleInfo], profiles: &[(&str, Policies)], width: Option
         .chain(is_wide.then_some(["doors", "what is wrong"]).into_iter().flatten());
     table.set_header(head);
     for rule in rules {
-        let actions: Vec<String> = profiles.iter().map(|(_, policies)| actions(rule, policies)).collect();
+        let actions: Vec<String> = profiles.iter().map(|(_, policies)| format_actions(rule, policies)).collect();
         let known = [rule.id, rule.severity.name(), rule.fix.symbol(), &actions.join(" ")].map(str::to_owned);
         let more = is_wide.then(|| [rule.doors.to_string(), rule.summary.trim().to_owned()]);
         table.add_row(known.into_iter().chain(more.into_iter().flatten()));
@@ -51,15 +51,15 @@ fn format_table(rules: &[RuleInfo], profiles: &[(&str, Policies)], width: Option
 }
 
 /// The action at the rule's severity, and at a lower one where it differs: `M(w)`.
-fn actions(rule: &RuleInfo, policies: &Policies) -> String {
+fn format_actions(rule: &RuleInfo, policies: &Policies) -> String {
     let action = |severity| policies.of(&Target::namespace("")).action(rule.id, severity);
-    let first = letter(action(rule.severity));
+    let first = abbreviate_action(action(rule.severity));
     let lower = Severity::ALL.into_iter().filter(|severity| *severity < rule.severity);
-    let other = lower.map(action).map(letter).find(|other| *other != first);
+    let other = lower.map(action).map(abbreviate_action).find(|other| *other != first);
     other.map_or_else(|| first.to_owned(), |other| format!("{first}({other})"))
 }
 
-fn letter((action, otherwise): (Action, Action)) -> &'static str {
+fn abbreviate_action((action, otherwise): (Action, Action)) -> &'static str {
     match (action, otherwise) {
         (Action::Mutate, Action::Deny) => "M",
         (Action::Mutate, _) => "m",

@@ -8,20 +8,20 @@ pub(crate) fn storage(storage: &Storage) -> String {
     match &storage.volume {
         Fact::Unknown(needs) => format!("unknown, needs {needs}"),
         Fact::Unset => format!("{directory}, in no volume: it ends with the container"),
-        Fact::Set(volume) => format!("{directory}, in volume {}: {}", volume.name, source(&volume.source)),
+        Fact::Set(volume) => format!("{directory}, in volume {}: {}", volume.name, describe_source(&volume.source)),
     }
 }
 
-fn source(source: &VolumeSource) -> String {
+fn describe_source(source: &VolumeSource) -> String {
     match source {
         VolumeSource::ClaimTemplate(claim) if claim.object.kind == "PersistentVolumeClaim" => {
-            format!("a claim for each Pod, the smallest of {}", claimed(claim))
+            format!("a claim for each Pod, the smallest of {}", describe_claim(claim))
         }
-        VolumeSource::ClaimTemplate(claim) => format!("a claim for each Pod, of {}", claimed(claim)),
-        VolumeSource::Claim(name, Fact::Set(claim)) => format!("claim {name}, of {}", claimed(claim)),
+        VolumeSource::ClaimTemplate(claim) => format!("a claim for each Pod, of {}", describe_claim(claim)),
+        VolumeSource::Claim(name, Fact::Set(claim)) => format!("claim {name}, of {}", describe_claim(claim)),
         VolumeSource::Claim(name, Fact::Unknown(needs)) => format!("claim {name}, unknown, needs {needs}"),
         VolumeSource::Claim(name, Fact::Unset) => format!("claim {name}, not found"),
-        VolumeSource::EphemeralClaim(claim) => format!("a claim that ends with the Pod, of {}", claimed(claim)),
+        VolumeSource::EphemeralClaim(claim) => format!("a claim that ends with the Pod, of {}", describe_claim(claim)),
         VolumeSource::EmptyDir => "an emptyDir, which ends with the Pod".to_owned(),
         VolumeSource::Memory => "an emptyDir in memory, which ends with the Pod".to_owned(),
         VolumeSource::HostPath => "a directory of the node".to_owned(),
@@ -29,7 +29,7 @@ fn source(source: &VolumeSource) -> String {
     }
 }
 
-fn claimed(claim: &Claim) -> String {
+fn describe_claim(claim: &Claim) -> String {
     let storage = claim.storage.as_ref().map_or("no size", |storage| storage.text.as_str());
     let modes = claim.access_modes.join(" ");
     let class = claim.storage_class.as_ref().map(|class| format!("class {class}")).unwrap_or_default();

@@ -7,7 +7,7 @@ use anstyle::Style;
 use crate::kubernetes::printable;
 use crate::report::page::Page;
 
-/// The widest page, and the one where the output is no terminal.
+/// The maximum page width, also used when the output is not a terminal.
 const WIDEST: usize = 100;
 /// Below this, wrapping makes nothing more readable.
 const NARROWEST: usize = 60;

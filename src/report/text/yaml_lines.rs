@@ -1,4 +1,4 @@
-//! Objects as lines of YAML that know where they stand, so that a diff can say which container a line belongs to.
+//! Objects as YAML lines with their paths, so that a diff can name the container of a line.
 
 use serde_json::Value;
 
@@ -37,9 +37,9 @@ fn write(lines: &mut Vec<Line>, at: Cursor, value: &Value) {
     match value {
         Value::Object(map) => {
             for (index, (key, value)) in map.iter().enumerate() {
-                let start = format!("{}{}:", start(index), scalar(&Value::String(key.clone())));
+                let start = format!("{}{}:", start(index), format_scalar(&Value::String(key.clone())));
                 let below = if place.is_empty() { key.clone() } else { format!("{place}.{key}") };
-                member(lines, Cursor { lead: &start, ..at }, value, &below);
+                write_member(lines, Cursor { lead: &start, ..at }, value, &below);
             }
         }
         Value::Array(list) => {
@@ -50,16 +50,16 @@ fn write(lines: &mut Vec<Line>, at: Cursor, value: &Value) {
                     let (lead, place) = (format!("{start} "), format!("{place}[{name}]"));
                     write(lines, Cursor { lead: &lead, indent: indent + 2, place: &place }, value);
                 } else {
-                    member(lines, Cursor { lead: &start, ..at }, value, place);
+                    write_member(lines, Cursor { lead: &start, ..at }, value, place);
                 }
             }
         }
-        _ => member(lines, at, value, place),
+        _ => write_member(lines, at, value, place),
     }
 }
 
-/// Writes what stands after a key or a dash.
-fn member(lines: &mut Vec<Line>, at: Cursor, value: &Value, below: &str) {
+/// Writes the value after a key or a dash.
+fn write_member(lines: &mut Vec<Line>, at: Cursor, value: &Value, below: &str) {
     let Cursor { lead: start, indent, place } = at;
     let mut push = |text: String, place: &str| lines.push(Line { text, place: place.to_owned() });
     match value {
@@ -73,7 +73,7 @@ fn member(lines: &mut Vec<Line>, at: Cursor, value: &Value, below: &str) {
             push(start.to_owned(), place);
             write(lines, Cursor { lead: "", indent: indent + 2, place: below }, value);
         }
-        _ => push(format!("{start} {}", scalar(value)), place),
+        _ => push(format!("{start} {}", format_scalar(value)), place),
     }
 }
 
@@ -86,7 +86,7 @@ fn is_block(value: &Value) -> bool {
 }
 
 /// Quoted where it has to be; in single quotes where that saves escapes.
-fn scalar(value: &Value) -> String {
+fn format_scalar(value: &Value) -> String {
     if let Value::String(text) = value
         && text.contains('"')
         && !text.contains(|letter: char| is_unprintable(letter) || letter == '\'')

@@ -87,25 +87,25 @@ struct Difference {
 impl Rule for LiveConfigDiffers {
     fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
-            let mut differences = compare(workload, server);
-            // What data hang on is told first.
+            let mut differences = find_differences(workload, server);
+            // Directives that affect the data come first.
             differences.sort_by_key(|difference| !holds_data(&difference.name));
             let all: Vec<String> = differences
                 .iter()
                 .map(|Difference { name, written, runs }| {
-                    format!("`{name} {}`, not `{}`", quoted(runs), quoted(written))
+                    format!("`{name} {}`, not `{}`", quote_if_empty(runs), quote_if_empty(written))
                 })
                 .collect();
             let first = differences.first()?;
             let severity = if holds_data(&first.name) { Severity::Medium } else { Severity::Low };
             let message = format!("it runs with {}", all.join("; "));
-            Some(Wrong { severity, gap: 0.0, message, fix: fix(server, &differences) })
+            Some(Wrong { severity, gap: 0.0, message, fix: describe_fix(server, &differences) })
         });
     }
 }
 
 /// What its configuration sets otherwise than it runs.
-fn compare(workload: &Workload, server: &LiveServer) -> Vec<Difference> {
+fn find_differences(workload: &Workload, server: &LiveServer) -> Vec<Difference> {
     let config = workload.container_of(server).and_then(|container| container.config.as_ref());
     let Some(config) = config.filter(|_| server.answers.config.iter().next().is_some()) else { return Vec::new() };
     let mut differences = Vec::new();
@@ -122,12 +122,12 @@ fn holds_data(name: &str) -> bool {
     HOLDS_DATA.contains(&name)
 }
 
-fn quoted(value: &str) -> &str {
+fn quote_if_empty(value: &str) -> &str {
     if value.is_empty() { "\"\"" } else { shown(value) }
 }
 
 /// The lines that set what is written; without one where any could do harm, or would be refused.
-fn fix(server: &LiveServer, differences: &[Difference]) -> String {
+fn describe_fix(server: &LiveServer, differences: &[Difference]) -> String {
     match differences {
         [one] if is_settable(one) => config_set(server, &one.name, &one.written),
         _ if differences.iter().any(|difference| AT_START.contains(&difference.name.as_str())) => {

@@ -61,24 +61,24 @@ impl Rule for LiveMaxmemoryDiffers {
         check_running::<Self>(findings, workload, |server| {
             let runs = server.answers.info.number(MAXMEMORY)?;
             if workload.containers.is_empty() {
-                return (runs == 0).then(unbounded);
+                return (runs == 0).then(report_unbounded);
             }
             let container = workload.container_of(server)?;
             let resized =
                 server.limit_bytes.filter(|limit| container.memory.limit_bytes().is_some_and(|was| was != *limit));
             if let Some(limit) = resized {
                 let fitting = context.maxmemory_for(workload, container, limit)?;
-                return against_limit(server, (runs, declared(container)), (limit, fitting));
+                return against_limit(server, (runs, read_declared_maxmemory(container)), (limit, fitting));
             }
             let limit = server.limit_bytes.or(container.memory.most_bytes());
             let fitting = limit.map(|limit| context.maxmemory_for(workload, container, limit).unwrap_or(0));
-            against_declared(server, (runs, declared(container)?), fitting)
+            against_declared(server, (runs, read_declared_maxmemory(container)?), fitting)
         });
     }
 }
 
 /// Of a server of which nothing is known but what it says.
-fn unbounded() -> Wrong {
+fn report_unbounded() -> Wrong {
     Wrong {
         severity: Severity::High,
         gap: 1.0,
@@ -88,7 +88,7 @@ fn unbounded() -> Wrong {
 }
 
 /// The maxmemory that the configuration sets, 0 where it sets none; nothing where it could not be seen.
-fn declared(container: &Container) -> Option<u64> {
+fn read_declared_maxmemory(container: &Container) -> Option<u64> {
     match &container.config.as_ref()?.maxmemory {
         Fact::Set(setting) => Some(setting.value),
         Fact::Unset => Some(0),
@@ -96,7 +96,7 @@ fn declared(container: &Container) -> Option<u64> {
     }
 }
 
-/// `fitting` is what the limit gives, where there is one: nobody is told to raise maxmemory above it.
+/// `fitting` is what the limit gives, where there is one: the advice never raises maxmemory above it.
 fn against_declared(server: &LiveServer, (runs, declared): (u64, u64), fitting: Option<u64>) -> Option<Wrong> {
     if runs == declared {
         return None;
@@ -127,7 +127,7 @@ fn against_declared(server: &LiveServer, (runs, declared): (u64, u64), fitting: 
         0 => {
             format!("write `{MAXMEMORY} {}` into its configuration, or the next start loses it", size::directive(runs))
         }
-        _ => set(server, declared),
+        _ => advise_config_set(server, declared),
     };
     Some(Wrong { severity, gap: share(runs.abs_diff(declared), declared), message, fix })
 }
@@ -149,11 +149,16 @@ fn against_limit(
         "it runs with {runs_text}; the limit is {limit_text} since a resize in place, which gives {fitting_text}"
     );
     let severity = if is_above { Severity::High } else { Severity::Low };
-    Some(Wrong { severity, gap: share(runs.abs_diff(fitting), fitting), message, fix: set(server, fitting) })
+    Some(Wrong {
+        severity,
+        gap: share(runs.abs_diff(fitting), fitting),
+        message,
+        fix: advise_config_set(server, fitting),
+    })
 }
 
 /// The line that sets it, where the data fit.
-fn set(server: &LiveServer, maxmemory: u64) -> String {
+fn advise_config_set(server: &LiveServer, maxmemory: u64) -> String {
     let text = size::directive(maxmemory);
     match server.answers.info.number("used_memory") {
         Some(used) if used <= maxmemory => config_set(server, MAXMEMORY, &text),
@@ -204,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_is_told_to_raise_maxmemory_above_what_the_limit_holds() {
+    fn nobody_is_advised_to_raise_maxmemory_above_what_the_limit_holds() {
         let fitting = with("info: {used_memory: 1000, maxmemory: 104857600}");
         advises::<LiveMaxmemoryDiffers>(&fitting, "CONFIG SET maxmemory 768mb");
         advises::<LiveMaxmemoryDiffers>(&fitting.replace("768mb", "2gb"), "fits the memory limit: 2048mb does not");

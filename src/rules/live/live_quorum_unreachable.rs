@@ -60,7 +60,7 @@ impl Rule for LiveQuorumUnreachable {
             let mut lost = masters.filter(|master| is_lost(master.text("ckquorum")));
             let master = lost.next()?;
             let known = master.number("num-other-sentinels")?.saturating_add(1);
-            let usable = master.text("ckquorum").and_then(usable).unwrap_or(0);
+            let usable = master.text("ckquorum").and_then(parse_usable_count).unwrap_or(0);
             let more = lost.count();
             let others = if more == 0 { String::new() } else { format!("; nor for {more} other masters") };
             Some(Wrong {
@@ -82,6 +82,6 @@ fn is_lost(verdict: Option<&str>) -> bool {
 }
 
 /// The number in `NOQUORUM 1 usable Sentinels. …`.
-fn usable(verdict: &str) -> Option<u64> {
+fn parse_usable_count(verdict: &str) -> Option<u64> {
     verdict.split(' ').nth(1)?.parse().ok()
 }

@@ -89,10 +89,10 @@ fn slow_replica(info: &Fields) -> Option<Wrong> {
     let mut slowest: Option<(u64, u64)> = None;
     for (name, value) in info.iter() {
         let is_replica = name.strip_prefix("slave").is_some_and(|number| number.parse::<u32>().is_ok());
-        if !is_replica || field(value, "state") != Some("online") {
+        if !is_replica || find_field(value, "state") != Some("online") {
             continue;
         }
-        let number = |name| field(value, name)?.parse::<u64>().ok();
+        let number = |name| find_field(value, name)?.parse::<u64>().ok();
         let (Some(got), Some(seconds)) = (number("offset"), number("lag")) else { continue };
         slowest = slowest.max(Some((seconds, sent.saturating_sub(got))));
     }
@@ -109,6 +109,6 @@ fn slow_replica(info: &Fields) -> Option<Wrong> {
 }
 
 /// A field of `ip=10.0.0.7,port=6379,state=online`.
-fn field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+fn find_field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     text.split(',').find_map(|field| field.strip_prefix(name)?.strip_prefix('='))
 }

@@ -69,7 +69,7 @@ impl Rule for LiveSaveFailing {
             Some(Wrong {
                 severity: Severity::High,
                 gap: 1.0,
-                message: format!("{} failed{}", failed.join(" and "), unsaved(info)),
+                message: format!("{} failed{}", failed.join(" and "), describe_unsaved(info)),
                 fix: format!(
                     "read the log of {}: the volume is full, not writable, or the fork got no memory",
                     server.name
@@ -80,7 +80,7 @@ impl Rule for LiveSaveFailing {
 }
 
 /// What a restart would lose, by the server's own clock.
-fn unsaved(info: &Fields) -> String {
+fn describe_unsaved(info: &Fields) -> String {
     let changes = info.number("rdb_changes_since_last_save").filter(|changes| *changes > 0);
     let clocks = info.number("server_time_usec").zip(info.number("rdb_last_save_time"));
     let Some((changes, (now, saved))) = changes.zip(clocks) else { return String::new() };

@@ -74,7 +74,7 @@ impl Rule for LiveSlotsUncovered {
             Some(Wrong {
                 severity: Severity::High,
                 gap: share(missing, all),
-                message: format!("{missing} of {all} slots are served by nobody{}", which(server)),
+                message: format!("{missing} of {all} slots are served by nobody{}", describe_slots(server)),
                 fix: fix.to_owned(),
             })
         });
@@ -82,7 +82,7 @@ impl Rule for LiveSlotsUncovered {
 }
 
 /// The first runs of slots that no master serves which is online, where that is known.
-fn which(server: &LiveServer) -> String {
+fn describe_slots(server: &LiveServer) -> String {
     let Some(served) = &server.answers.served_slots else { return String::new() };
     let mut served = served.clone();
     served.sort_by_key(|run| *run.start());

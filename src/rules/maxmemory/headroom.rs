@@ -1,7 +1,7 @@
 //! How much of a memory limit a data set may take where snapshots fork and replicas are fed.
 //!
 //! Measured with redis-server 7.0.15: a full server takes 1.06 to 1.08 x maxmemory and 12 MB when empty; a fork copies at
-//! most 6 KiB a write, and at most the data set; a replica's output buffer lies outside maxmemory, up to its own hard limit.
+//! most 6 KiB a write, and at most the data set; a replica's output buffer is outside maxmemory, up to its own hard limit.
 //! What is not covered: values whose sizes change (up to 2.07 without a fork), and a replica that never gets online.
 
 use super::ratio::Ratio;
@@ -92,9 +92,10 @@ impl Demand {
         let most = ratio.of(limit);
         let room = limit.saturating_sub(EMPTY).saturating_sub(self.replica_buffer);
         // While everything may be copied the fork costs as much as the data set: 2.1 x; beyond that it costs its most.
-        let all_copied = part(room, 10, 21);
-        let fitting = if all_copied <= self.fork { all_copied } else { part(room.saturating_sub(self.fork), 10, 11) };
-        let least = part(limit, SAFE_PERCENT, 100).min(most);
+        let all_copied = take_fraction(room, 10, 21);
+        let fitting =
+            if all_copied <= self.fork { all_copied } else { take_fraction(room.saturating_sub(self.fork), 10, 11) };
+        let least = take_fraction(limit, SAFE_PERCENT, 100).min(most);
         fitting.clamp(least, most) / MIB * MIB
     }
 }
@@ -104,7 +105,7 @@ pub(crate) fn floor_of_use(maxmemory: u64) -> u64 {
     maxmemory.saturating_add(maxmemory / 10).saturating_add(EMPTY)
 }
 
-fn part(whole: u64, numerator: u64, denominator: u64) -> u64 {
+fn take_fraction(whole: u64, numerator: u64, denominator: u64) -> u64 {
     let part = u128::from(whole) * u128::from(numerator) / u128::from(denominator);
     u64::try_from(part).unwrap_or(u64::MAX)
 }
@@ -159,7 +160,7 @@ mod tests {
             for (writes, buffer) in [(0, 0), (6000, 0), (60_000, 0), (10_000_000, 0), (6000, 32 * MIB)] {
                 let demand = demand(writes, buffer);
                 let maxmemory = demand.maxmemory(limit, one);
-                let least = part(limit, SAFE_PERCENT, 100) / MIB * MIB;
+                let least = take_fraction(limit, SAFE_PERCENT, 100) / MIB * MIB;
                 if maxmemory > least {
                     assert!(demand.peak(maxmemory) <= limit, "{limit} {writes} {buffer}: {maxmemory}");
                 }

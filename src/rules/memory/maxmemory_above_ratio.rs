@@ -81,7 +81,7 @@ impl Rule for MaxmemoryAboveRatio {
             let mut finding = Self::finding(workload, &server.name, setting.origin.clone(), message)
                 .severity(severity)
                 .gap(share(maxmemory - allowed, allowed))
-                .fix(lower(context, workload, server, maxmemory));
+                .fix(lower_maxmemory(context, workload, server, maxmemory));
             if let Some(limit) = written {
                 finding = finding.related(workload.place(limit.at.clone()), "the limit");
             }
@@ -90,7 +90,7 @@ impl Rule for MaxmemoryAboveRatio {
     }
 }
 
-fn lower(context: &Context, workload: &Workload, server: &Container, maxmemory: u64) -> Fix {
+fn lower_maxmemory(context: &Context, workload: &Workload, server: &Container, maxmemory: u64) -> Fix {
     let enough = size::quantity(context.derivation.limit_for(maxmemory));
     let limit = server.memory.limit_bytes().zip(server.memory.limit_text());
     let derived =

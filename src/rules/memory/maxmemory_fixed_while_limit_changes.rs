@@ -68,13 +68,15 @@ impl Rule for MaxmemoryFixedWhileLimitChanges {
         for server in workload.servers() {
             let Some(before) = old.servers().find(|before| before.name == server.name) else { continue };
             let (Some(limit), Some(limit_before)) = (read_limit(server), read_limit(before)) else { continue };
-            let (Some(maxmemory), Some(maxmemory_before)) = (maxmemory(server), maxmemory(before)) else { continue };
+            let (Some(maxmemory), Some(maxmemory_before)) = (find_maxmemory(server), find_maxmemory(before)) else {
+                continue;
+            };
             if limit.0 == limit_before.0 || maxmemory.0 != maxmemory_before.0 {
                 continue;
             }
             let Some(derived) = context.derivation.maxmemory_for(workload, server, limit.0) else { continue };
             if derived == maxmemory.0 {
-                continue; // It fits the new limit, as ours does.
+                continue; // It fits the new limit, as an owned value does.
             }
             let message = format!(
                 "container {}: the memory limit changes from {} to {}, maxmemory stays {}",
@@ -95,7 +97,7 @@ fn read_limit(server: &Container) -> Option<(u64, String)> {
     server.memory.limit_bytes().zip(server.memory.limit_text())
 }
 
-fn maxmemory(server: &Container) -> Option<(u64, crate::kubernetes::Place)> {
+fn find_maxmemory(server: &Container) -> Option<(u64, crate::kubernetes::Place)> {
     let setting = server.config.as_ref()?.maxmemory.value()?;
     (setting.value > 0).then(|| (setting.value, setting.origin.clone()))
 }

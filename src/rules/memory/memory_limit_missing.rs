@@ -71,7 +71,7 @@ impl Rule for MemoryLimitMissing {
         }
         for server in workload.servers() {
             let memory = &server.memory;
-            // Ours goes back also where LimitRanges can't be seen: none gave a limit when we set it.
+            // An owned limit is restored even if LimitRanges can't be seen: none gave a limit when it was set.
             let is_hidden = memory.default_unseen.is_some() && !context.owned.contains(&server.name, LIMIT);
             if memory.most_bytes().is_some() || memory.malformed_limit().is_some() || is_hidden {
                 continue;

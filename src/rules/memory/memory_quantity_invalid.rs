@@ -53,20 +53,20 @@ impl Rule for MemoryQuantityInvalid {
     fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         for redis in workload.redis_containers() {
             for malformed in redis.memory.malformed.iter().filter(|malformed| is_wrong(malformed)) {
-                let subject = format!("{}/{}", redis.name, name(malformed));
+                let subject = format!("{}/{}", redis.name, name_field(malformed));
                 findings.push(finding_for(workload, &format!("container {}", redis.name), &subject, malformed));
             }
         }
         for malformed in workload.pod_memory.malformed.iter().filter(|malformed| is_wrong(malformed)) {
-            findings.push(finding_for(workload, "the Pod", name(malformed), malformed));
+            findings.push(finding_for(workload, "the Pod", name_field(malformed), malformed));
         }
     }
 }
 
 fn finding_for(workload: &Workload, whose: &str, subject: &str, malformed: &Malformed) -> Finding {
     let place = workload.place(malformed.at.clone());
-    let message = format!("{whose}: {}", describe(malformed));
-    MemoryQuantityInvalid::finding(workload, subject, place, message).fix(correct(malformed)).gap(1.0)
+    let message = format!("{whose}: {}", describe_malformed(malformed));
+    MemoryQuantityInvalid::finding(workload, subject, place, message).fix(correct_quantity(malformed)).gap(1.0)
 }
 
 /// Whether it is refused: what is filled in before it is applied may be right then.
@@ -74,13 +74,13 @@ fn is_wrong(malformed: &Malformed) -> bool {
     malformed.wrong != Wrong::Open
 }
 
-fn name(malformed: &Malformed) -> &'static str {
+fn name_field(malformed: &Malformed) -> &'static str {
     if malformed.is_limit { "limit" } else { "request" }
 }
 
-fn describe(malformed: &Malformed) -> String {
+fn describe_malformed(malformed: &Malformed) -> String {
     let shown: String = malformed.text.chars().take(MAX_SHOWN).collect();
-    let name = name(malformed);
+    let name = name_field(malformed);
     match malformed.wrong {
         Wrong::NoQuantity | Wrong::Open => format!("memory {name} \"{shown}\" is not a Kubernetes quantity"),
         Wrong::Negative => format!("memory {name} \"{shown}\" is below zero"),
@@ -89,7 +89,7 @@ fn describe(malformed: &Malformed) -> String {
     }
 }
 
-fn correct(malformed: &Malformed) -> Fix {
+fn correct_quantity(malformed: &Malformed) -> Fix {
     Fix::display(&match (malformed.meant(), malformed.wrong) {
         (Some(meant), Wrong::Fraction | Wrong::Bytes) => format!("write {meant}, if that was meant"),
         (Some(meant), _) => format!("write {meant}"),

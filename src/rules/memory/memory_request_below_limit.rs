@@ -68,7 +68,7 @@ impl Rule for MemoryRequestBelowLimit {
                 continue; // The scheduler plans with what the Pod asks for.
             }
             let place = workload.place(request.at.clone());
-            let severity = severity(redis);
+            let severity = choose_severity(redis);
             let name = &redis.name;
             let whose = if redis.memory.limit.is_some() { "" } else { " that a LimitRange gives" };
             let mut finding = if request.bytes > limit {
@@ -80,7 +80,8 @@ impl Rule for MemoryRequestBelowLimit {
             } else {
                 let message =
                     format!("container {name}: memory request {} is below the limit {text}{whose}", request.text);
-                let description = format!("raise the request to the limit ({})", more(workload, limit - request.bytes));
+                let description =
+                    format!("raise the request to the limit ({})", describe_increase(workload, limit - request.bytes));
                 let fix = Fix::safe(&description).replace(request.at.clone(), text);
                 Self::finding(workload, name, place, message).fix(fix)
             };
@@ -102,14 +103,14 @@ fn check_defaults(workload: &Workload, redis: &Container) -> Option<Finding> {
     let name = &redis.name;
     let message =
         format!("container {name}: memory request {asked} is below the limit {limited}; a LimitRange gives both");
-    let description = format!("set the request to the limit ({})", more(workload, limit - request));
+    let description = format!("set the request to the limit ({})", describe_increase(workload, limit - request));
     let fix = Fix::safe(&description).add(redis.at.join("resources/requests/memory"), limited);
     let finding = MemoryRequestBelowLimit::finding(workload, name, workload.place(redis.at.clone()), message);
-    Some(finding.severity(severity(redis)).gap(share(limit - request, limit)).fix(fix))
+    Some(finding.severity(choose_severity(redis)).gap(share(limit - request, limit)).fix(fix))
 }
 
 /// A Sentinel is smaller, and easier to replace.
-fn severity(redis: &Container) -> Severity {
+fn choose_severity(redis: &Container) -> Severity {
     if redis.role == Role::Sentinel { Severity::Medium } else { Severity::High }
 }
 
@@ -128,16 +129,16 @@ fn check_pod(workload: &Workload) -> Option<Finding> {
             format!("the Pod: its memory request {asked} is above its limit {limited}, which Kubernetes refuses");
         (message, "set the request to the limit".to_owned())
     } else {
-        let more = more(workload, limit - request);
+        let more = describe_increase(workload, limit - request);
         let message = format!("the Pod: its memory request {asked} is below the limit {limited}");
         (message, format!("set spec.resources.requests.memory of the Pod to {limited} ({more})"))
     };
     let finding = MemoryRequestBelowLimit::finding(workload, &redis.name, workload.place(at), message);
-    Some(finding.severity(severity(redis)).gap(share(request.abs_diff(limit), limit)).fix(Fix::display(&fix)))
+    Some(finding.severity(choose_severity(redis)).gap(share(request.abs_diff(limit), limit)).fix(Fix::display(&fix)))
 }
 
 /// What the scheduler has to find for all replicas, given the bytes added to each.
-fn more(workload: &Workload, added: u64) -> String {
+fn describe_increase(workload: &Workload, added: u64) -> String {
     let replicas = workload.replicas.value().copied();
     let all = size::rounded_up(added.saturating_mul(replicas.unwrap_or(1)));
     match replicas {

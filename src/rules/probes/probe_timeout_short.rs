@@ -88,13 +88,15 @@ impl Rule for ProbeTimeoutShort {
                 #[expect(clippy::cast_precision_loss, reason = "timeouts are small")]
                 let gap = (minimum - effective) as f64 / minimum.max(1) as f64;
                 let place = workload.place(probe.at.join("timeoutSeconds"));
-                findings.push(Self::finding(workload, &subject, place, message).fix(raise(probe, minimum)).gap(gap));
+                findings.push(
+                    Self::finding(workload, &subject, place, message).fix(raise_timeout(probe, minimum)).gap(gap),
+                );
             }
         }
     }
 }
 
-fn raise(probe: &Probe, minimum: i64) -> Fix {
+fn raise_timeout(probe: &Probe, minimum: i64) -> Fix {
     let short_inner = probe.inner.as_ref().filter(|inner| inner.seconds < minimum);
     let wanted = match &probe.inner {
         Some(inner) => inner.seconds.max(minimum) + 1,

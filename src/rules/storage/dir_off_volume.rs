@@ -80,7 +80,7 @@ impl Rule for DirOffVolume {
             let Some(directory) = storage.directory.value().filter(|_| *persistence != Persistence::None) else {
                 continue;
             };
-            // Where the directory lies in a volume, none is missed.
+            // Where the directory is in a volume, none is missed.
             let Some(mount) = storage.missed.first() else { continue };
             let message =
                 format!("container {}: the data directory {directory} is not on a mounted volume", server.name);
@@ -106,7 +106,7 @@ mod tests {
     const CLAIM: &str = "persistentVolumeClaim: {claimName: cart}";
 
     #[test]
-    fn a_claim_beside_the_directory_is_told() {
+    fn a_claim_beside_the_directory_is_reported() {
         let expected = "container redis: the data directory /data is not on a mounted volume";
         let text = deployment("volumeMounts: [{name: data, mountPath: /redis}]", CLAIM);
         finds::<DirOffVolume>(&text, expected);

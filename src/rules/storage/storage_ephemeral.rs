@@ -87,7 +87,7 @@ impl Rule for StorageEphemeral {
     fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         for server in workload.servers() {
             let Some(storage) = server.storage.as_ref().filter(|_| self.is_to_be_kept(server)) else { continue };
-            let Some((place, what)) = loses(storage) else { continue };
+            let Some((place, what)) = find_data_loss(storage) else { continue };
             let at = place.cloned().unwrap_or_else(|| server.at.join("volumeMounts"));
             let message = format!("container {}: its data set is written to {what}", server.name);
             let fix =
@@ -106,7 +106,7 @@ impl StorageEphemeral {
 }
 
 /// The mount, if any, and what it is, where a data set does not outlive its Pod.
-fn loses(storage: &Storage) -> Option<(Option<&Pointer>, &'static str)> {
+fn find_data_loss(storage: &Storage) -> Option<(Option<&Pointer>, &'static str)> {
     let volume = match &storage.volume {
         Fact::Set(volume) => volume,
         // Beside a claim `dir-off-volume` speaks.

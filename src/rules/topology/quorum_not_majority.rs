@@ -159,7 +159,7 @@ mod tests {
     const TWO: &str = "sentinel monitor main 10.0.0.7 6379 2\\n";
 
     #[test]
-    fn the_worst_quorum_of_several_masters_is_told() {
+    fn the_worst_quorum_of_several_masters_is_reported() {
         let conf = format!("{TWO}sentinel monitor other 10.0.0.8 6379 5\\n");
         let (severity, message) = found(&sentinels("a", 3, &conf)).unwrap();
         assert_eq!(severity, Severity::High);

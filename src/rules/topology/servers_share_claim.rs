@@ -108,17 +108,18 @@ impl Rule for ServersShareClaim {
 pub(super) fn shared_claim(server: &Container) -> Option<(&Volume, &str)> {
     let volume = server.storage.as_ref()?.volume.value().filter(|volume| !volume.is_split)?;
     let VolumeSource::Claim(claim, _) = &volume.source else { return None };
-    server.config.as_ref().is_some_and(writes).then_some((volume, claim.as_str()))
+    server.config.as_ref().is_some_and(writes_data).then_some((volume, claim.as_str()))
 }
 
 /// The volume of a server in which another one of its Pod writes the same files.
 fn shared_volume<'c>(server: &'c Container, other: &Container) -> Option<&'c Volume> {
     let (config, others) = (server.config.as_ref()?, other.config.as_ref()?);
     let volume = server.storage.as_ref()?.volume.value()?;
-    let theirs = other.storage.as_ref()?.volume.value()?;
-    let is_one =
-        (&volume.name, &volume.folder) == (&theirs.name, &theirs.folder) && !volume.is_split && !theirs.is_split;
-    (is_one && writes(config) && writes(others) && file_names(config) == file_names(others)).then_some(volume)
+    let other_volume = other.storage.as_ref()?.volume.value()?;
+    let is_one = (&volume.name, &volume.folder) == (&other_volume.name, &other_volume.folder)
+        && !volume.is_split
+        && !other_volume.is_split;
+    (is_one && writes_data(config) && writes_data(others) && file_names(config) == file_names(others)).then_some(volume)
 }
 
 /// What the files of a data set are called, where the configuration says so.
@@ -127,7 +128,7 @@ fn file_names(config: &Config) -> [Option<String>; FILES.len()] {
 }
 
 /// Whether a server writes its data set, and to files of the same names in every Pod.
-fn writes(config: &Config) -> bool {
+fn writes_data(config: &Config) -> bool {
     let is_on = config.persistence.value().is_some_and(|persistence| *persistence != Persistence::None);
     is_on && FILES.iter().all(|name| config.directive(name).is_known())
 }
@@ -148,7 +149,7 @@ mod tests {
     const MOUNT: &str = "volumeMounts: [{name: data, mountPath: /data}]";
 
     #[test]
-    fn one_claim_for_several_pods_is_told() {
+    fn one_claim_for_several_pods_is_reported() {
         for kind in ["StatefulSet", "Deployment"] {
             finds::<ServersShareClaim>(&workload(kind, 2, MOUNT), "2 servers write their data to one claim, cart");
             shows::<ServersShareClaim>(&workload(kind, 3, MOUNT));
@@ -156,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn two_servers_of_a_pod_in_one_folder_are_told() {
+    fn two_servers_of_a_pod_in_one_folder_are_reported() {
         let pod = |first: &str, second: &str| {
             format!(
                 "{{apiVersion: v1, kind: Pod, metadata: {{name: cart, namespace: shop}}, spec: {{containers: [\

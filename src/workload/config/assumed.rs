@@ -37,7 +37,7 @@ impl Config {
         is_open
     }
 
-    /// Leaves open what the server is told beside its text: no value is known. What the server refuses it still refuses.
+    /// Marks all values unknown, because the server is also configured elsewhere. Refused directives stay refused.
     pub(crate) fn leave_open(&mut self, needs: &Needs) {
         self.maxmemory = Fact::Unknown(needs.clone());
         self.maxmemory_policy = Fact::Unknown(needs.clone());

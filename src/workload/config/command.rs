@@ -9,7 +9,7 @@ use crate::workload::start::{Startup, base_name};
 /// The arguments behind the program.
 pub(crate) struct Command {
     pub(crate) words: Vec<String>,
-    /// Where they stand in the manifest; what a variable adds comes behind them.
+    /// Their position in the manifest; words from a variable follow them.
     pub(crate) written: Option<Written>,
     /// Why more may follow.
     pub(crate) hidden: Option<Needs>,
@@ -26,7 +26,7 @@ impl Command {
         let programs = usize::from(is_program);
         let mut command = Self {
             words: argv.iter().skip(programs).cloned().collect(),
-            written: behind(process.written, programs),
+            written: skip_words(process.written, programs),
             hidden: None,
             is_made: false,
         };
@@ -58,7 +58,7 @@ impl Command {
     }
 }
 
-/// Where the words of a command line stand in the manifest, behind so many of them.
-fn behind(written: Option<Written>, words: usize) -> Option<Written> {
+/// The position of a command line in the manifest, after skipping this many words.
+fn skip_words(written: Option<Written>, words: usize) -> Option<Written> {
     written.map(|written| Written { skipped: written.skipped + words, ..written })
 }

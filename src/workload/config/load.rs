@@ -39,7 +39,7 @@ impl LoadedWay {
         let args: Vec<Vec<u8>> = words.iter().map(|word| word.clone().into_bytes()).collect();
         let directory = way.directory.as_deref().unwrap_or(UNKNOWN_DIRECTORY);
         let stdin = way.input.as_deref().map(str::as_bytes);
-        let server = server(start);
+        let server = identify_server(start);
         let loaded = redis::load(&redis::Start {
             server: &server,
             argv0,
@@ -81,7 +81,7 @@ pub(crate) fn distinguish_ways(ways: &[LoadedWay]) -> Needs {
 }
 
 /// The server of the container's image.
-fn server(start: &Startup) -> Server {
+fn identify_server(start: &Startup) -> Server {
     let server = Server::of_image(text(start.container, "/image"));
     if start.process.has_command { server.without_entrypoint() } else { server }
 }

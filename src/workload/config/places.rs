@@ -18,13 +18,13 @@ pub(crate) struct Places {
     container: Place,
     /// The files that are an object's, by their path in the container.
     files: BTreeMap<String, Box<File>>,
-    /// Where the command line stands in the manifest, if it stands there, and how long its lists are.
+    /// The position of the command line in the manifest, if any, and the lengths of its lists.
     written: Option<Written>,
     command_words: usize,
     args_words: usize,
-    /// Where words stand that are neither in `command` nor in `args`.
+    /// The location of words that are neither in `command` nor in `args`.
     elsewhere: Place,
-    /// Where the start script stands.
+    /// The location of the start script.
     script: Option<Place>,
 }
 
@@ -36,7 +36,7 @@ struct File {
 }
 
 impl Places {
-    /// The places of one way to start, whose words stand at `written`.
+    /// The places of one way to start, whose words are at `written`.
     pub(crate) fn new(start: &Startup, (way, written): (&Way, Option<Written>), loaded: &Loaded) -> Self {
         let mut files = BTreeMap::new();
         for path in &loaded.files {
@@ -50,7 +50,7 @@ impl Places {
         let container = Place::new(ObjectRef::of(start.pod.object), start.at.clone());
         Self {
             script: start.process.script_at.clone(),
-            elsewhere: elsewhere(start).unwrap_or_else(|| container.clone()),
+            elsewhere: find_fallback_place(start).unwrap_or_else(|| container.clone()),
             container,
             files,
             written,
@@ -59,7 +59,7 @@ impl Places {
         }
     }
 
-    /// Where a file stands; nothing for one that is not an object's.
+    /// The location of a file; `None` if it does not come from an object.
     pub(crate) fn of_file(&self, path: &str) -> Option<Place> {
         self.files.get(path).map(|file| file.place.clone())
     }
@@ -73,7 +73,7 @@ impl Places {
         }
     }
 
-    /// Where a directive stands.
+    /// The location of a directive.
     pub(crate) fn of_origin(&self, origin: &Origin) -> Place {
         match origin {
             Origin::File { path, line } => match self.files.get(&**path) {
@@ -103,7 +103,7 @@ impl Places {
 }
 
 /// The variable that the entrypoint appends, else the start script.
-fn elsewhere(start: &Startup) -> Option<Place> {
+fn find_fallback_place(start: &Startup) -> Option<Place> {
     let variable = flags_variable(start.container, &start.process);
     let env: &[Value] = list(start.container, "/env");
     let index = variable.and_then(|variable| env.iter().rposition(|entry| text(entry, "/name") == variable.name));

@@ -47,9 +47,9 @@ pub(crate) fn read_config(start: &Startup, sentinel: bool) -> Read {
     let hidden = (is_unfollowed || process.unseen.is_some()).then(needs).or_else(|| process.changes.clone());
     let hidden = is_spent.or(hidden);
     let unseen = hidden.clone().or_else(|| ways.iter().find_map(LoadedWay::unseen));
-    let problems = problems(&ways);
+    let problems = collect_problems(&ways);
     let directives = Directives {
-        hidden: hidden.or_else(|| refused(&problems)).or_else(|| unopened(start, &ways)),
+        hidden: hidden.or_else(|| find_refusal(&problems)).or_else(|| find_unopened_file(start, &ways)),
         ways: ways.clone(),
         is_scripted: is_scripted(start),
         assumed: Vec::new(),
@@ -63,7 +63,7 @@ pub(crate) fn read_config(start: &Startup, sentinel: bool) -> Read {
             let (value, origin) = way.loaded.maxmemory_policy()?;
             Some(Setting { value, origin: way.places.of_origin(origin) })
         }),
-        persistence: read_persistence(&directives, |way| persistence(way, start)),
+        persistence: read_persistence(&directives, |way| derive_persistence(way, start)),
         persistence_chosen: ways.iter().any(chooses_persistence),
         files: files_of(&ways),
         replica_buffer_bytes: replica_buffer(&directives),
@@ -110,13 +110,13 @@ fn read_persistence(directives: &Directives, writes: impl Fn(&LoadedWay) -> Pers
 }
 
 /// What it takes to see the values of a configuration that redis-server refuses.
-fn refused(problems: &[ConfigProblem]) -> Option<Needs> {
+fn find_refusal(problems: &[ConfigProblem]) -> Option<Needs> {
     let is_refused = problems.iter().any(|problem| problem.certain);
     is_refused.then(|| Needs::thing("a configuration that redis-server accepts"))
 }
 
 /// The same of one whose file is not there: the server ends at once.
-fn unopened(start: &Startup, ways: &[LoadedWay]) -> Option<Needs> {
+fn find_unopened_file(start: &Startup, ways: &[LoadedWay]) -> Option<Needs> {
     let way = ways.iter().find(|way| way.loaded.problems.iter().any(is_unopened))?;
     let path = way.loaded.files.first()?;
     Some(start.mounts.missing_key(path).unwrap_or_else(|| Needs::thing("{}, which is not there").with(path)))
@@ -126,7 +126,7 @@ fn is_unopened(problem: &redis::Problem) -> bool {
     problem.stage == redis::Stage::Open && problem.origin.is_none()
 }
 
-fn persistence(way: &LoadedWay, start: &Startup) -> Persistence {
+fn derive_persistence(way: &LoadedWay, start: &Startup) -> Persistence {
     let found = way.loaded.persistence();
     let is_default = way.is_made && way.loaded.last("appendonly").is_none();
     let aof = found.aof || (is_default && flavours::appends_by_default(start));
@@ -140,14 +140,14 @@ fn persistence(way: &LoadedWay, start: &Startup) -> Persistence {
 
 /// What redis-server refuses in any way to start. It ends the container for certain where it is refused in all of them, and
 /// no other start may come after.
-fn problems(ways: &[LoadedWay]) -> Vec<ConfigProblem> {
+fn collect_problems(ways: &[LoadedWay]) -> Vec<ConfigProblem> {
     let mut problems: Vec<ConfigProblem> = Vec::new();
     let is_refused = ways.iter().all(refuses_to_start);
     for way in ways {
         for problem in way.loaded.problems.iter().filter(|problem| ends_server(problem)) {
             let origin = problem.origin.as_ref();
             let is_made = origin.is_some_and(|origin| way.places.is_made(origin));
-            // What can't be seen of a word or of what a script writes is no error: the fact that needs it says so.
+            // What can't be seen of a word or of what a script writes is not an error: the fact that needs it says so.
             if problem.placeholder && is_made {
                 continue;
             }
@@ -329,14 +329,14 @@ mod tests {
     }
 
     #[test]
-    fn several_servers_are_told_from_branches() {
-        let told = |script: &str| needs_of_script(script).unwrap();
-        let beside = told("redis-server --maxmemory 300mb & redis-server --port 6380 --maxmemory 100mb; wait");
+    fn several_servers_are_distinguished_from_branches() {
+        let read_needs = |script: &str| needs_of_script(script).unwrap();
+        let beside = read_needs("redis-server --maxmemory 300mb & redis-server --port 6380 --maxmemory 100mb; wait");
         assert!(beside.contains("several side by side"), "{beside}");
-        let behind = told("redis-server --maxmemory 300mb || redis-server");
+        let behind = read_needs("redis-server --maxmemory 300mb || redis-server");
         assert!(behind.contains("when the first ends"), "{behind}");
         let branch =
-            told("if [ \"$(id -u)\" = 0 ]; then exec redis-server; else exec redis-server --maxmemory 1gb; fi");
+            read_needs("if [ \"$(id -u)\" = 0 ]; then exec redis-server; else exec redis-server --maxmemory 1gb; fi");
         assert_eq!(branch, "to know which branch of the start script runs");
     }
 

@@ -86,7 +86,7 @@ impl FlavourFacts for Bitnami {
         }
     }
 
-    /// The entrypoint runs what it is given, and options are no program.
+    /// The entrypoint runs what it is given, and options are not a program.
     fn replaced_start(&self, image: &str) -> Option<&'static str> {
         if !is_image(image) {
             return None;
@@ -161,7 +161,7 @@ impl FlavourFacts for Bitnami {
         }
     }
 
-    /// The image calls a lone server `master` too; the scripts of a release with replicas hold theirs.
+    /// The image calls a lone server `master` too; the scripts of a release with replicas hold their own.
     fn topology(&self, start: &Startup) -> Option<Topology> {
         let variables = ["REDIS_REPLICATION_MODE", "VALKEY_REPLICATION_MODE"];
         let mode = variables.iter().find_map(|name| start.environment.get(name))?;

@@ -1,5 +1,5 @@
-//! What a server has, and where a directive of ours would go, by image and by what the manifest gives it. Each row is what the
-//! image's own scripts do, whose sources stand in the flavours' files.
+//! What a server has, and where an added directive would go, by image and by what the manifest gives it. Each row is what the
+//! image's own scripts do, whose sources are in the flavours' files.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -34,7 +34,7 @@ fn read(image: &str, container: Value) -> Workload {
 }
 
 /// `700mb, rdb, by args`: maxmemory, persistence and how a directive would be delivered.
-fn told(image: &str, container: Value) -> String {
+fn describe_server(image: &str, container: Value) -> String {
     let workload = read(image, container);
     let server = &workload.containers[0];
     assert_eq!(server.role, Role::Server, "{image}");
@@ -68,9 +68,9 @@ fn mounted(path: &str, key: &str, beside: Value) -> Value {
 }
 
 #[track_caller]
-fn all_are_told(image: &str, rows: &[(Value, &str)]) {
+fn assert_descriptions(image: &str, rows: &[(Value, &str)]) {
     for (container, expected) in rows {
-        assert_eq!(told(image, container.clone()), *expected, "{image} {container}");
+        assert_eq!(describe_server(image, container.clone()), *expected, "{image} {container}");
     }
 }
 
@@ -81,7 +81,7 @@ fn bitnamis_start_script_reads_the_first_line_of_its_variable() {
         {"name": "PASSWORD", "valueFrom": secret},
         {"name": FLAGS, "value": "--requirepass $(PASSWORD) --maxmemory 700mb"},
     ]);
-    all_are_told(
+    assert_descriptions(
         "bitnami/redis:7.2.4",
         &[
             (json!({}), "none, both, by REDIS_EXTRA_FLAGS"),
@@ -104,7 +104,7 @@ fn a_variable_that_comes_from_elsewhere_is_not_hidden() {
             (json!({"envFrom": from_secret}), "unknown, unknown, by nothing".to_owned()),
         ];
         for (container, expected) in rows {
-            assert_eq!(told(image, container.clone()), expected, "{image} {container}");
+            assert_eq!(describe_server(image, container.clone()), expected, "{image} {container}");
         }
     }
 }
@@ -112,7 +112,7 @@ fn a_variable_that_comes_from_elsewhere_is_not_hidden() {
 #[test]
 fn options_do_not_reach_a_server_whose_start_script_they_replace() {
     let run = "/opt/bitnami/scripts/redis/run.sh";
-    all_are_told(
+    assert_descriptions(
         "bitnami/redis:7.2.4",
         &[
             (json!({"args": ["--maxmemory", "700mb"]}), "unknown, unknown, by nothing"),
@@ -120,7 +120,7 @@ fn options_do_not_reach_a_server_whose_start_script_they_replace() {
             (json!({"args": [run]}), "none, both, by REDIS_EXTRA_FLAGS"),
         ],
     );
-    all_are_told(
+    assert_descriptions(
         "redis/redis-stack:7.2.0-v10",
         &[(json!({"args": ["--maxmemory", "700mb"]}), "unknown, unknown, by nothing")],
     );
@@ -133,7 +133,7 @@ fn bitnamis_entrypoint_makes_the_configuration_of_files_and_variables() {
     let named = env(&[("REDIS_OVERRIDES_FILE", "/x/over.conf")]);
     let flags_file = env(&[("REDIS_EXTRA_FLAGS_FILE", "/x/flags")]);
     let no_aof = ("REDIS_AOF_ENABLED", "no");
-    all_are_told(
+    assert_descriptions(
         "bitnami/redis:7.2.4",
         &[
             (both, "700mb, rdb, by REDIS_EXTRA_FLAGS"),
@@ -157,7 +157,7 @@ fn valkeys_entrypoint_puts_its_variable_last() {
         container
     };
     let args = json!({"args": ["--maxmemory", "700mb"]});
-    all_are_told(
+    assert_descriptions(
         "valkey/valkey:8.0.1",
         &[
             (json!({}), "none, rdb, by VALKEY_EXTRA_FLAGS"),
@@ -175,10 +175,10 @@ fn valkeys_entrypoint_puts_its_variable_last() {
             ),
         ],
     );
-    all_are_told("valkey/valkey:8.0.0", &[(flags("--maxmemory 700mb", json!({})), "none, rdb, by args")]);
-    all_are_told("valkey/valkey-bundle:8.1", &[(json!({}), "none, rdb, by VALKEY_EXTRA_FLAGS")]);
+    assert_descriptions("valkey/valkey:8.0.0", &[(flags("--maxmemory 700mb", json!({})), "none, rdb, by args")]);
+    assert_descriptions("valkey/valkey-bundle:8.1", &[(json!({}), "none, rdb, by VALKEY_EXTRA_FLAGS")]);
     for image in ["ghcr.io/acme/valkey:8.0.1", "cgr.dev/chainguard/valkey:latest"] {
-        all_are_told(
+        assert_descriptions(
             image,
             &[
                 (json!({}), "unknown, unknown, by nothing"),
@@ -191,14 +191,14 @@ fn valkeys_entrypoint_puts_its_variable_last() {
 
 #[test]
 fn images_of_other_makers_read_files_of_their_own() {
-    all_are_told(
+    assert_descriptions(
         "redis/redis-stack:7.2.0-v10",
         &[
             (json!({}), "none, rdb, by REDIS_ARGS"),
             (mounted("/redis-stack.conf", "redis.conf", json!({})), "700mb, rdb, by REDIS_ARGS"),
         ],
     );
-    all_are_told(
+    assert_descriptions(
         "eqalpha/keydb:x86_64_v6.3.4",
         &[
             (json!({}), "none, rdb, by hand"),
@@ -207,12 +207,15 @@ fn images_of_other_makers_read_files_of_their_own() {
         ],
     );
     // The official image reads none of these.
-    all_are_told("redis:7.2.4", &[(mounted("/redis-stack.conf", "redis.conf", json!({})), "none, rdb, by args")]);
-    all_are_told("ghcr.io/acme/redis:7.2.4", &[(json!({}), "unknown, unknown, by nothing")]);
+    assert_descriptions(
+        "redis:7.2.4",
+        &[(mounted("/redis-stack.conf", "redis.conf", json!({})), "none, rdb, by args")],
+    );
+    assert_descriptions("ghcr.io/acme/redis:7.2.4", &[(json!({}), "unknown, unknown, by nothing")]);
 }
 
 #[test]
-fn opstrees_image_is_told_its_mode_by_a_variable() {
+fn opstrees_image_takes_its_mode_from_a_variable() {
     for (mode, topology) in [("cluster", "cluster"), ("replication", "replication"), ("standalone", "unknown")] {
         let workload = read("quay.io/opstree/redis:v7.0.12", env(&[("SETUP_MODE", mode)]));
         assert_eq!(workload.topology.name(), topology);

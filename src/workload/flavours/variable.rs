@@ -14,7 +14,7 @@ pub(crate) struct FlagsVariable {
     pub(crate) file: Option<&'static str>,
     /// Whether the entrypoint reads its first line alone.
     pub(crate) is_one_line: bool,
-    /// Whether its words come behind those that the manifest gives. Of an option that stands twice the last one counts.
+    /// Whether its words follow the manifest's. If an option is repeated, the last one wins.
     pub(crate) is_last: bool,
 }
 
@@ -58,8 +58,8 @@ fn find_value(start: &Startup, files: &WayFiles, name: &str, file: Option<&str>)
     }
 }
 
-/// The words of a text that a shell splits. An unknown piece is a part of a word where it can hold no blank, and is no option
-/// where it stands behind one.
+/// The words of a text that a shell splits. An unknown piece is a part of a word where it can hold no blank, and is not an option
+/// where it follows one.
 fn split(text: &Text, is_one_line: bool) -> (Vec<String>, Option<Needs>) {
     let mut words: Vec<String> = Vec::new();
     let mut word = String::new();

@@ -1,4 +1,4 @@
-//! `KubeBlocks`, which makes databases of many kinds: what a `Cluster` runs stands in it.
+//! `KubeBlocks`, which makes databases of many kinds: each `Cluster` says what it runs.
 
 use serde_json::Value;
 

@@ -40,13 +40,13 @@ pub(super) fn follow_beside(world: &ContainerWorld, process: &mut Process) {
     }
     let is_sentinel = process.starts_sentinel();
     process.changes = process.changes.take().or(outcome.changes).or_else(|| changed_beside(world, is_sentinel));
-    for other in others(world) {
+    for other in list_other_containers(world) {
         spoil_by(other, world, process);
     }
 }
 
 /// The containers that run at the same time, as far as the budget goes: past it no configuration is known anyway.
-fn others<'a>(world: &ContainerWorld<'_, 'a>) -> impl Iterator<Item = &'a Value> {
+fn list_other_containers<'a>(world: &ContainerWorld<'_, 'a>) -> impl Iterator<Item = &'a Value> {
     let template = world.mounts.pod.template;
     let sidecars = list(template, "/spec/initContainers").iter();
     let sidecars = sidecars.filter(|container| text(container, "/restartPolicy") == "Always");
@@ -69,19 +69,25 @@ fn follow_post_start(world: &ContainerWorld) -> Effects {
 /// What the probes of a container, and the other containers of its Pod, may set while its server runs.
 fn changed_beside(world: &ContainerWorld, is_sentinel: bool) -> Option<Needs> {
     let (pod, container) = (world.mounts.pod, world.mounts.container);
-    let says_set = |script: &str| says_config_set(script, &pod.meter) || (is_sentinel && says_quorum_set(script));
-    let has_setter = scripts_of(pod).any(|(_, script)| says_set(script));
-    let sets = |said: &[String]| {
-        says_set(&said.join(" "))
-            || (has_setter && scripts_behind(pod, said).iter().any(|(_, script)| says_set(script)))
-    };
+    let has_setter = scripts_of(pod).any(|(_, script)| script_sets_config(pod, script, is_sentinel));
+    let sets = |said: &[String]| command_sets_config(pod, said, is_sentinel, has_setter);
     for probe in ["startupProbe", "readinessProbe", "livenessProbe"] {
         if sets(&take_words(pod, said(container, &format!("/{probe}/exec/command")))) {
             return Some(Needs::answer("what its {} sets while the server runs").with(probe));
         }
     }
-    let other = others(world).find(|other| sets(&said_by(pod, other)) || may_set(world, other))?;
+    let other = list_other_containers(world).find(|other| sets(&said_by(pod, other)) || may_set(world, other))?;
     Some(Needs::answer("what container {} sets while the server runs").with(text(other, "/name")))
+}
+
+/// Whether a command, or a script that it calls, reconfigures the server. `has_setter`: some script of the Pod does.
+fn command_sets_config(pod: &Pod, said: &[String], is_sentinel: bool, has_setter: bool) -> bool {
+    let sets = |script: &str| script_sets_config(pod, script, is_sentinel);
+    sets(&said.join(" ")) || (has_setter && scripts_behind(pod, said).iter().any(|(_, script)| sets(script)))
+}
+
+fn script_sets_config(pod: &Pod, script: &str, is_sentinel: bool) -> bool {
+    says_config_set(script, &pod.meter) || (is_sentinel && says_quorum_set(script))
 }
 
 /// Whether another container may set something by words that only running its script would show: it is a client, or has an image
@@ -102,7 +108,7 @@ fn may_set(world: &ContainerWorld, other: &Value) -> bool {
 
 /// Whether the words of a container or the scripts behind them hold a text.
 fn speaks_of(said: &[String], scripts: &[(&str, &str)], text: &str) -> bool {
-    says(said, text) || scripts.iter().any(|(_, script)| script.contains(text))
+    mentions_name(said, text) || scripts.iter().any(|(_, script)| script.contains(text))
 }
 
 /// Whether they name a server or a Sentinel, which is what the container is for then.
@@ -127,7 +133,7 @@ fn take_words<'w>(pod: &Pod, words: impl Iterator<Item = Cow<'w, str>>) -> Vec<S
     words.take_while(|word| pod.meter.lend(WORK_OF_FIELD + word.len())).map(Cow::into_owned).collect()
 }
 
-fn says(said: &[String], name: &str) -> bool {
+fn mentions_name(said: &[String], name: &str) -> bool {
     said.iter().any(|word| word.contains(name))
 }
 
@@ -206,7 +212,7 @@ fn scripts_of<'a>(pod: &Pod<'a>) -> impl Iterator<Item = (&'a str, &'a str)> {
 fn scripts_behind<'a>(pod: &Pod<'a>, said: &[String]) -> Vec<(&'a str, &'a str)> {
     let search: usize = said.iter().map(|word| WORK_OF_FIELD + word.len() / SEARCHED).sum();
     let mut left: Vec<(&str, &str)> = scripts_of(pod).take_while(|_| pod.meter.work(search)).collect();
-    let mut behind: Vec<(&str, &str)> = left.extract_if(.., |(name, _)| says(said, name)).collect();
+    let mut behind: Vec<(&str, &str)> = left.extract_if(.., |(name, _)| mentions_name(said, name)).collect();
     let mut read = 0;
     while let Some((_, script)) = behind.get(read) {
         read += 1;
@@ -226,21 +232,14 @@ fn spoil_by(other: &Value, world: &ContainerWorld, process: &mut Process) {
     for way in &process.ways {
         shared.extend(way.files.written_in_volumes().map(str::to_owned));
     }
-    let mounts_volume = |file: &String| {
-        pod.meter.work(WORK_OF_FIELD * list(other, "/volumeMounts").len());
-        let volume = file.split_once(':').map_or("", |(volume, _)| volume);
-        list(other, "/volumeMounts").iter().any(|mount| text(mount, "/name") == volume)
-    };
-    shared.retain(mounts_volume);
+    shared.retain(|file| mounts_volume_of(pod, other, file));
     if shared.is_empty() {
         return;
     }
     let said = said_by(pod, other);
     let scripts = scripts_behind(pod, &said);
-    let names =
-        |file: &String| speaks_of(&said, &scripts, base_name(file.split_once(':').map_or(file, |(_, inner)| inner)));
     let may_hold_name = speaks_of(&said, &scripts, "$") && !runs_server(&said, &scripts);
-    if !may_hold_name && !shared.iter().any(names) {
+    if !may_hold_name && !shared.iter().any(|file| mentions_file(&said, &scripts, file)) {
         return;
     }
     let environment = Environment::read(pod, other);
@@ -254,6 +253,20 @@ fn spoil_by(other: &Value, world: &ContainerWorld, process: &mut Process) {
             way.spoiled.push((path.clone(), who.clone()));
         }
     }
+}
+
+/// Whether a container mounts the volume of a file, given as `volume:path`.
+fn mounts_volume_of(pod: &Pod, container: &Value, file: &str) -> bool {
+    let mounts = list(container, "/volumeMounts");
+    pod.meter.work(WORK_OF_FIELD * mounts.len());
+    let volume = file.split_once(':').map_or("", |(volume, _)| volume);
+    mounts.iter().any(|mount| text(mount, "/name") == volume)
+}
+
+/// Whether a command or its scripts name a file, given as `volume:path`.
+fn mentions_file(said: &[String], scripts: &[(&str, &str)], file: &str) -> bool {
+    let path = file.split_once(':').map_or(file, |(_, inner)| inner);
+    speaks_of(said, scripts, base_name(path))
 }
 
 #[cfg(test)]

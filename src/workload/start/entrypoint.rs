@@ -27,7 +27,7 @@ pub(crate) struct Process {
     /// The program and its arguments, after wrappers; empty where the image decides. Of several starts the first one. What
     /// is not known of a word reads `${…}`.
     pub(crate) argv: Vec<String>,
-    /// Whether a shell or script stands between the manifest and the program.
+    /// Whether a shell or script is between the manifest and the program.
     pub(crate) scripted: bool,
     /// Whether the manifest names a `command`.
     pub(crate) has_command: bool,
@@ -39,7 +39,7 @@ pub(crate) struct Process {
     pub(crate) is_unfinished: bool,
     /// What it would take to see a script that is an object's: whether it starts a server is open until then.
     pub(crate) unread: Option<Needs>,
-    /// Where the words of `argv` stand in the manifest; nothing where they are a script's.
+    /// Where the words of `argv` are in the manifest; nothing where they are a script's.
     pub(crate) written: Option<Written>,
     /// The script that was followed, by its place.
     pub(crate) script_at: Option<Place>,
@@ -60,10 +60,10 @@ impl Process {
     }
 }
 
-/// Where words stand in a manifest: in its `command` and `args`, one behind the other.
+/// The position of words in a manifest's `command` followed by its `args`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Written {
-    /// How many of these stand before the first word: wrappers such as `tini --`.
+    /// How many of these precede the first word: wrappers such as `tini --`.
     pub(crate) skipped: usize,
     /// How many of these are of `command`.
     pub(crate) command: usize,
@@ -187,14 +187,14 @@ fn read_outcome(world: &ContainerWorld, line: &CommandLine, outcome: Outcome, at
     process
 }
 
-/// Where the words of a start stand among those of the manifest, of which they are the last.
+/// The position of a start's words among the manifest's, of which they are the last.
 fn written_of(line: &CommandLine, start: Option<&Start>) -> Option<Written> {
     let Some(start) = start else { return Some(Written { skipped: 0, command: line.command }) };
     let skipped = line.words.len().checked_sub(start.words.len())?;
     (line.words.get(skipped..)? == start.words.as_slice()).then_some(Written { skipped, command: line.command })
 }
 
-/// Where the script stands that was followed: in an object's file, else in the manifest's own words.
+/// The location of the followed script: in an object's file, else in the manifest's own words.
 fn script_place(mounts: &Mounts, line: &CommandLine, path: Option<&String>, at: &Pointer) -> Option<Place> {
     if let Some(path) = path
         && let Found::File(source) = mounts.find(path)

@@ -16,9 +16,9 @@ use crate::workload::needs::Needs;
 /// A file that was found.
 #[derive(Debug, Clone)]
 pub(crate) struct Source<'a> {
-    /// Where its text stands.
+    /// The location of its text.
     pub(crate) place: Place,
-    /// Borrowed where it stands there as a text.
+    /// Borrowed if it is stored as text.
     pub(crate) text: Cow<'a, str>,
 }
 
@@ -71,7 +71,7 @@ impl<'a> Mounts<'a> {
         })
     }
 
-    /// Where in its volume a path lies: the mount, and the path in the volume; nothing where that is not known.
+    /// Where in its volume a path is: the mount, and the path in the volume; nothing where that is not known.
     pub(crate) fn place_in_volume(&self, path: &str) -> Option<(&'a Value, String)> {
         let (index, mount, rest) = self.mount(path)?;
         let (_, _, sub_path) = self.by_path.get(index)?;
@@ -91,7 +91,7 @@ impl<'a> Mounts<'a> {
         is_whole && !rest.is_empty() && !rest.contains('/') && self.is_of_object(mount)
     }
 
-    /// The mount that a path lies under: its index, the mount, and the rest of the path.
+    /// The mount that a path is under: its index, the mount, and the rest of the path.
     pub(crate) fn mount<'p>(&self, path: &'p str) -> Option<(usize, &'a Value, &'p str)> {
         self.pod.meter.work(WORK_OF_FIELD / 4 * self.by_path.len() + path.len());
         let mut longest = 0;
@@ -182,7 +182,7 @@ impl<'a> Mounts<'a> {
         None
     }
 
-    /// Whether what is at a path is an emptyDir that no init container mounts, or is no volume: nobody wrote there before
+    /// Whether what is at a path is an emptyDir that no init container mounts, or is not a volume: nobody wrote there before
     /// this container, but itself.
     pub(crate) fn is_own_volume(&self, path: &str) -> bool {
         let Some((_, mount, _)) = self.mount(path) else { return true };
@@ -195,13 +195,13 @@ impl<'a> Mounts<'a> {
                 .any(|container| list(container, "/volumeMounts").iter().any(|mount| text(mount, "/name") == name))
     }
 
-    /// Whether a path lies in an emptyDir.
+    /// Whether a path is in an emptyDir.
     pub(crate) fn is_empty_dir(&self, path: &str) -> bool {
         let volume = self.mount(path).and_then(|(_, mount, _)| self.volume(text(mount, "/name")));
         volume.is_some_and(|volume| member(volume, "emptyDir").is_some())
     }
 
-    /// Whether a path lies in an emptyDir that no other container mounts.
+    /// Whether a path is in an emptyDir that no other container mounts.
     pub(crate) fn is_private_volume(&self, path: &str) -> bool {
         let Some((_, mount, _)) = self.mount(path) else { return false };
         let name = text(mount, "/name");

@@ -33,12 +33,7 @@ impl Mounts<'_> {
 
     /// Whether the volume of a mount is made of objects.
     pub(crate) fn is_of_object(&self, mount: &Value) -> bool {
-        let is_made = |volume: &Value| {
-            ["configMap", "secret", "projected", "downwardAPI"]
-                .iter()
-                .any(|kind| member(volume, kind).is_some_and(|source| !source.is_null()))
-        };
-        self.volume(text(mount, "/name")).is_some_and(is_made)
+        self.volume(text(mount, "/name")).is_some_and(is_object_volume)
     }
 
     /// Whether a command of the container can change what is at a path; nothing where the image decides who may.
@@ -47,15 +42,18 @@ impl Mounts<'_> {
             // A volume belongs to the server: one that can't write there does not come up.
             return Some(!self.is_given(path));
         }
-        let is_below = |folder: &str| path.strip_prefix(folder).is_some_and(|rest| rest.starts_with('/'));
+        let is_below = |folder: &str| is_in_folder(path, folder);
         if self.user.has_read_only_root {
             return Some(["/dev", "/proc"].into_iter().any(is_below));
         }
-        let is_for_server = || {
-            let own = images.working_directory(text(self.container, "/image"));
-            own.is_some_and(is_below) || images.is_fresh_folder(self.container, path)
-        };
-        (self.user.plain.is_none() || FOR_ALL.into_iter().any(is_below) || is_for_server()).then_some(true)
+        (self.user.plain.is_none() || FOR_ALL.into_iter().any(is_below) || self.is_server_path(path, images))
+            .then_some(true)
+    }
+
+    /// Whether a path is in a folder that the image provides for the server.
+    fn is_server_path(&self, path: &str, images: &dyn Images) -> bool {
+        let directory = images.working_directory(text(self.container, "/image"));
+        directory.is_some_and(|folder| is_in_folder(path, folder)) || images.is_fresh_folder(self.container, path)
     }
 
     /// Whether the file of a ConfigMap may be run as a program: its mode says so.
@@ -68,6 +66,17 @@ impl Mounts<'_> {
         // Without one it is 0644.
         mode.and_then(Value::as_i64).is_some_and(|mode| mode & EXECUTABLE != 0)
     }
+}
+
+/// Whether the files of a volume come from API objects.
+fn is_object_volume(volume: &Value) -> bool {
+    ["configMap", "secret", "projected", "downwardAPI"]
+        .iter()
+        .any(|kind| member(volume, kind).is_some_and(|source| !source.is_null()))
+}
+
+fn is_in_folder(path: &str, folder: &str) -> bool {
+    path.strip_prefix(folder).is_some_and(|rest| rest.starts_with('/'))
 }
 
 /// Whether a mount or the source of a volume says that nothing is written there.

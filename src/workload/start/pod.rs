@@ -27,7 +27,7 @@ pub(crate) struct Pod<'a> {
     pub(crate) object: &'a Value,
     pub(crate) namespace: &'a str,
     pub(crate) template: &'a Value,
-    /// Where the template stands in the object.
+    /// The template's path in the object.
     pub(crate) template_at: Pointer,
     /// The volumes of the template, by name.
     pub(crate) volumes: BTreeMap<&'a str, &'a Value>,

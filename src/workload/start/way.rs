@@ -29,7 +29,7 @@ pub(crate) struct Way {
     pub(crate) spoiled: Vec<(String, String)>,
     /// The working directory, where it is known.
     pub(crate) directory: Option<String>,
-    /// What stands on its standard input, where that is known.
+    /// Its standard input, if known.
     pub(crate) input: Option<String>,
     /// What the script does after it.
     pub(crate) after: After,
@@ -42,14 +42,14 @@ pub(crate) struct Way {
 impl Way {
     /// The way of an image's own entrypoint with these words.
     pub(super) fn of_image(words: &[Text], files: Shared<Files>, directory: Option<String>) -> Self {
-        let (argv, hidden) = arguments(words, &[], true);
+        let (argv, hidden) = render_arguments(words, &[], true);
         Self { argv, hidden, files, directory, ..Self::default() }
     }
 
     /// The way of a server that a script starts.
     pub(super) fn of_start(start: &Start) -> Self {
         let words = start.words.get(usize::from(start.is_of_image)..).unwrap_or_default();
-        let (argv, hidden) = arguments(words, &start.optional, start.is_of_image);
+        let (argv, hidden) = render_arguments(words, &start.optional, start.is_of_image);
         Self {
             argv,
             is_of_image: start.is_of_image,
@@ -71,8 +71,8 @@ impl Way {
 }
 
 /// The words as far as it is certain what each of them is, and why those behind are not known. An unknown word is a value
-/// where it stands behind an option; anywhere else it could be an option itself.
-fn arguments(
+/// where it follows an option; anywhere else it could be an option itself.
+fn render_arguments(
     words: &[Text],
     optional: &[(usize, Arc<[Text]>)],
     is_without_program: bool,
@@ -173,7 +173,7 @@ impl WayFiles<'_, '_, '_> {
         match self.look(path) {
             // It is copied once more where it is joined with others.
             AtPath::File(content) if !self.world.meter().lend(2 * content.size()) => Err(Needs::Budget),
-            AtPath::File(content) => Ok(FileSeen::Text(rendered(&content)?.into_bytes())),
+            AtPath::File(content) => Ok(FileSeen::Text(render_content(&content)?.into_bytes())),
             AtPath::Missing => Ok(FileSeen::Missing),
             AtPath::Folder => Ok(FileSeen::Folder),
             AtPath::Unknown(needs) => Err(needs),
@@ -226,7 +226,7 @@ impl redis::Files for WayFiles<'_, '_, '_> {
 
 /// A file as the grammar reads it: a value that is not known reads `${…}`, and so does that of a line which may not be
 /// there. The error says what it takes where it is not certain which directives it holds.
-fn rendered(content: &Content) -> Result<String, Needs> {
+fn render_content(content: &Content) -> Result<String, Needs> {
     const NEEDS: Needs = Needs::branch("writes a line");
     let mut text = String::new();
     let mut is_behind_uncertain = false;
@@ -238,7 +238,7 @@ fn rendered(content: &Content) -> Result<String, Needs> {
         }
         is_behind_uncertain = !part.is_certain;
         if part.is_certain {
-            render(&part.text, &mut text)?;
+            render_part(&part.text, &mut text)?;
             continue;
         }
         for line in part.text.lines().ok_or(NEEDS)? {
@@ -248,7 +248,7 @@ fn rendered(content: &Content) -> Result<String, Needs> {
     Ok(text)
 }
 
-fn render(part: &Text, text: &mut String) -> Result<(), Needs> {
+fn render_part(part: &Text, text: &mut String) -> Result<(), Needs> {
     for piece in part.pieces() {
         match piece {
             Piece::Known(known) => text.push_str(known),
@@ -273,7 +273,7 @@ fn render_uncertain(line: &Text, text: &mut String) -> Option<()> {
     }
     let mut words = start.split([' ', '\t', '\n']);
     let name = words.next()?;
-    // A name is complete where something stands behind it.
+    // A name is complete where something follows it.
     if name.len() == start.len() && line.unknown().is_some() {
         return None;
     }

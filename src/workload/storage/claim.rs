@@ -1,4 +1,4 @@
-//! A claim, as it is written in a template or stands in the cluster.
+//! A claim, as it is written in a template or stored in the cluster.
 
 use serde_json::Value;
 
@@ -23,7 +23,7 @@ pub struct Claim {
 }
 
 impl Claim {
-    /// Reads the `spec` of a claim that stands at `at` in an object, and what a bound claim got.
+    /// Reads the `spec` of a claim that is at `at` in an object, and what a bound claim got.
     pub(super) fn read(object: ObjectRef, at: &Pointer, spec: &Value, got: Option<&Value>) -> Self {
         let storage_at = at.join("resources/requests/storage");
         let got = got.and_then(|got| Amount::read(got, storage_at.clone()));

@@ -1,4 +1,4 @@
-//! Where a server writes its data set: the directory, the volume that it lies in, and the claim behind that.
+//! Where a server writes its data set: the directory, the volume that it is in, and the claim behind that.
 
 use super::fact::Fact;
 use super::needs::Needs;
@@ -18,10 +18,10 @@ pub use self::obstacle::Obstacle;
 pub struct Storage {
     /// The directory of its RDB and AOF files, absolute.
     pub directory: Fact<String>,
-    /// The volume that the directory lies in; nothing where that is the container's own file system, which ends with it.
+    /// The volume that the directory is in; nothing where that is the container's own file system, which ends with it.
     /// Known without the directory where the container mounts nothing that a server could write to.
     pub volume: Fact<Volume>,
-    /// The mounts of claims that outlive a Pod, where the directory lies in no volume. Other volumes may be there for other
+    /// The mounts of claims that outlive a Pod, where the directory is in no volume. Other volumes may be there for other
     /// reasons: the node's time zone, secrets through a driver.
     pub missed: Vec<Pointer>,
     /// What keeps the server from writing to the directory, where something does.
@@ -39,7 +39,7 @@ impl Storage {
         }
     }
 
-    /// Whether the data files lie in memory.
+    /// Whether the data files are in memory.
     #[must_use]
     pub fn is_in_memory(&self) -> bool {
         matches!(&self.volume, Fact::Set(Volume { source: VolumeSource::Memory, .. }))
@@ -79,7 +79,7 @@ pub enum VolumeSource {
     EphemeralClaim(Claim),
     /// A directory that ends with the Pod.
     EmptyDir,
-    /// The same in memory, where what lies in it counts to the limits of the containers.
+    /// The same in memory, where its content counts against the containers' limits.
     Memory,
     /// A directory of the node.
     HostPath,

@@ -8,9 +8,9 @@ use crate::workload::start::Startup;
 /// What keeps a server from writing to its data directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Obstacle {
-    /// The directory lies on a mount that is read-only.
+    /// The directory is on a mount that is read-only.
     ReadOnlyMount,
-    /// The directory lies in the container's own file system, which is read-only. Some runtimes mount a volume of their own where
+    /// The directory is in the container's own file system, which is read-only. Some runtimes mount a volume of their own where
     /// the image declares one.
     ReadOnlyRoot,
     /// The server runs as this user, a new volume belongs to root, and nothing in the manifest hands it over. Some drivers

@@ -19,7 +19,7 @@ pub(crate) fn read_storage(start: &Startup, read: &Read) -> Storage {
     let volumes = Volumes { start };
     let mounts = data_mounts(start, &volumes);
     let directory = read_directory(start, read);
-    // A claim that is mounted read-only is no file system of the container's own either.
+    // A claim that is mounted read-only is not the container's own file system either.
     let mounted = list(start.container, "/volumeMounts").iter();
     let has_volumes = mounted.map(|mount| text(mount, "/name")).any(|name| volumes.may_hold_data(name));
     let volume = match &directory {

@@ -39,8 +39,9 @@ fn surroundings(objects: &[Value]) -> Snapshot {
 fn read(object: &Value, surroundings: &Snapshot) -> Storage {
     let workload = Workload::read(object, surroundings).unwrap();
     let storage = workload.servers().next().unwrap().storage.clone().unwrap();
-    let told = workload.unknown.iter().find(|unknown| unknown.fact == FactName::Storage).map(|unknown| &unknown.needs);
-    assert_eq!(told, storage.needs(), "what is not seen is told");
+    let reported =
+        workload.unknown.iter().find(|unknown| unknown.fact == FactName::Storage).map(|unknown| &unknown.needs);
+    assert_eq!(reported, storage.needs(), "what is not seen is told");
     storage
 }
 
@@ -151,7 +152,7 @@ fn source(volume: Value) -> String {
 }
 
 #[test]
-fn each_kind_of_volume_is_told_apart() {
+fn each_kind_of_volume_is_distinguished() {
     for (volume, expected) in [
         (json!({"persistentVolumeClaim": {"claimName": "x"}}), "claim"),
         (json!({"ephemeral": {"volumeClaimTemplate": {"spec": {}}}}), "ephemeral-claim"),

@@ -43,7 +43,7 @@ impl Volumes<'_> {
         }
     }
 
-    /// The claim template of a StatefulSet with this name, and where it stands. It wins over a volume of the same name.
+    /// The claim template of a StatefulSet with this name, and its location. It wins over a volume of the same name.
     fn claim_template(&self, name: &str) -> Option<(Pointer, &Value)> {
         let templates = list(self.start.pod.object, "/spec/volumeClaimTemplates");
         let index = *self.start.pod.claim_templates.get(name)?;

@@ -51,7 +51,7 @@ pub enum Strategy {
     Recreate,
     /// Old and new Pods overlap; also where nothing is written.
     Rolling {
-        /// Whether a new Pod starts before an old one is told to end: `maxSurge` above 0, 25% where unset.
+        /// Whether a new Pod starts before an old one is asked to stop: `maxSurge` above 0, 25% where unset.
         surges: bool,
     },
 }
@@ -84,14 +84,14 @@ pub struct WatchedMaster {
 }
 
 impl Sentinels {
-    /// How many Sentinels are known to watch a master of theirs: there may be more, elsewhere or yet to come.
+    /// How many Sentinels are known to watch one of their masters: there may be more, elsewhere or yet to come.
     #[must_use]
     pub fn known_for(&self, master: &WatchedMaster) -> Option<u64> {
         // What is named may be another workload's.
         Some(self.count?.saturating_add(master.named.max(master.fellows?)))
     }
 
-    /// The fewest that are known to watch any master of theirs.
+    /// The fewest that are known to watch any of their masters.
     #[must_use]
     pub fn known(&self) -> Option<u64> {
         if self.masters.is_empty() {

@@ -1,4 +1,4 @@
-//! Sentinels and what they watch in other workloads: one topology, wherever its parts stand.
+//! Sentinels and what they watch in other workloads: one topology, wherever its parts are.
 
 use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
@@ -209,7 +209,7 @@ impl Peer {
     }
 }
 
-/// Whether a host means each Pod itself, or is to be filled in: that is no common master.
+/// Whether a host means each Pod itself, or is to be filled in: that is not a common master.
 fn is_everywhere(host: &str) -> bool {
     host.is_empty()
         || host == "localhost"

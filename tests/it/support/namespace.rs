@@ -89,7 +89,7 @@ impl Namespace {
     /// What is not stored is not there.
     pub(crate) fn decide(&mut self, hook: Hook, request: &Request) -> Verdict {
         let resolution = Resolution::new(self.policies.clone(), hook, request.clone(), Snapshot::new());
-        resolution.knowing(self.known.clone()).finish(&mut |lookup| self.snapshot.answer(lookup))
+        resolution.with_cache(self.known.clone()).finish(&mut |lookup| self.snapshot.answer(lookup))
     }
 
     /// Mutates, validates, stores.

@@ -13,7 +13,7 @@ use super::pods::first_ordinal;
 use crate::engine::verdict::Request;
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, field, json, list, text};
 
-/// Who is younger than this has not written much yet.
+/// Anything younger than this has not written much yet.
 const YOUNG: SignedDuration = SignedDuration::from_mins(10);
 
 /// The labels by which Velero marks what it restored.
@@ -21,14 +21,14 @@ const RESTORE_LABELS: [&str; 2] = ["velero.io/restore-name", "velero.io/backup-n
 
 /// The look-ups of the claims of a workload's first Pod.
 pub(super) fn claim_lookups(request: &Request) -> impl Iterator<Item = Lookup> {
-    claims(&request.target, &request.object).into_iter().map(Lookup::Object)
+    list_claims(&request.target, &request.object).into_iter().map(Lookup::Object)
 }
 
 /// The claim that may hold data, in words; nothing where none does.
 pub(super) fn describe_claims(request: &Request, inventory: &dyn Inventory, now: Option<Timestamp>) -> Option<String> {
     let (target, object) = (&request.target, &request.object);
     describe_old_claims((target, object), inventory, now).or_else(|| {
-        let mut claims = claims(target, object).into_iter();
+        let mut claims = list_claims(target, object).into_iter();
         let unseen = claims.find(|claim| matches!(inventory.object(claim), Seen::Unknown(_)))?;
         Some(format!("claim {} could not be seen", unseen.name))
     })
@@ -43,14 +43,14 @@ pub(crate) fn describe_old_claims(
     if list(object, "/spec/volumeClaimTemplates").iter().any(is_filled) {
         return Some("its claims have a dataSource".to_owned());
     }
-    claims(target, object).iter().find_map(|claim| match inventory.object(claim) {
+    list_claims(target, object).iter().find_map(|claim| match inventory.object(claim) {
         Seen::Found(found) => Some(format!("claim {} {}", claim.name, describe_data(found, now)?)),
         Seen::Absent | Seen::Unknown(_) => None,
     })
 }
 
 /// The claims of the first Pod: those that a set makes for it, and those that its volumes name.
-fn claims(target: &ObjectRef, object: &Value) -> BTreeSet<ObjectRef> {
+fn list_claims(target: &ObjectRef, object: &Value) -> BTreeSet<ObjectRef> {
     let mut names = BTreeSet::new();
     if !text(object, "/metadata/name").is_empty() {
         for template in list(object, "/spec/volumeClaimTemplates") {

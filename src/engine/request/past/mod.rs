@@ -13,7 +13,7 @@ pub(crate) use self::claims::describe_old_claims;
 use self::claims::{claim_lookups, describe_claims};
 use self::pods::{Pods, pod_lookups, read_pods};
 use super::kind::RequestKind;
-use super::needs::Needs;
+use super::needs::LookupNeeds;
 use crate::engine::verdict::{Operation, Request};
 use crate::kubernetes::{Inventory, Lookup};
 use crate::rules::Lifecycle;
@@ -64,7 +64,7 @@ impl Past {
 }
 
 /// What has to be looked up next to know what is left of a workload that is created.
-pub(crate) fn past_lookups(request: &Request, inventory: &dyn Inventory, needs: &Needs) -> Vec<Lookup> {
+pub(crate) fn past_lookups(request: &Request, inventory: &dyn Inventory, needs: &LookupNeeds) -> Vec<Lookup> {
     let mut lookups = Vec::new();
     if request.operation == Operation::Create && needs.pods {
         lookups.extend(pod_lookups(request, inventory));

@@ -4,9 +4,8 @@
 //! or DaemonSet names in a label, the ReplicaSet of a Deployment. Both have the workload's annotations, and so its mark. Who
 //! edits a namespace may write ReplicaSets, but no `ControllerRevisions` (both tried in tests/it/cluster/orphans.rs).
 //!
-//! Of a StatefulSet's Pods the first is asked for by its name, `<set>-<ordinal>` (kubernetes.io, "StatefulSets", "Pod
-//! Identity"): a list by the selector costs much more, see docs/performance.md. Where that one is gone and others run, they
-//! are not seen.
+//! A StatefulSet's first Pod is looked up by name, `<set>-<ordinal>` (kubernetes.io, "StatefulSets", "Pod Identity"): a
+//! list by selector costs much more, see docs/performance.md. If that Pod is gone, other running Pods are not seen.
 
 use std::sync::Arc;
 
@@ -39,7 +38,7 @@ pub(super) enum Pods {
 pub(super) fn pod_lookups(request: &Request, inventory: &dyn Inventory) -> Vec<Lookup> {
     let Some(first) = pod_lookup(request) else { return Vec::new() };
     let revisions = match inventory.look(&first) {
-        Seen::Found(pods) => revisions(request, &staying(request, pods)),
+        Seen::Found(pods) => list_revisions(request, &find_remaining_pods(request, pods)),
         Seen::Absent | Seen::Unknown(_) => Vec::new(),
     };
     std::iter::once(first).chain(revisions.into_iter().map(Lookup::Object)).collect()
@@ -48,13 +47,13 @@ pub(super) fn pod_lookups(request: &Request, inventory: &dyn Inventory) -> Vec<L
 pub(super) fn read_pods(request: &Request, inventory: &dyn Inventory) -> Pods {
     let Some(lookup) = pod_lookup(request) else { return Pods::None };
     let pods = match inventory.look(&lookup) {
-        Seen::Found(pods) => staying(request, pods),
+        Seen::Found(pods) => find_remaining_pods(request, pods),
         Seen::Absent => return Pods::None,
         Seen::Unknown(_) => return Pods::Unseen,
     };
     let Some(newest) = pods.first() else { return Pods::None };
     let name = ObjectRef::of(newest).name;
-    for revision in revisions(request, &pods) {
+    for revision in list_revisions(request, &pods) {
         match inventory.object(&revision) {
             Seen::Found(revision) if is_adopted(request, revision) => {
                 return Pods::Running { name, workload: Some(Arc::new(workload_of(request, revision))) };
@@ -92,7 +91,7 @@ pub(super) fn first_ordinal(object: &Value) -> u64 {
 }
 
 /// The Pods that stay, the newest first: not those that are being deleted, or will be with the workload that they belong to.
-fn staying<'a>(request: &Request, pods: &'a [Arc<Value>]) -> Vec<&'a Value> {
+fn find_remaining_pods<'a>(request: &Request, pods: &'a [Arc<Value>]) -> Vec<&'a Value> {
     let mut staying: Vec<&Value> = pods.iter().map(|pod| &**pod).collect();
     staying.retain(|pod| {
         let owner = controller(pod);
@@ -107,18 +106,18 @@ fn staying<'a>(request: &Request, pods: &'a [Arc<Value>]) -> Vec<&'a Value> {
 }
 
 /// The revisions that these Pods were made from, each once.
-fn revisions(request: &Request, pods: &[&Value]) -> Vec<ObjectRef> {
+fn list_revisions(request: &Request, pods: &[&Value]) -> Vec<ObjectRef> {
     let target = &request.target;
     let mut revisions = Vec::new();
     for pod in pods {
         let label = field(pod, "/metadata/labels", REVISION_LABEL);
         let (kind, name) = match target.kind.as_str() {
             "Deployment" => ("ReplicaSet", controller(pod).map(|owner| owner.name)),
-            // Of a StatefulSet the label is the revision's name, of a DaemonSet the end of it.
+            // The label is the revision's name for a StatefulSet, and its suffix for a DaemonSet.
             "StatefulSet" => ("ControllerRevision", label.map(str::to_owned)),
             _ => ("ControllerRevision", label.map(|hash| format!("{}-{hash}", target.name))),
         };
-        // Anybody may write anything into a label: what can't be a name is no revision, and not one that can't be seen.
+        // A label can hold anything: an invalid name means no revision, not an unseen one.
         let Some(name) = name.filter(|name| is_subdomain(name)) else { continue };
         let revision = ObjectRef::new("apps/v1", kind, &target.namespace, &name);
         if !revisions.contains(&revision) && revisions.len() < MAX_REVISIONS {

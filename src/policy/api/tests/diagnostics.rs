@@ -1,4 +1,4 @@
-//! What is told of policies with errors: all in one pass, each with its place and the nearest right word.
+//! What is reported about policies with errors: all in one pass, each with its place and the nearest right word.
 
 use super::{one, parse, refuses, written};
 use crate::policy::action::Action;
@@ -47,7 +47,7 @@ fn diagnostics_have_their_place_and_the_nearest_name() {
 }
 
 #[test]
-fn all_diagnostics_are_told_in_one_pass() {
+fn all_diagnostics_are_reported_in_one_pass() {
     refuses(
         &written(
             "  priority: high\n  match:\n    namespaces: [team-*]\n    flavours: [bitnamy]\n  maxmemory: {derive: headrom}\n  ruleset: \"1\"\n\
@@ -149,8 +149,8 @@ fn what_an_api_server_refuses_is_refused() {
 }
 
 #[test]
-fn what_is_of_another_kind_is_told_once_with_the_right_spelling() {
-    let ours = "a RedisPolicy or a RedisPolicyException of plimsoll.dev/v1alpha1";
+fn what_is_of_another_kind_is_reported_once_with_the_right_spelling() {
+    let policy_kinds = "a RedisPolicy or a RedisPolicyException of plimsoll.dev/v1alpha1";
     let good = written("  mode: warn");
     refuses(
         &good.replace("RedisPolicy", "RedisPolicies").replace("mode", "moed"),
@@ -168,9 +168,12 @@ fn what_is_of_another_kind_is_told_once_with_the_right_spelling() {
         &good.replace("kind: RedisPolicy\n", ""),
         &["mine.yaml:1: `kind` is required: RedisPolicy or RedisPolicyException"],
     );
-    let found = |line: usize, word: &str| format!("mine.yaml:{line}: expected {ours}, found the text `{word}`");
+    let found = |line: usize, word: &str| format!("mine.yaml:{line}: expected {policy_kinds}, found the text `{word}`");
     refuses("- a\n- b\n", &[&found(1, "a"), &found(2, "b")]);
-    refuses("a: b\n", &[&format!("mine.yaml:1: expected {ours}, found a mapping without `kind` and `apiVersion`")]);
+    refuses(
+        "a: b\n",
+        &[&format!("mine.yaml:1: expected {policy_kinds}, found a mapping without `kind` and `apiVersion`")],
+    );
 }
 
 #[test]

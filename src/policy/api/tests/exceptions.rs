@@ -1,4 +1,4 @@
-//! What is told of exceptions.
+//! What is reported about exceptions.
 
 use super::{parse, refuses};
 

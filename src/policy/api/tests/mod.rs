@@ -25,14 +25,14 @@ fn one(spec: &str) -> Policy {
 #[track_caller]
 fn refuses(text: &str, expected: &[&str]) {
     let errors = parse(text).unwrap_err().0;
-    let told: Vec<String> = errors.iter().map(|error| without_column(&error.to_string())).collect();
-    assert_eq!(told, expected);
+    let reported: Vec<String> = errors.iter().map(|error| without_column(&error.to_string())).collect();
+    assert_eq!(reported, expected);
 }
 
-fn without_column(told: &str) -> String {
-    let parts: Vec<&str> = told.splitn(4, ':').collect();
+fn without_column(reported: &str) -> String {
+    let parts: Vec<&str> = reported.splitn(4, ':').collect();
     match parts.as_slice() {
         [file, line, column, rest] if column.parse::<usize>().is_ok() => format!("{file}:{line}:{rest}"),
-        _ => told.to_owned(),
+        _ => reported.to_owned(),
     }
 }

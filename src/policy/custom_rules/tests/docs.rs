@@ -12,7 +12,7 @@ use crate::policy::set::Policies;
 
 const PAGE: &str = include_str!("../../../../docs/custom-rules.md");
 
-/// The blocks of a language, by what stands behind the three backticks.
+/// The blocks of a language, by what is behind the three backticks.
 fn blocks(language: &str) -> Vec<&'static str> {
     let opening = format!("```{language}\n");
     PAGE.split(&opening).skip(1).map(|rest| rest.split("\n```").next().unwrap()).collect()

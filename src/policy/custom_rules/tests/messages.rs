@@ -8,7 +8,7 @@ use crate::policy::custom_rules::workload::LANGUAGE;
 use crate::workload::{Flavour, Persistence, Role, Topology};
 
 #[test]
-fn what_is_no_cel_is_told_with_what_to_write() {
+fn what_is_no_cel_is_reported_with_what_to_write() {
     refuses("workload.kind = 'Pod'", "column 15: not valid CEL: `=` compares nothing; write `==`");
     refuses("has(workload.quorum) and true", "for `and`, write `&&`");
     refuses("has(workload.quorum) or true", "for `or`, write `||`");
@@ -29,7 +29,7 @@ fn what_is_no_cel_is_told_with_what_to_write() {
 }
 
 #[test]
-fn a_wrong_call_is_told_with_the_right_one() {
+fn a_wrong_call_is_reported_with_the_right_one() {
     refuses("size('a', 'b') > 1", "`size` takes one argument: size(x), found 2");
     refuses("quantity() > 1", "`quantity` takes one argument: quantity(x), found 0");
     refuses("workload.name.startsWith('a', 'b')", "with one argument: text.startsWith('x'), found 2");
@@ -58,8 +58,8 @@ fn what_may_be_null_is_asked_for_as_far_as_it_is_read() {
     }
     let condition = Expression::condition(&LANGUAGE, "false").unwrap();
     let message = Expression::message(&LANGUAGE, "'limit ' + formatQuantity(workload.memory.limit_bytes)", &condition);
-    let told = message.unwrap_err().to_string();
-    assert!(told.ends_with("write `has(workload.memory.limit_bytes) ? … : ''` around it"), "{told}");
+    let reported = message.unwrap_err().to_string();
+    assert!(reported.ends_with("write `has(workload.memory.limit_bytes) ? … : ''` around it"), "{reported}");
 }
 
 #[test]

@@ -48,8 +48,8 @@ fn ask(policies: &Policies, object: Value, old: Option<Value>, subresource: Opti
 }
 
 fn custom(verdict: &Verdict) -> Vec<(String, Action)> {
-    let ours = verdict.judged.iter().filter(|judged| judged.finding.rule.is_custom());
-    ours.map(|judged| (judged.finding.message.clone(), judged.action)).collect()
+    let by_custom_rules = verdict.judged.iter().filter(|judged| judged.finding.rule.is_custom());
+    by_custom_rules.map(|judged| (judged.finding.message.clone(), judged.action)).collect()
 }
 
 const NO_LRU: &str = "  - name: no-lru-on-ledger

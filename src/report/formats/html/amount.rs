@@ -7,13 +7,13 @@ const GIB: u64 = 1 << 30;
 pub(super) fn amount(bytes: u64) -> String {
     match bytes {
         0 => "0".to_owned(),
-        bytes if bytes >= GIB => format!("{} GiB", tenths(bytes, GIB)),
+        bytes if bytes >= GIB => format!("{} GiB", format_tenths(bytes, GIB)),
         bytes if bytes >= MIB => format!("{} MiB", (bytes + MIB / 2) / MIB),
         _ => "less than 1 MiB".to_owned(),
     }
 }
 
-fn tenths(bytes: u64, unit: u64) -> String {
+fn format_tenths(bytes: u64, unit: u64) -> String {
     let tenths = (u128::from(bytes) * 10 + u128::from(unit / 2)) / u128::from(unit);
     if tenths.is_multiple_of(10) { (tenths / 10).to_string() } else { format!("{}.{}", tenths / 10, tenths % 10) }
 }

@@ -30,10 +30,10 @@ pub(super) fn cost(report: &SavedReport, stories: &[Story]) -> Markup {
                     li { strong { (counted(by_people, "finding")) } ": for people to fix; each of them says how." }
                 }
                 (memory_to_add(stories))
-                (rollouts(report))
+                (render_rollouts(report))
             }
-            (namespaces(report.namespaces.as_deref().unwrap_or_default()))
-            (nodes(report))
+            (render_namespaces(report.namespaces.as_deref().unwrap_or_default()))
+            (render_nodes(report))
         }
     }
 }
@@ -69,7 +69,7 @@ fn memory_to_add(stories: &[Story]) -> Markup {
     }
 }
 
-fn rollouts(report: &SavedReport) -> Markup {
+fn render_rollouts(report: &SavedReport) -> Markup {
     let Some(rollouts) = &report.rollouts else { return html! {} };
     let count = |outcome: &str| rollouts.iter().filter(|rollout| rollout.outcome == outcome).count();
     let others = report.summary.workloads.saturating_sub(rollouts.len());
@@ -83,7 +83,7 @@ fn rollouts(report: &SavedReport) -> Markup {
 }
 
 /// The memory requests that enforcing adds, against quotas.
-fn namespaces(namespaces: &[SavedNamespace]) -> Markup {
+fn render_namespaces(namespaces: &[SavedNamespace]) -> Markup {
     html! {
         @if !namespaces.is_empty() {
             div.wide tabindex="0" role="region" aria-label="Memory requests by namespace" {
@@ -98,7 +98,7 @@ fn namespaces(namespaces: &[SavedNamespace]) -> Markup {
 }
 
 /// What the nodes have, and what is left of it then.
-fn nodes(report: &SavedReport) -> Markup {
+fn render_nodes(report: &SavedReport) -> Markup {
     let Some(nodes) = report.nodes else { return html! {} };
     let namespaces = report.namespaces.iter().flatten();
     let added = namespaces.fold(0, |sum: i64, namespace| sum.saturating_add(namespace.added_bytes));
@@ -118,7 +118,7 @@ fn namespace_row(namespace: &SavedNamespace) -> Markup {
     html! {
         tr {
             th scope="row" { bdi { (namespace.namespace) } }
-            td { (signed(namespace.added_bytes)) @if namespace.for_each_node_bytes != 0 { ", some of it for each node" } }
+            td { (format_signed(namespace.added_bytes)) @if namespace.for_each_node_bytes != 0 { ", some of it for each node" } }
             td {
                 @if namespace.quotas.is_empty() { "none seen" }
                 @for quota in &namespace.quotas {
@@ -126,7 +126,7 @@ fn namespace_row(namespace: &SavedNamespace) -> Markup {
                         bdi { (quota.name) } ": "
                         @match (quota.left_bytes, &quota.undecided) {
                             (Some(left), _) => {
-                                @if left < 0 { strong { (signed(left)) ": Pods will be refused" } } @else { (signed(left)) }
+                                @if left < 0 { strong { (format_signed(left)) ": Pods will be refused" } } @else { (format_signed(left)) }
                             }
                             (None, why) => { "not known" @if let Some(why) = why { ": " (why) } }
                         }
@@ -137,6 +137,6 @@ fn namespace_row(namespace: &SavedNamespace) -> Markup {
     }
 }
 
-fn signed(bytes: i64) -> String {
+fn format_signed(bytes: i64) -> String {
     format!("{}{}", if bytes < 0 { "−" } else { "" }, amount(bytes.unsigned_abs()))
 }

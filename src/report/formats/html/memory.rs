@@ -48,22 +48,22 @@ pub(super) fn bar(server: &SavedServer) -> Markup {
     let (Some(limit), Some(maxmemory), Some(peak)) = (server.limit_bytes, server.maxmemory_bytes, server.peak) else {
         return html! {};
     };
-    let parts = parts(maxmemory, &peak);
+    let parts = split_peak(maxmemory, &peak);
     let taken = parts.iter().fold(0_u64, |sum, part| sum.saturating_add(part.bytes));
     let whole = taken.max(limit);
     let mut start = 0_u64;
     let mut pieces = Vec::with_capacity(parts.len());
     for part in &parts {
-        pieces.push((part.class, percent(start, whole), percent(part.bytes, whole)));
+        pieces.push((part.class, format_percent(start, whole), format_percent(part.bytes, whole)));
         start = start.saturating_add(part.bytes);
     }
     html! {
         figure.memory {
-            svg.bar width="100%" height="28" role="img" aria-label=(spoken(&parts, limit, taken)) {
+            svg.bar width="100%" height="28" role="img" aria-label=(describe_bar(&parts, limit, taken)) {
                 rect.room width="100%" height="28" {}
                 @for (class, x, width) in pieces { rect class=(class) x=(x) width=(width) height="28" {} }
                 @if taken > limit {
-                    @let at = percent(limit, whole);
+                    @let at = format_percent(limit, whole);
                     line.limit x1=(at) x2=(at) y1="-5" y2="33" {}
                 }
             }
@@ -86,7 +86,7 @@ pub(super) fn bar(server: &SavedServer) -> Markup {
     }
 }
 
-fn parts(maxmemory: u64, peak: &SavedPeak) -> [Part; 4] {
+fn split_peak(maxmemory: u64, peak: &SavedPeak) -> [Part; 4] {
     [
         Part { class: "data", name: "data (maxmemory)", bytes: maxmemory },
         Part { class: "overhead", name: "the server itself", bytes: peak.overhead_bytes },
@@ -96,13 +96,13 @@ fn parts(maxmemory: u64, peak: &SavedPeak) -> [Part; 4] {
 }
 
 /// The bar for those who don't see it.
-fn spoken(parts: &[Part], limit: u64, taken: u64) -> String {
+fn describe_bar(parts: &[Part], limit: u64, taken: u64) -> String {
     let parts = parts.iter().filter(|part| part.bytes > 0).map(|part| format!("{} {}", part.name, amount(part.bytes)));
     let parts = parts.collect::<Vec<_>>().join(", ");
     format!("Memory limit {}; at its peak {}: {parts}", amount(limit), amount(taken))
 }
 
-fn percent(part: u64, whole: u64) -> String {
+fn format_percent(part: u64, whole: u64) -> String {
     let hundredths = u128::from(part) * 10_000 / u128::from(whole.max(1));
     format!("{}.{:02}%", hundredths / 100, hundredths % 100)
 }

@@ -1,5 +1,5 @@
 //! One page that needs no network: what a manager reads first, then every workload's story, to search, to print and to read
-//! on a phone. Names are text wherever they stand (`maud` escapes them), and the page runs no script but its own.
+//! on a phone. Names are text wherever they appear (`maud` escapes them), and the page runs no script but its own.
 
 mod amount;
 mod cost;
@@ -25,17 +25,17 @@ const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
 
 pub(super) fn write(out: &mut dyn Write, report: &SavedReport, trend: &[TrendPoint]) -> io::Result<()> {
-    writeln!(out, "{}", printable_lines(&page(report, trend).into_string()))
+    writeln!(out, "{}", printable_lines(&render_page(report, trend).into_string()))
 }
 
-fn page(report: &SavedReport, points: &[TrendPoint]) -> Markup {
+fn render_page(report: &SavedReport, points: &[TrendPoint]) -> Markup {
     let (stories, others) = stories(report);
     html! {
         (DOCTYPE)
         html lang="en" {
             head {
                 meta charset="utf-8";
-                meta http-equiv="Content-Security-Policy" content=(allowed());
+                meta http-equiv="Content-Security-Policy" content=(build_content_security_policy());
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta name="color-scheme" content="light dark";
                 title { "Redis on Kubernetes: " (overview::headline(&stories)) }
@@ -44,13 +44,13 @@ fn page(report: &SavedReport, points: &[TrendPoint]) -> Markup {
             body {
                 header {
                     h1 { "Redis on Kubernetes" }
-                    p.about { (about(report)) }
+                    p.about { (render_about(report)) }
                 }
                 main {
                     (overview::overview(report, &stories))
                     (cost::cost(report, &stories))
                     (trend::trend(points))
-                    (list(&stories))
+                    (render_list(&stories))
                     (workload::others(&others))
                 }
                 footer { (how_counted()) }
@@ -60,8 +60,8 @@ fn page(report: &SavedReport, points: &[TrendPoint]) -> Markup {
     }
 }
 
-/// Nothing is loaded, sent or embedded; of scripts and styles only ours count, whatever a name may smuggle in.
-fn allowed() -> String {
+/// The page loads, sends and embeds nothing. Only its own scripts and styles apply, whatever a name injects.
+fn build_content_security_policy() -> String {
     let hash = |text: &str| STANDARD.encode(Sha256::digest(text.as_bytes()));
     format!(
         "default-src 'none'; style-src 'sha256-{}'; script-src 'sha256-{}'; base-uri 'none'; form-action 'none'",
@@ -70,7 +70,7 @@ fn allowed() -> String {
     )
 }
 
-fn about(report: &SavedReport) -> Markup {
+fn render_about(report: &SavedReport) -> Markup {
     let summary = &report.summary;
     html! {
         time datetime=(report.time) { (report.time.strftime("%-d %B %Y, %H:%M UTC")) }
@@ -81,7 +81,7 @@ fn about(report: &SavedReport) -> Markup {
     }
 }
 
-fn list(stories: &[Story]) -> Markup {
+fn render_list(stories: &[Story]) -> Markup {
     html! {
         section.workloads aria-labelledby="workloads" {
             h2 #workloads { "All workloads" }

@@ -12,9 +12,9 @@ const MAX_NAMED: usize = 10;
 
 /// `3 of 12 workloads will be killed as their data grow`.
 pub(super) fn headline(stories: &[Story]) -> String {
-    let deadly = count(stories, Headroom::is_deadly);
+    let deadly = count_stories(stories, Headroom::is_deadly);
     let of = counted(stories.len(), "workload");
-    let unknown = count(stories, |headroom| headroom == Headroom::Unknown);
+    let unknown = count_stories(stories, |headroom| headroom == Headroom::Unknown);
     match deadly {
         0 if stories.is_empty() => "no workload".to_owned(),
         0 if unknown > 0 => format!("for {unknown} of {of} this report can't tell whether the memory is enough"),
@@ -24,19 +24,19 @@ pub(super) fn headline(stories: &[Story]) -> String {
     }
 }
 
-fn count(stories: &[Story], is_so: fn(Headroom) -> bool) -> usize {
+fn count_stories(stories: &[Story], is_so: fn(Headroom) -> bool) -> usize {
     stories.iter().filter(|story| story.headroom.is_some_and(is_so)).count()
 }
 
 pub(super) fn overview(report: &SavedReport, stories: &[Story]) -> Markup {
     let deadly: Vec<(usize, &Story)> =
         stories.iter().enumerate().filter(|(_, story)| story.headroom.is_some_and(Headroom::is_deadly)).collect();
-    let tight = count(stories, |headroom| matches!(headroom, Headroom::Tight | Headroom::NoLimit));
+    let tight = count_stories(stories, |headroom| matches!(headroom, Headroom::Tight | Headroom::NoLimit));
     let tiles = [
         ("deadly", deadly.len(), "will be killed as their data grow"),
         ("tight", tight, "may be killed at their peak"),
-        ("unknown", count(stories, |headroom| headroom == Headroom::Unknown), "not known"),
-        ("enough", count(stories, |headroom| headroom == Headroom::Enough), "have room for their peak"),
+        ("unknown", count_stories(stories, |headroom| headroom == Headroom::Unknown), "not known"),
+        ("enough", count_stories(stories, |headroom| headroom == Headroom::Enough), "have room for their peak"),
         (
             "none",
             stories.iter().filter(|story| story.headroom.is_none()).count(),

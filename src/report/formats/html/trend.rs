@@ -15,13 +15,13 @@ pub(super) fn trend(points: &[TrendPoint]) -> Markup {
         return html! {};
     }
     let shown = points.get(points.len().saturating_sub(MAX_COLUMNS)..).unwrap_or_default();
-    let most = shown.iter().map(total).max().unwrap_or_default().max(1);
+    let most = shown.iter().map(count_findings).max().unwrap_or_default().max(1);
     html! {
         section aria-labelledby="trend" {
             h2 #trend { "Over time" }
             // The table below says the same.
             svg.trend width="100%" height=(HEIGHT) aria-hidden="true" {
-                @for (index, point) in shown.iter().enumerate() { (column(point, index, shown.len().max(MIN_COLUMNS), most)) }
+                @for (index, point) in shown.iter().enumerate() { (render_column(point, index, shown.len().max(MIN_COLUMNS), most)) }
             }
             ul.legend aria-hidden="true" {
                 @for name in ["high", "medium", "low"] { li { span.swatch.(name) {} (name) } }
@@ -34,19 +34,19 @@ pub(super) fn trend(points: &[TrendPoint]) -> Markup {
                             @for name in ["High", "Medium", "Low", "New", "Fixed"] { th scope="col" { (name) } }
                         }
                     }
-                    tbody { @for point in shown { (row(point)) } }
+                    tbody { @for point in shown { (render_row(point)) } }
                 }
             }
         }
     }
 }
 
-fn total(point: &TrendPoint) -> usize {
+fn count_findings(point: &TrendPoint) -> usize {
     point.findings.high + point.findings.medium + point.findings.low
 }
 
 /// The findings of a report, the worst at the bottom.
-fn column(point: &TrendPoint, index: usize, columns: usize, most: usize) -> Markup {
+fn render_column(point: &TrendPoint, index: usize, columns: usize, most: usize) -> Markup {
     let mut top = HEIGHT;
     let mut pieces = Vec::with_capacity(3);
     for (class, count) in
@@ -65,7 +65,7 @@ fn column(point: &TrendPoint, index: usize, columns: usize, most: usize) -> Mark
     }
 }
 
-fn row(point: &TrendPoint) -> Markup {
+fn render_row(point: &TrendPoint) -> Markup {
     let change = |count: Option<usize>| count.map_or_else(String::new, |count| count.to_string());
     html! {
         tr {

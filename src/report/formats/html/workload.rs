@@ -13,7 +13,7 @@ use crate::report::saved::{
 };
 use crate::rules::Severity;
 
-/// A workload with all that is told of it.
+/// A workload with everything reported about it.
 pub(super) struct Story<'a> {
     pub(super) workload: &'a SavedWorkload,
     /// What its most endangered server is left; nothing where it runs none.
@@ -53,7 +53,7 @@ impl Story<'_> {
             details.workload id=(format!("w{index}")) {
                 summary {
                     span.name { bdi { (object.name) } span.kind { (object.kind) " " bdi { (object.namespace) } } }
-                    span.state { (state(self.headroom)) }
+                    span.state { (render_state(self.headroom)) }
                     span.counts { (self.counts()) }
                 }
                 div.story {
@@ -91,7 +91,7 @@ impl Story<'_> {
 }
 
 /// The state of a workload, with a class for its colour.
-fn state(headroom: Option<Headroom>) -> Markup {
+fn render_state(headroom: Option<Headroom>) -> Markup {
     let Some(headroom) = headroom else { return html! { span.headroom { "runs no server" } } };
     let class = match headroom {
         Headroom::Unbounded | Headroom::Overfull => "deadly",
@@ -169,7 +169,7 @@ fn show_finding(finding: &SavedFinding) -> Markup {
     }
 }
 
-/// Findings that lie on no workload.
+/// Findings that belong to no workload.
 pub(super) fn others(findings: &[&SavedFinding]) -> Markup {
     html! {
         @if !findings.is_empty() {

@@ -15,27 +15,28 @@ use crate::report::difference::{DiffStatus, Difference};
 use crate::report::saved::{SavedEdit, SavedFinding, SavedRelated, SavedReport, SavedUnread};
 use crate::rules::{self, Severity};
 
-/// The name under which our fingerprint stands.
+/// The key of Plimsoll's fingerprint.
 const FINGERPRINT: &str = "plimsoll/v1";
 
 pub(super) fn log(report: &SavedReport) -> Log<'_> {
     let mut log = log_of(report.findings.iter().map(|finding| (finding, None)).collect());
     let [run] = &mut log.runs;
-    let notifications: Vec<Notification> = report.unread.iter().map(notification).collect();
+    let notifications: Vec<Notification> = report.unread.iter().map(build_notification).collect();
     if !notifications.is_empty() {
         run.invocations.push(Invocation { execution_successful: true, notifications });
     }
     log
 }
 
-/// What could not be read, which is no result.
-fn notification(unread: &SavedUnread) -> Notification {
+/// Unreadable input is a notification, not a result.
+fn build_notification(unread: &SavedUnread) -> Notification {
     let region = unread.line.map(|line| Region {
         start: Position { start_line: line, start_column: None },
         end_line: None,
         end_column: None,
     });
-    let physical = physical(unread.file.as_deref(), region).map(|physical_location| FileLocation { physical_location });
+    let physical = build_physical_location(unread.file.as_deref(), region)
+        .map(|physical_location| FileLocation { physical_location });
     Notification {
         level: Level::Warning,
         message: Message::new(&unread.why),
@@ -71,12 +72,12 @@ fn log_of<'a>(findings: Vec<(&'a SavedFinding, Option<&'static str>)>) -> Log<'a
     let driver = Driver {
         name: "Plimsoll",
         semantic_version: env!("CARGO_PKG_VERSION"),
-        rules: rules.into_iter().map(|(id, _)| rule(id)).collect(),
+        rules: rules.into_iter().map(|(id, _)| build_rule(id)).collect(),
     };
     let mut results = Vec::with_capacity(findings.len());
     for (finding, baseline_state) in findings {
         let rule_index = indices.get(finding.rule.as_str()).copied().unwrap_or_default();
-        results.push(SarifResult { baseline_state, ..result(finding, rule_index) });
+        results.push(SarifResult { baseline_state, ..build_result(finding, rule_index) });
     }
     Log {
         schema: "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json",
@@ -86,7 +87,7 @@ fn log_of<'a>(findings: Vec<(&'a SavedFinding, Option<&'static str>)>) -> Log<'a
 }
 
 /// A rule, or what no rule finds; a custom rule is known to its policy alone.
-fn rule(id: &str) -> Rule<'_> {
+fn build_rule(id: &str) -> Rule<'_> {
     let entry = rules::entry(id).map(|entry| (entry.info.summary, entry.info.page, entry.info.severity));
     let known = entry.or_else(|| rules::notice(id).map(|notice| (notice.summary, notice.page, notice.severity)));
     let (summary, page, severity) = known.unwrap_or((id, id, Severity::Info));
@@ -95,11 +96,11 @@ fn rule(id: &str) -> Rule<'_> {
         short_description: Message::new(summary),
         full_description: Message::new(summary),
         help: Message { text: page.to_owned(), markdown: Some(page.to_owned()) },
-        default_configuration: known.map(|_| RuleDefault { level: level(severity) }),
+        default_configuration: known.map(|_| RuleDefault { level: map_severity(severity) }),
     }
 }
 
-fn level(severity: Severity) -> Level {
+fn map_severity(severity: Severity) -> Level {
     match severity {
         Severity::High => Level::Error,
         Severity::Medium => Level::Warning,
@@ -107,11 +108,12 @@ fn level(severity: Severity) -> Level {
     }
 }
 
-fn result(finding: &SavedFinding, rule_index: usize) -> SarifResult<'_> {
+fn build_result(finding: &SavedFinding, rule_index: usize) -> SarifResult<'_> {
     let advice = finding.advice().map_or(String::new(), |advice| format!("\n{advice}"));
     let text = format!("{}: {}{advice}", finding.workload, finding.message);
     // What could not be seen is neither a pass nor a failure, and such a result has no level.
-    let (kind, level) = if finding.is_unknown() { ("open", Level::None) } else { ("fail", level(finding.severity)) };
+    let (kind, level) =
+        if finding.is_unknown() { ("open", Level::None) } else { ("fail", map_severity(finding.severity)) };
     let related = finding.related.iter().enumerate().map(|(index, related)| related_location(index, related));
     SarifResult {
         rule_id: &finding.rule,
@@ -120,15 +122,15 @@ fn result(finding: &SavedFinding, rule_index: usize) -> SarifResult<'_> {
         level,
         baseline_state: None,
         message: Message { text, markdown: None },
-        locations: [location(finding)],
+        locations: [build_location(finding)],
         related_locations: related.collect(),
         partial_fingerprints: BTreeMap::from([(FINGERPRINT, finding.fingerprint.as_str())]),
-        fixes: fix(finding).into_iter().collect(),
-        suppressions: finding.suppressed_by.as_deref().map(suppression).into_iter().collect(),
+        fixes: build_fix(finding).into_iter().collect(),
+        suppressions: finding.suppressed_by.as_deref().map(build_suppression).into_iter().collect(),
     }
 }
 
-fn location(finding: &SavedFinding) -> SarifLocation {
+fn build_location(finding: &SavedFinding) -> SarifLocation {
     // GitHub refuses a whole log in which a result has neither a file nor a line.
     let region = Region {
         start: Position { start_line: finding.line.unwrap_or(1), start_column: finding.column },
@@ -138,8 +140,8 @@ fn location(finding: &SavedFinding) -> SarifLocation {
     SarifLocation {
         id: None,
         message: None,
-        physical_location: physical(Some(&finding.path()), Some(region)),
-        logical_locations: [logical(&finding.object, &finding.at)],
+        physical_location: build_physical_location(Some(&finding.path()), Some(region)),
+        logical_locations: [build_logical_location(&finding.object, &finding.at)],
     }
 }
 
@@ -149,25 +151,25 @@ fn related_location(index: usize, related: &SavedRelated) -> SarifLocation {
     SarifLocation {
         id: Some(index + 1),
         message: Some(Message::new(&related.label)),
-        physical_location: physical(related.file.as_deref(), region),
-        logical_locations: [logical(&related.object, &related.at)],
+        physical_location: build_physical_location(related.file.as_deref(), region),
+        logical_locations: [build_logical_location(&related.object, &related.at)],
     }
 }
 
-fn physical(file: Option<&str>, region: Option<Region>) -> Option<PhysicalLocation> {
+fn build_physical_location(file: Option<&str>, region: Option<Region>) -> Option<PhysicalLocation> {
     file.map(|file| PhysicalLocation { artifact_location: Artifact { uri: uri::of_file(file) }, region })
 }
 
-fn logical(object: &ObjectRef, at: &Pointer) -> LogicalLocation {
+fn build_logical_location(object: &ObjectRef, at: &Pointer) -> LogicalLocation {
     LogicalLocation { fully_qualified_name: format!("{object}{at}"), kind: "object" }
 }
 
-/// The fix, where all that it writes replaces what stands in files.
-fn fix(finding: &SavedFinding) -> Option<Fix> {
+/// The fix, if it only replaces existing text in files.
+fn build_fix(finding: &SavedFinding) -> Option<Fix> {
     let fix = finding.fix.as_ref().filter(|fix| !fix.edits.is_empty())?;
     let mut files: BTreeMap<&str, Vec<Replacement>> = BTreeMap::new();
     for edit in &fix.edits {
-        files.entry(&edit.file).or_default().push(replacement(edit));
+        files.entry(&edit.file).or_default().push(build_replacement(edit));
     }
     let mut artifact_changes = Vec::with_capacity(files.len());
     for (file, replacements) in files {
@@ -176,7 +178,7 @@ fn fix(finding: &SavedFinding) -> Option<Fix> {
     Some(Fix { description: Message::new(&fix.description), artifact_changes })
 }
 
-fn replacement(edit: &SavedEdit) -> Replacement {
+fn build_replacement(edit: &SavedEdit) -> Replacement {
     Replacement {
         deleted_region: Region {
             start: Position { start_line: edit.line, start_column: Some(edit.column) },
@@ -187,7 +189,7 @@ fn replacement(edit: &SavedEdit) -> Replacement {
     }
 }
 
-fn suppression(by: &str) -> Suppression<'_> {
+fn build_suppression(by: &str) -> Suppression<'_> {
     let kind = if by.starts_with("annotation ") { "inSource" } else { "external" };
     Suppression { kind, justification: by }
 }

@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_tells_the_terminal_what_to_do() {
+    fn nothing_controls_the_terminal() {
         let bell = "a\u{1b}]0;title\u{7}b";
         let (before, after) = (json!({"text": "one\n"}), json!({"text": format!("one\n{bell}\n"), "more": bell}));
         let mut object = object(vec![bell.to_owned()], ObjectChange::between(&before, &after));

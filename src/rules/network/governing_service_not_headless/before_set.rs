@@ -36,7 +36,7 @@ pub(super) fn why_for_peers(service: &Value) -> Option<&'static str> {
     }
     // `publishNotReadyAddresses` tells nothing: some charts set it for clients.
     let calls_itself = |text: &str| text.split(['-', '.', '_']).any(|word| word == "headless");
-    if calls_itself(text(service, "/metadata/name")) || values(service, "/metadata/labels").any(calls_itself) {
+    if calls_itself(text(service, "/metadata/name")) || list_values(service, "/metadata/labels").any(calls_itself) {
         return Some("is called headless");
     }
     list(service, "/spec/ports").iter().any(is_bus).then_some("at port 16379 only the nodes of a Redis Cluster speak")
@@ -56,7 +56,7 @@ fn is_straight(port: &Value) -> bool {
 fn names_redis(service: &Value) -> bool {
     let is_named = |text: &str| ["redis", "valkey", "keydb"].iter().any(|name| text.contains(name));
     is_named(text(service, "/metadata/name"))
-        || values(service, "/metadata/labels").chain(values(service, "/spec/selector")).any(is_named)
+        || list_values(service, "/metadata/labels").chain(list_values(service, "/spec/selector")).any(is_named)
         || list(service, "/spec/ports").iter().any(is_redis_port)
 }
 
@@ -71,7 +71,7 @@ fn is_bus(port: &Value) -> bool {
 }
 
 /// The values of a map of texts.
-fn values<'a>(object: &'a Value, at: &str) -> impl Iterator<Item = &'a str> {
+fn list_values<'a>(object: &'a Value, at: &str) -> impl Iterator<Item = &'a str> {
     let map = object.pointer(at).and_then(Value::as_object);
     map.into_iter().flat_map(|map| map.values()).filter_map(Value::as_str)
 }
@@ -83,41 +83,44 @@ mod tests {
     use super::*;
 
     /// What is said of a Service of this name and spec.
-    fn told(name: &str, labels: &Value, spec: &Value) -> Option<&'static str> {
+    fn detect_peer_service(name: &str, labels: &Value, spec: &Value) -> Option<&'static str> {
         let service =
             json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": name, "labels": labels}, "spec": spec});
         why_for_peers(&service)
     }
 
     #[test]
-    fn a_service_for_peers_is_told_by_its_name_labels_and_ports() {
+    fn a_service_for_peers_is_recognised_by_its_name_labels_and_ports() {
         let none = json!({});
         let redis = json!({"selector": {"app": "redis"}, "ports": [{"port": 6379}]});
-        assert_eq!(told("cart-headless", &none, &redis), Some("is called headless"));
-        assert!(told("cart", &json!({"app.kubernetes.io/component": "headless"}), &redis).is_some());
+        assert_eq!(detect_peer_service("cart-headless", &none, &redis), Some("is called headless"));
+        assert!(detect_peer_service("cart", &json!({"app.kubernetes.io/component": "headless"}), &redis).is_some());
         let bus = json!({"selector": {"app": "carts"}, "ports": [{"port": 6379}, {"port": 16379}]});
-        assert!(told("carts", &none, &bus).unwrap().contains("port 16379"));
+        assert!(detect_peer_service("carts", &none, &bus).unwrap().contains("port 16379"));
     }
 
     #[test]
     fn a_service_for_clients_is_left_alone() {
         let release = json!({"app.kubernetes.io/name": "redis", "helm.sh/chart": "redis-20.1.0"});
         let client = json!({"selector": {"app.kubernetes.io/name": "redis"}, "ports": [{"port": 6379}]});
-        assert_eq!(told("cart-redis-master", &release, &client), None);
+        assert_eq!(detect_peer_service("cart-redis-master", &release, &client), None);
         let mut early = client.clone();
         early["publishNotReadyAddresses"] = json!(true);
-        assert_eq!(told("cart-redis", &release, &early), None);
+        assert_eq!(detect_peer_service("cart-redis", &release, &early), None);
         let forwarded = json!({"selector": {"app": "redis"}, "ports": [{"port": 16379, "targetPort": 6379}]});
-        assert_eq!(told("cart-redis", &release, &forwarded), None);
+        assert_eq!(detect_peer_service("cart-redis", &release, &forwarded), None);
         let announced = json!({
             "selector": {"statefulset.kubernetes.io/pod-name": "cart-0"}, "ports": [{"port": 6379}],
             "publishNotReadyAddresses": true,
         });
-        assert_eq!(told("cart-announce-0", &release, &announced), None);
+        assert_eq!(detect_peer_service("cart-announce-0", &release, &announced), None);
         let none = json!({});
         let outside = json!({"type": "LoadBalancer", "ports": [{"port": 6379}, {"port": 16379}]});
-        assert_eq!(told("carts", &none, &outside), None);
-        assert_eq!(told("carts-headless", &none, &json!({"clusterIP": "None", "ports": [{"port": 6379}]})), None);
-        assert_eq!(told("kafka-headless", &none, &json!({"ports": [{"port": 9092}]})), None);
+        assert_eq!(detect_peer_service("carts", &none, &outside), None);
+        assert_eq!(
+            detect_peer_service("carts-headless", &none, &json!({"clusterIP": "None", "ports": [{"port": 6379}]})),
+            None
+        );
+        assert_eq!(detect_peer_service("kafka-headless", &none, &json!({"ports": [{"port": 9092}]})), None);
     }
 }

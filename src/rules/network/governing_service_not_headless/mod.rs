@@ -92,7 +92,7 @@ impl Rule for GoverningServiceNotHeadless {
     fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         let Some(governing) = &workload.governing else { return };
         let Some(service) = governing.service.value() else { return };
-        let severity = severity(workload.topology);
+        let severity = choose_severity(workload.topology);
         let at = |path: &str| Place::new(service.object.clone(), Pointer::new(path));
         let by_name = workload.place(Pointer::new("/spec/serviceName"));
         if !service.headless {
@@ -135,7 +135,7 @@ impl Rule for GoverningServiceNotHeadless {
     }
 }
 
-fn severity(topology: Topology) -> Severity {
+fn choose_severity(topology: Topology) -> Severity {
     match topology {
         Topology::Standalone | Topology::Unknown => Severity::Low,
         Topology::Replication | Topology::Sentinel | Topology::Cluster => Severity::High,

@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_substitution_drops_line_breaks_behind_which_nothing_may_stand() {
+    fn a_substitution_drops_line_breaks_that_may_be_trailing() {
         let text = |pieces: &[(&str, Option<Shape>)]| {
             let mut text = Text::default();
             for (known, shape) in pieces {

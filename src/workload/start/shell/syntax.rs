@@ -21,8 +21,8 @@ impl Item {
     pub(crate) fn branching_command(&self) -> Option<&Command> {
         let [command] = self.first.commands.as_slice() else { return None };
         let is_branching = matches!(command.kind, CommandKind::If { .. } | CommandKind::Case { .. });
-        let stands_alone = self.rest.is_empty() && !self.is_background && !self.first.is_negated;
-        (is_branching && stands_alone && command.redirects.is_empty()).then_some(command)
+        let is_alone = self.rest.is_empty() && !self.is_background && !self.first.is_negated;
+        (is_branching && is_alone && command.redirects.is_empty()).then_some(command)
     }
 }
 
@@ -38,9 +38,9 @@ pub(crate) enum Connector {
 /// Commands whose output is the next one's input.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Pipeline {
-    /// Whether `!` stands before it.
+    /// Whether `!` precedes it.
     pub(crate) is_negated: bool,
-    /// Whether `time` of bash stands before it, which writes to the standard error and changes nothing else.
+    /// Whether `time` of bash precedes it, which writes to the standard error and changes nothing else.
     pub(crate) is_timed: bool,
     /// At least one.
     pub(crate) commands: Vec<Command>,
@@ -214,7 +214,7 @@ pub(crate) enum Part {
     Process(Arc<List>),
 }
 
-/// `$NAME`, `${NAME}` and what can stand in the braces.
+/// `$NAME`, `${NAME}` and what can appear in the braces.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Parameter {
     /// A name, a number, or one of `@*#?-$!`.

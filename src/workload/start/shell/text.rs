@@ -4,7 +4,7 @@ use crate::workload::needs::Needs;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-/// A text of which some pieces may be unknown. Pieces that are known stand next to unknown ones only, and none is empty.
+/// A text of which some pieces may be unknown. Known pieces are never adjacent, and none is empty.
 /// Clones share them until one of them is changed: a script that is run both ways copies what it knows again and again.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Text {
@@ -242,7 +242,7 @@ impl Text {
         Some(rest)
     }
 
-    /// Its first line and what stands behind the line break, if there is one; nothing where that line is not known.
+    /// Its first line and what follows the line break, if there is one; nothing where that line is not known.
     pub(crate) fn split_first_line(&self) -> Option<(String, Option<Self>)> {
         let Some((line, behind)) = self.known_start().split_once('\n') else {
             return self.known().map(|line| (line.to_owned(), None));

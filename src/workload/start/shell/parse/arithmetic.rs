@@ -135,7 +135,7 @@ impl Parser<'_> {
         Ok(())
     }
 
-    /// A piece of an expression that is no single-quoted text. Bash only pairs the parentheses in it, those in `${…}` too,
+    /// A piece of an expression that is not single-quoted text. Bash only pairs the parentheses in it, those in `${…}` too,
     /// and reads it when it gets there.
     fn paired_piece(&mut self, parts: &mut Vec<Part>) -> Result<()> {
         let start = self.reader.at();

@@ -49,7 +49,7 @@ impl Parser<'_> {
         self.redirected(kind, opening.line)
     }
 
-    /// Adds the redirections behind a compound command. No word may stand behind them, not even a reserved one.
+    /// Adds the redirections behind a compound command. No word may follow them, not even a reserved one.
     fn redirected(&mut self, kind: CommandKind, line: u32) -> Result<Command> {
         let mut redirects = Vec::new();
         loop {

@@ -31,23 +31,23 @@ impl Parser<'_> {
             let Some(connector) = ["&&", "||"].into_iter().find(|connector| self.reader.eat(connector)) else {
                 return Ok(());
             };
-            words.push(bare(connector));
+            words.push(make_bare_word(connector));
         }
     }
 
     fn term(&mut self, words: &mut Vec<Word>, opening: Opening) -> Result<()> {
         self.blanks_and_line_breaks()?;
         while self.eat_negation() {
-            words.push(bare("!"));
+            words.push(make_bare_word("!"));
             self.blanks_and_line_breaks()?;
         }
         if self.reader.eat("(") {
-            words.push(bare("("));
+            words.push(make_bare_word("("));
             self.nested(|parser| parser.alternatives(words, opening))?;
             if !self.reader.eat(")") {
                 return Err(self.not_in_condition(opening));
             }
-            words.push(bare(")"));
+            words.push(make_bare_word(")"));
             return Ok(());
         }
         let first = self.operand(Style::Plain, opening)?;
@@ -65,7 +65,7 @@ impl Parser<'_> {
     fn second_operand(&mut self, words: &mut Vec<Word>, opening: Opening) -> Result<()> {
         if let Some(operator @ ('<' | '>')) = self.reader.peek() {
             self.reader.next();
-            words.push(bare(operator.encode_utf8(&mut [0; 4])));
+            words.push(make_bare_word(operator.encode_utf8(&mut [0; 4])));
             self.blanks();
             words.push(self.operand(Style::Plain, opening)?);
             return Ok(());
@@ -117,6 +117,6 @@ fn is_unary(letter: &str) -> bool {
     letter.len() == 1 && UNARY.contains(letter)
 }
 
-fn bare(text: &str) -> Word {
+fn make_bare_word(text: &str) -> Word {
     Word { parts: vec![Part::Bare(text.to_owned())] }
 }

@@ -121,7 +121,7 @@ impl<'a> Parser<'a> {
         Ok(self.reader.since(start))
     }
 
-    /// Puts the texts of here-documents into the commands of a list, which stand in the same order.
+    /// Puts the texts of here-documents into the commands of a list, which are in the same order.
     pub(super) fn place_here_documents(&mut self, list: &mut List) {
         if self.here_texts.is_empty() {
             return;

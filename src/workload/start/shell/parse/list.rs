@@ -66,7 +66,7 @@ impl Parser<'_> {
         }
     }
 
-    /// One command of a list, and whether `;` or `&` stands behind it.
+    /// One command of a list, and whether `;` or `&` follows it.
     fn item(&mut self) -> Result<(Item, bool)> {
         let first = self.pipeline()?;
         let mut rest = Vec::new();
@@ -118,7 +118,7 @@ impl Parser<'_> {
         }
     }
 
-    /// `!` and `time` before a pipeline. In bash nothing needs to stand behind them.
+    /// `!` and `time` before a pipeline. In bash nothing needs to follow them.
     fn prefixes(&mut self, pipeline: &mut Pipeline) -> Result<()> {
         let mut count = 0;
         loop {
@@ -159,7 +159,7 @@ impl Parser<'_> {
         }
     }
 
-    /// Blanks and a comment, which may stand between words.
+    /// Blanks and a comment, which may appear between words.
     pub(super) fn blanks(&mut self) {
         while let Some(next) = self.reader.peek() {
             match next {
@@ -174,7 +174,7 @@ impl Parser<'_> {
         }
     }
 
-    /// Line breaks, blanks and comments, which may stand where a command begins. Here-documents begin behind the first.
+    /// Line breaks, blanks and comments, which may appear where a command begins. Here-documents begin behind the first.
     pub(super) fn newlines(&mut self) -> Result<()> {
         loop {
             self.blanks();
@@ -186,7 +186,7 @@ impl Parser<'_> {
         }
     }
 
-    /// What comes next can't stand here. Plain words are not repeated: they may be secret.
+    /// The next token is not allowed here. Plain words are not repeated: they may be secret.
     pub(super) fn unexpected(&self) -> SyntaxError {
         if let Some(reserved) = self.reserved() {
             let is_certain = reserved != "]]" || self.is_bash();

@@ -1,7 +1,7 @@
 //! Reads the text of a shell script: POSIX `sh`, and what start scripts use of bash.
 //!
 //! A shell reads a script line by line and dies at the first line that it can't read, after it has run those before. So
-//! a script is never refused as a whole: what stands before the broken line is returned beside the error.
+//! a script is never refused as a whole: what precedes the broken line is returned beside the error.
 //!
 //! What bash alone reads, or reads another way than dash and busybox's ash, is read as bash does and its first line is
 //! noted. Where a shell is known to refuse a text, the error is certain; where it is only this parser that does not read
@@ -39,7 +39,7 @@ use std::fmt;
 
 /// Bytes of the longest script that is read.
 const MAX_TEXT: usize = 256 * 1024;
-/// How many constructs may stand inside one another: commands, substitutions, quotes, parameters and words in them.
+/// How many constructs may be nested: commands, substitutions, quotes, parameters and words in them.
 const MAX_DEPTH: usize = 64;
 /// Bytes that may be read more than once: here-documents, backquotes, and parentheses that could be arithmetic.
 const MAX_REREAD: usize = 4 * MAX_TEXT;
@@ -53,7 +53,7 @@ const CONSTRUCT: usize = 256;
 pub(crate) struct Parsed {
     /// The commands of all lines before the broken one.
     pub(crate) list: List,
-    /// The first line on which something stands that bash, dash and busybox's ash do not all read alike.
+    /// The first line that bash, dash and busybox's ash do not all parse alike.
     pub(crate) bash_only: Option<u32>,
     /// Why the lines from some line on are not read.
     pub(crate) broken: Option<SyntaxError>,
@@ -124,7 +124,7 @@ impl SyntaxError {
     }
 }
 
-/// Where the parser stands in a text, and what it has to remember.
+/// The parser's position and state.
 struct Parser<'a> {
     reader: Reader<'a>,
     dialect: Dialect,
@@ -140,7 +140,7 @@ struct Parser<'a> {
     /// About how many bytes the tree takes, and how many it may.
     size: usize,
     room: usize,
-    /// Whether `shopt -s extglob` stands on a line before.
+    /// Whether an earlier line has `shopt -s extglob`.
     has_extended_patterns: bool,
     is_in_substitution: bool,
     /// Whether bash 5.2 loses backslashes here: it writes an array inside `$(…)` down again, and wrong.
@@ -212,7 +212,7 @@ impl<'a> Parser<'a> {
         if self.size > self.room { Err(self.unread("longer than what is read")) } else { Ok(()) }
     }
 
-    /// Notes that what stands here is not read alike by all shells.
+    /// Records that shells parse this construct differently.
     fn bash_only(&mut self) {
         let line = self.reader.line();
         self.mark_bash_only(line);

@@ -18,7 +18,7 @@ pub(super) fn begins_name(character: char) -> bool {
     character.is_ascii_alphabetic() || character == '_'
 }
 
-/// Whether the character may stand in a name.
+/// Whether the character may appear in a name.
 pub(super) fn is_of_name(character: char) -> bool {
     character.is_ascii_alphanumeric() || character == '_'
 }

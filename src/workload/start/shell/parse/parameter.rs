@@ -66,7 +66,7 @@ impl Parser<'_> {
         }
     }
 
-    /// Whether the `!` behind the brace stands before a name. Otherwise it is the parameter `!`.
+    /// Whether the `!` behind the brace precedes a name. Otherwise it is the parameter `!`.
     fn is_indirect(&self) -> bool {
         match self.reader.look(1) {
             Some(next) if begins_name(next) || next.is_ascii_digit() => true,
@@ -129,7 +129,7 @@ impl Parser<'_> {
         })
     }
 
-    /// What stands behind `${!NAME`.
+    /// What follows `${!NAME`.
     fn indirect(&mut self, index: Option<&Index>) -> Operation {
         match index {
             Some(Index::Each | Index::Joined) => Operation::Keys,
@@ -141,7 +141,7 @@ impl Parser<'_> {
         }
     }
 
-    /// What stands behind the name.
+    /// What follows the name.
     fn operation(&mut self, opening: Opening, quoting: Quoting, is_list: bool) -> Result<Operation> {
         let with_colon = self.reader.peek() == Some(':');
         let operator = self.reader.look(usize::from(with_colon));

@@ -1,4 +1,4 @@
-//! Puts parts of words together, so that equal ones stand in one.
+//! Joins the parts of a word, merging parts of the same kind.
 
 use crate::workload::start::shell::syntax::Part;
 

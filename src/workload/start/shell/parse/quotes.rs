@@ -1,4 +1,4 @@
-//! Quotes and backslashes, and what is no quote: the pieces of which words are made.
+//! Quotes, backslashes and unquoted text: the pieces of a word.
 
 use super::name::is_of_name;
 use super::parts::push_quoted;

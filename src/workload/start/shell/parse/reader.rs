@@ -5,7 +5,7 @@ pub(super) struct Reader<'a> {
     text: &'a str,
     /// Bytes before the place.
     at: usize,
-    /// Where the line breaks stand.
+    /// The positions of the line breaks.
     breaks: Vec<usize>,
     first_line: u32,
 }
@@ -42,7 +42,7 @@ impl<'a> Reader<'a> {
         self.text.get(at..self.at).unwrap_or_default()
     }
 
-    /// The next character as it stands.
+    /// The next raw character.
     pub(super) fn next_raw(&mut self) -> Option<char> {
         let next = self.rest().chars().next()?;
         self.at += next.len_utf8();
@@ -107,7 +107,7 @@ impl<'a> Reader<'a> {
         is_here
     }
 
-    /// Whether one of these characters stands right before the place.
+    /// Whether one of these characters directly precedes the position.
     pub(super) fn is_behind<const N: usize>(&self, characters: [char; N]) -> bool {
         self.text.get(..self.at).is_some_and(|before| before.ends_with(characters))
     }

@@ -17,7 +17,7 @@ const OPERATORS: [Operator; 7] = [
     (">", RedirectKind::Write, false),
 ];
 
-/// What stands before the operator of a redirection.
+/// What precedes the operator of a redirection.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Before {
     Nothing,
@@ -65,7 +65,7 @@ impl Parser<'_> {
         Ok(Some(Redirect { descriptor, kind: kind.0 }))
     }
 
-    /// What stands before the operator, where one comes next. `<(` and `>(` of bash are words.
+    /// What precedes the operator, where one comes next. `<(` and `>(` of bash are words.
     fn before_operator(&self) -> Option<Before> {
         let mut ahead = self.reader.ahead();
         let mut count = 0;

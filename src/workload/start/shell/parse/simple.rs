@@ -17,7 +17,7 @@ struct Simple {
     /// The words behind a command that declares variables.
     arguments: Vec<Argument>,
     redirects: Vec<Redirect>,
-    /// Whether a redirection stands behind the first word.
+    /// Whether a redirection follows the first word.
     is_redirected: bool,
 }
 
@@ -189,7 +189,7 @@ impl Parser<'_> {
         Ok(Assignment { name, index, is_append, value })
     }
 
-    /// A parenthesis where none may stand, unless it belongs to a pattern of bash that was turned on unseen.
+    /// An unexpected parenthesis, unless it belongs to a pattern of bash that was turned on unseen.
     pub(super) fn unexpected_parenthesis(&self) -> SyntaxError {
         let is_pattern = self.reader.is_behind(['?', '*', '+', '@', '!']);
         if is_pattern && self.reader.is_at("(") {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::workload::start::shell::text::Text;
 
-/// An element of an array, or several that stand together.
+/// An element of an array, or several adjacent ones.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Element {
     One(Text),

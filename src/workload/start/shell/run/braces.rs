@@ -48,7 +48,7 @@ impl Interpreter<'_> {
         Some(fragments)
     }
 
-    /// The word behind `:-` and `:+`, which is split and quoted as if it stood there itself.
+    /// The word behind `:-` and `:+`, which is split and quoted as if it were written in place.
     pub(super) fn word_in_braces(
         &mut self,
         word: &Word,

@@ -22,7 +22,7 @@ impl Interpreter<'_> {
         if self.keeps_apart(ends.len()) { ends } else { Vec::from_iter(self.join_all(ends)) }
     }
 
-    /// Joins the paths between which nothing is told apart by what follows.
+    /// Joins the paths that the following code does not distinguish.
     pub(super) fn merge(&self, ends: Vec<State>) -> Vec<State> {
         if ends.len() < 2 {
             return ends;

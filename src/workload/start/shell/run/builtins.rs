@@ -237,7 +237,7 @@ impl Interpreter<'_> {
         state
     }
 
-    /// dash puts the text of an alias in its place, bash does so when it is told to.
+    /// dash expands aliases; bash does so only if that is enabled.
     fn run_alias(&mut self, call: &Call, mut state: State) -> State {
         if call.words.len() > 1 && self.dialect == Dialect::Posix {
             self.outcome.hide(Needs::answer("what an alias expands to"));
@@ -246,7 +246,7 @@ impl Interpreter<'_> {
         state
     }
 
-    /// A trap runs when a signal comes. Those that end the container run when the server is told to end; others run beside
+    /// A trap runs when a signal comes. Those that end the container run when the server is asked to stop; others run beside
     /// what follows.
     fn run_trap(&mut self, call: &Call, mut state: State) -> State {
         state.status = Status::Success;
@@ -309,7 +309,7 @@ impl Interpreter<'_> {
     fn run_echo(&mut self, call: &Call, state: State) -> State {
         let text = match &call.rest {
             None => tools::echo::echo(call.arguments(), self.dialect),
-            Some(rest) if self.dialect == Dialect::Bash => partly(call.arguments(), rest),
+            Some(rest) if self.dialect == Dialect::Bash => echo_prefix(call.arguments(), rest),
             Some(rest) => Text::any(rest.needs.clone()),
         };
         self.print_and_succeed(&text, state)
@@ -372,8 +372,8 @@ impl Interpreter<'_> {
     }
 }
 
-/// What bash echoes of words behind which others may come, as far as the first word is no option.
-fn partly(words: &[Text], rest: &Unknown) -> Text {
+/// What bash echoes for words that others may follow, provided the first is not an option.
+fn echo_prefix(words: &[Text], rest: &Unknown) -> Text {
     let mut text = Text::default();
     for (at, word) in words.iter().enumerate() {
         text.push_str(if at == 0 { "" } else { " " });

@@ -11,7 +11,7 @@ use crate::workload::start::shell::text::{Shape, Text, Unknown};
 pub(crate) struct Call {
     /// The words up to the first that is not certain to be one.
     pub(super) words: Vec<Text>,
-    /// Words of which all or none stand before one of `words`, by the index of that.
+    /// Optional word groups (all or none), by the index of the word in `words` that they precede.
     pub(super) optional: Vec<(usize, Arc<[Text]>)>,
     /// Any number of others that may come behind those, each like this.
     pub(super) rest: Option<Unknown>,

@@ -105,13 +105,13 @@ fn is_shutdown(word: &Text) -> bool {
     word.known().is_some_and(|word| word.eq_ignore_ascii_case("shutdown"))
 }
 
-/// Whether `xargs` is told to start a client.
+/// Whether `xargs` starts a client.
 pub(super) fn starts_client(call: &Call) -> bool {
     let mut words = call.arguments().iter().filter_map(Text::known).filter(|word| !word.starts_with('-'));
     words.next().is_some_and(|word| base_name(word).ends_with("-cli"))
 }
 
-/// Whether a client reads its commands from its standard input: it is given options only, or told to.
+/// Whether a client reads its commands from its standard input: it is given options only, or an option says so.
 fn reads_commands(words: &[&str]) -> bool {
     let mut words = words.iter();
     while let Some(word) = words.next() {
@@ -164,7 +164,7 @@ fn may_change(said: &str) -> bool {
     CHANGING.iter().any(|command| said.contains(command)) || said.contains("config $3 set")
 }
 
-/// Whether what stands behind `config set` sets one directive, and that is none that a rule asks for.
+/// Whether the text after `config set` sets a single directive that no rule reads.
 pub(crate) fn is_unrelated(setting: &str) -> bool {
     let command = setting.split(['\n', ';', '|', '&', ')']).next().unwrap_or_default();
     let words = command.split(|letter: char| !(letter.is_ascii_alphanumeric() || "-_.".contains(letter)));
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn a_command_is_told_among_words_that_are_not_known() {
+    fn a_command_is_recognised_among_words_that_are_not_known() {
         let unknown = || Text::any(Needs::Budget);
         let changes =
             |words: Vec<Text>| may_change_by_words(&Call::program([vec!["redis-cli".into()], words].concat()));
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn commands_that_change_a_server_are_told() {
+    fn commands_that_change_a_server_are_recognised() {
         for said in ["CONFIG SET maxmemory 1gb", "ping\nconfig  set save ''", "*4\r\n$6\r\nCONFIG\r\n$3\r\nSET\r\n"] {
             assert!(may_change(said), "{said}");
         }

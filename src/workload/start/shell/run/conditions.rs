@@ -124,7 +124,7 @@ impl Interpreter<'_> {
         let mut variables = StateVariables { world: self.world, state };
         let number = arithmetic::evaluate(text, &mut variables, self.dialect);
         if number.is_none() {
-            // What is no number ends the shell, and so does what is not set where `set -u` says so.
+            // A non-number ends the shell, and so does an unset variable under `set -u`.
             self.may_fail(state);
         }
         number

@@ -111,7 +111,7 @@ impl Content {
             return None;
         }
         if one.first().zip(two.first()).and_then(join_lines).is_none() {
-            // The first line of one may be a later one of the other, where a line break stands before it.
+            // The first line of one may be a later one of the other, where a line break precedes it.
             begin_with_break(&mut one);
             begin_with_break(&mut two);
         }
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_may_stand_before_all_of_another_file() {
+    fn a_line_may_precede_all_of_another_file() {
         let joined = file("a\n").join(&file("b\na\n")).unwrap();
         let parts: Vec<(&str, bool)> =
             joined.parts().iter().map(|part| (part.text.known().unwrap(), part.is_certain)).collect();

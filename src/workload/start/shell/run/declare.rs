@@ -105,7 +105,7 @@ impl Interpreter<'_> {
     fn declare_word(&mut self, word: &str, attributes: Attributes, state: &mut State) {
         let (name, value) = word.split_once('=').map_or((word, None), |(name, value)| (name, Some(value)));
         if self.dialect == Dialect::Posix && !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_') {
-            self.may_fail(state); // dash ends at what is no name.
+            self.may_fail(state); // dash exits on an invalid name.
         }
         if attributes.is_local {
             state.make_local(name);

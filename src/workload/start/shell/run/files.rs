@@ -175,7 +175,7 @@ impl Files {
 
     /// Nothing below a folder is known any more.
     pub(crate) fn forget_below(&mut self, folder: &str, needs: &Needs, world: &dyn World) {
-        // What was there before can't be told from the paths alone: all is forgotten that is not known to be elsewhere.
+        // The paths alone don't show what was there before: forget everything not known to be elsewhere.
         let below = format!("{}/", world.locate(folder).trim_end_matches('/'));
         self.changed.retain(|location, _| !location.starts_with(&below));
         self.clobbered = Some(needs.clone());
@@ -235,7 +235,7 @@ impl Files {
         in_volumes.filter(|(_, change)| matches!(change, Change::Written(_))).map(|(location, _)| location.as_str())
     }
 
-    /// Keeps what is in volumes, for the containers that come behind: their locations are no paths. What else is in
+    /// Keeps what is in volumes, for later containers: their locations are not paths. What else is in
     /// volumes is not known to them anyway.
     pub(crate) fn keep_volumes(&mut self) {
         for link in std::mem::take(&mut self.links) {

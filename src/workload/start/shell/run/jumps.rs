@@ -29,7 +29,7 @@ impl Interpreter<'_> {
         self.exit(state)
     }
 
-    /// `break` and `continue`, of the loop that stands `levels` (from 1) around.
+    /// `break` and `continue`, of the loop that is `levels` (from 1) around.
     pub(super) fn jump_out_of_loop(&mut self, levels: usize, is_break: bool, mut state: State) -> Option<State> {
         state.status = Status::Success;
         let mut levels = levels;

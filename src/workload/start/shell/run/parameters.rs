@@ -306,7 +306,7 @@ pub(super) fn fragment(text: Text, is_quoted: bool) -> Fragment {
     if is_quoted { Fragment::Kept { text, is_quoted: true } } else { Fragment::Split(text) }
 }
 
-/// The value of a parameter that is no variable; nothing for a variable.
+/// The value of a parameter that is not a variable; nothing for a variable.
 pub(super) fn special(name: &str, state: &State, dialect: Dialect) -> Option<Option<Text>> {
     let number = |needs: Needs| Some(Some(Unknown::new(Shape::Word, needs).into()));
     match name {

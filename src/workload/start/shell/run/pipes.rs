@@ -75,7 +75,7 @@ impl Interpreter<'_> {
             let end = self.run_subshell(stage, |runner, stage| runner.run_command(command, stage));
             stages.push(std::mem::take(&mut self.touched));
             let Some(mut end) = end else {
-                // Whether an `exec` of a server or an endless command: what stands behind the pipe never comes.
+                // Whether an `exec` of a server or an endless command: what follows the pipe never comes.
                 self.touched = before;
                 return if is_last { None } else { self.end_of_broken_pipe(&stages, state) };
             };

@@ -347,7 +347,7 @@ impl Interpreter<'_> {
     }
 }
 
-/// Whether words that may not be there can be told from those that are: of a server, and of what starts one.
+/// Whether words that may not be there can be distinguished from those that are: of a server, and of what starts one.
 pub(super) fn takes_optional_words(name: &str) -> bool {
     let base = base_name(name);
     is_server(base) || name == "exec" || super::wrappers::is_wrapper(base)
@@ -361,7 +361,7 @@ fn is_plain_program(base: &str) -> bool {
         || super::tools::is_tool(base)
 }
 
-/// The shell that the first line of a script names, and its options; nothing for what is no shell script.
+/// The shell that the first line of a script names, and its options; nothing for what is not a shell script.
 fn interpreter_of(text: &str) -> Option<(Dialect, Options)> {
     let mut options = Options::default();
     let Some(rest) = text.strip_prefix("#!") else { return Some((Dialect::Posix, options)) };

@@ -168,7 +168,7 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Of a file that is not seen it is taken for granted that it is no folder: a server could not read it else.
+    /// An unseen file is assumed not to be a folder: otherwise a server could not read it.
     pub(super) fn opens_for_writing(&self, path: &Path, state: &State) -> Option<bool> {
         match path {
             Path::Known(path) if path.starts_with("/dev/") || path.starts_with("/proc/") => Some(true),

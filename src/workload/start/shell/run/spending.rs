@@ -78,7 +78,7 @@ fn count_expressions(words: &[Text]) -> usize {
     1 + words.len() / 4 + words.iter().map(|word| count_bytes(word, b";\n{")).sum::<usize>()
 }
 
-/// How often any of these bytes stands in what is known of a text.
+/// How often any of these bytes occurs in the known parts of a text.
 fn count_bytes(text: &Text, wanted: &[u8]) -> usize {
     let counts = text.pieces().iter().map(|piece| match piece {
         Piece::Known(known) => known.bytes().filter(|byte| wanted.contains(byte)).count(),

@@ -18,7 +18,7 @@ pub(super) enum Fragment {
     /// Characters that stay together.
     Kept {
         text: Text,
-        /// Quoted ones are no pattern, and make a word even where they are none.
+        /// Quoted ones are not a pattern, and make a word even when empty.
         is_quoted: bool,
     },
     /// What an unquoted expansion gives.
@@ -176,7 +176,7 @@ impl Splitter {
                 Piece::Unknown(unknown) if unknown.shape == Shape::Token && is_default => {
                     self.push(&unknown.clone().into());
                 }
-                // Where the word is there already, it is no matter whether this adds to it.
+                // Where the word is there already, it does not matter whether this adds to it.
                 Piece::Unknown(unknown) if unknown.shape == Shape::Field && is_default && self.current.is_some() => {
                     self.push(&unknown.clone().into());
                 }

@@ -17,7 +17,7 @@ pub(crate) const SEVERAL_SERVERS: Needs =
 pub(crate) struct Start {
     /// The program and its words.
     pub(crate) words: Vec<Text>,
-    /// Words of which all or none stand before one of `words`, by the index of that.
+    /// Optional word groups (all or none), by the index of the word in `words` that they precede.
     pub(crate) optional: Vec<(usize, Arc<[Text]>)>,
     /// Why any number of others may come behind those.
     pub(crate) rest: Option<Needs>,

@@ -261,7 +261,7 @@ impl State {
         }
     }
 
-    /// What stands on the standard input is unknown.
+    /// The standard input is unknown.
     pub(crate) fn hide_input(&mut self) {
         self.streams.open.insert(0, super::streams::Stream::Unknown(Needs::answer("what is on standard input")));
     }

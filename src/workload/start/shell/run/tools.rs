@@ -200,7 +200,7 @@ impl Interpreter<'_> {
         true
     }
 
-    /// Every file that the words name is no longer known, and what is below folders neither.
+    /// Forgets every file that the words name, and everything below named folders.
     pub(super) fn forget_words(&mut self, name: &str, call: &Call, mut state: State) -> State {
         for word in call.arguments() {
             let path = absolute(word, &state);

@@ -30,7 +30,7 @@ impl Interpreter<'_> {
                         self.expand_word(word, state, &mut fields)?;
                     }
                 }
-                _ => fields.push(any(Needs::answer("what the shell makes of braces"))),
+                _ => fields.push(make_unknown_field(Needs::answer("what the shell makes of braces"))),
             }
         }
         Some(fields)
@@ -44,7 +44,7 @@ impl Interpreter<'_> {
         }
         let fragments = self.fragments(&word.parts, state)?;
         let Value::Text(ifs) = state.value("IFS", self.world) else {
-            fields.push(any(Needs::answer("how the start script splits words at IFS")));
+            fields.push(make_unknown_field(Needs::answer("how the start script splits words at IFS")));
             return Some(());
         };
         if !self.world.meter().keep(weight_of_fields(&fragments, ifs.known())) {
@@ -58,7 +58,7 @@ impl Interpreter<'_> {
                         self.note_pattern(&text, state);
                         self.expand_path(text, fields);
                     }
-                    None => fields.push(any(Needs::thing("the files that a pattern may name"))),
+                    None => fields.push(make_unknown_field(Needs::thing("the files that a pattern may name"))),
                 },
                 field => fields.push(field),
             }
@@ -77,13 +77,13 @@ impl Interpreter<'_> {
     fn expand_path(&mut self, text: Text, fields: &mut Vec<Field>) {
         let pattern = text.known().map(str::to_owned);
         let Some(pattern) = pattern.filter(|pattern| pattern.starts_with('/')) else {
-            fields.push(any(Needs::thing("the files that a pattern names")));
+            fields.push(make_unknown_field(Needs::thing("the files that a pattern names")));
             return;
         };
         let (folder, name) = pattern.rsplit_once('/').unwrap_or(("", &pattern));
         let names = self.world.list(folder).filter(|_| !folder.contains(['*', '?', '[']));
         let Some(names) = names else {
-            fields.push(any(Needs::thing("the files that {} names").with(pattern)));
+            fields.push(make_unknown_field(Needs::thing("the files that {} names").with(pattern)));
             return;
         };
         let matcher = Pattern::new(&[pattern::Fragment::bare(name)], self.dialect);
@@ -93,7 +93,7 @@ impl Interpreter<'_> {
                 Some(true) if !candidate.starts_with('.') => found.push(candidate),
                 Some(_) => {}
                 None => {
-                    fields.push(any(Needs::thing("the files that {} names").with(pattern)));
+                    fields.push(make_unknown_field(Needs::thing("the files that {} names").with(pattern)));
                     return;
                 }
             }
@@ -309,7 +309,7 @@ fn file_of(list: &List) -> Option<&Word> {
 }
 
 /// Any number of words of which nothing is certain.
-fn any(needs: Needs) -> Field {
+fn make_unknown_field(needs: Needs) -> Field {
     Field::Any(Unknown::new(Shape::Any, needs))
 }
 

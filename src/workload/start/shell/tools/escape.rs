@@ -4,7 +4,7 @@ use crate::workload::start::shell::dialect::Dialect;
 use crate::workload::start::shell::text::Shape;
 use crate::workload::start::shell::tools::symbols::Symbol;
 
-/// Where a backslash stands.
+/// The context of a backslash.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Place {
     /// In the words of `echo -e`, which all shells read.
@@ -51,13 +51,13 @@ pub(crate) fn read_escape(behind: &[Symbol], place: Place, dialect: Dialect) -> 
         'c' => (Escape::Lost, 1),
         '0' if place != Place::Format => read_digits(behind, 1, 3, 8),
         '0'..='7' if place == Place::Echo && dialect == Dialect::Bash => (Escape::Itself, 1),
-        '0'..='7' if place == Place::Echo => unsure(read_digits(behind, 0, 3, 8)),
+        '0'..='7' if place == Place::Echo => mark_unsure(read_digits(behind, 0, 3, 8)),
         '0'..='7' => read_digits(behind, 0, 3, 8),
         'e' if dialect == Dialect::Bash => (Escape::Char('\u{1b}'), 1),
         'x' if dialect == Dialect::Bash => read_digits(behind, 1, 2, 16),
-        'x' => unsure(read_digits(behind, 1, 2, 16)),
-        'u' => unsure(read_digits(behind, 1, 4, 16)),
-        'U' => unsure(read_digits(behind, 1, 8, 16)),
+        'x' => mark_unsure(read_digits(behind, 1, 2, 16)),
+        'u' => mark_unsure(read_digits(behind, 1, 4, 16)),
+        'U' => mark_unsure(read_digits(behind, 1, 8, 16)),
         'e' | 'E' => (Escape::Unsure(Shape::Any), 1),
         '"' | '\'' | '?' if place == Place::Format && dialect == Dialect::Bash => (Escape::Char(letter), 1),
         '"' | '\'' | '?' if place == Place::Format => (Escape::Unsure(Shape::Line), 1),
@@ -72,10 +72,10 @@ fn read_of_dash(letter: char, behind: &[Symbol]) -> (Escape, usize) {
     match letter {
         'c' => (Escape::Lost, 1),
         'n' => (Escape::Unsure(Shape::Any), 1),
-        '0' => unsure(read_digits(behind, 1, 3, 8)),
-        '1'..='7' => unsure(read_digits(behind, 0, 3, 8)),
+        '0' => mark_unsure(read_digits(behind, 1, 3, 8)),
+        '1'..='7' => mark_unsure(read_digits(behind, 0, 3, 8)),
         'e' | 'E' => (Escape::Unsure(Shape::Line), 1),
-        'x' | 'u' | 'U' => unsure(read_digits(behind, 1, 8, 16)),
+        'x' | 'u' | 'U' => mark_unsure(read_digits(behind, 1, 8, 16)),
         _ if plain_escape(letter).is_some() => (Escape::Unsure(Shape::Line), 1),
         _ => (Escape::Itself, 1),
     }
@@ -118,7 +118,7 @@ fn read_digits(behind: &[Symbol], skipped: usize, most: usize, base: u32) -> (Es
     }
 }
 
-fn unsure((escape, count): (Escape, usize)) -> (Escape, usize) {
+fn mark_unsure((escape, count): (Escape, usize)) -> (Escape, usize) {
     match escape {
         Escape::Lost => (Escape::Lost, count),
         _ => (Escape::Unsure(Shape::Any), count),

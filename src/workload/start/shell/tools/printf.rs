@@ -205,7 +205,7 @@ fn whole_number(word: &str) -> Option<i64> {
 struct Conversion {
     is_left: bool,
     is_zero_padded: bool,
-    /// What stands before a number that is not negative.
+    /// The prefix of a non-negative number.
     sign: &'static str,
     width: usize,
     precision: Option<usize>,
@@ -213,7 +213,7 @@ struct Conversion {
 }
 
 impl Conversion {
-    /// Reads what follows `%`; none where it is no conversion that is understood.
+    /// Reads what follows `%`; `None` for an unsupported conversion.
     fn read(symbols: &[Symbol]) -> Option<(Self, &[Symbol])> {
         let mut conversion =
             Self { is_left: false, is_zero_padded: false, sign: "", width: 0, precision: None, letter: ' ' };

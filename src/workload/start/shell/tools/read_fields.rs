@@ -30,7 +30,7 @@ pub(crate) fn all_fields(line: &str, ifs: &str) -> Vec<String> {
     fields
 }
 
-/// The first field, and what stands behind its delimiter: blanks, and one other character of them.
+/// The first field, and what follows its delimiter: blanks, and one other character of them.
 fn take_field<'l>(line: &'l str, ifs: &str) -> (&'l str, &'l str) {
     let is_blank = |letter: char| letter.is_ascii_whitespace() && ifs.contains(letter);
     let end = line.find(|letter| ifs.contains(letter)).unwrap_or(line.len());

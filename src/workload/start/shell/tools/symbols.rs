@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn tells_texts_apart_by_their_ends() {
+    fn distinguishes_texts_by_their_ends() {
         assert!(text("a", Shape::Any, "").certainly_differs_from(&text("b", Shape::Any, "")));
         assert!(!text("a", Shape::Any, "").certainly_differs_from(&text("ab", Shape::Any, "")));
         assert!(text("", Shape::Any, "x").certainly_differs_from(&text("", Shape::Any, "y")));

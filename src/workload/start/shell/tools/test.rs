@@ -252,7 +252,7 @@ fn compare(one: &Text, binary: Binary, two: &Text) -> Truth {
         Binary::And => filled(one).and(filled(two)),
         Binary::Or => filled(one).or(filled(two)),
         Binary::Other => Truth::Unknown,
-        Binary::Number(order) => match (integer(one), integer(two)) {
+        Binary::Number(order) => match (parse_integer(one), parse_integer(two)) {
             (Integer::Bad, _) | (_, Integer::Bad) => Truth::Error,
             (Integer::Is(one), Integer::Is(two)) => order.holds(one, two).into(),
             _ => Truth::Unknown,
@@ -260,7 +260,7 @@ fn compare(one: &Text, binary: Binary, two: &Text) -> Truth {
     }
 }
 
-/// Whether a word is certainly no operator, hence an operand wherever it stands.
+/// Whether a word cannot be an operator, and so is an operand in any position.
 fn is_operand(word: &Text) -> bool {
     match word.known() {
         Some(known) => is_plain(known),
@@ -283,7 +283,7 @@ enum Integer {
     Unknown,
 }
 
-fn integer(text: &Text) -> Integer {
+fn parse_integer(text: &Text) -> Integer {
     let Some(known) = text.known() else {
         let is_bad = text.pieces().len() > 1 && text.known_start().starts_with(|it: char| it.is_ascii_alphabetic());
         return if is_bad { Integer::Bad } else { Integer::Unknown };

@@ -3,7 +3,7 @@
 use super::print::Printer;
 use crate::workload::start::shell::syntax::{Index, Operation, Parameter, Part, ReplacePlace, Word};
 
-/// Where a word stands, which decides how its quoted characters are written.
+/// The context of a word, which decides how its quoted characters are written.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Place {
     Bare,

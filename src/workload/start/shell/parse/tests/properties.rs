@@ -42,7 +42,7 @@ pub(super) fn survives_print(text: &str) -> Result<(), TestCaseError> {
     let printed = print(&parsed.list);
     let again = parse(&printed, Dialect::Bash);
     if again.broken.as_ref().is_some_and(|broken| broken.message.contains("in an array inside `$(…)`")) {
-        return Ok(()); // It stood in backquotes, where bash does not fail.
+        return Ok(()); // It was in backquotes, where bash does not fail.
     }
     prop_assert_eq!(&again.broken, &None, "script:\n{}\nprinted:\n{}", text, printed);
     let twice = print(&again.list);

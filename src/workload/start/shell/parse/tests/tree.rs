@@ -61,7 +61,7 @@ fn word_or_here(script: &str) -> Part {
 }
 
 #[test]
-fn quotes_are_told_apart() {
+fn quotes_are_distinguished() {
     assert_eq!(word("a b'c'\\d\"e\"''"), [bare("b"), quoted("cd"), Part::DoubleQuoted(vec![quoted("e")]), quoted("")]);
     assert_eq!(word("a \"\\$\\`\\\\\\\"\\a'\""), [Part::DoubleQuoted(vec![quoted("$`\\\"\\a'")])]);
     assert_eq!(word("a $'\\n\\x41\\101\\'\\\\\\z'"), [Part::AnsiQuoted("\nAA'\\\\z".to_owned())]);
@@ -72,7 +72,7 @@ fn quotes_are_told_apart() {
 }
 
 #[test]
-fn operations_are_told_apart() {
+fn operations_are_distinguished() {
     let operation = |script: &str| match word(&format!("a {script}")).remove(0) {
         Part::Parameter(parameter) => (parameter.name, parameter.operation),
         other => panic!("{other:?}"),

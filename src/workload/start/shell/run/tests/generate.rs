@@ -273,7 +273,7 @@ fn statement(is_bash: bool) -> BoxedStrategy<String> {
                     .prop_map(|(word, one, two)| format!("case {word} in a*|x) {one}\n;;\n?) ;;\n*) {two}\n;;\nesac")),
                 1 => (body.clone(), target()).prop_map(|(body, file)| format!("{{ {body}\n}} >> {file}")),
                 1 => (body.clone(), target()).prop_map(|(body, file)| format!("( {body}\n) > {file}")),
-                // Where a here-document stands in a command substitution, bash prints the commands anew, and not always right.
+                // Where a here-document is in a command substitution, bash prints the commands anew, and not always right.
                 1 => body.clone().prop_map(|body| if body.contains("<<") { body } else { format!("A=$({body}\n)") }),
                 1 => (file(), body.clone()).prop_map(|(file, body)| format!("while read -r V; do\n{body}\ndone < {file}")),
                 1 => (condition(is_bash), body.clone())

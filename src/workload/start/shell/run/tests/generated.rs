@@ -37,7 +37,7 @@ const SIGKILL: i32 = 9;
 /// What a script may take: a server starts within a few milliseconds.
 const MAX_TIME: Duration = Duration::from_millis(100);
 
-/// What a server was started with: its words, and what then stood in `FILES`.
+/// What a server was started with: its words, and the content of `FILES` then.
 struct Started {
     words: Vec<String>,
     files: [Option<String>; FILES.len()],

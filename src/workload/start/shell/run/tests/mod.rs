@@ -20,7 +20,7 @@ mod generated;
 /// A container with a read-only folder `/cfg`, a folder `/data` whose content is not known, and variables.
 #[derive(Default)]
 struct SmallWorld {
-    /// What stands before these folders, so that a real shell can run the same script.
+    /// The prefix of these folders, so that a real shell can run the same script.
     root: String,
     files: BTreeMap<String, String>,
     variables: BTreeMap<String, String>,

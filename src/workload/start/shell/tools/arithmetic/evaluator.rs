@@ -124,7 +124,7 @@ fn is_assignment(operator: &str) -> bool {
     operator.ends_with('=') && !matches!(operator, "==" | "<=" | ">=" | "!=")
 }
 
-/// Where in an expression reading stands.
+/// The read position in an expression.
 struct Reader<'r, 't, 'v> {
     evaluator: &'r mut Evaluator<'v>,
     rest: &'t [Token<'t>],

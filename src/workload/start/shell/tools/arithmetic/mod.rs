@@ -1,7 +1,7 @@
 //! Arithmetic of the shell: `$(( … ))`, `(( … ))`, and what `-eq` of `[[` compares.
 //!
 //! 64 bits. Unknown: an overflow, a division by zero, a shift by less than 0 or more than 63 bits, and in `sh` what one
-//! of its shells lacks: `++`, `--`, `**`, a comma, and a variable whose value is no plain number.
+//! of its shells lacks: `++`, `--`, `**`, a comma, and a variable whose value is not a plain number.
 
 mod evaluator;
 mod token;

@@ -16,7 +16,7 @@ const OPERATORS: [&str; 37] = [
 ];
 const MORE_OPERATORS: [&str; 2] = [")", ","];
 
-/// The tokens of an expression; none where a character or a number is no part of one.
+/// The tokens of an expression; none where a character or a number is not part of one.
 pub(super) fn read_tokens(expression: &str, dialect: Dialect) -> Option<Vec<Token<'_>>> {
     let mut tokens = Vec::new();
     let mut rest = expression.trim_start_matches([' ', '\t', '\n']);

@@ -10,7 +10,7 @@ use crate::workload::start::shell::tools::regex::{Regex, Syntax};
 use crate::workload::start::shell::tools::unseen::{MAX_OUTPUT, unseen};
 
 fn read(arguments: &[Text]) -> Option<(Options, &Text)> {
-    // Options stand before the program.
+    // Options precede the program.
     let mut options = Options::read(arguments, "", "Fv", None)?;
     if options.operands.is_empty() {
         return None;
@@ -249,7 +249,7 @@ fn read_regex(program: &str) -> Option<(String, &str)> {
     None
 }
 
-/// Reads what stands behind `print`.
+/// Reads what follows `print`.
 fn read_items(print: &str) -> Option<Vec<Vec<Item>>> {
     let mut rest = print;
     if rest.starts_with(|letter: char| letter.is_alphanumeric() || letter == '_') {

@@ -16,12 +16,12 @@ pub(super) fn basename(arguments: &[Text], needs: &Needs) -> Option<Filtered> {
         None => Some(name),
         Some(suffix) => without_suffix(&name, suffix.known()?),
     });
-    Some(Filtered::success(line(name, path, needs)))
+    Some(Filtered::success(format_line(name, path, needs)))
 }
 
 pub(super) fn dirname(arguments: &[Text], needs: &Needs) -> Option<Filtered> {
     let [path] = operands(arguments)? else { return None };
-    Some(Filtered::success(line(folder(path), path, needs)))
+    Some(Filtered::success(format_line(find_parent(path), path, needs)))
 }
 
 /// The words that are certainly no options.
@@ -33,7 +33,7 @@ fn operands(arguments: &[Text]) -> Option<&[Text]> {
     }
 }
 
-fn line(part: Option<Text>, path: &Text, needs: &Needs) -> Text {
+fn format_line(part: Option<Text>, path: &Text, needs: &Needs) -> Text {
     let mut line = part.unwrap_or_else(|| unseen(shape_of_part(path), needs));
     line.push_str("\n");
     line
@@ -62,7 +62,7 @@ fn without_suffix(name: &Text, suffix: &str) -> Option<Text> {
 }
 
 /// The folder that a path is in; none where an unknown piece may hold the last slash.
-fn folder(path: &Text) -> Option<Text> {
+fn find_parent(path: &Text) -> Option<Text> {
     // Two slashes at the start are more than one in POSIX.
     if path.known_start().starts_with("//") {
         return None;

@@ -18,9 +18,9 @@ pub(super) fn run(arguments: &[Text], input: &Text, needs: &Needs) -> Option<Fil
     let options = read(arguments)?;
     let [(letter, _)] = options.letters.as_slice() else { return None };
     let count = match letter {
-        'l' => lines(input),
+        'l' => count_lines(input),
         'c' => input.known().map(str::len),
-        'w' => input.known().filter(|known| known.is_ascii()).map(words),
+        'w' => input.known().filter(|known| known.is_ascii()).map(count_words),
         _ => return None,
     };
     let mut output = count.map_or_else(|| unseen(Shape::Word, needs), |count| count.to_string().into());
@@ -38,7 +38,7 @@ pub(super) fn run(arguments: &[Text], input: &Text, needs: &Needs) -> Option<Fil
 }
 
 /// How many line breaks a text holds.
-fn lines(text: &Text) -> Option<usize> {
+fn count_lines(text: &Text) -> Option<usize> {
     let mut count = 0;
     for piece in text.pieces() {
         match piece {
@@ -50,7 +50,7 @@ fn lines(text: &Text) -> Option<usize> {
     Some(count)
 }
 
-fn words(text: &str) -> usize {
+fn count_words(text: &str) -> usize {
     text.split(|letter: char| matches!(letter, '\t'..='\r' | ' ')).filter(|word| !word.is_empty()).count()
 }
 

@@ -28,7 +28,7 @@ pub(super) fn run(arguments: &[Text], input: &Text, needs: &Needs) -> Option<Fil
     if let Some(list) = options.value('f') {
         let ranges = read_ranges(list.known()?)?;
         let delimiter = match options.value('d') {
-            Some(delimiter) => single(delimiter.known()?)?,
+            Some(delimiter) => parse_delimiter(delimiter.known()?)?,
             None => '\t',
         };
         for line in lines_of(input) {
@@ -73,7 +73,7 @@ fn is_selected(ranges: &Ranges, number: usize) -> bool {
     ranges.iter().any(|(first, last)| (*first..=*last).contains(&number))
 }
 
-fn single(delimiter: &str) -> Option<char> {
+fn parse_delimiter(delimiter: &str) -> Option<char> {
     let mut letters = delimiter.chars();
     let letter = letters.next().filter(|letter| letter.is_ascii() && *letter != '\n')?;
     letters.next().is_none().then_some(letter)

@@ -43,9 +43,9 @@ pub(super) fn run(name: &str, arguments: &[Text], input: &Text, needs: &Needs) -
     };
     let lines = lines_of(input);
     Some(Filtered::success(match (is_head, amount) {
-        (true, Amount::Count(count)) => first(lines.iter(), count, needs),
+        (true, Amount::Count(count)) => take_first(lines.iter(), count, needs),
         (true, Amount::AllBut(count)) => without_last(&lines, count, needs),
-        (false, Amount::Count(count)) => last(&lines, count, needs),
+        (false, Amount::Count(count)) => take_last(&lines, count, needs),
         (false, Amount::AllBut(count)) => without_first(&lines, count, needs),
     }))
 }
@@ -73,7 +73,7 @@ fn print_bytes(is_head: bool, amount: &Amount, input: &Text) -> Option<Filtered>
     Some(Filtered::success(part))
 }
 
-fn first<'l>(lines: impl Iterator<Item = &'l Line>, count: usize, needs: &Needs) -> Text {
+fn take_first<'l>(lines: impl Iterator<Item = &'l Line>, count: usize, needs: &Needs) -> Text {
     let mut output = Text::default();
     for (index, line) in lines.take(count).enumerate() {
         if !line.is_certain() {
@@ -86,15 +86,15 @@ fn first<'l>(lines: impl Iterator<Item = &'l Line>, count: usize, needs: &Needs)
     output
 }
 
-fn last(lines: &[Line], count: usize, needs: &Needs) -> Text {
+fn take_last(lines: &[Line], count: usize, needs: &Needs) -> Text {
     let start = lines.len().saturating_sub(count);
     let Some(part) = lines.get(start..) else { return Text::default() };
     match part.iter().rposition(|line| !line.is_certain()) {
-        None => first(part.iter(), count, needs),
+        None => take_first(part.iter(), count, needs),
         Some(_) if count == 1 => unseen(Shape::Ended, needs),
         Some(unsure) => {
             let mut output = unseen(Shape::Any, needs);
-            output.push(&first(part.iter().skip(unsure + 1), count, needs));
+            output.push(&take_first(part.iter().skip(unsure + 1), count, needs));
             output
         }
     }
@@ -118,7 +118,7 @@ fn without_last(lines: &[Line], count: usize, needs: &Needs) -> Text {
     if !certain {
         return unseen(Shape::Any, needs);
     }
-    first(lines.iter(), kept, needs)
+    take_first(lines.iter(), kept, needs)
 }
 
 #[cfg(test)]

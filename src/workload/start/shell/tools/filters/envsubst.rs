@@ -38,7 +38,7 @@ pub(crate) fn envsubst(arguments: &[Text], input: &Text, variables: &dyn Fn(&str
                     rest = after;
                 }
                 Read::Name(..) | Read::Nothing => output.push_str("$"),
-                Read::Unknown => return lost(output, &needs),
+                Read::Unknown => return end_with_unknown(output, &needs),
             },
             Symbol::Char(_) => {
                 let end = rest.iter().position(|symbol| !matches!(symbol, Symbol::Char(letter) if *letter != '$'));
@@ -51,13 +51,13 @@ pub(crate) fn envsubst(arguments: &[Text], input: &Text, variables: &dyn Fn(&str
                 output.push_piece(&Piece::Unknown(unknown.clone()));
             }
             // It may hold a dollar, and the start of a name.
-            Symbol::Run(_) => return lost(output, &needs),
+            Symbol::Run(_) => return end_with_unknown(output, &needs),
         }
     }
     Filtered::success(output)
 }
 
-fn lost(mut output: Text, needs: &Needs) -> Filtered {
+fn end_with_unknown(mut output: Text, needs: &Needs) -> Filtered {
     output.push(&unseen(Shape::Any, needs));
     Filtered::success(output)
 }

@@ -59,7 +59,7 @@ impl Reader<'_> {
         let mut one = self.sum()?;
         while let Some(operator) = self.take_one_of(&["<=", ">=", "!=", "==", "=", "<", ">"]) {
             let two = self.sum()?;
-            let order = match (number(&one), number(&two)) {
+            let order = match (parse_number(&one), parse_number(&two)) {
                 (Some(one), Some(two)) => one.cmp(&two),
                 // How strings are ordered is a matter of the locale.
                 _ if one == two || matches!(operator, "=" | "==" | "!=") => one.cmp(&two),
@@ -81,7 +81,7 @@ impl Reader<'_> {
     fn sum(&mut self) -> Option<String> {
         let mut one = self.product()?;
         while let Some(operator) = self.take_one_of(&["+", "-"]) {
-            let (first, second) = (number(&one)?, number(&self.product()?)?);
+            let (first, second) = (parse_number(&one)?, parse_number(&self.product()?)?);
             let value = if operator == "+" { first.checked_add(second) } else { first.checked_sub(second) };
             one = value?.to_string();
         }
@@ -91,7 +91,7 @@ impl Reader<'_> {
     fn product(&mut self) -> Option<String> {
         let mut one = self.matched()?;
         while let Some(operator) = self.take_one_of(&["*", "/", "%"]) {
-            let (first, second) = (number(&one)?, number(&self.matched()?)?);
+            let (first, second) = (parse_number(&one)?, parse_number(&self.matched()?)?);
             let value = match operator {
                 "*" => first.checked_mul(second),
                 "/" => first.checked_div(second),
@@ -146,7 +146,7 @@ impl Reader<'_> {
     }
 }
 
-fn number(word: &str) -> Option<i64> {
+fn parse_number(word: &str) -> Option<i64> {
     let digits = word.strip_prefix('-').unwrap_or(word);
     let is_number = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
     word.parse().ok().filter(|_| is_number)

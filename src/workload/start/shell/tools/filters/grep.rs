@@ -100,7 +100,7 @@ impl Matcher {
             return Some(Self::All);
         }
         let (mut expression, syntax) = if is_fixed {
-            (escaped(pattern), Syntax::Extended)
+            (escape_literal(pattern), Syntax::Extended)
         } else {
             (pattern.to_owned(), if is_extended { Syntax::Extended } else { Syntax::Basic })
         };
@@ -131,7 +131,7 @@ impl Matcher {
 }
 
 /// A regular expression for these characters.
-fn escaped(literal: &str) -> String {
+fn escape_literal(literal: &str) -> String {
     let mut expression = String::new();
     for letter in literal.chars() {
         if "\\^$.[]|()*+?{}".contains(letter) {

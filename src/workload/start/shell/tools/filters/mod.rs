@@ -35,7 +35,7 @@ fn is_awk(name: &str) -> bool {
 }
 
 /// Which of the arguments are files that a command reads one after the other instead of its standard input (`-` is the
-/// standard input); none where that is not certain, or the command is no filter.
+/// standard input); none where that is not certain, or the command is not a filter.
 pub(crate) fn operands(name: &str, arguments: &[Text]) -> Option<Vec<usize>> {
     match name {
         "grep" | "egrep" | "fgrep" => grep::operands(arguments),
@@ -49,7 +49,7 @@ pub(crate) fn operands(name: &str, arguments: &[Text]) -> Option<Vec<usize>> {
 }
 
 /// What a command prints, with all its arguments, the names of files included. `input` is what those files hold one
-/// behind the other, or else the standard input. None where the command is no filter or may do more than print.
+/// behind the other, or else the standard input. None where the command is not a filter or may do more than print.
 pub(crate) fn run(name: &str, arguments: &[Text], input: &Text) -> Option<Filtered> {
     let needs = needs_of(arguments.iter().chain([input]), &Needs::answer("what `{}` prints").with(name));
     let filtered = match name {
@@ -103,7 +103,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn tells_files_from_other_arguments() {
+    fn distinguishes_files_from_other_arguments() {
         let operands = |words: &[&str]| {
             let arguments: Vec<Text> = words[1..].iter().map(|word| Text::from(*word)).collect();
             operands(words[0], &arguments)

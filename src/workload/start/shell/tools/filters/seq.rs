@@ -23,29 +23,29 @@ pub(super) fn run(arguments: &[Text]) -> Option<Filtered> {
         return None;
     }
     let (first, step, last) = match words {
-        [last] => (1, 1, number(last)?),
-        [first, last] => (number(first)?, 1, number(last)?),
-        [first, step, last] => (number(first)?, step_of(step)?, number(last)?),
+        [last] => (1, 1, parse_number(last)?),
+        [first, last] => (parse_number(first)?, 1, parse_number(last)?),
+        [first, step, last] => (parse_number(first)?, step_of(step)?, parse_number(last)?),
         _ => return None,
     };
-    numbers(first, step, last, separator).map(Filtered::success)
+    format_sequence(first, step, last, separator).map(Filtered::success)
 }
 
 /// A number without a sign, which could be an option, and without zeros before it.
-fn number(word: &str) -> Option<i64> {
+fn parse_number(word: &str) -> Option<i64> {
     let is_plain = is_number(word) && word.len() < 16 && (word == "0" || !word.starts_with('0'));
     word.parse().ok().filter(|_| is_plain)
 }
 
 fn step_of(word: &str) -> Option<i64> {
     let step = match word.strip_prefix('-') {
-        Some(digits) => -number(digits)?,
-        None => number(word)?,
+        Some(digits) => -parse_number(digits)?,
+        None => parse_number(word)?,
     };
     (step != 0).then_some(step)
 }
 
-fn numbers(first: i64, step: i64, last: i64, separator: &str) -> Option<String> {
+fn format_sequence(first: i64, step: i64, last: i64, separator: &str) -> Option<String> {
     let mut output = String::new();
     let mut current = first;
     while (step > 0 && current <= last) || (step < 0 && current >= last) {

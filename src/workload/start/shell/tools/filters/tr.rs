@@ -7,7 +7,7 @@ use crate::workload::start::shell::tools::filtered::Filtered;
 use crate::workload::start::shell::tools::pattern::named_ranges;
 
 pub(super) fn run(arguments: &[Text], input: &Text, needs: &Needs) -> Option<Filtered> {
-    // Options stand before the sets.
+    // Options precede the sets.
     let count =
         arguments.iter().take_while(|word| word.known_start().starts_with('-') && word.known() != Some("-")).count();
     let (words, sets) = arguments.split_at_checked(count)?;
@@ -124,7 +124,7 @@ impl Table {
         output
     }
 
-    /// What becomes of characters that can't be seen; none where it hangs on what stands beside them.
+    /// The result for unknown characters; `None` if it depends on their neighbours.
     fn apply_unseen(&self, unknown: &Unknown) -> Option<Unknown> {
         let letters = || ('\u{1}'..='\u{7f}').filter(|letter| unknown.shape.may_hold(*letter));
         let beyond = unknown.shape != Shape::Word;

@@ -103,7 +103,7 @@ pub(super) fn unseen() -> impl Strategy<Value = Sample> {
 /// What a real tool does.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Real {
-    /// Nothing where it is no UTF-8 or holds a NUL.
+    /// Nothing where it is not UTF-8 or holds a NUL.
     pub(super) output: Option<String>,
     pub(super) status: Option<i32>,
 }

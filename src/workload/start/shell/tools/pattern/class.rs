@@ -50,7 +50,7 @@ pub(crate) fn named_ranges(name: &str) -> Option<Ranges> {
     })
 }
 
-/// Reads what stands behind `[` and gives what is behind the `]`; none where the shells may read it otherwise.
+/// Reads what follows `[` and gives what is behind the `]`; none where the shells may read it otherwise.
 pub(super) fn read(letters: &[Letter], dialect: Dialect) -> Option<(Class, &[Letter])> {
     let (is_negated, mut letters) = match letters {
         [Letter::Bare('!'), rest @ ..] => (true, rest),
@@ -90,11 +90,11 @@ fn read_name(mut letters: &[Letter]) -> Option<(Ranges, &[Letter])> {
 /// Reads a character or a range.
 fn read_range(letters: &[Letter], is_first: bool) -> Option<((char, char), &[Letter])> {
     let (first, rest) = letters.split_first()?;
-    let first = member(*first, is_first)?;
+    let first = read_member(*first, is_first)?;
     match rest {
         [Letter::Bare('-'), Letter::Bare(']'), ..] => Some(((first, first), rest)),
         [Letter::Bare('-'), last, behind @ ..] => {
-            let last = member(*last, false)?;
+            let last = read_member(*last, false)?;
             (first <= last && first != '-').then_some(((first, last), behind))
         }
         _ => Some(((first, first), rest)),
@@ -102,7 +102,7 @@ fn read_range(letters: &[Letter], is_first: bool) -> Option<((char, char), &[Let
 }
 
 /// A character of a set: plain ones, and those that mean something only where they stand for themselves.
-fn member(letter: Letter, is_first: bool) -> Option<char> {
+fn read_member(letter: Letter, is_first: bool) -> Option<char> {
     let (Letter::Bare(letter) | Letter::Quoted(letter)) = letter else { return None };
     let is_plain = match letter {
         ']' => false,

@@ -21,7 +21,7 @@ pub(crate) use items::Pattern;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Fragment {
     pub(crate) text: Text,
-    /// Whether it stood in quotes or behind a backslash.
+    /// Whether it was in quotes or behind a backslash.
     pub(crate) is_quoted: bool,
     /// Whether it came out of a parameter, a command substitution or arithmetic.
     pub(crate) is_expanded: bool,
@@ -33,7 +33,7 @@ impl Fragment {
         Self { text: text.into(), is_quoted: false, is_expanded: false }
     }
 
-    /// What stood in quotes, an expansion or not.
+    /// What was in quotes, an expansion or not.
     pub(crate) fn quoted(text: impl Into<Text>) -> Self {
         Self { text: text.into(), is_quoted: true, is_expanded: false }
     }
@@ -76,7 +76,7 @@ impl Pattern {
     }
 }
 
-/// The characters of a pattern; none where an unknown piece may change what stands beside it.
+/// The characters of a pattern; none where an unknown piece may change its neighbours.
 fn letters_of(fragments: &[Fragment]) -> Option<Vec<Letter>> {
     let mut letters = Vec::new();
     for fragment in fragments {

@@ -45,7 +45,7 @@ impl Pattern {
             symbols.reverse();
             items.reverse();
         }
-        let cut = if self.can_read(&symbols) { cut(&items, &symbols, length) } else { Cut::Unknown };
+        let cut = if self.can_read(&symbols) { find_cut(&items, &symbols, length) } else { Cut::Unknown };
         match cut {
             Cut::Nowhere => text.clone(),
             Cut::Unknown => unseen(shape_of_part(text), &needs_of([text], &Needs::answer("what a pattern matches"))),
@@ -78,7 +78,7 @@ impl Pattern {
     }
 
     /// Whether it is literal and matches within known pieces only: no unknown piece can hold a character of it, and none
-    /// that may be empty stands where it would join or begin a match.
+    /// that may be empty is where it would join or begin a match.
     fn is_apart_from(&self, text: &Text, place: ReplacePlace) -> bool {
         text.pieces().iter().all(|piece| match piece {
             Piece::Unknown(unknown) => self.is_apart_from_shape(unknown.shape, place),
@@ -88,8 +88,8 @@ impl Pattern {
 
     fn is_apart_from_shape(&self, shape: Shape, place: ReplacePlace) -> bool {
         let is_outside = self.items.iter().all(|item| matches!(item, Item::Char(own) if !shape.may_hold(*own)));
-        let may_stand_there = matches!(place, ReplacePlace::First | ReplacePlace::All) && self.items.len() == 1;
-        is_outside && (shape == Shape::Word || may_stand_there)
+        let is_allowed_there = matches!(place, ReplacePlace::First | ReplacePlace::All) && self.items.len() == 1;
+        is_outside && (shape == Shape::Word || is_allowed_there)
     }
 
     fn replace_in(&self, known: &str, place: ReplacePlace, with: &Text) -> Option<Text> {
@@ -189,15 +189,15 @@ fn split_at_match<'t>(text: &'t str, literal: &str, place: ReplacePlace) -> Opti
 }
 
 /// How much of the start of these symbols a pattern matches.
-fn cut(items: &[Item], symbols: &[Symbol], length: Length) -> Cut {
+fn find_cut(items: &[Item], symbols: &[Symbol], length: Length) -> Cut {
     cut_counted(items, symbols, length).0
 }
 
-/// As [`cut`], with the number of symbols that were read.
+/// As [`find_cut`], with the number of symbols that were read.
 fn cut_counted(items: &[Item], symbols: &[Symbol], length: Length) -> (Cut, usize) {
     let mut must = States::new(items, Certainty::Must);
     let mut may = States::new(items, Certainty::May);
-    let mut found = if may.is_accepted() { verdict(&must, 0) } else { Cut::Nowhere };
+    let mut found = if may.is_accepted() { decide_cut(&must, 0) } else { Cut::Nowhere };
     for (index, symbol) in symbols.iter().enumerate() {
         if may.is_over() || (length == Length::Shortest && !matches!(found, Cut::Nowhere)) {
             return (found, index);
@@ -209,13 +209,13 @@ fn cut_counted(items: &[Item], symbols: &[Symbol], length: Length) -> (Cut, usiz
         }
         // A match may end inside of what can't be seen, before its end.
         let is_inside = length == Length::Shortest && matches!(symbol, Symbol::Run(_));
-        found = if is_inside { Cut::Unknown } else { verdict(&must, index + 1) };
+        found = if is_inside { Cut::Unknown } else { decide_cut(&must, index + 1) };
     }
     (found, symbols.len())
 }
 
 /// Where a match that may end here is taken to end.
-fn verdict(must: &States, count: usize) -> Cut {
+fn decide_cut(must: &States, count: usize) -> Cut {
     if must.is_accepted() { Cut::At(count) } else { Cut::Unknown }
 }
 

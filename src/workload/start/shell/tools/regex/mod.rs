@@ -131,7 +131,7 @@ impl Regex {
             .is_none_or(|ends| ends.iter().any(|end| *end))
     }
 
-    /// How many characters of a text surely stand before all of its matches; none where that can't be told.
+    /// How many characters of a text certainly precede all matches; `None` if that is unknown.
     pub(crate) fn untouched_start(&self, text: &Text) -> usize {
         let symbols = symbols_of(text);
         if self.may_differ_by_locale(&symbols) {

@@ -195,7 +195,7 @@ impl Parser<'_> {
         most.is_none_or(|most| most >= least && most > 0).then_some(Times { least, most })
     }
 
-    /// Reads what stands behind `[`.
+    /// Reads what follows `[`.
     fn bracket(&mut self) -> Option<Set> {
         let mut set = Set { is_negated: self.take("^"), ranges: Vec::new(), hangs_on_locale: false };
         loop {

@@ -52,7 +52,7 @@ pub(super) enum Function {
     Group(Vec<Command>),
 }
 
-/// Where the range of a command stands.
+/// The state of a command's range.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum RangeState {
     #[default]

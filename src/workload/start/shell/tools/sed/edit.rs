@@ -27,7 +27,7 @@ impl Program {
     /// command is for them.
     pub(crate) fn apply_text(&self, input: &Text) -> Text {
         let needs = needs_of([input], &Needs::answer("what `sed` prints"));
-        let ranges = vec![RangeState::default(); count(&self.commands)];
+        let ranges = vec![RangeState::default(); count_commands(&self.commands)];
         let mut editor = Editor { program: self, ranges, output: Output::default(), needs };
         let lines = lines_of(input);
         let last = lines.iter().rposition(Line::is_certain);
@@ -253,12 +253,12 @@ impl Run<'_> {
 }
 
 /// How many commands there are, those of groups included.
-fn count(commands: &[Command]) -> usize {
+fn count_commands(commands: &[Command]) -> usize {
     let mut number = 0;
     for command in commands {
         number += 1;
         if let Function::Group(inner) = &command.function {
-            number += count(inner);
+            number += count_commands(inner);
         }
     }
     number

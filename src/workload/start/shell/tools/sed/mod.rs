@@ -196,7 +196,7 @@ impl Reader {
     }
 }
 
-/// Whether a script may hold `w`, `W` or `e`, as a command or a flag: wherever they stand behind no other letter than a
+/// Whether a script may hold `w`, `W` or `e`, as a command or a flag: wherever they follow no other letter than a
 /// flag.
 fn may_write(script: &Text) -> bool {
     let Some(known) = script.known() else { return true };
