@@ -156,6 +156,7 @@ mod tests {
             ("cp -r /c /tmp/c; grep ^port /tmp/c/redis.conf; exec redis-server /c/redis.conf", false),
             ("ln -s /c /tmp/c; grep ^port /tmp/c/redis.conf; exec redis-server /c/redis.conf", false),
             ("grep ^port /c/..data/redis.conf; exec redis-server /c/redis.conf", false),
+            ("for f in /c/..data/*; do test -f $f || exit 1; done; exec redis-server /c/redis.conf", false),
             ("grep ^port ${CONF:-/c/redis.conf}; exec redis-server /c/redis.conf", false),
             ("cd /c; cat *.conf | grep ^port; cd /; exec redis-server /c/redis.conf", false),
             ("trap 'grep ^port /c/redis.conf' TERM; redis-server /c/redis.conf & wait", false),

@@ -132,7 +132,7 @@ fn finds_overlay(searched: &str, path: &str) -> bool {
     // The kubelet's own way to the file.
     let direct = searched.replace("/..data", "");
     let is_around = direct == ANY_FILE || folder.strip_prefix(&direct).is_some_and(|rest| rest.starts_with('/'));
-    direct == path || direct == folder || is_around || matches_overlay_folder(searched, folder)
+    direct == path || direct == folder || is_around || matches_overlay_folder(&direct, folder)
 }
 
 /// Whether a pattern may name the overlay's folder inside this one.
