@@ -8,8 +8,6 @@ use super::review::{Budget, MAX_WORK};
 const MAX_MEMORY: usize = 3 << 19;
 /// Bytes that are written in the time in which one is looked at.
 const WRITTEN: usize = 4;
-/// Work that one reading may spend on cached results that it can't use, without paying for it.
-const MAX_REFUND: usize = MAX_WORK / 8;
 /// How much work is done before the review's budget is asked again.
 const PORTION: usize = 1 << 16;
 
@@ -26,8 +24,9 @@ pub struct Meter {
     memory: Cell<usize>,
     /// The least memory that was left, for [`Meter::measure`].
     least_memory: Cell<usize>,
-    /// Work that [`Meter::reuse`] gave back.
-    refunded: Cell<usize>,
+    /// Whether a cached result was tried, and whether anything did not fit since.
+    has_tried_cache: Cell<bool>,
+    ran_out_with_cache: Cell<bool>,
     /// Work that the review's budget does not know of yet.
     unsettled: Cell<usize>,
     state: Cell<State>,
@@ -69,7 +68,8 @@ impl Meter {
             work: Cell::new(MAX_WORK),
             memory: Cell::new(MAX_MEMORY),
             least_memory: Cell::new(MAX_MEMORY),
-            refunded: Cell::new(0),
+            has_tried_cache: Cell::new(false),
+            ran_out_with_cache: Cell::new(false),
             unsettled: Cell::new(0),
             state: Cell::new(if is_over { State::CutShort } else { State::Open }),
         }
@@ -102,27 +102,29 @@ impl Meter {
 
     /// Whether the result of another reading may be used: its `cost` fits, and `is_valid` says so.
     ///
-    /// Then this reading pays that cost, so that it ends at the same point with and without a cache. For the same reason it does
-    /// not pay for a check that fails, up to a bound. Its review pays for what was really done.
+    /// Then this reading pays that cost, so that it ends at about the same point with and without a cache. Its review pays only
+    /// for what was really done.
     pub fn reuse(&self, cost: Cost, is_valid: impl FnOnce() -> bool) -> bool {
         if self.is_spent() || cost.work > self.work.get() || cost.peak > self.memory.get() {
             return false;
         }
+        self.has_tried_cache.set(true);
         let (is_valid, check) = self.measure(is_valid);
-        if is_valid {
-            return self.take(&self.work, cost.work.saturating_sub(check.work))
-                && self.take(&self.memory, cost.kept.saturating_sub(check.kept));
-        }
-        let refund = check.work.min(MAX_REFUND - self.refunded.get());
-        self.refunded.update(|refunded| refunded + refund);
-        self.work.update(|work| work + refund);
-        false
+        is_valid
+            && self.take(&self.work, cost.work.saturating_sub(check.work))
+            && self.take(&self.memory, cost.kept.saturating_sub(check.kept))
+    }
+
+    /// Whether something did not fit after [`Meter::reuse`] had charged for a result or its check. Without a cache it might fit.
+    pub fn ran_out_with_cache(&self) -> bool {
+        self.ran_out_with_cache.get()
     }
 
     /// Ends the reading: nothing fits any more.
     pub fn give_up(&self) {
         if !self.is_spent() {
             self.state.set(State::Spent);
+            self.ran_out_with_cache.set(self.has_tried_cache.get());
         }
     }
 
@@ -272,20 +274,9 @@ mod tests {
     fn a_reused_result_costs_what_it_cost_to_make() {
         let (first, second, full) = (Meter::default(), Meter::default(), Meter::default());
         let (_, cost) = first.measure(|| first.work(9000) && first.keep(100) && first.lend(5000));
-        assert!(!second.reuse(cost, || !second.work(700)));
         assert!(second.reuse(cost, || second.work(700)));
         assert_eq!((second.work.get(), second.room()), (first.work.get(), first.room()));
         full.keep(MAX_MEMORY - 5099);
         assert!(!full.reuse(cost, || true), "it could not have made it");
-    }
-
-    #[test]
-    fn failed_checks_are_not_free_for_ever() {
-        let meter = Meter::default();
-        let ((), cost) = meter.measure(|| ());
-        for _ in 0..20 {
-            meter.reuse(cost, || !meter.work(MAX_WORK / 16));
-        }
-        assert!(meter.is_spent());
     }
 }

@@ -31,16 +31,22 @@ impl CachedModel {
     pub(super) fn read(
         object: &Arc<Value>,
         inventory: &dyn Inventory,
-        scripts: &ScriptCache,
+        scripts: Option<&ScriptCache>,
     ) -> (Reading, Option<Self>) {
         let recorder = Recorder::new(inventory);
-        let Some(pod) = Pod::of_workload(object, &recorder, Some(scripts)) else { return (Reading::NotRedis, None) };
+        let Some(pod) = Pod::of_workload(object, &recorder, scripts) else { return (Reading::NotRedis, None) };
         let startups = follow_startups(&pod);
         let room = pod.meter.room();
         let reading = read_workload(&pod, startups);
         // Includes and scripts make much of little text.
         let config_bytes = room.saturating_sub(pod.meter.room());
+        let ran_out = pod.meter.ran_out_with_cache();
         drop(pod);
+        if ran_out {
+            // What is unknown is not denied, so earlier requests must never make a fact unknown.
+            drop((reading, recorder));
+            return Self::read(object, inventory, None);
+        }
 
         let recording = recorder.into_recording();
         let left = json::left_after(object, MAX_SOURCE_BYTES).and_then(|left| recording.left_after(left));

@@ -49,7 +49,7 @@ impl ModelCache {
 
     /// Reads an object, and caches its model.
     pub(super) fn read(&self, object: &Arc<Value>, inventory: &dyn Inventory) -> Reading {
-        let (reading, model) = CachedModel::read(object, inventory, &self.scripts);
+        let (reading, model) = CachedModel::read(object, inventory, Some(&self.scripts));
         if let Some(model) = model {
             self.lock().insert(ObjectRef::of(object), model);
         }
@@ -188,5 +188,25 @@ mod tests {
             .resize(250, json!({}));
         let _ = Surroundings::new(&Snapshot::new(), &cache).read(&object);
         assert!(cache.lock().bytes > 250 * size_of::<crate::workload::Container>(), "{}", cache.lock().bytes);
+    }
+
+    #[test]
+    fn cached_scripts_never_use_up_the_budget_of_a_reading() {
+        let cache = ModelCache::default();
+        let script = format!("{}test -f /etc/redis/a; exec redis-server --maxmemory 1mb", "true; ".repeat(30));
+        let mut object = set("a", "1Gi");
+        Arc::make_mut(&mut object)["spec"]["template"]["spec"]["containers"][0]["command"] =
+            json!(["sh", "-c", script]);
+        // Each earlier run is checked against the last file, and each check decodes it.
+        for length in [1, 2, 3, 4, 130_000] {
+            let mut snapshot = Snapshot::new();
+            snapshot.insert_object(Arc::new(json!({
+                "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "config", "namespace": "a"},
+                "binaryData": {"a": "eHh4".repeat(length)},
+            })));
+            let workload = cache.read(&object, &snapshot).workload().unwrap();
+            let config = workload.containers[0].config.as_ref();
+            assert!(config.is_some_and(|config| config.maxmemory.is_known()), "{length}");
+        }
     }
 }
