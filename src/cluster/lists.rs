@@ -96,7 +96,7 @@ impl ClusterReader {
         let requests =
             collection(kind, kind.api_version, namespace).filter(|_| is_name(name)).ok_or(ReadError::NotFound)?;
         let text = self.read(requests.get(name, &GetParams::default())).await?;
-        serde_json::from_str(&text).map_err(|error| ReadError::Unreachable(error.to_string()))
+        parse_object(&text).map_err(|error| ReadError::Unreachable(error.to_string()))
     }
 
     /// What `keep` makes of the objects of a kind. It gets the JSON of each, which names neither version nor kind.

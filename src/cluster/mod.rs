@@ -18,6 +18,7 @@ mod quota_watch;
 mod resources;
 mod series;
 mod status_writer;
+mod watched_object;
 
 pub use self::active_policies::PolicyCounts;
 pub(crate) use self::active_policies::{ActivePolicies, ClusterState};
@@ -33,3 +34,4 @@ pub use self::policy_watch::PolicyWatch;
 pub use self::quota_watch::QuotaWatch;
 pub(crate) use self::resources::{resource_in_table, to_json};
 pub(crate) use self::series::{MAX_SERIES, others_of};
+pub(crate) use self::watched_object::WatchedObject;

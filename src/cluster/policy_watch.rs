@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use k8s_openapi::api::core::v1::Namespace;
-use kube::api::{DynamicObject, PartialObjectMeta};
+use kube::api::PartialObjectMeta;
 use kube::runtime::watcher;
 use kube::{Api, Client, ResourceExt as _};
 use serde_json::Value;
@@ -21,6 +21,7 @@ use super::observed::{Observed, observed_channel, watch_kind};
 use super::quota_watch::QuotaWatch;
 use super::resources::{SMALL_PAGE, resource_of, to_lean_json};
 use super::status_writer::StatusWriter;
+use super::watched_object::WatchedObject;
 use crate::policy::{Labels, Policies};
 
 /// How long a server waits at its start for the first lists; then it goes on with the profile.
@@ -144,9 +145,11 @@ impl PolicyWatch {
 
 fn watch_own_kind(tasks: &mut JoinSet<()>, client: &Client, kind: &str) -> Objects {
     let resource = resource_of(kind);
-    let api: Api<DynamicObject> = Api::all_with(client.clone(), &resource);
+    let api: Api<WatchedObject> = Api::all_with(client.clone(), &resource);
     let (sender, receiver) = observed_channel();
     let config = watcher::Config::default().page_size(SMALL_PAGE);
-    tasks.spawn(watch_kind(api, config, sender, move |object| Some(Arc::new(to_lean_json(object, &resource)))));
+    tasks.spawn(watch_kind(api, config, sender, move |WatchedObject(object)| {
+        Some(Arc::new(to_lean_json(object, &resource)))
+    }));
     receiver
 }

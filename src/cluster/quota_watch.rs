@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use kube::api::DynamicObject;
 use kube::runtime::watcher;
 use kube::{Api, Client};
 use serde_json::Value;
@@ -14,6 +13,7 @@ use tokio::task::JoinSet;
 
 use super::observed::{Observed, observed_channel, watch_kind};
 use super::resources::{SMALL_PAGE, resource_in_table, to_lean_json};
+use super::watched_object::WatchedObject;
 use crate::kubernetes::{Kind, Seen};
 
 /// The quotas of all namespaces as they change.
@@ -28,11 +28,13 @@ impl QuotaWatch {
     #[must_use]
     pub fn start(client: Client) -> Self {
         let resource = resource_in_table(&Kind::RESOURCE_QUOTA);
-        let api: Api<DynamicObject> = Api::all_with(client, &resource);
+        let api: Api<WatchedObject> = Api::all_with(client, &resource);
         let (sender, quotas) = observed_channel();
         let mut tasks = JoinSet::new();
         let config = watcher::Config::default().page_size(SMALL_PAGE);
-        tasks.spawn(watch_kind(api, config, sender, move |quota| Some(Arc::new(to_lean_json(quota, &resource)))));
+        tasks.spawn(watch_kind(api, config, sender, move |WatchedObject(quota)| {
+            Some(Arc::new(to_lean_json(quota, &resource)))
+        }));
         Self { quotas, _tasks: tasks }
     }
 

@@ -5,7 +5,8 @@ use std::fmt;
 use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 
-/// `serde_json` parses the string under this key as JSON, which no estimate of a tree's size foresees. No object has such a field.
+/// `serde_json` parses the string under this key as JSON: that may fail, and no estimate of a tree's size foresees it.
+/// It is left out, since no field that is read here has such a name.
 const RAW_VALUE_KEY: &str = "$serde_json::private::RawValue";
 
 /// The tree of a Kubernetes object, without `metadata.managedFields`: they are half of an object, and nothing here reads or
@@ -15,10 +16,15 @@ const RAW_VALUE_KEY: &str = "$serde_json::private::RawValue";
 /// When the text is not JSON, or is nested deeper than 128.
 pub(crate) fn parse_object(text: &str) -> serde_json::Result<Value> {
     let mut deserializer = serde_json::Deserializer::from_str(text);
-    let mut pending = Pending { members: Vec::with_capacity(64), items: Vec::with_capacity(16) };
-    let tree = TreeSeed { pending: &mut pending, depth: Depth::Root }.deserialize(&mut deserializer)?;
+    let tree = deserialize_object(&mut deserializer)?;
     deserializer.end()?;
     Ok(tree)
+}
+
+/// As [`parse_object`], for an object inside a larger text. Use it in place of `Value::deserialize` on what tenants write.
+pub(crate) fn deserialize_object<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Value, D::Error> {
+    let mut pending = Pending { members: Vec::with_capacity(64), items: Vec::with_capacity(16) };
+    TreeSeed { pending: &mut pending, depth: Depth::Root }.deserialize(deserializer)
 }
 
 /// The contents of the maps and lists that are still open, the innermost last.

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::select_all;
-use kube::api::DynamicObject;
 use kube::runtime::watcher;
 use kube::{Api, Client};
 use serde_json::Value;
@@ -16,7 +15,9 @@ use super::config_maps::WatchedConfigMaps;
 use crate::audit::choice::choose_watched;
 use crate::audit::rights::kinds_read;
 use crate::audit::scan::{AuditScope, named_config_maps};
-use crate::cluster::{ClusterReader, Observed, ReadError, observed_channel, resource_in_table, watch_kind};
+use crate::cluster::{
+    ClusterReader, Observed, ReadError, WatchedObject, observed_channel, resource_in_table, watch_kind,
+};
 use crate::kubernetes::{Kind, KindRole};
 use crate::manifests::Unseen;
 
@@ -53,7 +54,7 @@ impl WatchedObjects {
         let mut kinds = Vec::new();
         for kind in kinds_read().filter(|kind| Some(**kind) != Kind::find("", "ConfigMap").copied()) {
             let resource = resource_in_table(kind);
-            let api: Api<DynamicObject> = match &scope.namespace {
+            let api: Api<WatchedObject> = match &scope.namespace {
                 // Policies and exceptions hold from wherever they are.
                 Some(namespace) if kind.namespaced && kind.role != KindRole::Policy => {
                     Api::namespaced_with(client.clone(), namespace, &resource)
@@ -62,7 +63,7 @@ impl WatchedObjects {
             };
             let (sender, objects) = observed_channel();
             let config = watcher::Config::default().page_size(PAGE);
-            tasks.spawn(watch_kind(api, config, sender, |object| choose_watched(kind, object)));
+            tasks.spawn(watch_kind(api, config, sender, |WatchedObject(object)| choose_watched(kind, object)));
             kinds.push((kind, objects));
         }
         Self { reader, scope, kinds, config_maps, _tasks: tasks }

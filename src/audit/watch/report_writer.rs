@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{join_all, select_all};
-use kube::api::{ApiResource, DeleteParams, DynamicObject, Patch, PatchParams};
+use kube::api::{ApiResource, DeleteParams, Patch, PatchParams};
 use kube::runtime::watcher;
 use kube::{Api, Client};
 use tokio::sync::watch::Receiver;
@@ -15,7 +15,9 @@ use tokio::time::{Instant, sleep};
 use super::events::EventWriter;
 use super::findings::{ClusterFindings, Name};
 use super::report_object::{Digest, MANAGED_BY, ReportObject, StoredReport};
-use crate::cluster::{ApiError, Observed, answer_within, observed_channel, resource_in_table, watch_kind};
+use crate::cluster::{
+    ApiError, Observed, WatchedObject, answer_within, observed_channel, resource_in_table, watch_kind,
+};
 use crate::kubernetes::Kind;
 
 /// The kinds of reports, the preferred one first.
@@ -81,13 +83,13 @@ impl ReportWriter {
         let mut kinds = Vec::new();
         for kind in &KINDS {
             let resource = resource_in_table(kind);
-            let api: Api<DynamicObject> = match namespace {
+            let api: Api<WatchedObject> = match namespace {
                 Some(namespace) => Api::namespaced_with(client.clone(), namespace, &resource),
                 None => Api::all_with(client.clone(), &resource),
             };
             let (sender, stored) = observed_channel();
             let config = watcher::Config::default().labels(&format!("{}={}", MANAGED_BY.0, MANAGED_BY.1));
-            tasks.spawn(watch_kind(api, config, sender, |object| Some(StoredReport::read(object))));
+            tasks.spawn(watch_kind(api, config, sender, |WatchedObject(object)| Some(StoredReport::read(object))));
             kinds.push(ReportKind { client: client.clone(), resource, stored, written: BTreeMap::new() });
         }
         let events = EventWriter::new(client.clone());
@@ -257,13 +259,13 @@ async fn apply_change(
     change: &Change<'_>,
 ) -> Result<Option<String>, WriteError> {
     let (Change::Apply((namespace, name), _) | Change::Delete((namespace, name))) = change;
-    let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, resource);
+    let api: Api<WatchedObject> = Api::namespaced_with(client.clone(), namespace, resource);
     let work = async {
         match change {
             Change::Apply(_, report) => {
                 let params = PatchParams::apply(MANAGED_BY.1).force();
                 let stored = api.patch(name, &params, &Patch::Apply(&report.manifest(resource))).await?;
-                Ok(stored.metadata.resource_version)
+                Ok(stored.0.metadata.resource_version)
             }
             Change::Delete(_) => api.delete(name, &DeleteParams::default()).await.map(|_| None),
         }

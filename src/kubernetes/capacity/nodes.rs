@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::pods::{Counted, Pods};
-use crate::kubernetes::{Quantity, Snapshot, plain, text};
+use crate::kubernetes::{Quantity, Snapshot, deserialize_object, parse_object, plain, text};
 
 /// The memory of a cluster, in bytes. A node that is cordoned, in trouble or kept for the control plane takes no Pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,8 +61,9 @@ impl PodRequest {
     pub(crate) fn read(pod: &str) -> Option<Self> {
         #[derive(Deserialize)]
         struct Pod {
+            #[serde(deserialize_with = "deserialize_object")]
             spec: Value,
-            #[serde(default)]
+            #[serde(default, deserialize_with = "deserialize_object")]
             status: Value,
         }
         let Pod { spec, status } = serde_json::from_str(pod).ok()?;
@@ -81,7 +82,7 @@ impl PodRequest {
 impl Node {
     /// Reads a node, given as JSON.
     pub(crate) fn read(node: &str) -> Option<Self> {
-        Self::of(&serde_json::from_str(node).ok()?)
+        Self::of(&parse_object(node).ok()?)
     }
 
     /// What a node has for Pods; nothing where it takes none.

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use super::{ObjectReport, ObjectResult, Reference, SOURCE};
-use crate::kubernetes::{ObjectRef, Pointer};
+use crate::kubernetes::{ObjectRef, Pointer, parse_object};
 use crate::policy::Action;
 use crate::report::saved::{Inner, SavedFinding, SavedFix, SavedReport, SavedServer, SavedWorkload};
 use crate::rules::{Applicability, Severity, UNKNOWN_FACT};
@@ -20,7 +20,7 @@ type Key = (String, String, String, String);
 impl ObjectReport {
     /// Reads a stored object, whatever tool wrote it; nothing where it is not a report.
     pub(crate) fn read(item: &str) -> Option<Self> {
-        let object: Value = serde_json::from_str(item).ok()?;
+        let object = parse_object(item).ok()?;
         let namespace = object.pointer("/metadata/namespace").and_then(Value::as_str).unwrap_or_default().to_owned();
         let mut report: Self = serde_json::from_value(object).ok()?;
         let named = report.results.iter_mut().flat_map(|result| &mut result.resources).chain(&mut report.scope);

@@ -1,0 +1,66 @@
+//! An object of any kind in a watch. One that can't be decoded would stop the watch of all, and a tenant can write one that
+//! kube's `DynamicObject` fails on: see `kubernetes/parse.rs`.
+
+use std::borrow::Cow;
+
+use kube::Resource;
+use kube::api::{ApiResource, DynamicObject, ObjectMeta};
+use kube::core::DynamicResourceScope;
+use serde::de::{Deserialize, Deserializer, Error as _};
+
+use crate::kubernetes::deserialize_object;
+
+/// A `DynamicObject` that is decoded by [`deserialize_object`].
+#[derive(Debug, Clone)]
+pub(crate) struct WatchedObject(pub(crate) DynamicObject);
+
+impl<'de> Deserialize<'de> for WatchedObject {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        serde_json::from_value(deserialize_object(deserializer)?).map(Self).map_err(D::Error::custom)
+    }
+}
+
+impl Resource for WatchedObject {
+    type DynamicType = ApiResource;
+    type Scope = DynamicResourceScope;
+
+    fn kind(resource: &ApiResource) -> Cow<'_, str> {
+        DynamicObject::kind(resource)
+    }
+
+    fn group(resource: &ApiResource) -> Cow<'_, str> {
+        DynamicObject::group(resource)
+    }
+
+    fn version(resource: &ApiResource) -> Cow<'_, str> {
+        DynamicObject::version(resource)
+    }
+
+    fn plural(resource: &ApiResource) -> Cow<'_, str> {
+        DynamicObject::plural(resource)
+    }
+
+    fn meta(&self) -> &ObjectMeta {
+        self.0.meta()
+    }
+
+    fn meta_mut(&mut self) -> &mut ObjectMeta {
+        self.0.meta_mut()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kube::api::WatchEvent;
+
+    use super::*;
+
+    #[test]
+    fn a_private_key_of_serde_json_stops_no_watch() {
+        let event =
+            r#"{"type":"ADDED","object":{"metadata":{"name":"a"},"spec":{"$serde_json::private::RawValue":"x"}}}"#;
+        assert!(serde_json::from_str::<WatchEvent<DynamicObject>>(event).is_err());
+        let WatchEvent::Added(WatchedObject(object)) = serde_json::from_str(event).unwrap() else { panic!("{event}") };
+        assert_eq!(object.metadata.name.as_deref(), Some("a"));
+    }
+}
