@@ -16,7 +16,7 @@ test: control-plane debian-packages sarif-schema
 bless:
 	PLIMSOLL_BLESS=1 cargo test --lib policy::profiles
 	PLIMSOLL_BLESS=1 INSTA_UPDATE=always cargo test --test it -- \
-		cli::check cli::formats cli::impact cli::inspect cli::trial docs:: live::page rules::
+		cli::check cli::formats cli::impact cli::inspect cli::policy cli::trial docs:: live::page rules::
 
 # The snapshots of what a real API server stores and kubectl prints; the table of docs/lifecycle.md from a real node.
 bless-cluster: control-plane debian-packages

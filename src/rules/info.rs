@@ -26,8 +26,7 @@ pub struct RuleInfo {
     pub profiles: Profiles,
     /// When its fix is applied; nothing where there is none to apply.
     pub stage: Option<Stage>,
-    /// The directive that its fix adds where the configuration has none. A policy may have it written into the mounted
-    /// ConfigMap, or leave it to a human.
+    /// The directive that its fix adds where the configuration has none. The policy's `delivery` says where it goes.
     pub adds_directive: Option<&'static str>,
     /// The directive with which a finding matters at once: a workload that is given it by a fix is warned of the finding too,
     /// where the policy would only audit that.

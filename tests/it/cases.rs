@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use crate::support::command::root;
 use crate::support::namespace::{Namespace, without_record};
+use crate::support::policy::RULES_IN_CLUSTER_TESTS;
 use crate::support::releases::documents;
 
 fn objects(case: &str) -> Vec<Value> {
@@ -17,9 +18,21 @@ fn objects(case: &str) -> Vec<Value> {
     documents(&std::fs::read_to_string(path).unwrap())
 }
 
+/// An empty namespace under a profile, with only the rules that the cases were written for.
+fn namespace_under(profile: &str) -> Namespace {
+    let more = [
+        "maxmemory-policy-missing",
+        "memory-quantity-invalid",
+        "pdb-missing",
+        "save-cannot-write",
+        "servers-share-claim",
+    ];
+    Namespace::with_only(profile, &[RULES_IN_CLUSTER_TESTS.as_slice(), &more].concat())
+}
+
 /// The first object of a case, and a namespace under a profile that holds the others.
 fn case(profile: &str, case: &str) -> (Value, Namespace) {
-    let mut namespace = Namespace::new(profile);
+    let mut namespace = namespace_under(profile);
     let mut objects = objects(case);
     let first = objects.remove(0);
     for object in objects {
@@ -123,7 +136,7 @@ fn a_service_whose_address_the_start_reads_keeps_it() {
 
 #[test]
 fn a_raised_limit_with_the_old_maxmemory_is_told_on_the_update() {
-    let mut namespace = Namespace::new("baseline");
+    let mut namespace = namespace_under("baseline");
     let [before, after, _] = <[Value; 3]>::try_from(objects("limit-raised-maxmemory-left")).unwrap();
     let before = Arc::new(before);
     let (_, verdict) = namespace.apply(&after, Some(&before));
@@ -245,7 +258,7 @@ fn an_option_with_an_equals_sign_is_refused_and_not_mended() {
 
 #[test]
 fn nothing_of_ours_is_put_behind_a_shell() {
-    let mut namespace = Namespace::new("baseline");
+    let mut namespace = namespace_under("baseline");
     let (stored, _) = namespace.apply(&objects("args")[0], None);
     assert_eq!(container(&stored)["args"], json!(["--appendonly", "yes", "--maxmemory", "384mb"]));
     let new = &objects("shell-unseen-config")[0];
@@ -260,7 +273,7 @@ fn a_rollout_that_is_asked_about_again_keeps_its_mark() {
     let text = include_str!("../fixtures/cases/rollout-older-than-us.json");
     let review: Value = serde_json::from_str(text).unwrap();
     let (object, old) = (&review["request"]["object"], Arc::new(review["request"]["oldObject"].clone()));
-    let mut namespace = Namespace::new("baseline");
+    let mut namespace = namespace_under("baseline");
     let mut patched = object.clone();
     let first = namespace.decide(Hook::Mutate, &Namespace::request(&Arc::new(object.clone()), Some(&old)));
     json_patch::patch(&mut patched, &first.patch).unwrap();

@@ -43,7 +43,7 @@ fn for_each_workload_of(releases: &[Release], profile: &str, mut test: impl FnMu
     for release in releases {
         let objects = release.objects();
         let name = release.path.display().to_string();
-        let mut namespace = Namespace::new(profile);
+        let mut namespace = Namespace::with_all_rules(profile);
         for object in &objects {
             let (_, verdict) = namespace.apply(object, None);
             drop(verdict);

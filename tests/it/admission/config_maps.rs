@@ -13,7 +13,10 @@ const MARK: &str = "plimsoll.dev/applied";
 
 /// A namespace in which a workload without a maxmemory is fixed, else denied. All other rules are off.
 fn namespace(spec: &str) -> Namespace {
-    Namespace { policies: policies_with_only("production", &["maxmemory-missing"], spec), ..Namespace::new("baseline") }
+    Namespace {
+        policies: policies_with_only("production", &["maxmemory-missing"], spec),
+        ..Namespace::with_all_rules("baseline")
+    }
 }
 
 fn set(name: &str, limit: &str) -> Value {
@@ -50,7 +53,7 @@ fn whoever_is_denied_is_told_the_config_map_and_not_the_args() {
 fn a_cache_gets_its_policy_with_its_maxmemory() {
     let rules = ["maxmemory-missing", "maxmemory-policy-missing"];
     let policies = policies_with_only("cache", &rules, "delivery: configmap");
-    let mut namespace = Namespace { policies, ..Namespace::new("baseline") };
+    let mut namespace = Namespace { policies, ..Namespace::with_all_rules("baseline") };
     stands(&mut namespace, &[set("cache", "1Gi")]);
     let (stored, _) = namespace.apply(&conf("appendonly no"), None);
     assert_eq!(text(&stored), "appendonly no\nmaxmemory 768mb\nmaxmemory-policy allkeys-lru\n");

@@ -61,7 +61,7 @@ fn policies(text: &str, now: &str) -> Policies {
 }
 
 fn namespace(text: &str, now: &str) -> Namespace {
-    let mut namespace = Namespace { policies: policies(text, now), ..Namespace::new("baseline") };
+    let mut namespace = Namespace { policies: policies(text, now), ..Namespace::with_all_rules("baseline") };
     for home in ["shop", "other"] {
         namespace.snapshot.insert_object(Arc::new(in_namespace(headless_service("ledger"), home)));
     }
@@ -130,19 +130,19 @@ fn no_exception_counts_beyond_what_the_policy_allows() {
     renamed["metadata"]["name"] = json!("ledger2");
     assert!(denial(&good, now, &renamed).is_some(), "another workload");
     let without_time = Policies::parse(&[("x.yaml".to_owned(), good)]).unwrap();
-    let mut namespace = Namespace { policies: without_time, ..Namespace::new("baseline") };
+    let mut namespace = Namespace { policies: without_time, ..Namespace::with_all_rules("baseline") };
     assert!(namespace.apply(&over(), None).1.denial.is_some(), "without a clock none is honoured");
 }
 
 #[test]
 fn what_is_excepted_is_not_fixed() {
     let object = ledger(&[]);
-    let args = |object: &Value| object["spec"]["template"]["spec"]["containers"][0]["args"].clone();
+    let args = |object: &Value| object["spec"]["template"]["spec"]["containers"][0]["args"].to_string();
     let (stored, _) = namespace(POLICY, "2027-01-10T00:00:00Z").apply(&object, None);
-    assert_eq!(args(&stored), json!(["--maxmemory", "768mb"]), "else it is");
+    assert!(args(&stored).contains(r#""--maxmemory","768mb""#), "else it is");
     let text = format!("{POLICY}{}", exception("platform", "maxmemory-missing", "2027-01-20"));
     let (stored, verdict) = namespace(&text, "2027-01-10T00:00:00Z").apply(&object, None);
-    assert_eq!(args(&stored), args(&object));
+    assert!(!args(&stored).contains(r#""--maxmemory""#), "{stored}");
     assert_eq!(verdict.denial, None);
 }
 

@@ -47,7 +47,7 @@ fn so_it_is_where_the_user_wrote_a_maxmemory() {
 fn change_all_amounts(set: StatefulSet) {
     let manifests = with_all_amounts(&set.namespace("shop").build());
     for manifest in &manifests {
-        let mut namespace = Namespace::new("baseline");
+        let mut namespace = Namespace::with_all_rules("baseline");
         let stored = apply_twice(&mut namespace, manifest, None);
         for updated in manifests.iter().chain(&with_all_amounts(&stored)) {
             apply_twice(&mut namespace, updated, Some(&stored));

@@ -62,7 +62,7 @@ pub(crate) fn first_lookups(policies: &Policies, hook: Hook, request: Request, s
 }
 
 impl Namespace {
-    pub(crate) fn new(profile: &str) -> Self {
+    pub(crate) fn with_all_rules(profile: &str) -> Self {
         Self::under(Policies::profile(profile).unwrap())
     }
 
