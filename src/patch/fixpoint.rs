@@ -1,4 +1,4 @@
-//! Fixes in stages until nothing is left to fix: limit, request, maxmemory, probes, network; after each the object is
+//! Fixes in stages until nothing is left to fix: limit, request, maxmemory, probes, network, topology; after each the object is
 //! evaluated again, since one fix is the ground of the next.
 
 use std::sync::Arc;

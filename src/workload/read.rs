@@ -115,7 +115,7 @@ pub(super) fn read_workload(pod: &Pod, starts: Vec<Startup>) -> Reading {
         is_cut_short: pod.meter.is_cut_short(),
         object: name,
     };
-    workload.containers.shrink_to_fit(); // It has taken over the memory of the starts.
+    workload.containers.shrink_to_fit(); // `collect` reused the allocation of the startups, which is larger.
     let read_requests = find_read_requests(pod.template);
     for container in &mut workload.containers {
         container.memory.is_request_read = read_requests.contains(&*container.name);

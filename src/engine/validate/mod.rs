@@ -15,7 +15,7 @@ use self::answer::build_verdict;
 use self::missed_mutation::{explain_unmutated, is_unmutated};
 use self::neighbours::{hidden_directives, neighbour_findings};
 use self::next_rollout::warn_of_next_rollouts;
-use self::ratchet::{Before, Findings, Rollout};
+use self::ratchet::{Before, Findings, RolloutHistory};
 use super::capacity::Capacity;
 use super::capacity::shortage::warn_of_shortage;
 use super::findings::derivation::derivation_for;
@@ -145,7 +145,8 @@ fn workload_findings<'a>(policies: &'a Policies, review: &Review) -> Findings<'a
     Findings { now: now.into_iter().map(|finding| (policy, finding)).collect(), before }
 }
 
-/// What was wrong with a workload before an update: as the objects are, and where that may deny something as they were.
+/// The findings on the stored workload, which an update may keep. They are found with today's ConfigMaps. Where the update may be
+/// denied, they are also found with the settings of its last rollout, and of a revision that it returns to.
 fn find_before(policy: &Policy, review: &Review, now: &[Finding]) -> Before {
     let (Some(stored), Some(old), Some(new)) = (&review.past.object, &review.old, &review.new) else {
         return Before::default();
@@ -162,7 +163,7 @@ fn find_before(policy: &Policy, review: &Review, now: &[Finding]) -> Before {
     if review.kind != RequestKind::Workload || !now.iter().any(is_denied) {
         return before;
     }
-    let Some(rollout) = Rollout::of(review) else { return before };
+    let Some(rollout) = RolloutHistory::of(review) else { return before };
     before.at_rollout = rollout.model_at_rollout(&old).map(|workload| find(stored, &workload));
     if now.iter().any(|finding| is_denied(finding) && !before.holds(finding)) {
         for (object, workload) in rollout.returned_models() {

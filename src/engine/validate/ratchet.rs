@@ -45,13 +45,13 @@ fn is_no_worse(before: &[Finding], finding: &Finding) -> bool {
 }
 
 /// What the record in the stored object's mark says about an update that rolls out.
-pub(crate) struct Rollout<'a> {
+pub(crate) struct RolloutHistory<'a> {
     review: &'a Review<'a>,
     stored: &'a Value,
     record: Record,
 }
 
-impl<'a> Rollout<'a> {
+impl<'a> RolloutHistory<'a> {
     /// Nothing where the Pod template stays, or nobody has written down what held.
     pub(crate) fn of(review: &'a Review) -> Option<Self> {
         let stored = review.past.object.as_deref()?;
