@@ -158,7 +158,7 @@ mod tests {
     #[test]
     fn a_run_that_the_budget_ended_is_not_kept() {
         let scripts = ScriptCache::default();
-        read_pod(&pod_running(&"M=$M$M; ".repeat(40)), Some(&scripts));
+        read_pod(&pod_running(&format!("f() {{ {} }}; {}true", "true; ".repeat(60), "f; ".repeat(60))), Some(&scripts));
         assert!(scripts.lock().is_empty());
     }
 
