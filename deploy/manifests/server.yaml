@@ -77,7 +77,9 @@ spec:
           readinessProbe:
             httpGet: {path: /readyz, port: metrics}
             periodSeconds: 2
-            failureThreshold: 1
+            # A replica that is slow for a moment stays in the Service: without endpoints every workload is refused.
+            timeoutSeconds: 3
+            failureThreshold: 3
           livenessProbe:
             httpGet: {path: /healthz, port: metrics}
             periodSeconds: 10
