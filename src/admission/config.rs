@@ -41,7 +41,8 @@ pub struct Limits {
     pub memory_budget: usize,
     /// For a TLS handshake.
     pub handshake_timeout: Duration,
-    /// For the headers of a request, and for the answer to an HTTP/2 ping.
+    /// For the headers of the next HTTP/1.1 request, idle time included. It has to be above the 90 s for which the API server
+    /// keeps an idle connection (Go's `http.DefaultTransport`), so that the client closes first.
     pub header_timeout: Duration,
     /// For the body of a request.
     pub body_timeout: Duration,
@@ -63,7 +64,7 @@ impl Default for Limits {
             max_body_bytes: 16 * 1024 * 1024,
             memory_budget: 64 * 1024 * 1024,
             handshake_timeout: Duration::from_secs(10),
-            header_timeout: Duration::from_secs(10),
+            header_timeout: Duration::from_mins(2),
             body_timeout: Duration::from_secs(10),
             max_connection_age: Duration::from_mins(5),
             shutdown_delay: Duration::ZERO,

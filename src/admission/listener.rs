@@ -1,7 +1,10 @@
 //! One port: accepting its connections, serving a router on them, ending them when they are old or the server stops.
 //!
-//! The API server keeps one HTTP/2 connection for everything, and a live connection outlives its certificate: so each is
-//! ended gracefully after some minutes, which also lets replicas share the load.
+//! A live connection outlives its certificate, so each is ended after some minutes. That also lets replicas share the load.
+//!
+//! The API server speaks HTTP/1.1 to a Service, and HTTP/2 only to loopback (`k8s.io/apiserver`, `pkg/util/webhook/client.go`).
+//! HTTP/1.1 has no GOAWAY, and a review that crosses the close of an idle connection is not sent again. So such a connection
+//! is ended by `Connection: close` in an answer, and an idle one is left for the client to close.
 
 use std::convert::Infallible;
 use std::hash::{BuildHasher as _, RandomState};
@@ -11,15 +14,16 @@ use std::time::Duration;
 
 use axum::Router;
 use hyper::body::Incoming;
+use hyper::header::{CONNECTION, HeaderValue};
 use hyper::service::{Service as _, service_fn};
-use hyper::{Request, Response};
+use hyper::{Request, Response, Version};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
 use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
@@ -29,14 +33,25 @@ use super::metrics::Metrics;
 use super::open_requests::OpenRequests;
 use super::slow_lane::SlowLane;
 
-/// HTTP/2 streams of one connection; the API server multiplexes everything over one.
+/// HTTP/2 streams of one connection.
 const MAX_STREAMS: u32 = 250;
 /// How often an idle HTTP/2 connection is pinged.
 const PING_INTERVAL: Duration = Duration::from_secs(30);
+/// How long the answer to a ping may take.
+const PING_TIMEOUT: Duration = Duration::from_secs(10);
 /// Bytes of the headers of a request.
 const MAX_HEADER_BYTES: u16 = 16 << 10;
 /// The wait after a connection could not be accepted: running out of files must not turn into a busy loop.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+/// How far a server is with its shutdown.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Phase {
+    Serving,
+    /// It still accepts and answers, and asks its clients to connect elsewhere.
+    Leaving,
+    Stopped,
+}
 
 /// One port and its connections.
 #[derive(Clone)]
@@ -48,8 +63,8 @@ pub(crate) struct Listener {
     pub(crate) requests: Arc<OpenRequests>,
     pub(crate) lane: Arc<SlowLane>,
     pub(crate) limits: Limits,
-    /// True, or closed, once the server stops.
-    pub(crate) stop: watch::Receiver<bool>,
+    /// A closed channel counts as stopped.
+    pub(crate) phase: watch::Receiver<Phase>,
 }
 
 impl Listener {
@@ -61,7 +76,9 @@ impl Listener {
             tokio::spawn(async move {
                 if let Some(stream) = listener.shake_hands(stream, &connection, &acceptor).await {
                     let _open = listener.metrics.open_connection();
-                    listener.serve_connection(stream, connection).await;
+                    let is_http2 = stream.get_ref().1.alpn_protocol() == Some(b"h2");
+                    let version = if is_http2 { Version::HTTP_2 } else { Version::HTTP_11 };
+                    listener.serve_connection(stream, connection, version).await;
                 }
             });
         }
@@ -71,20 +88,19 @@ impl Listener {
     pub(crate) async fn serve_plain(self, socket: TcpListener) {
         while let Some((stream, connection)) = self.accept(&socket).await {
             let listener = self.clone();
-            tokio::spawn(async move { listener.serve_connection(stream, connection).await });
+            tokio::spawn(async move { listener.serve_connection(stream, connection, Version::HTTP_11).await });
         }
     }
 
     /// The next connection; nothing once the server stops.
     async fn accept(&self, socket: &TcpListener) -> Option<(TcpStream, Arc<Connection>)> {
-        let mut stop = self.stop.clone();
         let accepting = async {
             let stream = accept_stream(socket).await;
             let address = stream.peer_addr().map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |address| address.ip());
             Some((stream, self.connections.admit(address).await?))
         };
         tokio::select! {
-            _ = stop.wait_for(|stop| *stop) => None,
+            () = self.wait_until_stopped() => None,
             accepted = accepting => accepted,
         }
     }
@@ -96,10 +112,9 @@ impl Listener {
         connection: &Connection,
         acceptor: &TlsAcceptor,
     ) -> Option<TlsStream<TcpStream>> {
-        let mut stop = self.stop.clone();
         let handshake = timeout(self.limits.handshake_timeout, self.lane.drive(connection, acceptor.accept(stream)));
         tokio::select! {
-            _ = stop.wait_for(|stop| *stop) => None,
+            () = self.wait_until_stopped() => None,
             () = connection.has_to_end() => None,
             result = handshake => {
                 let Ok(Ok(stream)) = result else {
@@ -116,7 +131,48 @@ impl Listener {
         &self,
         stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
         place: Arc<Connection>,
+        version: Version,
     ) {
+        let expiry = Instant::now() + spread_age(self.limits.max_connection_age);
+        // Past its expiry an HTTP/1.1 connection ends with its next answer, or by the client's idle timeout.
+        let end = if version == Version::HTTP_2 { expiry } else { expiry + self.limits.header_timeout };
+        let router = TowerToHyperService::new(self.router.clone());
+        let (of_requests, requests, phase) = (Arc::clone(&place), Arc::clone(&self.requests), self.phase.clone());
+        let service = service_fn(move |mut request: Request<Incoming>| {
+            request.extensions_mut().insert(Arc::clone(&of_requests));
+            let (charge, answer) = (requests.open(&of_requests), router.call(request));
+            let (place, phase) = (Arc::clone(&of_requests), phase.clone());
+            async move {
+                let (mut head, body) = answer.await?.into_parts();
+                place.set_answered(head.status.is_success());
+                if version != Version::HTTP_2 && (Instant::now() >= expiry || *phase.borrow() != Phase::Serving) {
+                    head.headers.insert(CONNECTION, HeaderValue::from_static("close"));
+                }
+                Ok::<_, Infallible>(Response::from_parts(head, charge.count_answer(body).await))
+            }
+        });
+        let builder = self.configure_http();
+        let mut connection = std::pin::pin!(builder.serve_connection(TokioIo::new(stream), service));
+        tokio::select! {
+            result = self.lane.drive(&place, self.requests.pace(connection.as_mut())) => {
+                if let Err(error) = result {
+                    tracing::debug!(%error, "connection ended");
+                }
+                return;
+            }
+            () = sleep_until(end) => {}
+            () = self.wait_until_stopped() => {}
+            // At once: the next connection is not accepted until this one is gone.
+            () = place.has_to_end() => return,
+        }
+        connection.as_mut().graceful_shutdown();
+        tokio::select! {
+            _ = timeout(self.limits.drain_timeout, connection) => {}
+            () = place.has_to_end() => {}
+        }
+    }
+
+    fn configure_http(&self) -> auto::Builder<TokioExecutor> {
         let mut builder = auto::Builder::new(TokioExecutor::new());
         builder
             .http1()
@@ -129,38 +185,12 @@ impl Listener {
             .max_concurrent_streams(MAX_STREAMS)
             .max_header_list_size(MAX_HEADER_BYTES.into())
             .keep_alive_interval(PING_INTERVAL)
-            .keep_alive_timeout(self.limits.header_timeout);
-        let router = TowerToHyperService::new(self.router.clone());
-        let (of_requests, requests) = (Arc::clone(&place), Arc::clone(&self.requests));
-        let service = service_fn(move |mut request: Request<Incoming>| {
-            request.extensions_mut().insert(Arc::clone(&of_requests));
-            let (charge, answer) = (requests.open(&of_requests), router.call(request));
-            let place = Arc::clone(&of_requests);
-            async move {
-                let (head, body) = answer.await?.into_parts();
-                place.set_answered(head.status.is_success());
-                Ok::<_, Infallible>(Response::from_parts(head, charge.count_answer(body).await))
-            }
-        });
-        let mut connection = std::pin::pin!(builder.serve_connection(TokioIo::new(stream), service));
-        let mut stop = self.stop.clone();
-        tokio::select! {
-            result = self.lane.drive(&place, self.requests.pace(connection.as_mut())) => {
-                if let Err(error) = result {
-                    tracing::debug!(%error, "connection ended");
-                }
-                return;
-            }
-            () = sleep(spread_age(self.limits.max_connection_age)) => {}
-            _ = stop.wait_for(|stop| *stop) => {}
-            // At once: the next connection is not accepted until this one is gone.
-            () = place.has_to_end() => return,
-        }
-        connection.as_mut().graceful_shutdown();
-        tokio::select! {
-            _ = timeout(self.limits.drain_timeout, connection) => {}
-            () = place.has_to_end() => {}
-        }
+            .keep_alive_timeout(PING_TIMEOUT);
+        builder
+    }
+
+    async fn wait_until_stopped(&self) {
+        let _ = self.phase.clone().wait_for(|phase| *phase == Phase::Stopped).await;
     }
 }
 

@@ -13,7 +13,7 @@ use super::certificate_reload::CertificateReload;
 use super::certificates::{ServingCertificate, trust_clients};
 use super::config::{Config, Limits};
 use super::connections::Connections;
-use super::listener::Listener;
+use super::listener::{Listener, Phase};
 use super::metrics::Metrics;
 use super::review::Reviewer;
 use super::router::{AppState, Health, probes_and_metrics, webhook};
@@ -47,8 +47,8 @@ impl Server {
             None => None,
         };
 
-        let (stop, reviews_stop) = watch::channel(false);
-        let (stop_probes, probes_stop) = watch::channel(false);
+        let (phase, reviews_phase) = watch::channel(Phase::Serving);
+        let (stop_probes, probes_phase) = watch::channel(Phase::Serving);
         let connections = Connections::new(limits.max_connections);
         let reviews = Listener {
             router: webhook(Arc::clone(&state)),
@@ -57,7 +57,7 @@ impl Server {
             requests: Arc::default(),
             lane: Arc::default(),
             limits: limits.clone(),
-            stop: reviews_stop,
+            phase: reviews_phase,
         };
         // Connections of its own, so that no scraper takes a place from the API server; and a stop of its own, so that
         // probes are answered while the reviews are drained.
@@ -66,7 +66,7 @@ impl Server {
             connections: Connections::new(MAX_PLAIN_CONNECTIONS),
             requests: Arc::default(),
             lane: Arc::default(),
-            stop: probes_stop,
+            phase: probes_phase,
             ..reviews.clone()
         };
 
@@ -78,7 +78,17 @@ impl Server {
             tasks.push(tokio::spawn(probes.serve_plain(socket)));
         }
         tasks.push(tokio::spawn(reviews.serve_tls(reviews_socket, acceptor)));
-        Ok(Handle { addr, metrics_addr, authority, state, stop, _stop_probes: stop_probes, connections, limits, tasks })
+        Ok(Handle {
+            addr,
+            metrics_addr,
+            authority,
+            state,
+            phase,
+            _stop_probes: stop_probes,
+            connections,
+            limits,
+            tasks,
+        })
     }
 }
 
@@ -88,9 +98,9 @@ pub struct Handle {
     metrics_addr: Option<SocketAddr>,
     authority: Option<String>,
     state: Arc<AppState>,
-    stop: watch::Sender<bool>,
+    phase: watch::Sender<Phase>,
     /// Ends the plain port when dropped.
-    _stop_probes: watch::Sender<bool>,
+    _stop_probes: watch::Sender<Phase>,
     connections: Arc<Connections>,
     limits: Limits,
     tasks: Vec<JoinHandle<()>>,
@@ -126,8 +136,9 @@ impl Handle {
     /// all of them ended within the time for draining.
     pub async fn shutdown(self) -> bool {
         self.state.readiness().stop();
+        self.phase.send_replace(Phase::Leaving);
         sleep(self.limits.shutdown_delay).await;
-        let _ = self.stop.send(true);
+        self.phase.send_replace(Phase::Stopped);
         timeout(self.limits.drain_timeout, self.connections.wait_until_closed()).await.is_ok()
     }
 }
@@ -144,9 +155,9 @@ impl Drop for Handle {
 pub(crate) async fn serve_probes<H: Health>(
     address: SocketAddr,
     health: Arc<H>,
-) -> Result<watch::Sender<bool>, StartError> {
+) -> Result<watch::Sender<Phase>, StartError> {
     let (socket, _) = bind(address).await?;
-    let (end, stop) = watch::channel(false);
+    let (end, phase) = watch::channel(Phase::Serving);
     let probes = Listener {
         router: probes_and_metrics(health),
         metrics: Arc::new(Metrics::new()),
@@ -154,7 +165,7 @@ pub(crate) async fn serve_probes<H: Health>(
         requests: Arc::default(),
         lane: Arc::default(),
         limits: Limits::default(),
-        stop,
+        phase,
     };
     tokio::spawn(probes.serve_plain(socket));
     Ok(end)

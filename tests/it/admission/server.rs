@@ -227,6 +227,34 @@ async fn a_request_in_flight_survives_shutdown() {
 }
 
 #[tokio::test]
+async fn a_server_that_leaves_ends_http1_connections_with_an_answer() {
+    let handle = started(Limits { shutdown_delay: BOUND, ..Limits::default() }).await;
+    let (mut sender, plain) = (Client::of(&handle).h1().await, handle.metrics_addr().unwrap());
+    let (_, headers, _) = read(sender.send_request(post("/mutate", captured())).await.unwrap()).await;
+    assert!(!headers.contains_key("connection"), "{headers:?}");
+    tokio::spawn(handle.shutdown());
+    until("readiness ends", || async { ask_plain(plain, Method::GET, "/readyz").await.0 != StatusCode::OK }).await;
+    sender.ready().await.unwrap();
+    let (_, headers, answer) = read(sender.send_request(post("/mutate", captured())).await.unwrap()).await;
+    is_patched(&answer);
+    assert_eq!(headers["connection"], "close");
+}
+
+#[tokio::test]
+async fn an_idle_http1_connection_is_left_for_the_api_server_to_close() {
+    let handle = started(Limits { max_connection_age: Duration::from_mins(1), ..Limits::default() }).await;
+    let mut sender = Client::of(&handle).h1().await;
+    is_patched(&read(sender.send_request(post("/mutate", captured())).await.unwrap()).await.2);
+    tokio::time::pause();
+    tokio::time::sleep(Duration::from_secs(90)).await; // On the paused clock: the API server's idle timeout.
+    tokio::time::resume();
+    sender.ready().await.unwrap();
+    let (_, headers, answer) = read(sender.send_request(post("/mutate", captured())).await.unwrap()).await;
+    is_patched(&answer);
+    assert_eq!(headers["connection"], "close", "it is past its age");
+}
+
+#[tokio::test]
 async fn a_certificate_is_reloaded_while_connections_live() {
     let folder = tempfile::tempdir().unwrap();
     let (certificate, key) = (folder.path().join("tls.crt"), folder.path().join("tls.key"));

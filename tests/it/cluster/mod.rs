@@ -2,6 +2,7 @@
 
 mod audit;
 mod claims;
+mod connections;
 mod continuous;
 mod control_plane;
 mod deploy;

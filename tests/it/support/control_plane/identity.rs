@@ -1,6 +1,6 @@
 //! The certificates of a run.
 
-/// A certificate authority and a leaf for loopback addresses, as PEM.
+/// A certificate authority and a leaf that it signed, as PEM.
 #[derive(Debug)]
 pub(crate) struct Identity {
     pub(crate) authority: String,
@@ -10,6 +10,11 @@ pub(crate) struct Identity {
 
 impl Identity {
     pub(crate) fn for_loopback() -> Self {
+        // The last is the Service `kubernetes`, as Pods call it.
+        Self::for_names(&["127.0.0.1", "localhost", "10.96.0.1"])
+    }
+
+    pub(crate) fn for_names(names: &[&str]) -> Self {
         use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
         let mut params = CertificateParams::new(Vec::new()).unwrap();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -18,8 +23,7 @@ impl Identity {
         let authority = params.self_signed(&authority_key).unwrap().pem();
         let issuer = Issuer::new(params, authority_key);
         let key = KeyPair::generate().unwrap();
-        // The last is the Service `kubernetes`, as Pods call it.
-        let names = ["127.0.0.1", "localhost", "10.96.0.1"].map(str::to_owned).to_vec();
+        let names: Vec<String> = names.iter().map(|&name| name.to_owned()).collect();
         let leaf = CertificateParams::new(names).unwrap().signed_by(&key, &issuer).unwrap();
         Self { authority, certificate: leaf.pem(), key: key.serialize_pem() }
     }
