@@ -1,5 +1,5 @@
-//! The connections of a port. Where all places are taken, the one that has been idle for longest makes room: who opens
-//! connections and says nothing keeps nobody out.
+//! The connections of a port. Where all places are taken, one that has been idle for long makes room: who opens connections and
+//! says nothing keeps nobody out.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -16,11 +16,19 @@ pub(crate) struct Connections {
 }
 
 /// Connections without a request whose body is there, by the order in which they became so.
+///
+/// The longer of both queues gives way. So a flood of silent connections ends none that an API server keeps for its next review,
+/// and a flood of used ones leaves a new connection time for its handshake.
 #[derive(Debug, Default)]
 struct Idle {
     next: u64,
-    waiting: BTreeMap<u64, Arc<Notify>>,
+    /// Those that never sent a whole request.
+    silent: Queue,
+    used: Queue,
 }
+
+/// What ends each connection, by its number.
+type Queue = BTreeMap<u64, Arc<Notify>>;
 
 /// An open connection with its place, given back when dropped.
 #[derive(Debug)]
@@ -46,13 +54,20 @@ struct State {
 #[derive(Debug)]
 pub(crate) struct Answering(Arc<Connection>);
 
+impl Idle {
+    fn remove(&mut self, number: u64) {
+        self.silent.remove(&number);
+        self.used.remove(&number);
+    }
+}
+
 impl Connections {
     pub(crate) fn new(count: usize) -> Arc<Self> {
         let count = u32::try_from(count).unwrap_or(u32::MAX);
         Arc::new(Self { places: Arc::new(Semaphore::new(count as usize)), count, idle: Mutex::default() })
     }
 
-    /// A place for a connection that has come. Where there is none, the longest idle one is ended.
+    /// A place for a connection that has come. Where there is none, an idle one is ended.
     pub(crate) async fn admit(self: &Arc<Self>, address: IpAddr) -> Option<Arc<Connection>> {
         let place = if let Ok(place) = Arc::clone(&self.places).try_acquire_owned() {
             place
@@ -61,7 +76,8 @@ impl Connections {
             Arc::clone(&self.places).acquire_owned().await.ok()?
         };
         let ended = Arc::new(Notify::new());
-        let state = Mutex::new(State { requests: 0, was_answered: false, idle: Some(self.begin_idling(&ended)) });
+        let idle = Some(self.begin_idling(&ended, |idle| &mut idle.silent));
+        let state = Mutex::new(State { requests: 0, was_answered: false, idle });
         Some(Arc::new(Connection { address, connections: Arc::clone(self), _place: place, ended, state }))
     }
 
@@ -71,16 +87,18 @@ impl Connections {
     }
 
     fn end_longest_idle(&self) {
-        if let Some((_, ended)) = self.lock().waiting.pop_first() {
+        let idle = &mut *self.lock();
+        let longer = if idle.silent.len() >= idle.used.len() { &mut idle.silent } else { &mut idle.used };
+        if let Some((_, ended)) = longer.pop_first() {
             ended.notify_one();
         }
     }
 
-    fn begin_idling(&self, ended: &Arc<Notify>) -> u64 {
+    fn begin_idling(&self, ended: &Arc<Notify>, queue: fn(&mut Idle) -> &mut Queue) -> u64 {
         let mut idle = self.lock();
         let number = idle.next;
         idle.next += 1;
-        idle.waiting.insert(number, Arc::clone(ended));
+        queue(&mut idle).insert(number, Arc::clone(ended));
         number
     }
 
@@ -115,7 +133,7 @@ impl Connection {
         let mut state = self.lock();
         state.requests += 1;
         if let Some(number) = state.idle.take() {
-            self.connections.lock().waiting.remove(&number);
+            self.connections.lock().remove(number);
         }
         Answering(Arc::clone(self))
     }
@@ -128,7 +146,7 @@ impl Connection {
 impl Drop for Connection {
     fn drop(&mut self) {
         if let Some(number) = self.lock().idle {
-            self.connections.lock().waiting.remove(&number);
+            self.connections.lock().remove(number);
         }
     }
 }
@@ -138,7 +156,7 @@ impl Drop for Answering {
         let mut state = self.0.lock();
         state.requests -= 1;
         if state.requests == 0 {
-            state.idle = Some(self.0.connections.begin_idling(&self.0.ended));
+            state.idle = Some(self.0.connections.begin_idling(&self.0.ended, |idle| &mut idle.used));
         }
     }
 }
@@ -157,30 +175,41 @@ mod tests {
         timeout(Duration::from_millis(1), connection.has_to_end()).await.is_ok()
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn the_longest_idle_connection_makes_room() {
-        let connections = Connections::new(3);
-        let busy = connections.admit(HERE).await.unwrap();
-        let answering = busy.answer();
-        let rested = connections.admit(HERE).await.unwrap();
-        let idle = connections.admit(HERE).await.unwrap();
-        drop(rested.answer()); // Idle again, but not for as long as the other.
-        let next = tokio::spawn({
-            let connections = Arc::clone(&connections);
-            async move { connections.admit(HERE).await }
-        });
-        tokio::task::yield_now().await;
-        assert!(ends(&idle).await && !ends(&rested).await && !ends(&busy).await);
-        drop(idle);
+    /// Which of these connections makes room for another one: `b` is busy, `u` was used, `s` is silent.
+    async fn find_ended(states: &str) -> Vec<usize> {
+        let connections = Connections::new(states.len());
+        let (mut open, mut answering) = (Vec::new(), Vec::new());
+        for state in states.chars() {
+            let connection = connections.admit(HERE).await.unwrap();
+            match state {
+                'b' => answering.push(connection.answer()),
+                'u' => drop(connection.answer()),
+                _ => {}
+            }
+            open.push(connection);
+        }
+        let next = tokio::spawn(async move { connections.admit(HERE).await });
+        let mut ended = Vec::new();
+        for (index, connection) in open.iter().enumerate() {
+            ended.extend(ends(connection).await.then_some(index));
+        }
+        open.remove(ended[0]);
         assert!(next.await.unwrap().is_some());
-        drop(answering);
+        ended
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_oldest_of_the_longer_queue_makes_room() {
+        for (states, ended) in [("bss", 1), ("buu", 1), ("uss", 1), ("suu", 1), ("bus", 2)] {
+            assert_eq!(find_ended(states).await, [ended], "{states}");
+        }
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_closed_connection_leaves_its_place() {
         let connections = Connections::new(1);
         drop(connections.admit(HERE).await);
-        assert!(connections.lock().waiting.is_empty());
+        assert!(connections.lock().silent.is_empty());
         let open = connections.admit(HERE).await;
         assert!(timeout(Duration::from_secs(1), connections.wait_until_closed()).await.is_err());
         drop(open);

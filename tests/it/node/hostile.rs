@@ -7,10 +7,12 @@ use std::ops::Range;
 use std::os::fd::AsFd as _;
 use std::path::Path;
 use std::process::Command;
-use std::sync::{Arc, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use http_body_util::Full;
+use hyper::client::conn::http1::SendRequest;
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use serde_json::{Value, json};
 use tokio::sync::{Notify, Semaphore};
@@ -29,12 +31,16 @@ use crate::support::stalls::stalls;
 const HONEST: u32 = if cfg!(debug_assertions) { 20 } else { 200 };
 /// How many of them may wait for an answer at once: an API server bounds its requests as well.
 const MAX_WAITING: usize = 50;
+/// How long an API server keeps an idle connection.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
 /// The memory of the Pod: as shipped, but for a build that takes more itself.
 const LIMIT: &str = if cfg!(debug_assertions) { "256Mi" } else { "128Mi" };
 /// What reviews take of the limit that is shipped.
 const BUDGET: &str = "--memory-budget=64Mi";
 /// How often each object of a tenant is sent at once.
 const AT_ONCE: usize = 8;
+
+type Http1 = SendRequest<Full<Bytes>>;
 
 /// A Pod like those of the shipped Deployment, which no Service leads to.
 fn start_pod(node: &Node, name: &str, limit: &str, options: &[&str]) -> Value {
@@ -65,35 +71,46 @@ fn prepare(node: &Node, at: usize, mut attack: Attack) -> Bytes {
     review(&namespace, &attack.set.to_string())
 }
 
-/// Sends honest reviews at their pace until it is over; when each was sent, and how long it took.
+/// Sends honest reviews at their pace until it is over; when each was sent, and how long it took. As an API server does, it
+/// speaks HTTP/1.1, takes the connection that was used last, and opens another where none is idle.
 async fn send_honest(client: Arc<Client>, over: Arc<Notify>) -> Vec<(Instant, Duration)> {
     let mut pace = interval(Duration::from_secs(1) / HONEST);
     pace.set_missed_tick_behavior(MissedTickBehavior::Skip);
     let waiting = Arc::new(Semaphore::new(MAX_WAITING));
+    let idle = Arc::new(Mutex::new(Vec::new()));
     let mut sent = JoinSet::new();
-    let mut connection = client.h2().await;
     loop {
         tokio::select! {
             () = over.notified() => break,
             _ = pace.tick() => {}
         }
         let permit = Arc::clone(&waiting).acquire_owned().await.unwrap();
-        if connection.is_closed() {
-            connection = client.h2().await;
-        }
-        let mut connection = connection.clone();
+        let (client, idle) = (Arc::clone(&client), Arc::clone(&idle));
         sent.spawn(async move {
             let _permit = permit;
             let began = Instant::now();
+            let mut connection = take_connection(&client, &idle).await;
             // It is not sent again: a refusal costs an API server a second.
             let answer = connection.send_request(post("/validate?timeout=30s", honest())).await.unwrap();
             let (status, _, answer) = read(answer).await;
             let answer = String::from_utf8_lossy(&answer);
             assert!(answer.contains("refuses port"), "{status}: {answer}");
+            idle.lock().unwrap().push((connection, Instant::now()));
             (began, began.elapsed())
         });
     }
     sent.join_all().await
+}
+
+/// The idle connection that was used last, or a new one.
+async fn take_connection(client: &Client, idle: &Mutex<Vec<(Http1, Instant)>>) -> Http1 {
+    loop {
+        let last = idle.lock().unwrap().pop();
+        let Some((mut connection, since)) = last else { return client.h1().await };
+        if since.elapsed() < IDLE_TIMEOUT && connection.ready().await.is_ok() {
+            return connection;
+        }
+    }
 }
 
 /// Sends each so many times at once, one after the other, and then lets connections hang. Returns when each attack ran.
