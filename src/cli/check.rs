@@ -53,7 +53,9 @@ impl Check {
         drop(manifests); // The report says all, and a format may take as much memory again.
         report.exceptions = check_exceptions(&policies, &report, self.policies.files());
         outputs.write_findings(&report, self.threshold.gate())?;
-        Ok(ExitCode::from(self.threshold.code(&report, is_whole)))
+        let code = self.threshold.code(&report, is_whole);
+        std::mem::forget(report); // The process ends, and a large report is slow to free.
+        Ok(ExitCode::from(code))
     }
 }
 

@@ -10,6 +10,7 @@ mod files;
 mod labels;
 mod locate;
 mod misplaced;
+mod name_index;
 mod nearest;
 mod parallel;
 mod read;

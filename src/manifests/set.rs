@@ -1,7 +1,7 @@
 //! All manifests that were given, as one inventory in which what is not among them is absent.
 
+use std::collections::BTreeMap;
 use std::collections::hash_map::{Entry, HashMap};
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use super::document::{Document, Source};
 use super::labels::namespace_labels;
+use super::name_index::NameIndex;
 use super::read::{Keep, Manifests};
 use super::unjudged::Unjudged;
 use super::unseen::Unseen;
@@ -30,8 +31,8 @@ pub(crate) struct ManifestSet {
     /// Whether a path that was named is not there, or may not be read.
     pub(crate) absent: bool,
     documents: Vec<Document>,
-    /// The indices of `documents` by name; several of one name, where folders hold the same application.
-    by_name: Vec<usize>,
+    /// Several documents have one name where folders hold the same application.
+    by_name: NameIndex,
     /// The indices of `documents` by kind, in their order.
     by_kind: HashMap<String, Vec<usize>>,
     /// For objects of a cluster, what was not read of it; nothing for manifests, which are all that there is.
@@ -54,8 +55,7 @@ impl ManifestSet {
             }
         }
         diagnostics.sort_by(|one, other| place_of(one).cmp(&place_of(other)));
-        let mut by_name: Vec<usize> = (0..documents.len()).collect();
-        by_name.sort_by_key(|index| documents.get(*index).map(|document| &document.name));
+        let by_name = NameIndex::new(documents.iter().map(|document| &document.name));
         let repeats = find_repeats(&documents, &by_name);
         let mut by_kind: HashMap<String, Vec<usize>> = HashMap::new();
         for (index, document) in documents.iter().enumerate() {
@@ -135,11 +135,8 @@ impl ManifestSet {
 
     /// The documents of a name.
     pub(super) fn named(&self, name: &ObjectRef) -> impl Iterator<Item = &Document> {
-        let documents = &self.documents;
-        let start =
-            self.by_name.partition_point(|index| documents.get(*index).is_some_and(|document| document.name < *name));
-        let following = self.by_name.get(start..).unwrap_or_default().iter();
-        following.filter_map(|index| self.documents.get(*index)).take_while(move |document| document.name == *name)
+        let alike = self.by_name.find_candidates(name).filter_map(|index| self.documents.get(index));
+        alike.filter(move |document| document.name == *name)
     }
 
     /// All objects of a kind in a namespace.
@@ -206,11 +203,8 @@ fn place_of(diagnostic: &Diagnostic) -> (Option<&str>, Option<usize>) {
 
 /// What a folder holds is applied together, or is two stages of one application: all of one name are judged, each as if it
 /// counted. The same name in two folders is another cluster's, or another stage's.
-fn find_repeats(documents: &[Document], by_name: &[usize]) -> Vec<Diagnostic> {
-    let name_of = |index: &usize| documents.get(*index).map(|document| &document.name);
-    let groups = by_name.chunk_by(|one, other| name_of(one) == name_of(other));
-    let namesakes: BTreeSet<usize> = groups.filter(|group| group.len() > 1).flatten().copied().collect();
-    let namesakes = namesakes.iter().filter_map(|index| documents.get(*index));
+fn find_repeats(documents: &[Document], by_name: &NameIndex) -> Vec<Diagnostic> {
+    let namesakes = by_name.find_shared().into_iter().filter_map(|index| documents.get(index));
     let mut last: HashMap<(&str, &ObjectRef), &Document> = HashMap::new();
     let mut repeats = Vec::new();
     for document in namesakes.rev().filter(|document| document.is_named) {
