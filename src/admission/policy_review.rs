@@ -5,6 +5,7 @@ use serde_json::Value;
 use super::envelope::AdmissionRequest;
 use super::envelope_error::EnvelopeError;
 use crate::engine::{Hook, Verdict};
+use crate::kubernetes::json;
 use crate::policy::{GROUP, Reviewed};
 
 /// Errors of a policy that one denial lists; more of them are mostly one error repeated.
@@ -65,5 +66,5 @@ pub(crate) fn policy_review_verdict(reviewed: Reviewed) -> Verdict {
 
 /// Denying anything on the way out would hang a deletion.
 pub(crate) fn is_being_deleted(object: &Value) -> bool {
-    object.pointer("/metadata/deletionTimestamp").is_some_and(|value| !value.is_null())
+    json::at(object, "/metadata/deletionTimestamp").is_some_and(|value| !value.is_null())
 }

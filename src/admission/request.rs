@@ -8,7 +8,7 @@ use super::envelope::AdmissionRequest;
 use super::envelope_error::EnvelopeError;
 use super::policy_review::is_being_deleted;
 use crate::engine::{Operation, Request};
-use crate::kubernetes::{self, Kind, KindRole, ObjectRef};
+use crate::kubernetes::{self, Kind, KindRole, ObjectRef, json};
 
 /// Whether an object of the request may concern us. Checks its text, so most requests never get a tree.
 pub(crate) fn may_concern_redis(request: &AdmissionRequest<'_>) -> bool {
@@ -69,7 +69,7 @@ impl Scale {
         Ok(Some(Self {
             target: ObjectRef::new(&version, kind.name, &request.namespace, &request.name),
             operation,
-            replicas: scale.pointer("/spec/replicas").and_then(Value::as_i64).unwrap_or(0), // `spec: {}` is zero.
+            replicas: json::at(&scale, "/spec/replicas").and_then(Value::as_i64).unwrap_or(0), // `spec: {}` is zero.
             user: request.user_info.username.to_string(),
         }))
     }

@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::json;
 use super::kinds::Kind;
 use super::object::ObjectRef;
 
@@ -70,6 +71,6 @@ fn is_of_kind(name: &ObjectRef, kind: &Kind) -> bool {
 }
 
 fn has_labels(object: &Value, labels: &[(String, String)]) -> bool {
-    let found = object.pointer("/metadata/labels");
+    let found = json::at(object, "/metadata/labels");
     labels.iter().all(|(key, value)| found.and_then(|found| found.get(key)?.as_str()) == Some(value))
 }

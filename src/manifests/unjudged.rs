@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use crate::kubernetes::{Kind, ObjectRef, Snapshot, list};
+use crate::kubernetes::{Kind, ObjectRef, Snapshot, json, list};
 use crate::workload::{Reading, is_operators};
 use crate::yaml::{Diagnostic, Position, Span};
 
@@ -53,7 +53,7 @@ impl Reason {
         }
         if name.group() == "batch" {
             // Most run a client.
-            let job = object.pointer("/spec/jobTemplate").unwrap_or(object);
+            let job = json::at(object, "/spec/jobTemplate").unwrap_or(object);
             let workload = read_template(job).and_then(Reading::workload);
             return workload.filter(|workload| workload.servers().next().is_some()).map(|_| Self::Job);
         }
@@ -71,7 +71,7 @@ fn runs_redis(object: &Value) -> bool {
 /// The Pods of an object's template, read as those of a Deployment; nothing where it has none.
 fn read_template(object: &Value) -> Option<Reading> {
     let template =
-        object.pointer("/spec/template").filter(|template| template.pointer("/spec/containers").is_some())?;
+        json::at(object, "/spec/template").filter(|template| json::at(template, "/spec/containers").is_some())?;
     let deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment", "spec": {"template": template}});
     Some(Reading::of_object(&deployment, &Snapshot::new()))
 }

@@ -12,7 +12,7 @@ use super::nearest::{NearestFirst, has_owner};
 use super::parallel::map_in_parallel;
 use super::set::ManifestSet;
 use crate::engine::{self, IGNORE, Judged};
-use crate::kubernetes::{Inventory, Place};
+use crate::kubernetes::{Inventory, Place, json};
 use crate::policy::{Action, Policies};
 use crate::workload::{Peer, Workload, find_ties};
 use crate::yaml::{Diagnostic, Location};
@@ -96,7 +96,7 @@ impl<'a> ManifestWorkload<'a> {
 
     /// The labels of the object.
     pub(crate) fn labels(&self) -> BTreeMap<String, String> {
-        let labels = self.object().pointer("/metadata/labels").and_then(Value::as_object);
+        let labels = json::at(self.object(), "/metadata/labels").and_then(Value::as_object);
         let text = |(key, value): (&String, &Value)| Some((key.clone(), value.as_str()?.to_owned()));
         labels.into_iter().flatten().filter_map(text).collect()
     }

@@ -220,7 +220,7 @@ fn read_strategy(object: &Value) -> Strategy {
     if text(object, "/spec/strategy/type") == "Recreate" {
         return Strategy::Recreate;
     }
-    let surge = object.pointer("/spec/strategy/rollingUpdate/maxSurge").map(plain);
+    let surge = json::at(object, "/spec/strategy/rollingUpdate/maxSurge").map(plain);
     // A share is rounded up: any but 0% makes at least one.
     let is_none = surge.is_some_and(|surge| surge.trim_end_matches('%').parse() == Ok(0_u64));
     Strategy::Rolling { surges: !is_none }

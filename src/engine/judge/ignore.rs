@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use crate::engine::verdict::Judged;
-use crate::kubernetes::Pointer;
+use crate::kubernetes::{Pointer, json};
 use crate::policy::Action;
 use crate::rules::{self, Finding, IGNORE_UNUSED, Identity, Severity, UNKNOWN_FACT};
 use crate::workload::Workload;
@@ -47,6 +47,6 @@ fn is_known(word: &str) -> bool {
 }
 
 fn read_ignored_ids(object: &Value) -> impl Iterator<Item = &str> {
-    let text = object.pointer("/metadata/annotations").and_then(|annotations| annotations.get(IGNORE)?.as_str());
+    let text = json::at(object, "/metadata/annotations").and_then(|annotations| annotations.get(IGNORE)?.as_str());
     text.unwrap_or_default().split(',').map(str::trim).filter(|word| !word.is_empty())
 }

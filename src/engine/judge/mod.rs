@@ -17,7 +17,7 @@ use super::findings::evaluate::evaluate;
 use super::request::maker::{as_its_maker_leaves_it, maker_kind};
 use super::request::past::describe_old_claims;
 use super::verdict::{Judged, ObjectPatch};
-use crate::kubernetes::{Inventory, ObjectRef};
+use crate::kubernetes::{Inventory, ObjectRef, json};
 use crate::patch::{self, ownership};
 use crate::policy::{Action, Exception, Policies, Target};
 use crate::rules::{Applicability, Context, Door, Edit, Finding, Fix, Lifecycle};
@@ -30,7 +30,7 @@ use crate::workload::{ModelCache, Surroundings, Workload};
 pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<Judged> {
     let policy = policies.of(&Target::workload(workload, object));
     let workload = &*as_its_maker_leaves_it(workload, object);
-    let is_stored = object.pointer("/metadata/uid").is_some() || !workload.live.is_empty();
+    let is_stored = json::at(object, "/metadata/uid").is_some() || !workload.live.is_empty();
     let door = if is_stored { Door::Cluster } else { Door::Files };
     // The manifests may include claims that the workload left behind.
     let data = if is_stored { None } else { describe_old_claims((&workload.object, object), inventory, None) };

@@ -13,7 +13,7 @@ use crate::engine::findings::evaluate::builtin_findings;
 use crate::engine::request::related::RelatedWorkload;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Operation, Verdict};
-use crate::kubernetes::{Layered, ObjectRef, Pointer};
+use crate::kubernetes::{Layered, ObjectRef, Pointer, json};
 use crate::patch::{self, Line};
 use crate::policy::{Action, Mode, Policies, Policy, Target};
 use crate::rules::maxmemory::size;
@@ -121,7 +121,7 @@ fn maxmemory_line(policy: &Policy, review: &Review, stored: &Value, object: &Val
 /// Whether any Pod of a stored workload serves, and so may hold data.
 fn is_ready(workload: &Value) -> bool {
     let counts =
-        ["/status/readyReplicas", "/status/numberReady"].iter().filter_map(|at| workload.pointer(at)?.as_u64());
+        ["/status/readyReplicas", "/status/numberReady"].iter().filter_map(|at| json::at(workload, at)?.as_u64());
     counts.sum::<u64>() > 0
 }
 

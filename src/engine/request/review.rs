@@ -214,7 +214,7 @@ impl<'a> Review<'a> {
 
 /// Whether an UPDATE has to pass whatever it holds: denying the removal of a finalizer would hang the deletion.
 fn is_being_deleted(request: &Request) -> bool {
-    let marked = |object: &Value| object.pointer("/metadata/deletionTimestamp").is_some_and(|value| !value.is_null());
+    let marked = |object: &Value| json::at(object, "/metadata/deletionTimestamp").is_some_and(|value| !value.is_null());
     request.operation == Operation::Update && (marked(&request.object) || request.old.as_deref().is_some_and(marked))
 }
 

@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use crate::engine::request::kind::RequestKind;
 use crate::engine::verdict::Request;
+use crate::kubernetes::json;
 use crate::policy::Action;
 use crate::rules::{self, Finding, Strongest};
 
@@ -34,7 +35,7 @@ pub(crate) fn strongest_action(kind: RequestKind, request: &Request, finding: &F
 }
 
 fn is_zero(object: &Value) -> bool {
-    object.pointer("/spec/replicas").and_then(Value::as_u64) == Some(0)
+    json::at(object, "/spec/replicas").and_then(Value::as_u64) == Some(0)
 }
 
 fn is_controller(user: &str) -> bool {

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::engine::request::review::Review;
+use crate::kubernetes::json;
 use crate::patch::ownership::{self, Record};
 use crate::policy::Policy;
 use crate::rules::Finding;
@@ -74,7 +75,7 @@ impl<'a> RolloutHistory<'a> {
         let mut models = Vec::new();
         for facts in self.record.facts_of_returned(new) {
             let mut object = self.stored.clone();
-            let template = new.pointer("/spec/template").cloned().unwrap_or_default();
+            let template = json::at(new, "/spec/template").cloned().unwrap_or_default();
             if let Some(spec) = object.get_mut("spec").and_then(Value::as_object_mut) {
                 spec.insert("template".to_owned(), template);
             }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::pods::{Counted, Pods, bytes};
-use crate::kubernetes::{ObjectRef, Quantity, list, plain, text};
+use crate::kubernetes::{ObjectRef, Quantity, json, list, plain, text};
 
 /// Why the API server would refuse these Pods, where one of the LimitRanges of their namespace does. What has no limit is
 /// left out: nobody wrote an amount that could be too much.
@@ -29,12 +29,12 @@ pub(crate) fn refusal_by_limit_range(pods: &Pods, ranges: &[Arc<Value>]) -> Opti
 
 /// What an entry allows of which these amounts, request and limit, are more.
 fn find_exceeded_bound(entry: &Value, [request, limit]: [u64; 2]) -> Option<String> {
-    let max = entry.pointer("/max/memory").and_then(bytes);
+    let max = json::at(entry, "/max/memory").and_then(bytes);
     if let Some(max) = max.filter(|max| request.max(limit) > *max) {
         let [max, amount] = [max, request.max(limit)].map(|bytes| Quantity::of_bytes(bytes).to_string());
         return Some(format!("{max} of memory, and it would have {amount}"));
     }
-    let ratio = entry.pointer("/maxLimitRequestRatio/memory").map(plain)?;
+    let ratio = json::at(entry, "/maxLimitRequestRatio/memory").map(plain)?;
     let [limit, most] = [Quantity::of_bytes(limit), Quantity::parse(&ratio).ok()?.times(request)];
     (limit > most).then(|| format!("a memory limit of {ratio} times its request, and it would have {limit}"))
 }

@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity};
+use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity, json};
 
 /// The fields of a Pod's spec that say what it asks for, and which quotas count it.
 const COUNTED_BY: [&str; 7] =
@@ -53,17 +53,17 @@ impl<'a> Pods<'a> {
     /// Reads them with what the LimitRanges of their namespace and the default `PriorityClass` give, as far as these are seen.
     pub(crate) fn read(object: &'a Value, inventory: &'a dyn Inventory) -> Self {
         let name = ObjectRef::of(object);
-        let spec = object.pointer("/spec/template/spec").or_else(|| object.get("spec"));
-        let scheduled = object.pointer("/status/desiredNumberScheduled").and_then(Value::as_u64);
+        let spec = json::at(object, "/spec/template/spec").or_else(|| object.get("spec"));
+        let scheduled = json::at(object, "/status/desiredNumberScheduled").and_then(Value::as_u64);
         let (number, each_node) = match name.kind.as_str() {
             "DaemonSet" => (scheduled.unwrap_or(1), scheduled.is_none()),
             "Pod" if has_ended(object) => (0, false),
             "Pod" => (1, false),
-            _ => (object.pointer("/spec/replicas").and_then(Value::as_u64).unwrap_or(1), false),
+            _ => (json::at(object, "/spec/replicas").and_then(Value::as_u64).unwrap_or(1), false),
         };
         let written = spec.and_then(|spec| text(spec, "/priorityClassName")).filter(|class| !class.is_empty());
         // Admission writes the default class into a Pod, so that of a stored one is final.
-        let is_stored = name.kind == "Pod" && object.pointer("/metadata/uid").is_some();
+        let is_stored = name.kind == "Pod" && json::at(object, "/metadata/uid").is_some();
         let class = match written.or_else(|| default_class(inventory).filter(|_| !is_stored)) {
             Some(class) => Class::Named(class),
             None if is_stored => Class::None,
@@ -96,7 +96,7 @@ impl<'a> Pods<'a> {
             Counted::Requests => request.or(limit.filter(|_| containers == 0)).unwrap_or(containers),
             Counted::Limits => limit.unwrap_or(containers),
         };
-        let overhead = self.spec.and_then(|spec| bytes(spec.pointer("/overhead/memory")?));
+        let overhead = self.spec.and_then(|spec| bytes(json::at(spec, "/overhead/memory")?));
         match counted {
             // Without any limit there is nothing that the overhead is added to.
             Counted::Limits if pod == 0 => 0,
@@ -163,7 +163,7 @@ pub(crate) fn take_out_uncounted(object: &mut Value) {
     if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
         metadata.retain(|field, _| ["name", "namespace", "uid"].contains(&field.as_str()));
     }
-    let is_pod = object.pointer("/spec/template").is_none();
+    let is_pod = json::at(object, "/spec/template").is_none();
     let at = if is_pod { "/spec" } else { "/spec/template/spec" };
     if let Some(spec) = object.pointer_mut("/spec").and_then(Value::as_object_mut) {
         spec.retain(|field, _| is_pod || ["replicas", "template"].contains(&field.as_str()));
@@ -191,7 +191,7 @@ impl Defaults {
         for limit in limits.filter(|limit| text(limit, "/type") == Some("Container")) {
             let (memory, cpu) = (default_request(limit, "memory"), default_request(limit, "cpu"));
             defaults.request = defaults.request.or_else(|| bytes(memory?));
-            let given = ["default", "max"].iter().find_map(|kind| limit.pointer(&format!("/{kind}/memory")));
+            let given = ["default", "max"].iter().find_map(|kind| json::at(limit, &format!("/{kind}/memory")));
             defaults.limit = defaults.limit.or_else(|| bytes(given?));
             defaults.any |= memory.is_some() || cpu.is_some();
         }
@@ -202,23 +202,23 @@ impl Defaults {
 /// The request that a limit of a LimitRange gives where none is written.
 fn default_request<'a>(limit: &'a Value, resource: &str) -> Option<&'a Value> {
     let kinds = ["defaultRequest", "default", "max", "min"];
-    kinds.iter().find_map(|kind| limit.pointer(&format!("/{kind}/{resource}")))
+    kinds.iter().find_map(|kind| json::at(limit, &format!("/{kind}/{resource}")))
 }
 
 /// The memory that a container or a Pod asks for, in bytes.
 fn memory_request(requester: &Value) -> Option<u64> {
-    bytes(requester.pointer("/resources/requests/memory")?)
+    bytes(json::at(requester, "/resources/requests/memory")?)
 }
 
 /// The memory that a container or a Pod is limited to, in bytes.
 fn memory_limit(requester: &Value) -> Option<u64> {
-    bytes(requester.pointer("/resources/limits/memory")?)
+    bytes(json::at(requester, "/resources/limits/memory")?)
 }
 
 /// Whether a container or a Pod asks for memory or CPU, or limits it.
 fn names_amounts(requester: &Value) -> bool {
     ["requests/memory", "requests/cpu", "limits/memory", "limits/cpu"].iter().any(|at| {
-        let amount = requester.pointer(&format!("/resources/{at}")).and_then(parse_quantity);
+        let amount = json::at(requester, &format!("/resources/{at}")).and_then(parse_quantity);
         amount.is_some_and(|amount| amount > Quantity::of_bytes(0))
     })
 }
@@ -246,7 +246,7 @@ fn list<'a>(value: &'a Value, key: &str) -> impl Iterator<Item = &'a Value> {
 }
 
 fn text<'a>(value: &'a Value, at: &str) -> Option<&'a str> {
-    value.pointer(at)?.as_str()
+    json::at(value, at)?.as_str()
 }
 
 fn parse_quantity(amount: &Value) -> Option<Quantity> {

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::pods::{Counted, Pods, bytes};
 use super::scope::{ScopeError, Scopes};
-use crate::kubernetes::ObjectRef;
+use crate::kubernetes::{ObjectRef, json};
 
 /// The resources of a quota that count memory. `memory` is another name of `requests.memory`.
 const RESOURCES: [(&str, Counted); 3] =
@@ -38,7 +38,7 @@ impl ResourceQuota {
     pub(crate) fn read(quota: &Value) -> Option<Self> {
         let mut bounds = Vec::new();
         for (resource, counted) in RESOURCES {
-            let amount = |at: &str| bytes(quota.pointer(at)?.get(resource)?);
+            let amount = |at: &str| bytes(json::at(quota, at)?.get(resource)?);
             // A quota that was changed a moment ago is enforced as its status says.
             let hard = [amount("/spec/hard"), amount("/status/hard")].into_iter().flatten().min();
             bounds.extend(hard.map(|hard| Bound { resource, counted, hard, used: amount("/status/used") }));

@@ -5,6 +5,7 @@ use std::fmt;
 use serde_json::Value;
 
 use super::pods::{Class, Pods};
+use crate::kubernetes::json;
 
 /// The scopes of a quota; none counts all Pods.
 #[derive(Debug, Default)]
@@ -142,7 +143,7 @@ impl Scope {
 }
 
 fn list<'a>(value: &'a Value, at: &str) -> impl Iterator<Item = &'a Value> + use<'a> {
-    value.pointer(at).and_then(Value::as_array).into_iter().flatten()
+    json::at(value, at).and_then(Value::as_array).into_iter().flatten()
 }
 
 fn refused(why: &str) -> ScopeError {

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{plain, text};
+use crate::kubernetes::{json, plain, text};
 
 /// The Pods that are made before others go, for a workload of this many: `maxSurge`, whose share is rounded up. By default a
 /// quarter for a Deployment, and none for a DaemonSet. A StatefulSet replaces one Pod after the other, whatever
@@ -16,7 +16,7 @@ pub(crate) fn count_surge(object: &Value, number: u64) -> u64 {
     if ["Recreate", "OnDelete"].contains(&text(object, &format!("{strategy}/type"))) {
         return 0;
     }
-    let written = object.pointer(&format!("{strategy}/rollingUpdate/maxSurge")).filter(|surge| !surge.is_null());
+    let written = json::at(object, &format!("{strategy}/rollingUpdate/maxSurge")).filter(|surge| !surge.is_null());
     let surge = written.map_or_else(|| default.to_owned(), plain);
     match surge.strip_suffix('%') {
         Some(share) => share.parse::<u64>().map_or(number, |share| number.saturating_mul(share).div_ceil(100)),
@@ -27,7 +27,7 @@ pub(crate) fn count_surge(object: &Value, number: u64) -> u64 {
 /// How many of its Pods a cluster has made from the template that the object has now; none where its controller has not seen
 /// the object yet.
 pub(crate) fn count_updated(object: &Value) -> u64 {
-    let number = |at: &str| object.pointer(at).and_then(Value::as_u64);
+    let number = |at: &str| json::at(object, at).and_then(Value::as_u64);
     if number("/status/observedGeneration") != number("/metadata/generation") {
         return 0;
     }

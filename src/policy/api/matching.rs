@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde::de::{Deserializer, Error as _};
 use serde_json::{Value, json};
 
-use crate::kubernetes::is_label;
+use crate::kubernetes::{is_label, json};
 use crate::workload::{Flavour, Topology, Workload};
 use crate::yaml::{Diagnostic, Path};
 
@@ -56,7 +56,7 @@ impl Target {
 /// The labels of an object.
 #[must_use]
 pub fn labels_of(object: &Value) -> Labels {
-    let labels = object.pointer("/metadata/labels").and_then(Value::as_object);
+    let labels = json::at(object, "/metadata/labels").and_then(Value::as_object);
     let labels = labels.into_iter().flatten();
     labels.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect()
 }

@@ -5,11 +5,11 @@ use serde_json::{Value, json};
 
 use super::schema::{API_VERSION, EXCEPTION, POLICY};
 use super::validate::{check, described, without};
-use crate::kubernetes::is_subdomain;
+use crate::kubernetes::{is_subdomain, json};
 use crate::yaml::{Diagnostic, Path, hint};
 
 pub(crate) fn text<'a>(object: &'a Value, at: &str) -> Option<&'a str> {
-    object.pointer(at).and_then(Value::as_str)
+    json::at(object, at).and_then(Value::as_str)
 }
 
 /// Version, kind and name. What is of another kind is not looked at any further: that error alone is the error.

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, Pointer, list, text};
+use crate::kubernetes::{ObjectRef, Pointer, json, list, text};
 use crate::workload::long_names::shorten_name;
 use crate::workload::resources::Amount;
 
@@ -27,7 +27,7 @@ impl Claim {
     pub(super) fn read(object: ObjectRef, at: &Pointer, spec: &Value, got: Option<&Value>) -> Self {
         let storage_at = at.join("resources/requests/storage");
         let got = got.and_then(|got| Amount::read(got, storage_at.clone()));
-        let asked = spec.pointer("/resources/requests/storage").and_then(|asked| Amount::read(asked, storage_at));
+        let asked = json::at(spec, "/resources/requests/storage").and_then(|asked| Amount::read(asked, storage_at));
         let modes = Some(list(spec, "/accessModes")).filter(|modes| modes.len() <= MAX_MODES).unwrap_or_default();
         let class = text(spec, "/storageClassName");
         Self {
@@ -47,7 +47,7 @@ impl Claim {
     /// Reads a claim of the cluster's.
     pub(super) fn read_object(claim: &Value) -> Self {
         let spec = claim.get("spec").unwrap_or(&Value::Null);
-        Self::read(ObjectRef::of(claim), &Pointer::new("/spec"), spec, claim.pointer("/status/capacity/storage"))
+        Self::read(ObjectRef::of(claim), &Pointer::new("/spec"), spec, json::at(claim, "/status/capacity/storage"))
     }
 
     /// Whether only one node, or one Pod, may write to it at a time.

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::claim::Claim;
 use super::{Volume, VolumeSource};
-use crate::kubernetes::{Inventory, ObjectRef, Pointer, Seen, list, text};
+use crate::kubernetes::{Inventory, ObjectRef, Pointer, Seen, json, list, text};
 use crate::workload::fact::Fact;
 use crate::workload::needs::Needs;
 use crate::workload::start::Startup;
@@ -67,7 +67,7 @@ impl Volumes<'_> {
             let index =
                 list(self.start.pod.template, "/spec/volumes").iter().position(|one| std::ptr::eq(one, volume))?;
             let at = self.start.pod.template_at.join("spec/volumes").key(index);
-            let spec = ephemeral.pointer("/volumeClaimTemplate/spec").unwrap_or(&Value::Null);
+            let spec = json::at(ephemeral, "/volumeClaimTemplate/spec").unwrap_or(&Value::Null);
             let claim = Claim::read(own_ref(), &at.join("ephemeral/volumeClaimTemplate/spec"), spec, None);
             return Some(VolumeSource::EphemeralClaim(claim));
         }
@@ -103,7 +103,7 @@ impl Volumes<'_> {
         if name.is_empty() || text(pod.object, "/kind") != "StatefulSet" {
             return None;
         }
-        let number = |at: &str| pod.object.pointer(at).and_then(Value::as_u64);
+        let number = |at: &str| json::at(pod.object, at).and_then(Value::as_u64);
         let first = number("/spec/ordinals/start").unwrap_or(0);
         let count = number("/spec/replicas").unwrap_or(1).clamp(1, MAX_CLAIMS);
         let claim_of = |ordinal: u64| self.claim_ref(&format!("{template}-{name}-{ordinal}"));

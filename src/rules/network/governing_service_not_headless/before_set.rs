@@ -5,7 +5,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{field, list, text};
+use crate::kubernetes::{field, json, list, text};
 
 /// On a Service: make it headless when it is created, although no StatefulSet that names it is there yet.
 const HEADLESS_ANNOTATION: &str = "plimsoll.dev/headless";
@@ -72,7 +72,7 @@ fn is_bus(port: &Value) -> bool {
 
 /// The values of a map of texts.
 fn list_values<'a>(object: &'a Value, at: &str) -> impl Iterator<Item = &'a str> {
-    let map = object.pointer(at).and_then(Value::as_object);
+    let map = json::at(object, at).and_then(Value::as_object);
     map.into_iter().flat_map(|map| map.values()).filter_map(Value::as_str)
 }
 
