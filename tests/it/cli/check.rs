@@ -1,14 +1,13 @@
 //! `plimsoll check`: what it reads, where findings are, exit codes, the JSON contract.
 
 use std::fs;
-use std::path::Path;
 use std::slice::from_ref;
 
 use serde_json::{Value, json};
 
 use crate::support::command::{Answer, conforms, piped, plimsoll};
 use crate::support::policy::{file_with_only, only};
-use crate::support::statefulset::{StatefulSet, config_map, headless_service, in_namespace, statefulset};
+use crate::support::statefulset::{StatefulSet, config_map, headless_service, statefulset};
 
 const LEDGER: &str = "tests/fixtures/check/ledger.yaml";
 
@@ -16,7 +15,7 @@ const LEDGER: &str = "tests/fixtures/check/ledger.yaml";
 const RULES: [&str; 3] = ["maxmemory-missing", "governing-service-missing", "governing-service-not-headless"];
 
 /// A standalone server with nothing wrong.
-fn good(name: &str) -> StatefulSet {
+pub(super) fn good(name: &str) -> StatefulSet {
     statefulset(name).args(&["--maxmemory", "512mb"])
 }
 
@@ -26,18 +25,18 @@ fn unbounded(name: &str) -> StatefulSet {
 }
 
 /// The governing Service with a cluster IP: a finding of low severity.
-fn service_with_address(name: &str) -> Value {
+pub(super) fn service_with_address(name: &str) -> Value {
     let mut service = headless_service(name);
     service["spec"]["clusterIP"] = json!("10.0.0.1");
     service
 }
 
-fn stream(objects: &[Value]) -> String {
+pub(super) fn stream(objects: &[Value]) -> String {
     objects.iter().map(|object| format!("---\n{object}\n")).collect()
 }
 
 /// `check` of these objects under the policy that has [`RULES`] alone.
-fn check(objects: &[Value], arguments: &[&str]) -> Answer {
+pub(super) fn check(objects: &[Value], arguments: &[&str]) -> Answer {
     check_by_any_policy(objects, &[&["--policy", &file_with_only("baseline", &RULES)], arguments].concat())
 }
 
@@ -46,13 +45,13 @@ fn check_by_any_policy(objects: &[Value], arguments: &[&str]) -> Answer {
 }
 
 /// Likewise of files.
-fn check_files(paths: &[&str], arguments: &[&str]) -> Answer {
+pub(super) fn check_files(paths: &[&str], arguments: &[&str]) -> Answer {
     let policy = file_with_only("baseline", &RULES);
     plimsoll(&[&["check", "--policy", &policy], paths, arguments].concat())
 }
 
 /// The rules of all findings, in order.
-fn rules(answer: &Answer) -> Vec<String> {
+pub(super) fn rules(answer: &Answer) -> Vec<String> {
     let json = answer.json();
     let rule = |finding: &Value| finding["rule"].as_str().unwrap().to_owned();
     json["findings"].as_array().unwrap().iter().map(rule).collect()
@@ -67,7 +66,7 @@ fn finding(answer: &Answer, rule: &str) -> Value {
 }
 
 #[track_caller]
-fn exits(answer: &Answer, code: i32) {
+pub(super) fn exits(answer: &Answer, code: i32) {
     assert_eq!(answer.code, code, "{}{}", answer.out, answer.err);
 }
 
@@ -367,63 +366,6 @@ fn what_a_cluster_has_stored_is_running() {
     // `kubectl get -o yaml`: a first maxmemory may evict keys of a data set that is there.
     object["metadata"]["uid"] = json!("5f8a");
     assert_eq!(trust(&object), "unsafe");
-}
-
-fn write(folder: &Path, path: &str, objects: &[Value]) {
-    let path = folder.join(path);
-    fs::create_dir_all(path.parent().unwrap()).unwrap();
-    fs::write(path, stream(objects)).unwrap();
-}
-
-#[test]
-fn objects_find_the_neighbours_that_are_applied_with_them() {
-    let folder = tempfile::tempdir().unwrap();
-    write(folder.path(), "dev/redis.yaml", &[good("a").build()]);
-    write(folder.path(), "dev/service.yaml", &[service_with_address("a")]);
-    write(folder.path(), "prod/redis.yaml", &[good("a").build()]);
-    write(folder.path(), "prod/service.yaml", &[headless_service("a")]);
-    let answer = check_files(&[folder.path().to_str().unwrap()], &["-o", "json"]);
-    assert_eq!(answer.err, "", "the same name in two folders is no repeat");
-    assert_eq!(answer.json()["summary"]["workloads"], 2);
-    assert_eq!(rules(&answer), ["governing-service-not-headless"]);
-    let file = answer.json()["findings"][0]["file"].as_str().unwrap().to_owned();
-    assert!(file.ends_with("dev/service.yaml"), "{file}");
-}
-
-#[test]
-fn of_two_neighbours_of_one_name_the_last_counts() {
-    let objects = [service_with_address("a"), good("a").build(), headless_service("a")];
-    let answer = check(&objects, &["-o", "json"]);
-    exits(&answer, 0);
-    assert_eq!(
-        answer.err,
-        "plimsoll: <stdin>:2:1: Service a is defined again at <stdin>:6; applied together, only that one counts\n"
-    );
-    exits(&check(&objects, &["--strict"]), 0);
-}
-
-#[test]
-fn a_namespace_is_given_to_those_that_name_none() {
-    let objects = [good("a").build(), in_namespace(headless_service("a"), "shop")];
-    assert_eq!(rules(&check(&objects, &["-o", "json"])), ["governing-service-missing"]);
-    let answer = check(&objects, &["-o", "json", "-n", "shop"]);
-    assert_eq!(rules(&answer), [""; 0]);
-}
-
-#[test]
-fn children_are_left_to_the_workload_that_made_them() {
-    let mut pod = json!({
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {"name": "a-0", "ownerReferences": [{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "a", "controller": true}]},
-        "spec": good("a").build()["spec"]["template"]["spec"],
-    });
-    let answer = check(&[good("a").build(), headless_service("a"), pod.clone()], &["-o", "json"]);
-    assert_eq!(answer.json()["summary"]["workloads"], 1);
-    assert_eq!(check(&[pod.clone()], &["-o", "json"]).json()["summary"]["workloads"], 1);
-    let deployment = good("b").build_as("Deployment");
-    pod["metadata"]["ownerReferences"][0] = json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "b-7d9f"});
-    assert_eq!(check(&[deployment, pod], &["-o", "json"]).json()["summary"]["workloads"], 1);
 }
 
 #[test]

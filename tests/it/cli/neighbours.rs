@@ -1,0 +1,66 @@
+//! `plimsoll check`: which objects belong together, among files, folders and namespaces.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::{Value, json};
+
+use super::check::{check, check_files, exits, good, rules, service_with_address, stream};
+use crate::support::statefulset::{headless_service, in_namespace};
+
+fn write(folder: &Path, path: &str, objects: &[Value]) {
+    let path = folder.join(path);
+    fs::create_dir_all(path.parent().unwrap()).unwrap();
+    fs::write(path, stream(objects)).unwrap();
+}
+
+#[test]
+fn objects_find_the_neighbours_that_are_applied_with_them() {
+    let folder = tempfile::tempdir().unwrap();
+    write(folder.path(), "dev/redis.yaml", &[good("a").build()]);
+    write(folder.path(), "dev/service.yaml", &[service_with_address("a")]);
+    write(folder.path(), "prod/redis.yaml", &[good("a").build()]);
+    write(folder.path(), "prod/service.yaml", &[headless_service("a")]);
+    let answer = check_files(&[folder.path().to_str().unwrap()], &["-o", "json"]);
+    assert_eq!(answer.err, "", "the same name in two folders is no repeat");
+    assert_eq!(answer.json()["summary"]["workloads"], 2);
+    assert_eq!(rules(&answer), ["governing-service-not-headless"]);
+    let file = answer.json()["findings"][0]["file"].as_str().unwrap().to_owned();
+    assert!(file.ends_with("dev/service.yaml"), "{file}");
+}
+
+#[test]
+fn of_two_neighbours_of_one_name_the_last_counts() {
+    let objects = [service_with_address("a"), good("a").build(), headless_service("a")];
+    let answer = check(&objects, &["-o", "json"]);
+    exits(&answer, 0);
+    assert_eq!(
+        answer.err,
+        "plimsoll: <stdin>:2:1: Service a is defined again at <stdin>:6; applied together, only that one counts\n"
+    );
+    exits(&check(&objects, &["--strict"]), 0);
+}
+
+#[test]
+fn a_namespace_is_given_to_those_that_name_none() {
+    let objects = [good("a").build(), in_namespace(headless_service("a"), "shop")];
+    assert_eq!(rules(&check(&objects, &["-o", "json"])), ["governing-service-missing"]);
+    let answer = check(&objects, &["-o", "json", "-n", "shop"]);
+    assert_eq!(rules(&answer), [""; 0]);
+}
+
+#[test]
+fn children_are_left_to_the_workload_that_made_them() {
+    let mut pod = json!({
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {"name": "a-0", "ownerReferences": [{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "a", "controller": true}]},
+        "spec": good("a").build()["spec"]["template"]["spec"],
+    });
+    let answer = check(&[good("a").build(), headless_service("a"), pod.clone()], &["-o", "json"]);
+    assert_eq!(answer.json()["summary"]["workloads"], 1);
+    assert_eq!(check(&[pod.clone()], &["-o", "json"]).json()["summary"]["workloads"], 1);
+    let deployment = good("b").build_as("Deployment");
+    pod["metadata"]["ownerReferences"][0] = json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "b-7d9f"});
+    assert_eq!(check(&[deployment, pod], &["-o", "json"]).json()["summary"]["workloads"], 1);
+}
