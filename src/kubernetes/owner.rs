@@ -8,8 +8,7 @@ use super::object::ObjectRef;
 /// Whether a ReplicaSet or `ReplicationController` is made from another object, which says all: a Deployment or a custom
 /// resource. Any other owner excuses nothing: who writes one may name a ConfigMap of his own as its controller.
 pub(crate) fn is_made_from_another(object: &Value) -> bool {
-    let is_maker = |owner: ObjectRef| owner.kind == "Deployment" || is_custom(&owner.api_version);
-    controller(object).is_some_and(is_maker)
+    controller(object).is_some_and(|owner| owner.kind == "Deployment" || is_custom(&owner.api_version))
 }
 
 /// Whether a version is of a custom resource: its group holds a dot, and `k8s.io` is kept for Kubernetes.

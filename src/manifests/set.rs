@@ -1,7 +1,7 @@
 //! All manifests that were given, as one inventory in which what is not among them is absent.
 
-use std::collections::BTreeMap;
 use std::collections::hash_map::{Entry, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
@@ -78,9 +78,9 @@ impl ManifestSet {
 
     /// The same as saved objects of a cluster: of a kind of which it holds none nobody knows whether there are any.
     pub(crate) fn into_saved(self) -> Self {
-        let is_there = |kind: &Kind| self.documents.iter().any(|document| Kind::of(&document.name) == Some(kind));
+        let saved: BTreeSet<&Kind> = self.documents.iter().filter_map(|document| Kind::of(&document.name)).collect();
         // Most namespaces have no quota, and lists say nothing of a kind without objects.
-        let missing = Kind::all().iter().filter(|kind| !is_there(kind) && **kind != Kind::RESOURCE_QUOTA);
+        let missing = Kind::all().iter().filter(|kind| !saved.contains(kind) && **kind != Kind::RESOURCE_QUOTA);
         let kinds = missing.map(|kind| (kind, format!("no {} were saved", kind.plural))).collect();
         Self { unseen: Some(Unseen { kinds, namespace: None }), ..self }
     }

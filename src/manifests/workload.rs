@@ -97,8 +97,8 @@ impl<'a> ManifestWorkload<'a> {
     /// The labels of the object.
     pub(crate) fn labels(&self) -> BTreeMap<String, String> {
         let labels = json::at(self.object(), "/metadata/labels").and_then(Value::as_object);
-        let text = |(key, value): (&String, &Value)| Some((key.clone(), value.as_str()?.to_owned()));
-        labels.into_iter().flatten().filter_map(text).collect()
+        let labels = labels.into_iter().flatten();
+        labels.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect()
     }
 
     /// The other manifests, as it sees them.

@@ -166,8 +166,9 @@ impl Loader<'_> {
             let mut next = Vec::new();
             for folder in found {
                 // A name may be tried at each of its bytes, and a match gets the rest of the path.
-                let cost = |name: &String| folder.len() + path.len() + name.len() * part.len();
-                match self.files.list(&folder).filter(|names| self.files.take_room(names.iter().map(cost).sum())) {
+                let names = self.files.list(&folder);
+                let costs = names.iter().flatten().map(|name| folder.len() + path.len() + name.len() * part.len());
+                match names.as_ref().filter(|_| self.files.take_room(costs.sum())) {
                     Some(names) => {
                         let fitting = names.iter().filter(|name| fits(part, name));
                         next.extend(fitting.map(|name| format!("{folder}/{name}")));

@@ -171,11 +171,10 @@ fn releases_of(product: Product, numbers: Numbers) -> Option<Releases> {
         return None;
     }
     let is_read = own.iter().any(|release| release.first <= first && last <= release.last);
-    let is_ended = |end: &Version| first.get(..2) == end.get(..2) && (numbers.patch.is_none() || last <= *end);
-    let has_ended = ENDED.iter().any(|(ended, end)| *ended == product && numbers.minor.is_some() && is_ended(end));
-    let overlaps = |release: &Release| release.product == product && release.first <= last && first <= release.last;
+    let mut ends = ENDED.iter().filter(|(ended, end)| *ended == product && first.get(..2) == end.get(..2));
+    let has_ended = numbers.minor.is_some() && ends.any(|(_, end)| numbers.patch.is_none() || last <= *end);
     if is_read || has_ended {
-        return Some(Releases::which(overlaps));
+        return Some(Releases::which(|one| one.product == product && one.first <= last && first <= one.last));
     }
     let before = own.iter().filter(|release| release.last < first).map(|release| release.last).max();
     let start = if own.iter().any(|release| release.first == first) { first } else { before.unwrap_or(first) };

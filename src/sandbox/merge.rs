@@ -25,8 +25,8 @@ pub(crate) fn apply_over(stored: &Value, manifest: &Value, last: &Value) -> Valu
                 let before = find_named(stored, item);
                 whole.push(before.map_or_else(|| item.clone(), |before| apply_over(before, item, named)));
             }
-            let is_others = |item: &&Value| find_named(manifest, item).is_none() && find_named(last, item).is_none();
-            whole.extend(stored.iter().filter(is_others).cloned());
+            let not_in_manifest = stored.iter().filter(|item| find_named(manifest, item).is_none());
+            whole.extend(not_in_manifest.filter(|item| find_named(last, item).is_none()).cloned());
             Value::Array(whole)
         }
         _ => manifest.clone(),

@@ -31,8 +31,7 @@ pub(super) fn compare(before: &Value, after: &Value) -> Likeness {
 
 /// Whether an environment variable holds an amount of the container.
 pub(super) fn has_resource_field(container: &Value) -> bool {
-    let of_resource = |entry: &Value| json::at(entry, "/valueFrom/resourceFieldRef").is_some();
-    list(container, "/env").iter().any(of_resource)
+    list(container, "/env").iter().any(|entry| json::at(entry, "/valueFrom/resourceFieldRef").is_some())
 }
 
 /// The position of two values in an object.

@@ -4,6 +4,8 @@
 use super::start::base_name;
 use crate::kubernetes::Pointer;
 
+/// What separates the commands of a script.
+const OPERATORS: &str = ";|&(){}`\n";
 /// Bytes of a command that is searched for a time limit. No budget counts this, and it is done again after each fix.
 const MAX_BYTES: usize = 64 << 10;
 /// Time limits in it that are compared: each takes a copy of the command.
@@ -47,8 +49,8 @@ pub(super) fn find_inner_timeout(command: &[String], at: &Pointer) -> Inner {
     }
     let tokens = read_tokens(command);
     // Several commands with a limit each take their time one after the other: how long in all is not known.
-    let is_repeated = |token: &Token| token.is_command && matches!(token.text, "for" | "while" | "until");
-    if tokens.iter().any(is_repeated) && tokens.iter().any(|token| base_name(token.text) == "timeout") {
+    let has_loop = tokens.iter().any(|token| token.is_command && matches!(token.text, "for" | "while" | "until"));
+    if has_loop && tokens.iter().any(|token| base_name(token.text) == "timeout") {
         return Inner::Unread;
     }
     let mut shortest: Option<InnerTimeout> = None;
@@ -139,8 +141,6 @@ fn read_tokens(command: &[String]) -> Vec<Token<'_>> {
 }
 
 fn add_script<'a>(tokens: &mut Vec<Token<'a>>, word: usize, script: &'a str) {
-    const OPERATORS: &str = ";|&(){}`\n";
-    let ends_word = |letter: char| letter.is_whitespace() || OPERATORS.contains(letter) || "'\"".contains(letter);
     let mut is_command = true;
     let mut start = 0;
     for (at, letter) in script.char_indices().chain([(script.len(), '\n')]).filter(|(_, letter)| ends_word(*letter)) {
@@ -151,6 +151,10 @@ fn add_script<'a>(tokens: &mut Vec<Token<'a>>, word: usize, script: &'a str) {
         is_command |= OPERATORS.contains(letter);
         start = at + letter.len_utf8();
     }
+}
+
+fn ends_word(letter: char) -> bool {
+    letter.is_whitespace() || OPERATORS.contains(letter) || "'\"".contains(letter)
 }
 
 /// Whether a program comes behind a word: `exec`, `then`, `-c`, `A=1`.

@@ -74,10 +74,13 @@ fn read_unquoted(text: Cow<str>) -> Option<Value> {
 /// Whether a word may be a number in some notation: `0755`, `1e3`, `-.inf`, but not `128Mi`, `-c` or `7.4.2`.
 fn may_be_number(word: &str) -> bool {
     let unsigned = word.strip_prefix(['+', '-']).unwrap_or(word);
-    let is_of_number = |byte: u8| byte.is_ascii_hexdigit() || b"+-._xXoO".contains(&byte);
     match unsigned.bytes().next() {
         Some(b'0'..=b'9' | b'_') => unsigned.bytes().all(is_of_number) && unsigned.matches('.').count() < 2,
         Some(b'.') => !unsigned.contains('/'),
         _ => ["inf", "infinity", "nan"].iter().any(|name| unsigned.eq_ignore_ascii_case(name)),
     }
+}
+
+fn is_of_number(byte: u8) -> bool {
+    byte.is_ascii_hexdigit() || b"+-._xXoO".contains(&byte)
 }

@@ -69,10 +69,13 @@ const RENDER: &str = "render it first: `helm template … | plimsoll check -`";
 
 /// The marks that Git leaves where two sides changed the same lines.
 fn merge_conflict(text: &str) -> Option<SyntaxError> {
-    let is_mark = |line: &str| line.starts_with("<<<<<<< ") || line.starts_with(">>>>>>> ") || line == "=======";
-    let index = text.lines().position(is_mark)?;
+    let index = text.lines().position(is_conflict_marker)?;
     let span = Span::of_line(text, index + 1, 1);
     Some(SyntaxError { span: Some(span), message: "a merge conflict that nobody has resolved".to_owned(), help: None })
+}
+
+fn is_conflict_marker(line: &str) -> bool {
+    line.starts_with("<<<<<<< ") || line.starts_with(">>>>>>> ") || line == "======="
 }
 
 /// The column of an expression of a template that is not a quoted text, from 1.

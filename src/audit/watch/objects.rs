@@ -106,8 +106,8 @@ impl WatchedObjects {
                 Some(trouble) => unread.push((*kind, ReadError::Unreachable(trouble.clone()))),
             }
         }
-        let is_away = |kind: &Kind| unread.iter().any(|(of, why)| *of == kind && *why != ReadError::Forbidden);
-        if Kind::with_template().all(is_away) {
+        let away: Vec<_> = unread.iter().filter(|(_, why)| *why != ReadError::Forbidden).collect();
+        if Kind::with_template().all(|kind| away.iter().any(|(of, _)| *of == kind)) {
             return Err(self.why_away().await);
         }
         if let Some(config_maps) = &mut self.config_maps {

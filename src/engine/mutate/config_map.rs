@@ -129,8 +129,10 @@ fn is_ready(workload: &Value) -> bool {
 fn winning_key(server: &Container, config_map: &ObjectRef) -> Option<String> {
     let config = server.config.as_ref()?;
     // A key of `binaryData` can't get lines.
-    let is_text = |at: &Pointer| at.is_within(&Pointer::new("/data"));
-    let last = config.files.last().filter(|place| place.object == *config_map && is_text(&place.at))?;
+    let last = config
+        .files
+        .last()
+        .filter(|place| place.object == *config_map && place.at.is_within(&Pointer::new("/data")))?;
     if config.maxmemory.is_unknown() || config.maxmemory.value().is_some_and(|set| set.value > 0) {
         return None;
     }

@@ -63,8 +63,8 @@ impl<'a> Fixes<'a> {
 
     /// Adds warnings for the audited findings that must be reported with these fixes.
     pub(super) fn add_audit_warnings(&self, fixed: &[&Finding], target: &ObjectRef, mut verdict: Verdict) -> Verdict {
-        let is_reported = |finding: &&Finding| fixed.iter().any(|fixed| is_reported_with(finding, fixed));
-        let reported: Vec<&Finding> = self.audited.iter().filter(is_reported).collect();
+        let mut reported: Vec<&Finding> = self.audited.iter().collect();
+        reported.retain(|finding| fixed.iter().any(|fixed| is_reported_with(finding, fixed)));
         verdict.judged.extend(reported.iter().map(|finding| Judged::new((*finding).clone(), Action::Warn, None)));
         verdict.warnings.extend(message::warnings(&reported, target));
         verdict.warnings = message::fit(verdict.warnings);

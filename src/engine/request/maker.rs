@@ -67,8 +67,10 @@ pub fn usual_user(object: &Value) -> Option<String> {
 
 /// The kind of the object that one like this is usually made from; nothing where somebody writes it.
 pub(crate) fn maker_kind(object: &Value) -> Option<String> {
-    let built_in = || controller(object).filter(|owner| find_account(owner).is_some()).map(|owner| owner.kind);
-    custom_owner(object).map(str::to_owned).or_else(built_in)
+    if let Some(kind) = custom_owner(object) {
+        return Some(kind.to_owned());
+    }
+    controller(object).filter(|owner| find_account(owner).is_some()).map(|owner| owner.kind)
 }
 
 /// The kind of the custom resource that owns an object.

@@ -97,9 +97,8 @@ pub(crate) fn related(
 
 /// Whether it takes a look at more objects to know what a workload runs, and so what it reads.
 fn hides_its_start(workload: &Workload, inventory: &dyn Inventory) -> bool {
-    let is_unseen = |lookup: &Lookup| matches!(inventory.look(lookup), Seen::Unknown(_));
     workload.containers.iter().any(|container| container.role == Role::Unknown)
-        && workload.references.iter().any(is_unseen)
+        && workload.references.iter().any(|lookup| matches!(inventory.look(lookup), Seen::Unknown(_)))
 }
 
 /// The workload that a Pod was made from, as far as it is seen: its controller, and the Deployment behind a ReplicaSet.

@@ -13,7 +13,7 @@ use sha2::{Digest as _, Sha256};
 use super::mark::{Mark, read_record, write_record};
 use super::owned::still_owned;
 use super::resubmitted::take_out;
-use crate::kubernetes::{Quantity, json};
+use crate::kubernetes::Quantity;
 use crate::patch::container_path;
 use crate::workload::ExternalSetting;
 
@@ -143,8 +143,7 @@ impl Digests {
         let mut bare = json!({"kind": object.get("kind")});
         bare["spec"]["template"] = template.clone();
         take_out(&mut bare, owned, owned);
-        let member = |name: &str| json::at(&bare, "/spec/template").and_then(|template| template.get(name));
-        let [metadata, pod] = ["metadata", "spec"].map(|name| digest(member(name).unwrap_or(&Value::Null)));
+        let [metadata, pod] = ["metadata", "spec"].map(|name| digest(&bare["spec"]["template"][name]));
         Self { template: digest(&json!([metadata, pod])), pod }
     }
 }

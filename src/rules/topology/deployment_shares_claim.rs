@@ -97,9 +97,9 @@ impl Rule for DeploymentSharesClaim {
             true => (Severity::Medium, "the old one has it: two servers write"),
             false => (Severity::Low, "the old one may still write its last"),
         };
-        let has_mode = |mode: &str| claim.access_modes.iter().any(|written| written == mode);
-        let mode =
-            ["ReadWriteMany", "ReadWriteOnce"].into_iter().find(|mode| has_mode(mode)).unwrap_or("ReadWriteOncePod");
+        let mut modes = ["ReadWriteMany", "ReadWriteOnce"].into_iter();
+        let mode = modes.find(|mode| claim.access_modes.iter().any(|written| written == mode));
+        let mode = mode.unwrap_or("ReadWriteOncePod");
         let message = format!("volume {}: RollingUpdate starts a Pod on a {mode} claim while {why}", volume.name);
         let place = workload.place(Pointer::new("/spec/strategy"));
         let modes = Place::new(claim.object.clone(), Pointer::new("/spec/accessModes"));

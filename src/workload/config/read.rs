@@ -42,9 +42,12 @@ pub(crate) fn read_config(start: &Startup, sentinel: bool) -> Read {
     let given = if process.ways.is_empty() { &unfollowed } else { process.ways.as_slice() };
     let ways: Vec<LoadedWay> = given.iter().map(|way| LoadedWay::read(start, way, sentinel)).collect();
     let is_unfollowed = process.ways.is_empty() && process.scripted && !flavours::makes_command_line(process);
-    let needs = || process.unseen.clone().unwrap_or_else(|| Needs::thing("the start script's command line"));
     let is_spent = start.pod.meter.is_spent().then_some(Needs::Budget);
-    let hidden = (is_unfollowed || process.unseen.is_some()).then(needs).or_else(|| process.changes.clone());
+    let hidden = match &process.unseen {
+        Some(needs) => Some(needs.clone()),
+        None if is_unfollowed => Some(Needs::thing("the start script's command line")),
+        None => process.changes.clone(),
+    };
     let hidden = is_spent.or(hidden);
     let unseen = hidden.clone().or_else(|| ways.iter().find_map(LoadedWay::unseen));
     let problems = collect_problems(&ways);

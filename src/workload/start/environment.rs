@@ -67,8 +67,7 @@ impl Environment {
     /// The value that the manifest gives a variable, or that a source which can't be seen may give it; nothing where neither
     /// does.
     pub(crate) fn given(&self, name: &str) -> Option<Text> {
-        let hidden = || self.hidden.is_some().then(|| Text::any(Needs::variable(name)));
-        self.values.get(name).cloned().or_else(hidden)
+        self.values.get(name).cloned().or_else(|| self.hidden.is_some().then(|| Text::any(Needs::variable(name))))
     }
 
     /// The value of a variable as scripts find it: the image may set what the manifest does not.

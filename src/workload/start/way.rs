@@ -182,10 +182,9 @@ impl WayFiles<'_, '_, '_> {
 
     /// Whether branches of the script are why nothing is certain of its options, or of its configuration file.
     pub(crate) fn is_blurred(&self) -> bool {
-        let is_branch = |needs: &Needs| matches!(needs, Needs::Branch(_));
         let file = self.way.argv.get(1).filter(|word| word.starts_with('/'));
         let unread = file.and_then(|path| self.read_text(path).err());
-        self.way.hidden.iter().chain(&unread).any(is_branch)
+        self.way.hidden.iter().chain(&unread).any(|needs| matches!(needs, Needs::Branch(_)))
     }
 
     /// What it would take to read what the grammar could not.

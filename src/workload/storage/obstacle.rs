@@ -1,5 +1,7 @@
 //! What keeps a server from writing its data set down.
 
+use serde_json::Value;
+
 use super::{Volume, VolumeSource};
 use crate::kubernetes::{list, member, text};
 use crate::workload::fact::Fact;
@@ -46,6 +48,9 @@ fn is_handed_over(start: &Startup, volume: &str) -> bool {
         spec.and_then(|spec| member(member(spec, "securityContext")?, "fsGroup")).is_some_and(|group| !group.is_null());
     let others =
         ["/initContainers", "/containers"].into_iter().flat_map(|at| spec.map_or(&[][..], |spec| list(spec, at)));
-    let mounts_it = |container| list(container, "/volumeMounts").iter().any(|mount| text(mount, "/name") == volume);
-    has_group || others.filter(|other| !std::ptr::eq(*other, start.container)).any(mounts_it)
+    has_group || others.filter(|other| !std::ptr::eq(*other, start.container)).any(|other| mounts_volume(other, volume))
+}
+
+fn mounts_volume(container: &Value, volume: &str) -> bool {
+    list(container, "/volumeMounts").iter().any(|mount| text(mount, "/name") == volume)
 }

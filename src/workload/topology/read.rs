@@ -58,11 +58,11 @@ pub(crate) fn read_sentinels(name: &str, count: Option<u64>, read: &Read) -> Sen
 
 fn read_masters(workload: &str, way: &LoadedWay) -> Vec<WatchedMaster> {
     let known = way.loaded.known_sentinels();
-    let is_elsewhere = |host: &&String| !has_placeholder(host.as_bytes()) && !is_pod_of(workload, host);
     let mut masters = Vec::new();
     for monitor in way.loaded.sentinel_monitors().into_iter().take(MAX_MASTERS) {
         let origin = way.places.of_origin(&monitor.origin);
-        let others = known.get(&monitor.name).into_iter().flatten().filter(is_elsewhere).count();
+        let hosts = known.get(&monitor.name).into_iter().flatten();
+        let others = hosts.filter(|host| !has_placeholder(host.as_bytes()) && !is_pod_of(workload, host)).count();
         masters.push(WatchedMaster {
             name: monitor.name,
             host: monitor.host,

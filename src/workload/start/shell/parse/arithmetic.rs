@@ -116,8 +116,9 @@ impl Parser<'_> {
     }
 
     fn expression_piece(&mut self, opening: Opening) -> Result<char> {
-        let missing = || SyntaxError::wrong(opening.line, format!("`{}` that does not end", opening.word));
-        self.reader.peek().ok_or_else(missing)
+        self.reader
+            .peek()
+            .ok_or_else(|| SyntaxError::wrong(opening.line, format!("`{}` that does not end", opening.word)))
     }
 
     /// A piece of an expression. Bash pairs single quotes in it, and keeps them.

@@ -19,8 +19,7 @@ pub(crate) fn read_fields(line: &str, ifs: &str, count: usize) -> Vec<String> {
 
 /// All fields of a line, for `read -a`.
 pub(crate) fn all_fields(line: &str, ifs: &str) -> Vec<String> {
-    let is_blank = |letter: char| letter.is_ascii_whitespace() && ifs.contains(letter);
-    let mut rest = line.trim_matches(is_blank);
+    let mut rest = line.trim_matches(|letter: char| letter.is_ascii_whitespace() && ifs.contains(letter));
     let mut fields = Vec::new();
     while !rest.is_empty() {
         let (field, behind) = take_field(rest, ifs);

@@ -219,8 +219,7 @@ pub(super) fn certain_groups(node: &Node, symbols: &[Symbol], span: Span) -> Opt
     let mut end = Some(span.1);
     for (node, before) in nodes.iter().zip(&boundaries).rev() {
         positions = backward.follow(node, positions)?;
-        let both = |position: &usize| positions.get(*position) == Some(&true) && before.get(*position) == Some(&true);
-        let mut starts = (0..positions.len()).filter(both);
+        let mut starts = (0..positions.len()).filter(|at| positions[*at] && before.get(*at) == Some(&true));
         let start = starts.next().filter(|_| starts.next().is_none());
         if let (Node::Group(number, _), Some(start), Some(end)) = (node, start, end) {
             groups.push((*number, (start, end)));

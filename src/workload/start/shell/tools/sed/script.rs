@@ -204,12 +204,15 @@ impl Reader<'_> {
         let build = if ignores_case { Regex::ignoring_case } else { Regex::new };
         let regex = build(&expression, self.syntax)?;
         let groups = regex.groups();
-        let is_valid = |part: &Part| !matches!(part, Part::Group(number) if *number > groups);
+        let lacks_group = replacement.iter().any(|part| matches!(part, Part::Group(number) if *number > groups));
         // GNU replaces from the match of that number on; empty matches are counted in several ways, and busybox counts
         // none where the expression is held to the start.
-        let can_count = || !is_global && !regex.holds_start() && regex.is_match(&Text::default()) == Some(false);
-        let is_counted = matches!(which, None | Some(1)) && !(is_global && which.is_some()) || can_count();
-        let is_read = replacement.iter().all(is_valid) && is_counted;
+        let is_counted = match which {
+            Some(_) if is_global => false,
+            None | Some(1) => true,
+            Some(_) => !regex.holds_start() && regex.is_match(&Text::default()) == Some(false),
+        };
+        let is_read = !lacks_group && is_counted;
         let which = which.unwrap_or(1);
         is_read.then_some(Substitution { regex, replacement, is_global, which, prints })
     }
