@@ -16,19 +16,19 @@ pub(crate) struct Connections {
 }
 
 /// Connections without a request whose body is there, by the order in which they became so.
-///
-/// The longer of both queues gives way. So a flood of silent connections ends none that an API server keeps for its next review,
-/// and a flood of used ones leaves a new connection time for its handshake.
 #[derive(Debug, Default)]
 struct Idle {
     next: u64,
-    /// Those that never sent a whole request.
-    silent: Queue,
-    used: Queue,
+    waiting: BTreeMap<u64, (Group, Arc<Notify>)>,
 }
 
-/// What ends each connection, by its number.
-type Queue = BTreeMap<u64, Arc<Notify>>;
+/// The largest group of idle connections gives way, so that a flood displaces its own. Behind NAT a flood may have the address of the
+/// API server: then those that never sent a whole request are still apart from those that it keeps for its next review.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Group {
+    address: IpAddr,
+    was_used: bool,
+}
 
 /// An open connection with its place, given back when dropped.
 #[derive(Debug)]
@@ -55,9 +55,14 @@ struct State {
 pub(crate) struct Answering(Arc<Connection>);
 
 impl Idle {
-    fn remove(&mut self, number: u64) {
-        self.silent.remove(&number);
-        self.used.remove(&number);
+    /// The number of the connection that has been idle for longest in the largest group.
+    fn find_dispensable(&self) -> Option<u64> {
+        let mut sizes: BTreeMap<Group, usize> = BTreeMap::new();
+        for (group, _) in self.waiting.values() {
+            *sizes.entry(*group).or_default() += 1;
+        }
+        let largest = sizes.values().max();
+        self.waiting.iter().find(|(_, (group, _))| sizes.get(group) == largest).map(|(number, _)| *number)
     }
 }
 
@@ -72,11 +77,11 @@ impl Connections {
         let place = if let Ok(place) = Arc::clone(&self.places).try_acquire_owned() {
             place
         } else {
-            self.end_longest_idle();
+            self.end_idle_connection();
             Arc::clone(&self.places).acquire_owned().await.ok()?
         };
         let ended = Arc::new(Notify::new());
-        let idle = Some(self.begin_idling(&ended, |idle| &mut idle.silent));
+        let idle = Some(self.begin_idling(Group { address, was_used: false }, &ended));
         let state = Mutex::new(State { requests: 0, was_answered: false, idle });
         Some(Arc::new(Connection { address, connections: Arc::clone(self), _place: place, ended, state }))
     }
@@ -86,19 +91,18 @@ impl Connections {
         let _ = self.places.acquire_many(self.count).await;
     }
 
-    fn end_longest_idle(&self) {
-        let idle = &mut *self.lock();
-        let longer = if idle.silent.len() >= idle.used.len() { &mut idle.silent } else { &mut idle.used };
-        if let Some((_, ended)) = longer.pop_first() {
+    fn end_idle_connection(&self) {
+        let mut idle = self.lock();
+        if let Some((_, ended)) = idle.find_dispensable().and_then(|number| idle.waiting.remove(&number)) {
             ended.notify_one();
         }
     }
 
-    fn begin_idling(&self, ended: &Arc<Notify>, queue: fn(&mut Idle) -> &mut Queue) -> u64 {
+    fn begin_idling(&self, group: Group, ended: &Arc<Notify>) -> u64 {
         let mut idle = self.lock();
         let number = idle.next;
         idle.next += 1;
-        queue(&mut idle).insert(number, Arc::clone(ended));
+        idle.waiting.insert(number, (group, Arc::clone(ended)));
         number
     }
 
@@ -133,7 +137,7 @@ impl Connection {
         let mut state = self.lock();
         state.requests += 1;
         if let Some(number) = state.idle.take() {
-            self.connections.lock().remove(number);
+            self.connections.lock().waiting.remove(&number);
         }
         Answering(Arc::clone(self))
     }
@@ -146,7 +150,7 @@ impl Connection {
 impl Drop for Connection {
     fn drop(&mut self) {
         if let Some(number) = self.lock().idle {
-            self.connections.lock().remove(number);
+            self.connections.lock().waiting.remove(&number);
         }
     }
 }
@@ -156,7 +160,8 @@ impl Drop for Answering {
         let mut state = self.0.lock();
         state.requests -= 1;
         if state.requests == 0 {
-            state.idle = Some(self.0.connections.begin_idling(&self.0.ended, |idle| &mut idle.used));
+            let group = Group { address: self.0.address, was_used: true };
+            state.idle = Some(self.0.connections.begin_idling(group, &self.0.ended));
         }
     }
 }
@@ -175,13 +180,15 @@ mod tests {
         timeout(Duration::from_millis(1), connection.has_to_end()).await.is_ok()
     }
 
-    /// Which of these connections makes room for another one: `b` is busy, `u` was used, `s` is silent.
+    /// Which of these connections makes room for another one: `b` is busy, `u` was used, `s` is silent. A capital
+    /// letter is one of another address.
     async fn find_ended(states: &str) -> Vec<usize> {
         let connections = Connections::new(states.len());
         let (mut open, mut answering) = (Vec::new(), Vec::new());
         for state in states.chars() {
-            let connection = connections.admit(HERE).await.unwrap();
-            match state {
+            let address = if state.is_uppercase() { [10, 0, 0, 1].into() } else { HERE };
+            let connection = connections.admit(address).await.unwrap();
+            match state.to_ascii_lowercase() {
                 'b' => answering.push(connection.answer()),
                 'u' => drop(connection.answer()),
                 _ => {}
@@ -199,8 +206,8 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_oldest_of_the_longer_queue_makes_room() {
-        for (states, ended) in [("bss", 1), ("buu", 1), ("uss", 1), ("suu", 1), ("bus", 2)] {
+    async fn the_oldest_of_the_largest_group_makes_room() {
+        for (states, ended) in [("bss", 1), ("buu", 1), ("uss", 1), ("suu", 1), ("uUU", 1), ("sSS", 1), ("busU", 1)] {
             assert_eq!(find_ended(states).await, [ended], "{states}");
         }
     }
@@ -209,7 +216,7 @@ mod tests {
     async fn a_closed_connection_leaves_its_place() {
         let connections = Connections::new(1);
         drop(connections.admit(HERE).await);
-        assert!(connections.lock().silent.is_empty());
+        assert!(connections.lock().waiting.is_empty());
         let open = connections.admit(HERE).await;
         assert!(timeout(Duration::from_secs(1), connections.wait_until_closed()).await.is_err());
         drop(open);

@@ -1,25 +1,16 @@
 //! One port: accepting its connections, serving a router on them, ending them when they are old or the server stops.
 //!
 //! A live connection outlives its certificate, so each is ended after some minutes. That also lets replicas share the load.
-//!
-//! The API server speaks HTTP/1.1 to a Service, and HTTP/2 only to loopback (`k8s.io/apiserver`, `pkg/util/webhook/client.go`).
-//! HTTP/1.1 has no GOAWAY, and a review that crosses the close of an idle connection is not sent again. So such a connection
-//! is ended by `Connection: close` in an answer, and an idle one is left for the client to close.
 
-use std::convert::Infallible;
 use std::hash::{BuildHasher as _, RandomState};
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
-use hyper::body::Incoming;
-use hyper::header::{CONNECTION, HeaderValue};
-use hyper::service::{Service as _, service_fn};
-use hyper::{Request, Response, Version};
+use hyper::Version;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
-use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
@@ -28,6 +19,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
 use super::config::Limits;
+use super::connection_service::{ConnectionService, Phase};
 use super::connections::{Connection, Connections};
 use super::metrics::Metrics;
 use super::open_requests::OpenRequests;
@@ -43,15 +35,6 @@ const PING_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_HEADER_BYTES: u16 = 16 << 10;
 /// The wait after a connection could not be accepted: running out of files must not turn into a busy loop.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
-
-/// How far a server is with its shutdown.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Phase {
-    Serving,
-    /// It still accepts and answers, and asks its clients to connect elsewhere.
-    Leaving,
-    Stopped,
-}
 
 /// One port and its connections.
 #[derive(Clone)]
@@ -136,22 +119,16 @@ impl Listener {
         let expiry = Instant::now() + spread_age(self.limits.max_connection_age);
         // Past its expiry an HTTP/1.1 connection ends with its next answer, or by the client's idle timeout.
         let end = if version == Version::HTTP_2 { expiry } else { expiry + self.limits.header_timeout };
-        let router = TowerToHyperService::new(self.router.clone());
-        let (of_requests, requests, phase) = (Arc::clone(&place), Arc::clone(&self.requests), self.phase.clone());
-        let service = service_fn(move |mut request: Request<Incoming>| {
-            request.extensions_mut().insert(Arc::clone(&of_requests));
-            let (charge, answer) = (requests.open(&of_requests), router.call(request));
-            let (place, phase) = (Arc::clone(&of_requests), phase.clone());
-            async move {
-                let (mut head, body) = answer.await?.into_parts();
-                place.set_answered(head.status.is_success());
-                if version != Version::HTTP_2 && (Instant::now() >= expiry || *phase.borrow() != Phase::Serving) {
-                    head.headers.insert(CONNECTION, HeaderValue::from_static("close"));
-                }
-                Ok::<_, Infallible>(Response::from_parts(head, charge.count_answer(body).await))
-            }
-        });
-        let builder = self.configure_http();
+        let service = ConnectionService {
+            router: self.router.clone(),
+            connection: Arc::clone(&place),
+            requests: Arc::clone(&self.requests),
+            phase: self.phase.clone(),
+            expiry,
+            body_timeout: self.limits.body_timeout,
+            max_body_bytes: self.limits.max_body_bytes,
+        };
+        let builder = self.configure_http(version);
         let mut connection = std::pin::pin!(builder.serve_connection(TokioIo::new(stream), service));
         tokio::select! {
             result = self.lane.drive(&place, self.requests.pace(connection.as_mut())) => {
@@ -172,7 +149,7 @@ impl Listener {
         }
     }
 
-    fn configure_http(&self) -> auto::Builder<TokioExecutor> {
+    fn configure_http(&self, version: Version) -> auto::Builder<TokioExecutor> {
         let mut builder = auto::Builder::new(TokioExecutor::new());
         builder
             .http1()
@@ -186,7 +163,8 @@ impl Listener {
             .max_header_list_size(MAX_HEADER_BYTES.into())
             .keep_alive_interval(PING_INTERVAL)
             .keep_alive_timeout(PING_TIMEOUT);
-        builder
+        // The search for the version in the first bytes has no timeout.
+        if version == Version::HTTP_2 { builder.http2_only() } else { builder.http1_only() }
     }
 
     async fn wait_until_stopped(&self) {

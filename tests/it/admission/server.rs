@@ -17,7 +17,7 @@ use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore, version};
 use serde_json::Value;
-use tokio::io::AsyncWriteExt as _;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::sync::{Semaphore, watch};
 use tokio_rustls::TlsConnector;
@@ -159,9 +159,36 @@ async fn a_body_that_never_comes_ends_in_time() {
     let mut stream = Client::of(&handle).connect("http/1.1", &version::TLS13).await;
     stream.write_all(b"POST /mutate HTTP/1.1\r\nhost: x\r\ncontent-length: 9\r\n\r\n{").await.unwrap();
     let mut answer = Vec::new();
-    let reading = tokio::io::AsyncReadExt::read_to_end(&mut stream, &mut answer);
+    let reading = stream.read_to_end(&mut answer);
     let _ = tokio::time::timeout(BOUND, reading).await.expect("an answer");
     assert!(answer.starts_with(b"HTTP/1.1 408"), "{}", String::from_utf8_lossy(&answer));
+}
+
+#[tokio::test]
+async fn a_refusal_before_the_end_of_the_body_reaches_its_sender_and_says_close() {
+    let handle = started(Limits { body_timeout: BOUND, ..Limits::default() }).await;
+    let body = vec![b' '; 16 << 20]; // More than the buffers of a socket hold.
+    for (line, length, status) in
+        [("POST /mutate", body.len() + 1, 413), ("POST /", body.len(), 404), ("PUT /mutate", body.len(), 405)]
+    {
+        let mut stream = Client::of(&handle).connect("http/1.1", &version::TLS13).await;
+        stream
+            .write_all(format!("{line} HTTP/1.1\r\nhost: x\r\ncontent-length: {length}\r\n\r\n").as_bytes())
+            .await
+            .unwrap();
+        stream.write_all(&body).await.unwrap();
+        let mut answer = Vec::with_capacity(1024);
+        stream.read_buf(&mut answer).await.unwrap();
+        let answer = String::from_utf8_lossy(&answer);
+        assert!(answer.starts_with(&format!("HTTP/1.1 {status}")) && answer.contains("connection: close"), "{answer}");
+    }
+}
+
+#[tokio::test]
+async fn a_connection_that_never_speaks_is_closed() {
+    let handle = started(Limits { header_timeout: Duration::from_millis(20), ..Limits::default() }).await;
+    let mut stream = TcpStream::connect(handle.metrics_addr().unwrap()).await.unwrap();
+    let _ = tokio::time::timeout(BOUND, stream.read_to_end(&mut Vec::new())).await.expect("its end");
 }
 
 #[tokio::test]

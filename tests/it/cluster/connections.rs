@@ -16,58 +16,91 @@ use crate::support::control_plane::{ControlPlane, Identity, PATIENCE, shared, wa
 use crate::support::plain;
 use crate::support::serving::on_loopback;
 
-/// The name of the namespace, of the Service and of the registration.
-const NAME: &str = "short-connections";
-/// With each of them the connection may be ended.
+/// With each of them a connection may be ended.
 const REVIEWS: usize = 1000;
 
-async fn serve(cluster: &ControlPlane, identity: &Identity, limits: Limits) -> Handle {
-    let (certificate, key) = (cluster.folder().join("short.crt"), cluster.folder().join("short.key"));
-    std::fs::write(&certificate, &identity.certificate).unwrap();
-    std::fs::write(&key, &identity.key).unwrap();
-    let config = on_loopback(Policies::profile("baseline").unwrap(), Arc::new(MemoryLookups::default()));
-    Server::start(Config { certificate: Certificate::Files { certificate, key }, limits, ..config }).await.unwrap()
+/// A webhook in this process that reviews the Secrets of a namespace, until it is dropped.
+struct Hook {
+    cluster: &'static ControlPlane,
+    /// Of the namespace, the Service and the registration.
+    name: &'static str,
+    server: Handle,
+    _runtime: Runtime,
 }
 
-/// Has every Secret of the namespace reviewed through a Service that leads to a port of this machine.
-fn register(cluster: &ControlPlane, identity: &Identity, port: u16) {
-    cluster.kubectl(&["create", "service", "externalname", NAME, "-n", NAME, "--external-name=localhost"], "").done();
-    let service = json!({"namespace": NAME, "name": NAME, "path": "/validate", "port": port});
-    let configuration = json!({
-        "apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration", "metadata": {"name": NAME},
-        "webhooks": [{
-            "name": "connections.tests.example", "sideEffects": "None", "admissionReviewVersions": ["v1"], "timeoutSeconds": 30,
-            "clientConfig": {"service": service, "caBundle": STANDARD.encode(&identity.authority)},
-            "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": NAME}},
-            "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["secrets"]}],
-        }],
-    });
-    cluster.kubectl(&["create", "-f", "-"], &configuration.to_string()).done();
+impl Hook {
+    /// Returns once the API server asks it.
+    fn start(cluster: &'static ControlPlane, name: &'static str, limits: Limits) -> Self {
+        let identity = Identity::for_names(&[&format!("{name}.{name}.svc")]);
+        let [certificate, key] = ["crt", "key"].map(|ending| cluster.folder().join(format!("{name}.{ending}")));
+        std::fs::write(&certificate, &identity.certificate).unwrap();
+        std::fs::write(&key, &identity.key).unwrap();
+        let usual = on_loopback(Policies::profile("baseline").unwrap(), Arc::new(MemoryLookups::default()));
+        let config = Config { certificate: Certificate::Files { certificate, key }, limits, ..usual };
+        let runtime = Runtime::new().unwrap();
+        let hook = Self { cluster, name, server: runtime.block_on(Server::start(config)).unwrap(), _runtime: runtime };
+        hook.register(&identity.authority);
+        wait_until("the API server to ask", PATIENCE, || {
+            let errors = hook.create(&[secret(0)]);
+            let (_, metrics) = plain::get(hook.server.metrics_addr().unwrap(), "/metrics")?;
+            if metrics.contains("plimsoll_reviews_total{") { Ok(()) } else { Err(errors.concat()) }
+        });
+        hook
+    }
+
+    /// Through a Service that leads to this machine: to a URL on loopback the API server would speak HTTP/2.
+    fn register(&self, authority: &str) {
+        let Self { cluster, name, .. } = *self;
+        cluster.namespace(name);
+        cluster
+            .kubectl(&["create", "service", "externalname", name, "-n", name, "--external-name=localhost"], "")
+            .done();
+        let service = json!({"namespace": name, "name": name, "path": "/validate", "port": self.server.addr().port()});
+        let configuration = json!({
+            "apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration", "metadata": {"name": name},
+            "webhooks": [{
+                "name": "connections.tests.example", "sideEffects": "None", "admissionReviewVersions": ["v1"], "timeoutSeconds": 30,
+                "clientConfig": {"service": service, "caBundle": STANDARD.encode(authority)},
+                "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": name}},
+                "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["secrets"]}],
+            }],
+        });
+        cluster.kubectl(&["create", "-f", "-"], &configuration.to_string()).done();
+    }
+
+    /// Creates objects as a dry run, one after the other. Returns the errors that kubectl printed.
+    fn create(&self, objects: &[Value]) -> Vec<String> {
+        let list = json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string();
+        let args = ["create", "--dry-run=server", "--validate=false", "-n", self.name, "-f", "-"];
+        self.cluster.kubectl(&args, &list).stderr.lines().map(str::to_owned).collect()
+    }
 }
 
-/// Creates so many Secrets as a dry run, one after the other. Returns the errors that kubectl printed.
-fn create(cluster: &ControlPlane, count: usize) -> String {
-    let items: Vec<Value> = vec![json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "a"}}); count];
-    let list = json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string();
-    cluster.kubectl(&["create", "--dry-run=server", "--validate=false", "-n", NAME, "-f", "-"], &list).stderr
+impl Drop for Hook {
+    fn drop(&mut self) {
+        drop(self.cluster.kubectl(&["delete", "validatingwebhookconfiguration", self.name], ""));
+    }
+}
+
+fn secret(bytes: usize) -> Value {
+    json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "a"}, "stringData": {"a": "x".repeat(bytes)}})
 }
 
 #[test]
 fn no_review_is_lost_where_a_connection_ends_for_its_age() {
     let Some(cluster) = shared("no_review_is_lost_where_a_connection_ends_for_its_age") else { return };
-    cluster.namespace(NAME);
-    let (runtime, identity) = (Runtime::new().unwrap(), Identity::for_names(&[&format!("{NAME}.{NAME}.svc")]));
     let limits = Limits { max_connection_age: Duration::from_millis(3), ..Limits::default() };
-    let server = runtime.block_on(serve(cluster, &identity, limits));
-    register(cluster, &identity, server.addr().port());
-    wait_until("the API server to ask", PATIENCE, || {
-        let errors = create(cluster, 1);
-        let (_, metrics) = plain::get(server.metrics_addr().unwrap(), "/metrics")?;
-        if metrics.contains("plimsoll_reviews_total{") { Ok(()) } else { Err(errors) }
-    });
+    let lost = Hook::start(cluster, "short-connections", limits).create(&vec![secret(0); REVIEWS]);
+    assert!(lost.is_empty(), "{} of {REVIEWS} reviews were lost: {}", lost.len(), lost[0]);
+}
 
-    let errors = create(cluster, REVIEWS);
-    cluster.kubectl(&["delete", "validatingwebhookconfiguration", NAME], "").done();
-    let first = errors.lines().next().unwrap_or_default();
-    assert!(errors.is_empty(), "{} of {REVIEWS} reviews were lost; the first: {first}", errors.lines().count());
+#[test]
+fn no_review_is_lost_behind_one_that_was_refused() {
+    let Some(cluster) = shared("no_review_is_lost_behind_one_that_was_refused") else { return };
+    let hook = Hook::start(cluster, "refused-bodies", Limits { max_body_bytes: 40_000, ..Limits::default() });
+    let objects: Vec<Value> = [secret(30_000), secret(0)].into_iter().cycle().take(REVIEWS).collect();
+    let (refused, lost): (Vec<String>, Vec<String>) =
+        hook.create(&objects).into_iter().partition(|error| error.contains("status code 413"));
+    assert!(lost.is_empty(), "{} of {REVIEWS} reviews were lost: {}", lost.len(), lost[0]);
+    assert_eq!(refused.len(), REVIEWS / 2);
 }
