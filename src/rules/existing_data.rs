@@ -41,7 +41,7 @@ impl Context<'_> {
         }
         let why = match before {
             Before::Value(before) if !is_kept => format!("it had {}", show_value(name, &before)),
-            _ => self.data_holder.clone().unwrap_or_else(|| "its data may be running".to_owned()),
+            _ => self.data_holder.clone().unwrap_or_else(|| "it may already hold data".to_owned()),
         };
         Err(Withheld { why, is_adoptable })
     }

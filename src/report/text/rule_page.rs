@@ -8,7 +8,7 @@ use crate::policy::{Policies, Target};
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page};
 use crate::report::rule_table::RulePage;
-use crate::rules::{Notice, RuleInfo};
+use crate::rules::{Doors, FixSafety, Notice, RuleInfo, Strongest};
 
 const HEADING: Style = Style::new().bold().underline();
 const CODE: Style = AnsiColor::Cyan.on_default();
@@ -39,10 +39,10 @@ pub fn page(
         format!("{name} {}", policies.of(&Target::namespace("")).action(rule.id, rule.severity).0.name())
     });
     let facts = format!(
-        "severity {}, fix {}, doors {}; {}",
+        "severity {}; {}; checked {}; {}",
         rule.severity,
-        rule.fix.symbol(),
-        rule.doors,
+        describe_fix(rule.fix),
+        describe_doors(rule.doors),
         actions.collect::<Vec<_>>().join(", ")
     );
     write_head(out, &Head { id: rule.id, summary: rule.summary, facts: &facts }, width)?;
@@ -54,9 +54,29 @@ pub fn page(
 /// # Errors
 /// When `out` can't be written to.
 pub fn notice_page(out: &mut dyn Write, notice: &Notice, width: Option<usize>) -> io::Result<()> {
-    let facts = format!("severity {}, doors {}; reported, whatever the policy", notice.severity, notice.doors);
+    let doors = describe_doors(notice.doors);
+    let facts = format!("severity {}; checked {doors}; reported, whatever the policy", notice.severity);
     write_head(out, &Head { id: notice.id, summary: notice.summary, facts: &facts }, width)?;
     write_body(out, notice.page, width)
+}
+
+fn describe_fix(fix: FixSafety) -> &'static str {
+    match fix {
+        FixSafety::Safe => "safe fix",
+        FixSafety::SafeOnCreate => "safe fix for a new workload or a value that Plimsoll set",
+        FixSafety::Unsafe => "unsafe fix",
+        FixSafety::Display => "fixed by hand",
+    }
+}
+
+fn describe_doors(doors: Doors) -> String {
+    let admission = match doors.admission {
+        Strongest::Never => None,
+        Strongest::Audit | Strongest::Warn => Some("at admission (never denied)"),
+        Strongest::Deny => Some("at admission"),
+    };
+    let places = [admission, doors.files.then_some("in files"), doors.cluster.then_some("in clusters")];
+    places.into_iter().flatten().collect::<Vec<_>>().join(", ")
 }
 
 /// What a page begins with.

@@ -88,7 +88,7 @@ fn existing_sets_come_under_the_line_as_their_policy_says() {
         let (given, verdict) = next_rollout(&spec, before, json!(null));
         assert_eq!(given, after, "{existing} {before:?}");
         if after.is_empty() {
-            let why = if before == HIGHER { "it had 230mb" } else { "its data may be running" };
+            let why = if before == HIGHER { "it had 230mb" } else { "it may already hold data" };
             says_why(&verdict, &format!("or annotate plimsoll.dev/adopt=true; not done, as {why}"));
         }
         assert_eq!(next_rollout(&spec, before, json!({"plimsoll.dev/adopt": "true"})).0, "192mb");

@@ -24,7 +24,7 @@ fn ours_comes_back_when_the_users_maxmemory_goes() {
             // Nor is it lowered behind the user's back, a rollout later.
             let (later, verdict) = namespace.apply(&rolled_out(&[], "redis:8"), Some(&back));
             assert_eq!(maxmemory(&later), "");
-            says_why(&verdict, "its data may be running");
+            says_why(&verdict, "it may already hold data");
         }
     }
 }
