@@ -98,6 +98,7 @@ mod tests {
         let shipped = include_str!("../../deploy/audit/rbac.yaml");
         let shipped: Vec<Value> = serde_saphyr::from_multiple(shipped).unwrap();
         let roles = shipped.iter().filter(|object| object["rules"].is_array());
-        assert_eq!(rights(roles), rights(&continuous_audit_roles()));
+        let differing = &rights(roles) ^ &rights(&continuous_audit_roles());
+        assert!(differing.is_empty(), "deploy/audit/rbac.yaml and `generate rbac --watch` differ in {differing:?}");
     }
 }

@@ -13,7 +13,7 @@ pub struct Kind {
     /// The resource, as in the path of an API server.
     pub plural: &'static str,
     /// What kubectl calls it for short; empty where it has no such name.
-    short: &'static str,
+    pub short: &'static str,
     /// What it is to a workload.
     pub role: KindRole,
     /// Whether its objects live in a namespace.
@@ -48,7 +48,7 @@ pub enum KindRole {
 const POD_TEMPLATE: Option<&str> = Some("/spec/template");
 
 /// All kinds that we know.
-static KINDS: [Kind; 17] = [
+static KINDS: &[Kind] = &[
     Kind {
         short: "sts",
         template: POD_TEMPLATE,
@@ -148,7 +148,7 @@ impl Kind {
     /// All kinds that we know.
     #[must_use]
     pub fn all() -> &'static [Self] {
-        &KINDS
+        KINDS
     }
 
     /// The kinds of workloads that are judged.

@@ -143,3 +143,10 @@ fn unknown_parameters_are_refused() {
         assert!(error.contains("nonsense"), "{}: {error}", entry.info.id);
     }
 }
+
+#[test]
+fn a_rule_that_adds_a_directive_claims_no_more_than_its_fix_is() {
+    for info in entries().map(|entry| entry.info).filter(|info| info.adds_directive.is_some()) {
+        assert_eq!(info.fix, FixSafety::SafeOnCreate, "{}: `Fix::directive` is unsafe on a running server", info.id);
+    }
+}

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use plimsoll::kubernetes::{Kind, KindRole};
 use plimsoll::policy::Policies;
 use serde_json::Value;
 
@@ -193,6 +194,17 @@ fn manifests_and_policies_can_be_read() {
 }
 
 /// Links to files of the project lead somewhere.
+#[test]
+fn the_dump_of_the_audit_page_holds_every_kind_that_is_judged() {
+    let page = fs::read_to_string(root().join("docs/audit.md")).unwrap();
+    let command = page.lines().find(|line| line.ends_with("> dump.yaml")).unwrap();
+    let named: Vec<&str> = command.split([' ', ',']).collect();
+    for kind in Kind::all().iter().filter(|kind| ![KindRole::Revision, KindRole::Policy].contains(&kind.role)) {
+        let is_named = named.contains(&kind.short) || named.contains(&kind.plural);
+        assert!(is_named, "docs/audit.md: `{command}` lacks {}", kind.plural);
+    }
+}
+
 #[test]
 fn links_lead_somewhere() {
     for page in ["", "deploy", "certs", "docs", "docs/rules"].iter().flat_map(|folder| markdown(&root().join(folder))) {

@@ -147,7 +147,7 @@ mod tests {
 
     fn is_needed_at_admission(kind: &Kind) -> bool {
         let mut rules = rules::entries().filter(|entry| entry.info.doors.include(Door::Admission));
-        rules.any(|entry| entry.info.needs.contains(&kind.name))
+        custom_rules::can_read(kind) || rules.any(|entry| entry.info.needs.contains(&kind.name))
     }
 
     /// The texts of a list.

@@ -20,9 +20,9 @@ pub(crate) static LANGUAGE: LazyLock<Language> = LazyLock::new(|| {
     })
 });
 
-/// Whether custom rules can ask for what is read of this kind: all that the model shows, which disruption budgets are not.
+/// Whether a field of `workload` comes from a neighbour of this kind. Admission looks these up for any policy with a custom rule.
 pub(crate) fn can_read(kind: &kubernetes::Kind) -> bool {
-    kind.name != kubernetes::Kind::POD_DISRUPTION_BUDGET.name
+    matches!(kind.name, "Service" | "PersistentVolumeClaim")
 }
 
 /// For an unknown field, at most as many names are listed as a `workload` has.

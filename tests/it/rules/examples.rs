@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use plimsoll::engine::{Hook, Verdict};
 use plimsoll::rules::{self, RuleInfo};
+use regex::Regex;
 use serde_json::{Value, json};
 
 use crate::support::command::{piped, plimsoll, root};
@@ -64,8 +65,14 @@ fn said_of_running(rule: &RuleInfo, objects: &[Value], live: &Value) -> String {
     let its = format!("shop/cache={address}");
     let policy = file_with_only("baseline", &[rule.id]);
     let answer = plimsoll(&["audit", "--from-dump", &dump, "--live-address", &its, "--policy", &policy]);
-    let text = format!("{}{}exit code {}\n", answer.out, answer.err, answer.code);
+    let text = format!("{}{}exit code {}\n", without_unknowns(&answer.out), answer.err, answer.code);
     text.replace(&address, live["live"].as_str().unwrap())
+}
+
+/// A report without what a dump of one object lacks: that grows with every kind that another rule needs.
+fn without_unknowns(report: &str) -> String {
+    let paragraphs: Vec<&str> = report.split("\n\n").filter(|paragraph| !paragraph.starts_with("Not seen")).collect();
+    Regex::new(r", \d+ unknown").unwrap().replace(&paragraphs.join("\n\n"), "").into_owned()
 }
 
 fn said_of_update(rule: &RuleInfo, before: &Value, after: &Value) -> String {
