@@ -193,7 +193,6 @@ fn manifests_and_policies_can_be_read() {
     assert!(policies >= 3 && objects >= 20, "{policies} {objects}");
 }
 
-/// Links to files of the project lead somewhere.
 #[test]
 fn the_dump_of_the_audit_page_holds_every_kind_that_is_judged() {
     let page = fs::read_to_string(root().join("docs/audit.md")).unwrap();
@@ -205,6 +204,7 @@ fn the_dump_of_the_audit_page_holds_every_kind_that_is_judged() {
     }
 }
 
+/// Links to files of the project lead somewhere.
 #[test]
 fn links_lead_somewhere() {
     for page in ["", "deploy", "certs", "docs", "docs/rules"].iter().flat_map(|folder| markdown(&root().join(folder))) {

@@ -14,4 +14,5 @@ mod policy;
 mod report;
 mod serve;
 mod shell;
+mod suppressions;
 mod trial;
