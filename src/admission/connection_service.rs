@@ -7,8 +7,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Router;
 use axum::body::Body;
+use axum::{BoxError, Router};
 use futures_util::future::BoxFuture;
 use hyper::body::Incoming;
 use hyper::header::{CONNECTION, HeaderValue};
@@ -16,7 +16,7 @@ use hyper::service::Service;
 use hyper::{Request, Response, Version};
 use hyper_util::service::TowerToHyperService;
 use tokio::sync::watch;
-use tokio::task::{JoinError, JoinSet};
+use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
 use super::connections::Connection;
@@ -49,8 +49,8 @@ pub(super) struct ConnectionService {
 impl Service<Request<Incoming>> for ConnectionService {
     type Response = Response<Body>;
     /// The handler panicked.
-    type Error = JoinError;
-    type Future = BoxFuture<'static, Result<Response<Body>, JoinError>>;
+    type Error = BoxError;
+    type Future = BoxFuture<'static, Result<Response<Body>, BoxError>>;
 
     fn call(&self, request: Request<Incoming>) -> Self::Future {
         let (service, charge) = (self.clone(), self.requests.open(&self.connection));
@@ -61,7 +61,7 @@ impl Service<Request<Incoming>> for ConnectionService {
         // task when the client is gone.
         let mut task = JoinSet::new();
         task.spawn(service.answer_http1(request, charge));
-        Box::pin(async move { task.join_next().await.unwrap_or_else(|| Ok(Response::default())) })
+        Box::pin(async move { Ok(task.join_next().await.ok_or("the task of the request is gone")??) })
     }
 }
 
