@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::envelope::AdmissionRequest;
 use super::envelope_error::EnvelopeError;
 use crate::engine::{Hook, Verdict};
-use crate::kubernetes::json;
+use crate::kubernetes::is_being_deleted;
 use crate::policy::{GROUP, Reviewed};
 
 /// Errors of a policy that one denial lists; more of them are mostly one error repeated.
@@ -62,9 +62,4 @@ pub(crate) fn policy_review_verdict(reviewed: Reviewed) -> Verdict {
         all => Some(format!("{} errors\n{}", all.len(), all.join("\n"))),
     };
     Verdict { denial, warnings, ..Verdict::default() }
-}
-
-/// Denying anything on the way out would hang a deletion.
-pub(crate) fn is_being_deleted(object: &Value) -> bool {
-    json::at(object, "/metadata/deletionTimestamp").is_some_and(|value| !value.is_null())
 }

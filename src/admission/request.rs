@@ -6,9 +6,8 @@ use serde_json::Value;
 
 use super::envelope::AdmissionRequest;
 use super::envelope_error::EnvelopeError;
-use super::policy_review::is_being_deleted;
 use crate::engine::{Operation, Request};
-use crate::kubernetes::{self, Kind, KindRole, ObjectRef, json};
+use crate::kubernetes::{self, Kind, KindRole, ObjectRef, is_being_deleted, json};
 
 /// Whether an object of the request may concern us. Checks its text, so most requests never get a tree.
 pub(crate) fn may_concern_redis(request: &AdmissionRequest<'_>) -> bool {

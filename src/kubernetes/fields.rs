@@ -44,6 +44,11 @@ fn said_by(value: &Value) -> Cow<'_, str> {
     }
 }
 
+/// Whether an object is on its way out. Denying a change of it would hang the deletion.
+pub(crate) fn is_being_deleted(object: &Value) -> bool {
+    at(object, "/metadata/deletionTimestamp").is_some_and(|value| !value.is_null())
+}
+
 /// A field whose name is not a pointer, such as an annotation.
 pub(crate) fn field<'a>(value: &'a Value, pointer: &str, key: &str) -> Option<&'a str> {
     member(at(value, pointer)?, key)?.as_str()

@@ -25,7 +25,7 @@ mod selector;
 mod snapshot;
 mod tree_size;
 
-pub(crate) use self::fields::{field, list, member, plain, said, text, words};
+pub(crate) use self::fields::{field, is_being_deleted, list, member, plain, said, text, words};
 pub use self::inventory::{Inventory, Seen};
 pub use self::kinds::{Kind, KindRole};
 pub use self::layered::Layered;

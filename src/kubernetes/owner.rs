@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::json;
+use super::fields::{list, text};
 use super::object::ObjectRef;
 
 /// Whether a ReplicaSet or `ReplicationController` is made from another object, which says all: a Deployment or a custom
@@ -19,9 +19,8 @@ pub(crate) fn is_custom(api_version: &str) -> bool {
 
 /// The controller that an object belongs to, in the object's own namespace.
 pub(crate) fn controller(object: &Value) -> Option<ObjectRef> {
-    let owners = json::at(object, "/metadata/ownerReferences").and_then(Value::as_array);
-    let owner = owners.into_iter().flatten().find(|owner| owner.get("controller") == Some(&Value::Bool(true)))?;
-    let text = |field: &str| owner.get(field).and_then(Value::as_str).unwrap_or_default();
-    let namespace = json::at(object, "/metadata/namespace").and_then(Value::as_str).unwrap_or_default();
-    Some(ObjectRef::new(text("apiVersion"), text("kind"), namespace, text("name")))
+    let owners = list(object, "/metadata/ownerReferences");
+    let owner = owners.iter().find(|owner| owner.get("controller") == Some(&Value::Bool(true)))?;
+    let namespace = text(object, "/metadata/namespace");
+    Some(ObjectRef::new(text(owner, "/apiVersion"), text(owner, "/kind"), namespace, text(owner, "/name")))
 }

@@ -12,8 +12,8 @@ use super::nearest::{NearestFirst, has_owner};
 use super::parallel::map_in_parallel;
 use super::set::ManifestSet;
 use crate::engine::{self, IGNORE, Judged};
-use crate::kubernetes::{Inventory, Place, json};
-use crate::policy::{Action, Policies};
+use crate::kubernetes::{Inventory, Place};
+use crate::policy::{Action, Policies, labels_of};
 use crate::workload::{Peer, Workload, find_ties};
 use crate::yaml::{Diagnostic, Location};
 
@@ -96,9 +96,7 @@ impl<'a> ManifestWorkload<'a> {
 
     /// The labels of the object.
     pub(crate) fn labels(&self) -> BTreeMap<String, String> {
-        let labels = json::at(self.object(), "/metadata/labels").and_then(Value::as_object);
-        let labels = labels.into_iter().flatten();
-        labels.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect()
+        labels_of(self.object())
     }
 
     /// The other manifests, as it sees them.

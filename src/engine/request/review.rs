@@ -13,7 +13,7 @@ use super::past::{Past, past_lookups};
 use super::related::{self, RelatedWorkload};
 use crate::engine::capacity::lookups::{capacity_lookups, shortage_lookup};
 use crate::engine::verdict::{Hook, Operation, Request};
-use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, json};
+use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, is_being_deleted, json};
 use crate::patch::ownership::{self, Update};
 use crate::policy::{Mode, Policies, Policy, Target};
 use crate::rules::{Existing, Lifecycle};
@@ -122,7 +122,7 @@ impl<'a> Review<'a> {
             now: earlier.now,
             update,
             undecided: Vec::new(),
-            passes: is_kept || is_being_deleted(request),
+            passes: is_kept || is_part_of_deletion(request),
         }
     }
 
@@ -213,9 +213,9 @@ impl<'a> Review<'a> {
 }
 
 /// Whether an UPDATE has to pass whatever it holds: denying the removal of a finalizer would hang the deletion.
-fn is_being_deleted(request: &Request) -> bool {
-    let marked = |object: &Value| json::at(object, "/metadata/deletionTimestamp").is_some_and(|value| !value.is_null());
-    request.operation == Operation::Update && (marked(&request.object) || request.old.as_deref().is_some_and(marked))
+fn is_part_of_deletion(request: &Request) -> bool {
+    request.operation == Operation::Update
+        && request.old.iter().chain([&request.object]).any(|one| is_being_deleted(one))
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::pods::{Counted, Pods};
-use crate::kubernetes::{Quantity, Snapshot, deserialize_object, json, parse_object, plain, text};
+use crate::kubernetes::{Quantity, Snapshot, deserialize_object, json, list, parse_object, plain, text};
 
 /// The memory of a cluster, in bytes. A node that is cordoned, in trouble or kept for the control plane takes no Pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,7 +87,7 @@ impl Node {
 
     /// What a node has for Pods; nothing where it takes none.
     pub(crate) fn of(node: &Value) -> Option<Self> {
-        let mut taints = json::at(node, "/spec/taints").and_then(Value::as_array).into_iter().flatten();
+        let mut taints = list(node, "/spec/taints").iter();
         if taints.any(keeps_away) || json::at(node, "/spec/unschedulable") == Some(&Value::Bool(true)) {
             return None;
         }
