@@ -33,7 +33,7 @@ impl TrendPoint {
             let count = |status| difference.as_ref().map(|difference| difference.of(status).count());
             points.push(Self {
                 time: report.time,
-                workloads: report.workloads.len(),
+                workloads: report.summary.workloads,
                 deadly: count_oom_risks(report),
                 findings: report.summary.by_severity,
                 new: count(DiffStatus::New),

@@ -5,6 +5,7 @@ mod finding;
 mod memory;
 mod read;
 mod rollout;
+mod undated;
 mod unread;
 mod workload;
 
@@ -19,6 +20,7 @@ pub use self::memory::{Headroom, SavedOrigin, SavedPeak, SavedServer};
 pub use self::read::ReadError;
 pub(crate) use self::rollout::SavedNamespace;
 pub use self::rollout::SavedRollout;
+pub(crate) use self::undated::format_time;
 pub use self::unread::SavedUnread;
 pub use self::workload::SavedWorkload;
 

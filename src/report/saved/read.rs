@@ -1,7 +1,10 @@
 //! Reading a saved report.
 
 use serde::Deserialize;
+use serde::de::IgnoredAny;
+use serde_json::Value;
 
+use super::undated::add_missing_fields;
 use super::{SavedReport, VERSION};
 
 /// Why a text is not a saved report.
@@ -18,6 +21,7 @@ pub enum ReadError {
 #[derive(Deserialize)]
 struct Versioned {
     version: u32,
+    time: Option<IgnoredAny>,
 }
 
 impl SavedReport {
@@ -27,9 +31,14 @@ impl SavedReport {
     /// When it is something else.
     pub fn read(text: &[u8]) -> Result<Self, ReadError> {
         // Of another version nothing but that number can be trusted.
-        match serde_json::from_slice::<Versioned>(text)?.version {
-            VERSION => Ok(serde_json::from_slice(text)?),
-            other => Err(ReadError::Version(other)),
+        match serde_json::from_slice(text)? {
+            Versioned { version: VERSION, time: Some(_) } => Ok(serde_json::from_slice(text)?),
+            Versioned { version: VERSION, time: None } => {
+                let mut report = serde_json::from_slice(text)?;
+                add_missing_fields(&mut report);
+                Ok(serde_json::from_value(Value::Object(report))?)
+            }
+            Versioned { version, .. } => Err(ReadError::Version(version)),
         }
     }
 }

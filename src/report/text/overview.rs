@@ -9,14 +9,14 @@ use crate::report::format::ToText;
 use crate::report::groups::group;
 use crate::report::overview::Overview;
 use crate::report::page::{BOLD, DIM, Page, counted};
-use crate::report::saved::BySeverity;
+use crate::report::saved::{BySeverity, format_time};
 use crate::report::trend::TrendPoint;
 
 impl ToText for Overview<'_> {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
         let summary = &self.report.summary;
         let workloads = counted(summary.workloads, "Redis workload");
-        let time = self.report.time.strftime("%Y-%m-%d %H:%M UTC");
+        let time = format_time(self.report.time, "%Y-%m-%d %H:%M UTC");
         writeln!(page.out, "{BOLD}{workloads}{BOLD:#} in {}, {time}", counted(summary.objects, "object"))?;
         let others = summary.others();
         if !others.is_empty() {
@@ -51,7 +51,7 @@ fn format_trend(points: &[TrendPoint]) -> String {
     for point in points {
         let [high, medium, low, _] = format_counts(point.findings);
         let change = |count: Option<usize>| count.map_or_else(String::new, |count| count.to_string());
-        let time = point.time.strftime("%Y-%m-%d %H:%M").to_string();
+        let time = format_time(point.time, "%Y-%m-%d %H:%M");
         table.add_row([time, point.workloads.to_string(), high, medium, low, change(point.new), change(point.fixed)]);
     }
     table.trim_fmt()

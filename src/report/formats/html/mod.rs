@@ -18,7 +18,7 @@ use sha2::{Digest, Sha256};
 use self::workload::{Story, stories};
 use crate::kubernetes::printable_lines;
 use crate::report::page::counted;
-use crate::report::saved::SavedReport;
+use crate::report::saved::{SavedReport, format_time};
 use crate::report::trend::TrendPoint;
 
 const STYLE: &str = include_str!("page.css");
@@ -73,7 +73,7 @@ fn build_content_security_policy() -> String {
 fn render_about(report: &SavedReport) -> Markup {
     let summary = &report.summary;
     html! {
-        time datetime=(report.time) { (report.time.strftime("%-d %B %Y, %H:%M UTC")) }
+        time datetime=(report.time) { (format_time(report.time, "%-d %B %Y, %H:%M UTC")) }
         " · " (counted(summary.workloads, "workload")) " among " (counted(summary.objects, "object"))
         @if summary.unreadable > 0 { " · " strong { (summary.unreadable) " of the files or kinds could not be read" } }
         @if summary.not_judged > 0 { " · " (summary.not_judged) " not judged" }

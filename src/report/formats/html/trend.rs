@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 
+use crate::report::saved::format_time;
 use crate::report::trend::TrendPoint;
 
 /// More columns would be too thin to see.
@@ -69,7 +70,7 @@ fn render_row(point: &TrendPoint) -> Markup {
     let change = |count: Option<usize>| count.map_or_else(String::new, |count| count.to_string());
     html! {
         tr {
-            th scope="row" { time datetime=(point.time) { (point.time.strftime("%-d %b %Y, %H:%M")) } }
+            th scope="row" { time datetime=(point.time) { (format_time(point.time, "%-d %b %Y, %H:%M")) } }
             td { (point.deadly) " of " (point.workloads) }
             td { (point.findings.high) } td { (point.findings.medium) } td { (point.findings.low) }
             td { (change(point.new)) } td { (change(point.fixed)) }
