@@ -10,6 +10,7 @@ mod docs;
 mod laws;
 mod live;
 mod node;
+mod released;
 mod rules;
 mod servers;
 mod starts;
