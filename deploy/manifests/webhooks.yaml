@@ -182,22 +182,34 @@ webhooks:
       # Denying the removal of a finalizer would hang the deletion.
       - name: not-being-deleted
         expression: "!has(object.metadata.deletionTimestamp)"
+      # This webhook fails closed, so clients, exporters, proxies and scripts that wait for a Redis are left out.
       - name: may-be-redis
         expression: >-
           size(object.metadata.?labels.orValue({})) > 500 ||
-          object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('redis|valkey|keydb')) ||
           size(object.spec.template.spec.containers) + size(object.spec.template.spec.?initContainers.orValue([])) > 64 ||
-          (object.spec.template.spec.containers +
-          object.spec.template.spec.?initContainers.orValue([]).filter(c, c.?restartPolicy.orValue('') == 'Always')).exists(c,
+          [(object.spec.template.spec.containers +
+          object.spec.template.spec.?initContainers.orValue([]).filter(c, c.?restartPolicy.orValue('') == 'Always')).filter(c,
+          !((c.?command.orValue([]) + c.?args.orValue([]) + [''])[0] in
+          ['redis-cli', 'valkey-cli', 'keydb-cli', 'redis-benchmark', 'valkey-benchmark', 'redis_exporter', '/redis_exporter', 'sleep']) &&
+          (size(c.?image.orValue('')) > 256 || !c.?image.orValue('').matches(
+          '(exporter[^/]*|redisinsight[^/]*|(-proxy|(^|/)(redis-(commander|operator|shake)|envoy|haproxy|twemproxy))([:@][^/]*)?)$')))
+          ].exists(others, others != [] && (
+          object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('redis|valkey|keydb') &&
+          !object.metadata.labels[k].matches('exporter|client|commander|insight')) ||
+          others.exists(c,
           size(c.?command.orValue([])) + size(c.?args.orValue([])) > 100 || size(c.?ports.orValue([])) > 100 ||
           size(c.?env.orValue([])) > 250 ||
-          c.name.matches('redis|valkey|keydb|sentinel') || c.?image.orValue('').matches('redis|valkey|keydb') ||
+          (c.name.matches('redis|valkey|keydb|sentinel') && !c.name.matches('exporter|client|wait')) ||
+          c.?image.orValue('').matches('redis|valkey|keydb') ||
           c.?ports.orValue([]).exists(p, p.containerPort in [6379, 26379]) ||
           (c.?command.orValue([]) + c.?args.orValue([])).exists(a,
           (a.contains('redis') || a.contains('valkey') || a.contains('keydb') || a.contains('sentinel')) && (size(a) > 1024 ||
-          a.matches('(redis|valkey|keydb)-(server|sentinel)|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)'))) ||
+          (a.contains('-se') && a.matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])')) ||
+          (a.contains('.conf') && a.matches('(redis|valkey|keydb|sentinel)[^ ]*[.]conf($|[^a-z])')) ||
+          (a.contains('.sh') && a.matches('(redis|valkey|keydb|sentinel)[^ ]*[.]sh($|[^a-z])') &&
+          (!a.matches('(wait|check|ping|ready)[^ /]*[.]sh') || a.matches('(start|run)[-_](redis|valkey|keydb|sentinel)'))))) ||
           c.?env.orValue([]).exists(e,
-          (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) && e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))
+          (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) && e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))
   # A ReplicaSet or ReplicationController that somebody applies starts Pods as a Deployment does.
   - name: controllers.validate.plimsoll.dev
     clientConfig:
@@ -231,22 +243,34 @@ webhooks:
         expression: >-
           !object.metadata.?ownerReferences.orValue([]).exists(o, o.?controller.orValue(false) &&
           (o.kind == 'Deployment' || (o.apiVersion.contains('.') && !o.apiVersion.contains('.k8s.io/'))))
+      # This webhook fails closed, so clients, exporters, proxies and scripts that wait for a Redis are left out.
       - name: may-be-redis
         expression: >-
           size(object.metadata.?labels.orValue({})) > 500 ||
-          object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('redis|valkey|keydb')) ||
           size(object.spec.template.spec.containers) + size(object.spec.template.spec.?initContainers.orValue([])) > 64 ||
-          (object.spec.template.spec.containers +
-          object.spec.template.spec.?initContainers.orValue([]).filter(c, c.?restartPolicy.orValue('') == 'Always')).exists(c,
+          [(object.spec.template.spec.containers +
+          object.spec.template.spec.?initContainers.orValue([]).filter(c, c.?restartPolicy.orValue('') == 'Always')).filter(c,
+          !((c.?command.orValue([]) + c.?args.orValue([]) + [''])[0] in
+          ['redis-cli', 'valkey-cli', 'keydb-cli', 'redis-benchmark', 'valkey-benchmark', 'redis_exporter', '/redis_exporter', 'sleep']) &&
+          (size(c.?image.orValue('')) > 256 || !c.?image.orValue('').matches(
+          '(exporter[^/]*|redisinsight[^/]*|(-proxy|(^|/)(redis-(commander|operator|shake)|envoy|haproxy|twemproxy))([:@][^/]*)?)$')))
+          ].exists(others, others != [] && (
+          object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('redis|valkey|keydb') &&
+          !object.metadata.labels[k].matches('exporter|client|commander|insight')) ||
+          others.exists(c,
           size(c.?command.orValue([])) + size(c.?args.orValue([])) > 100 || size(c.?ports.orValue([])) > 100 ||
           size(c.?env.orValue([])) > 250 ||
-          c.name.matches('redis|valkey|keydb|sentinel') || c.?image.orValue('').matches('redis|valkey|keydb') ||
+          (c.name.matches('redis|valkey|keydb|sentinel') && !c.name.matches('exporter|client|wait')) ||
+          c.?image.orValue('').matches('redis|valkey|keydb') ||
           c.?ports.orValue([]).exists(p, p.containerPort in [6379, 26379]) ||
           (c.?command.orValue([]) + c.?args.orValue([])).exists(a,
           (a.contains('redis') || a.contains('valkey') || a.contains('keydb') || a.contains('sentinel')) && (size(a) > 1024 ||
-          a.matches('(redis|valkey|keydb)-(server|sentinel)|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)'))) ||
+          (a.contains('-se') && a.matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])')) ||
+          (a.contains('.conf') && a.matches('(redis|valkey|keydb|sentinel)[^ ]*[.]conf($|[^a-z])')) ||
+          (a.contains('.sh') && a.matches('(redis|valkey|keydb|sentinel)[^ ]*[.]sh($|[^a-z])') &&
+          (!a.matches('(wait|check|ping|ready)[^ /]*[.]sh') || a.matches('(start|run)[-_](redis|valkey|keydb|sentinel)'))))) ||
           c.?env.orValue([]).exists(e,
-          (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) && e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))
+          (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) && e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))
   - name: scale.validate.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}

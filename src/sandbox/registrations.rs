@@ -347,11 +347,11 @@ mod tests {
         let mut conditions: BTreeMap<(&str, &str), &str> = BTreeMap::new();
         let mut sizes: BTreeMap<String, String> = BTreeMap::new();
         let bound = regex::Regex::new(r"(size\([^>]+) > (\d+)").unwrap();
-        for Registration { name, match_conditions, .. } in
+        for Registration { name, match_conditions, failure_policy, .. } in
             hooks.mutating.iter().chain(&hooks.validating).map(|hook| &hook.registration)
         {
             let kind = match name.split('.').next().unwrap() {
-                "controllers" => "workloads",
+                _ if failure_policy == "Fail" => "those that fail closed",
                 "resize" => "pods",
                 kind => kind,
             };
@@ -363,7 +363,7 @@ mod tests {
                 }
             }
         }
-        assert_eq!(sizes.len(), 9, "{sizes:#?}");
+        assert_eq!(sizes.len(), 10, "{sizes:#?}");
     }
 
     #[test]
