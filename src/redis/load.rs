@@ -216,6 +216,9 @@ impl Loader<'_> {
             return;
         }
         let name = String::from_utf8_lossy(&words.remove(0)).to_ascii_lowercase();
+        if line.stands_for_lines() {
+            self.unseen("", UnseenPart::Include, Some(line.origin));
+        }
         if let Err(refused) = self.directive(line, &name, words) {
             // What follows a `=` may be a password.
             let shown: String = name.chars().take_while(|letter| *letter != '=').take(64).collect();

@@ -16,6 +16,13 @@ impl<'a> Line<'a> {
         Self { number, text, origin, has_placeholder: has_placeholder(text) }
     }
 
+    /// Whether it begins with a placeholder, which may become any directives.
+    pub(crate) fn stands_for_lines(&self) -> bool {
+        let first = self.text.split(u8::is_ascii_whitespace).next().unwrap_or_default();
+        let begins_with_sign = first.first().is_some_and(|byte| b"<{[(".contains(byte));
+        self.has_placeholder && (begins_with_sign || has_placeholder(first))
+    }
+
     /// The problem of a line that is refused. What is to be filled in is never certain.
     pub(crate) fn refuse(&self, directive: Option<&str>, refused: Refused) -> Problem {
         Problem {
@@ -56,18 +63,46 @@ impl Refused {
     }
 }
 
-/// Whether a template engine or a script fills something in later: `${X}`, `$X`, `{{ }}`, `%X%`, `__X__`, `@X@`, `#{X}#`,
-/// `<%= x %>`, `((x))`.
+/// The signs around a placeholder. `ENC[…]` is a value that SOPS has encrypted.
+const BRACKETS: [(&str, &str); 10] = [
+    ("${", "}"),
+    ("$(", ")"),
+    ("{{", "}}"),
+    ("{%", "%}"),
+    ("#{", "}"),
+    ("%{", "}"),
+    ("<%", "%>"),
+    ("((", "))"),
+    ("[[", "]]"),
+    ("ENC[", "]"),
+];
+
+/// Whether a template engine, a secret manager or a script fills something in later: `${X}`, `$(X)`, `$X`, `{{ }}`, `%X%`,
+/// `__X__`, `@X@`, `#{X}#`, `<%= x %>`, `((x))`, `<x>`, `<path:kv/x#key>`, `vault:kv/x#key`, `ref+vault://kv/x`.
 #[must_use]
 pub fn has_placeholder(line: &[u8]) -> bool {
-    if !line.iter().any(|byte| matches!(byte, b'{' | b'%' | b'_' | b'$' | b'@' | b'(')) {
+    if !line.iter().any(|byte| matches!(byte, b'{' | b'%' | b'_' | b'$' | b'@' | b'(' | b'[' | b'<' | b':')) {
         return false; // Most lines hold no letter of one.
     }
     let text = String::from_utf8_lossy(line);
-    let is_bracketed = [("${", "}"), ("{{", "}}"), ("#{", "}"), ("<%", "%>"), ("((", "))")];
-    is_bracketed.into_iter().any(|(open, close)| text.split_once(open).is_some_and(|(_, rest)| rest.contains(close)))
+    BRACKETS.into_iter().any(|(open, close)| text.split_once(open).is_some_and(|(_, rest)| rest.contains(close)))
         || ["%", "__", "@"].into_iter().any(|sign| has_named(&text, sign))
         || text.split('$').skip(1).any(begins_with_name)
+        || text.split('<').skip(1).any(is_closed_name)
+        || text.split([' ', '\t', '"', '\'']).any(is_secret_reference)
+}
+
+/// Whether the text after a `<` is a name up to a `>`. In an ACL rule, `<old >new` are two passwords.
+fn is_closed_name(text: &str) -> bool {
+    let Some((name, _)) = text.split_once('>') else { return false };
+    name.starts_with(|letter: char| letter.is_ascii_alphabetic()) && !name.ends_with(char::is_whitespace)
+}
+
+/// Whether a word names a secret for Bank-Vaults (`vault:kv/x#key`), vals (`ref+vault://kv/x`) or 1Password (`op://x/y`).
+fn is_secret_reference(word: &str) -> bool {
+    (word.starts_with("vault:") && word.contains('#'))
+        || (word.contains("ref+") && word.contains("://"))
+        || word.starts_with("op://")
 }
 
 /// Whether a text begins with a name in capitals, as a shell reads it behind `$`.
@@ -118,6 +153,16 @@ mod tests {
             "%X%",
             "a __X__ b",
             "@X@",
+            "$(X)",
+            "%{x}",
+            "[[ .x ]]",
+            "<size>",
+            "<path:kv/data/cache#size>",
+            "<path:kv/data/cache#size | base64decode>",
+            "vault:kv/data/cache#size",
+            "\"ref+awsssm://cache/size\"",
+            "op://shop/cache/size",
+            "ENC[AES256_GCM,data:AA==,type:str]",
         ] {
             assert!(has_placeholder(format!("maxmemory {open}").as_bytes()), "{open}");
         }
@@ -128,6 +173,9 @@ mod tests {
             "logfile /var/log/redis_1.log",
             "user b (~a +get) (~b +@READ)",
             "rename-command CONFIG __x",
+            "user c <old >new ~cart:[ab]* +get",
+            "replicaof vault:6379",
+            "bind ::1",
         ] {
             assert!(!has_placeholder(plain.as_bytes()), "{plain}");
         }

@@ -30,6 +30,9 @@ enum Before {
 impl Parser<'_> {
     /// The redirection that comes next, if one does.
     pub(super) fn redirect(&mut self) -> Result<Option<Redirect>> {
+        if self.reader.is_at("<path:") {
+            return Err(self.unread("`<path:…>`, which argocd-vault-plugin fills in"));
+        }
         if self.reader.is_at("&>") {
             return self.redirect_both().map(Some);
         }
