@@ -22,6 +22,6 @@ spec:
     too-few-sentinels: deny
     pdb-missing: warn
     servers-share-claim: deny
-    storage-ephemeral: {action: deny, params: {evenByDefault: true}}
+    storage-ephemeral: {action: deny, severities: {low: warn}, params: {evenByDefault: true}}
     dir-off-volume: deny
     volume-too-small: warn

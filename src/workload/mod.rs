@@ -17,6 +17,7 @@ mod image;
 mod live;
 mod live_workload;
 mod long_names;
+mod mesh;
 mod model;
 mod model_cache;
 mod model_diff;

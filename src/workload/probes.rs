@@ -39,7 +39,7 @@ pub struct Probe {
     pub period_seconds: i64,
     /// Tries until it counts as failed; 3 where unset.
     pub failure_threshold: i64,
-    /// The time limit that the probe's own command carries, where the script is known.
+    /// The time limit that the probe's own command carries, where the script is known, or that a service mesh keeps for it.
     pub inner: Option<InnerTimeout>,
     /// Whether it runs a command whose own time limit we can't see.
     pub script_unknown: bool,

@@ -11,6 +11,7 @@ use super::disruption::read_disruption_budgets;
 use super::fact::Fact;
 use super::flavours::{Flavour, Flavours};
 use super::long_names::has_long_name;
+use super::mesh::add_mesh_timeouts;
 use super::model::{Container, Delivery, Workload};
 use super::needs::Needs;
 use super::network::read_governing_service;
@@ -120,6 +121,7 @@ pub(super) fn read_workload(pod: &Pod, starts: Vec<Startup>) -> Reading {
     for container in &mut workload.containers {
         container.memory.is_request_read = read_requests.contains(&*container.name);
     }
+    add_mesh_timeouts(&mut workload.containers, pod.object);
     add_default_limits(&mut workload, pod.inventory);
     share_pod_limit(&mut workload.containers, &workload.pod_memory);
     workload.unknown = unknown_facts(&workload);

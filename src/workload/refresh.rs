@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::mesh::add_mesh_timeouts;
 use super::model::Workload;
 use super::model_diff::{Likeness, RESOURCE_FIELDS, compare, has_resource_field};
 use super::network::read_governing_service;
@@ -53,6 +54,7 @@ impl Workload {
             container.memory = memory;
             container.probes = probes::read_probes(value, &container.at, std::mem::take(&mut container.probes));
         }
+        add_mesh_timeouts(&mut self.containers, after);
         share_pod_limit(&mut self.containers, &self.pod_memory);
         self.unknown = unknown_facts(self);
         true

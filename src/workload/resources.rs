@@ -163,7 +163,7 @@ pub enum Wrong {
     NoQuantity,
     /// It is below zero, which the API server refuses too.
     Negative,
-    /// It is less than one byte, as `512m` is: the API server takes it with a warning, and nothing can run with it.
+    /// It is in thousandths of a byte, as `512m` and `4096m` are: the API server takes it, and nothing can run with it.
     Fraction,
     /// It has no unit, and is a few bytes, as `4` is: the API server takes it, and no container can start with it.
     Bytes,
@@ -230,6 +230,7 @@ fn read_amount(value: &Value, at: Pointer) -> Result<Amount, Malformed> {
         Ok(quantity) if quantity.is_below_one() => Wrong::Fraction,
         Ok(quantity) => match quantity.bytes() {
             Some(1..FEWEST) if text.ends_with(|letter: char| letter.is_ascii_digit()) => Wrong::Bytes,
+            Some(1..FEWEST) if text.ends_with('m') => Wrong::Fraction,
             Some(bytes) => return Ok(Amount { bytes, text, at }),
             None => Wrong::Negative,
         },

@@ -20,8 +20,10 @@ pub(crate) fn unknown_facts(workload: &Workload) -> Vec<UnknownFact> {
     facts.add(FactName::Replicas, workload.replicas.needs(), &Pointer::new("/spec/replicas"));
     if let Some(sentinels) = &workload.sentinels {
         facts.add(FactName::Quorum, sentinels.quorum.needs(), &root);
-        if sentinels.count.is_none() {
+        if sentinels.count.is_none() && workload.replicas.value().is_none() {
             facts.add(FactName::Sentinels, Some(&Needs::answer("how many Pods like this there are")), &root);
+        } else if sentinels.known().is_none() {
+            facts.add(FactName::Sentinels, Some(&Needs::answer("which other Sentinels watch its master")), &root);
         }
     }
     if let Some(governing) = &workload.governing {

@@ -78,8 +78,10 @@ impl Rule for MaxmemoryFixedWhileLimitChanges {
             if derived == maxmemory.0 {
                 continue; // It fits the new limit, as an owned value does.
             }
+            // Without a record of the last rollout both values are read from today's ConfigMap, which may just have changed.
+            let verb = if maxmemory_before.1.object == old.object { "stays" } else { "is" };
             let message = format!(
-                "container {}: the memory limit changes from {} to {}, maxmemory stays {}",
+                "container {}: the memory limit changes from {} to {}, maxmemory {verb} {}",
                 server.name,
                 limit_before.1,
                 limit.1,

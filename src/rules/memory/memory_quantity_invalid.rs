@@ -1,5 +1,6 @@
 //! A memory request or limit that is not an amount of memory.
 
+use crate::kubernetes::Quantity;
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
@@ -14,9 +15,9 @@ rule! {
     /// A memory request or limit is not an amount of memory
     ///
     /// ## What it checks
-    /// The memory requests and limits of Redis servers and Sentinels, and of their whole Pod, are Kubernetes quantities of at
-    /// least one byte: `1Gi`, `512Mi`, `1.5G`. `1GB` and `1gb` are none, and `512m` is half a byte. What a tool fills in before
-    /// the object is applied, such as `${MEMORY}`, is not judged.
+    /// The memory requests and limits of Redis servers and Sentinels, and of their whole Pod, are Kubernetes quantities that
+    /// a container can start with: `1Gi`, `512Mi`, `1.5G`. `1GB` and `1gb` are none, `512m` is half a byte and `4096m` four bytes.
+    /// What a tool fills in before the object is applied, such as `${MEMORY}`, is not judged.
     ///
     /// ## Why it matters
     /// The API server refuses the object, and with it whatever is applied with it. It takes `512m`, since that is a quantity,
@@ -84,8 +85,17 @@ fn describe_malformed(malformed: &Malformed) -> String {
     match malformed.wrong {
         Wrong::NoQuantity | Wrong::Open => format!("memory {name} \"{shown}\" is not a Kubernetes quantity"),
         Wrong::Negative => format!("memory {name} \"{shown}\" is below zero"),
-        Wrong::Fraction => format!("memory {name} \"{shown}\" is less than one byte: `m` is a thousandth"),
+        Wrong::Fraction => format!("memory {name} \"{shown}\" is {}: `m` is a thousandth", count_bytes(malformed)),
         Wrong::Bytes => format!("memory {name} \"{shown}\" is {shown} bytes: it has no unit"),
+    }
+}
+
+fn count_bytes(malformed: &Malformed) -> String {
+    let quantity = Quantity::parse(&malformed.text).ok().filter(|quantity| !quantity.is_below_one());
+    match quantity.and_then(Quantity::bytes) {
+        Some(1) => "one byte".to_owned(),
+        Some(bytes) => format!("at most {bytes} bytes"),
+        None => "less than one byte".to_owned(),
     }
 }
 
@@ -108,6 +118,8 @@ mod tests {
             ("1GB", "memory limit \"1GB\" is not a Kubernetes quantity"),
             ("-1Gi", "memory limit \"-1Gi\" is below zero"),
             ("512m", "memory limit \"512m\" is less than one byte"),
+            ("4096m", "memory limit \"4096m\" is at most 5 bytes: `m` is a thousandth"),
+            ("16000m", "memory limit \"16000m\" is at most 16 bytes"),
             ("4", "memory limit \"4\" is 4 bytes"),
         ] {
             finds::<MemoryQuantityInvalid>(&format!("resources: {{limits: {{memory: {limit}}}}}"), says);
@@ -117,7 +129,7 @@ mod tests {
 
     #[test]
     fn any_quantity_is_fine() {
-        for limit in ["1Gi", "1e9", "1.5G", "1073741824", "0", "~", "'${MEMORY}'", "'{{ memory }}'"] {
+        for limit in ["1Gi", "1e9", "1.5G", "1073741824", "1288490188800m", "0", "~", "'${MEMORY}'", "'{{ memory }}'"] {
             passes::<MemoryQuantityInvalid>(&format!("resources: {{limits: {{memory: {limit}}}}}"));
         }
     }

@@ -30,7 +30,7 @@ rule! {
     /// ## What it checks
     /// The effective timeout of each probe of a server or Sentinel: the smaller of `timeoutSeconds` (1 where unset) and the
     /// limit that the probe's own command carries, as Bitnami's `ping_readiness_local.sh 1` and `timeout 1 redis-cli ping` do,
-    /// also in a script for a shell.
+    /// also in a script for a shell. For a probe that Istio or Kuma has rewritten, the limit that the mesh keeps counts too.
     ///
     /// ## Why it matters
     /// Redis answers one command at a time. While it forks for a save, or runs one slow command, a probe of one second
@@ -58,6 +58,8 @@ rule! {
     /// ## Fix safety
     /// Safe: a longer timeout never fails a probe that passed. Where the command has its own limit, both are raised, the
     /// outer one second above the inner. A script that we don't know keeps its own limit, and the fix says so.
+    /// A probe that a mesh has rewritten (Istio, Kuma, Open Service Mesh, Consul) is not patched: the sidecar keeps the timeout
+    /// that it was injected with.
     ///
     /// ## Sources
     /// jfrog/charts#1655: thousands of restarts from probes of 1 s.
@@ -81,7 +83,11 @@ impl Rule for ProbeTimeoutShort {
                 if effective >= minimum {
                     continue;
                 }
-                let by = if inner < probe.timeout_seconds { " by its own command" } else { "" };
+                let by = match probe.mesh() {
+                    _ if inner >= probe.timeout_seconds => String::new(),
+                    Some(mesh) => format!(" in the sidecar of {mesh}"),
+                    None => " by its own command".to_owned(),
+                };
                 let message =
                     format!("container {}: {kind} gives up after {effective} s{by}, below {minimum} s", redis.name);
                 let subject = format!("{}/{kind}", redis.name);
@@ -97,6 +103,12 @@ impl Rule for ProbeTimeoutShort {
 }
 
 fn raise_timeout(probe: &Probe, minimum: i64) -> Fix {
+    if let Some(mesh) = probe.mesh() {
+        return Fix::display(&format!(
+            "{mesh} has rewritten this probe and keeps its own timeout: set timeoutSeconds to {minimum} before the sidecar is \
+             injected"
+        ));
+    }
     let short_inner = probe.inner.as_ref().filter(|inner| inner.seconds < minimum);
     let wanted = match &probe.inner {
         Some(inner) => inner.seconds.max(minimum) + 1,
@@ -121,7 +133,7 @@ fn raise_timeout(probe: &Probe, minimum: i64) -> Fix {
 #[cfg(test)]
 mod tests {
     use crate::rules::probes::probe_timeout_short::ProbeTimeoutShort;
-    use crate::rules::testing::{fixes, passes};
+    use crate::rules::testing::{advises, finds, fixes, passes, shows};
 
     #[test]
     fn raises_an_unset_timeout() {
@@ -155,5 +167,48 @@ mod tests {
     #[test]
     fn a_timeout_above_the_period_is_valid() {
         passes::<ProbeTimeoutShort>("livenessProbe: {tcpSocket: {port: 6379}, timeoutSeconds: 30, periodSeconds: 1}");
+    }
+
+    /// A Pod whose probe Istio has rewritten: the timeouts of the kubelet and of the sidecar.
+    fn with_istio(outer: u8, inner: u8) -> String {
+        format!(
+            "{{apiVersion: v1, kind: Pod, metadata: {{name: a}}, spec: {{containers: [{{name: redis, image: 'redis:7.4', \
+             livenessProbe: {{httpGet: {{path: /app-health/redis/livez, port: 15020}}, timeoutSeconds: {outer}}}}}, \
+             {{name: istio-proxy, image: istio/proxyv2, env: [{{name: ISTIO_KUBE_APP_PROBERS, \
+             value: '{{\"/app-health/redis/livez\": {{\"timeoutSeconds\": {inner}}}}}'}}]}}]}}}}"
+        )
+    }
+
+    #[test]
+    fn the_timeout_that_a_mesh_keeps_counts() {
+        finds::<ProbeTimeoutShort>(&with_istio(5, 1), "gives up after 1 s in the sidecar of Istio");
+        passes::<ProbeTimeoutShort>(&with_istio(5, 5));
+        let kuma = |seconds: u8| {
+            let headers = format!("[{{name: x-kuma-probes-timeout, value: '{seconds}'}}]");
+            format!(
+                "livenessProbe: {{httpGet: {{path: /tcp/6379, port: 9001, httpHeaders: {headers}}}, timeoutSeconds: 5}}"
+            )
+        };
+        finds::<ProbeTimeoutShort>(&kuma(2), "gives up after 2 s in the sidecar of Kuma");
+        passes::<ProbeTimeoutShort>(&kuma(5));
+    }
+
+    #[test]
+    fn a_probe_that_a_mesh_has_rewritten_is_not_patched() {
+        shows::<ProbeTimeoutShort>(&with_istio(1, 1));
+        for (get, mesh) in [
+            ("{path: /tcp/6379, port: 9001}", "Kuma"),
+            ("{path: /osm-healthcheck, port: 15904}", "Open Service Mesh"),
+            ("{path: /health, port: 20300}", "Consul"),
+        ] {
+            advises::<ProbeTimeoutShort>(
+                &format!("livenessProbe: {{httpGet: {get}}}"),
+                &format!("{mesh} has rewritten"),
+            );
+        }
+        fixes::<ProbeTimeoutShort>(
+            "livenessProbe: {httpGet: {path: /health, port: 9121}}",
+            "livenessProbe: {httpGet: {path: /health, port: 9121}, timeoutSeconds: 5}",
+        );
     }
 }

@@ -12,15 +12,18 @@ rule! {
     ///
     /// ## What it checks
     /// A server with save points, also those that redis-server has by default, or an append-only file can write to its data
-    /// directory. High where the directory is on a read-only mount. Medium where that depends on the cluster:
+    /// directory. So can a replica, which keeps a full sync in a temporary file unless `repl-diskless-load` is on.
+    /// High where the directory is on a read-only mount. Medium where that depends on the cluster:
     /// - it is in the container's own file system while `readOnlyRootFilesystem` is set: some runtimes mount a volume of their own
     ///   where the image declares one;
     /// - `runAsUser` names a user, it is on a claim, and neither an `fsGroup` nor another container hands the volume over: most
-    ///   drivers make volumes that belong to root.
+    ///   drivers make volumes that belong to root;
+    /// - the same without `runAsUser` for the official image of Redis 8 or `latest`, where the directory is the root of the claim:
+    ///   its entrypoint becomes user 999, and takes over no folder that holds `lost+found`, as a new ext4 volume does.
     ///
     /// ## Why it matters
     /// After the first snapshot that fails the server refuses every write (`MISCONF`); with an append-only file it does not
-    /// even start.
+    /// even start. A replica never finishes its first sync.
     ///
     /// ## Fails
     /// ```yaml
@@ -57,7 +60,8 @@ rule! {
     /// A human must choose: to change the owner of a large volume takes long.
     ///
     /// ## Sources
-    /// redis.conf, `stop-writes-on-bgsave-error`; Kubernetes, "Configure a Security Context for a Pod or Container".
+    /// redis.conf, `stop-writes-on-bgsave-error`; Kubernetes, "Configure a Security Context for a Pod or Container";
+    /// redis/docker-library-redis, `docker-entrypoint.sh`.
     pub(crate) struct SaveCannotWrite = RuleInfo {
         id: "save-cannot-write",
         group: "storage",
@@ -70,7 +74,9 @@ rule! {
 impl Rule for SaveCannotWrite {
     fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         for server in workload.servers() {
-            let Some(what_follows) = what_follows(server) else { continue };
+            let syncs = workload.may_be_replica(server) && syncs_through_file(server);
+            let Some(what_follows) = what_follows(server).or(syncs.then_some(SYNC_FAILS)) else { continue };
+            let or_else = if syncs { "" } else { ", or turn persistence off (save \"\", appendonly no)" };
             let Some(storage) = &server.storage else { continue };
             let (Some(obstacle), Some(directory)) = (storage.obstacle, storage.directory.value()) else { continue };
             let mount = storage.volume.value().map(|volume| volume.mount.clone());
@@ -79,9 +85,7 @@ impl Rule for SaveCannotWrite {
                     Severity::High,
                     mount.unwrap_or_else(|| server.at.clone()),
                     format!("can't save: {directory} is read-only"),
-                    Fix::display(
-                        "mount a volume that can be written at the data directory, or turn persistence off (save \"\", appendonly no)",
-                    ),
+                    Fix::display(&format!("mount a volume that can be written at the data directory{or_else}")),
                 ),
                 Obstacle::ReadOnlyRoot => (
                     Severity::Medium,
@@ -89,9 +93,7 @@ impl Rule for SaveCannotWrite {
                     format!(
                         "may be unable to save: its root file system is read-only, and {directory} is in no volume"
                     ),
-                    Fix::display(
-                        "mount a volume at the data directory, or turn persistence off (save \"\", appendonly no)",
-                    ),
+                    Fix::display(&format!("mount a volume at the data directory{or_else}")),
                 ),
                 Obstacle::OwnedByRoot { user } => (
                     Severity::Medium,
@@ -99,7 +101,7 @@ impl Rule for SaveCannotWrite {
                     format!(
                         "may be unable to save: it runs as user {user}, and most drivers give a new volume to root"
                     ),
-                    Fix::display(&format!("set fsGroup to {user} in the Pod's securityContext")),
+                    hand_over_volume(server, user),
                 ),
             };
             let message = format!("container {} {why}; {what_follows}", server.name);
@@ -107,6 +109,21 @@ impl Rule for SaveCannotWrite {
             findings.push(finding.quoting(Some(directory.clone())).severity(severity).fix(fix));
         }
     }
+}
+
+const SYNC_FAILS: &str = "as a replica it needs a temporary file for each full sync";
+
+/// On Alpine the user `redis` (999) is in group 1000, and the entrypoint drops all other groups unless `runAsUser` is set.
+fn hand_over_volume(server: &Container, user: i64) -> Fix {
+    let fields = if user == 999 && server.image.contains("alpine") { "runAsUser and fsGroup" } else { "fsGroup" };
+    Fix::display(&format!("set {fields} to {user} in the Pod's securityContext"))
+}
+
+/// Whether a replica writes what its master sends to a file before it loads it.
+fn syncs_through_file(server: &Container) -> bool {
+    let Some(config) = &server.config else { return false };
+    let load = config.directive("repl-diskless-load");
+    load.is_unset() || load.value().is_some_and(|setting| setting.value == "disabled")
 }
 
 /// What happens to a server that can't write its data set down; nothing where it has none to write.
@@ -130,7 +147,7 @@ fn what_follows(server: &Container) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use crate::rules::storage::save_cannot_write::SaveCannotWrite;
-    use crate::rules::testing::{Fixture, finds, passes};
+    use crate::rules::testing::{Fixture, advises, finds, passes};
 
     /// A server of these fields in a Pod of those.
     fn set(container: &str, pod: &str) -> String {
@@ -179,5 +196,37 @@ mod tests {
             "{USER} initContainers: [{{name: own, image: busybox, command: [chown, '1000', /data], {MOUNT}}}],"
         );
         passes::<SaveCannotWrite>(&set(MOUNT, &init));
+    }
+
+    #[test]
+    fn redis_8_does_not_take_over_the_root_of_a_new_volume() {
+        let on = |image: &str, container: &str, pod: &str| set(container, pod).replace("redis:7.4", image);
+        for image in ["redis:8.8", "redis", "redis:latest", "docker.io/library/redis:8.2.1-bookworm"] {
+            advises::<SaveCannotWrite>(&on(image, MOUNT, ""), "set fsGroup to 999");
+        }
+        advises::<SaveCannotWrite>(&on("redis:8-alpine", MOUNT, ""), "set runAsUser and fsGroup to 999");
+        let aof = format!("args: [redis-server, --appendonly, 'yes'], {MOUNT}");
+        finds::<SaveCannotWrite>(&on("redis:8", &aof, ""), "it runs as user 999");
+        for image in ["valkey/valkey:9", "redis@sha256:0", "mine.example/redis:8"] {
+            passes::<SaveCannotWrite>(&on(image, MOUNT, ""));
+        }
+        passes::<SaveCannotWrite>(&on("redis:8", MOUNT, "securityContext: {fsGroup: 999},"));
+        passes::<SaveCannotWrite>(&on("redis:8", &MOUNT.replace("/data}", "/data, subPath: redis}"), ""));
+        for stays_root in [
+            "command: [redis-server]",
+            "args: [sh, -c, 'exec redis-server']",
+            "env: [{name: SKIP_DROP_PRIVS, value: '1'}]",
+            "securityContext: {capabilities: {drop: [ALL]}}",
+        ] {
+            passes::<SaveCannotWrite>(&on("redis:8", &format!("{stays_root}, {MOUNT}"), ""));
+        }
+    }
+
+    #[test]
+    fn a_replica_writes_even_without_persistence() {
+        let replica = |more: &str| format!("args: [--save, '', --replicaof, master, '6379'{more}], {MOUNT}");
+        finds::<SaveCannotWrite>(&set(&replica(""), USER), "as a replica it needs a temporary file");
+        passes::<SaveCannotWrite>(&set(&replica(", --repl-diskless-load, swapdb"), USER));
+        passes::<SaveCannotWrite>(&set(&replica(""), ""));
     }
 }

@@ -7,7 +7,7 @@ use crate::kubernetes::Pointer;
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
-use crate::rules::profile::{DENY, OFF, Profiles, WARN};
+use crate::rules::profile::{DENY, OFF, ProfileAction, Profiles, WARN};
 use crate::rules::registry::{Rule, rule};
 use crate::workload::{Container, Fact, Persistence, Storage, VolumeSource, Workload};
 
@@ -26,6 +26,9 @@ rule! {
     /// The data directory of a server with an append-only file or save points that somebody wrote is on a volume that
     /// outlives the Pod: not on an emptyDir, a claim that is made for the Pod, or the container's own file system. Where a
     /// claim is mounted beside the directory `dir-off-volume` speaks; a directory that can't be seen is not judged.
+    ///
+    /// Low for a server that always starts as a replica of another workload, with no Sentinel beside it: it gets its data back
+    /// from the master, whose own storage is judged.
     ///
     /// ## Why it matters
     /// The server writes its data set down so that it survives a restart, and the first Pod that is evicted, moved or rolled
@@ -79,7 +82,9 @@ rule! {
         group: "storage",
         severity: Severity::High,
         fix: FixSafety::Display,
-        profiles: Profiles::all(WARN).production(DENY.params(&[("evenByDefault", "true")])).cache(OFF),
+        profiles: Profiles::all(WARN)
+            .production(DENY.by_severity(&[(Severity::Low, ProfileAction::Warn)]).params(&[("evenByDefault", "true")]))
+            .cache(OFF),
     }
 }
 
@@ -89,10 +94,16 @@ impl Rule for StorageEphemeral {
             let Some(storage) = server.storage.as_ref().filter(|_| self.is_to_be_kept(server)) else { continue };
             let Some((place, what)) = find_data_loss(storage) else { continue };
             let at = place.cloned().unwrap_or_else(|| server.at.join("volumeMounts"));
-            let message = format!("container {}: its data set is written to {what}", server.name);
+            let (severity, note) = if workload.is_plain_replica(server) {
+                (Severity::Low, "; as a replica it loses nothing unless it is promoted")
+            } else {
+                (Severity::High, "")
+            };
+            let message = format!("container {}: its data set is written to {what}{note}", server.name);
             let fix =
                 Fix::display("mount a claim at the data directory, or turn persistence off (save \"\", appendonly no)");
-            findings.push(Self::finding(workload, &server.name, workload.place(at), message).fix(fix));
+            findings
+                .push(Self::finding(workload, &server.name, workload.place(at), message).severity(severity).fix(fix));
         }
     }
 }
@@ -126,6 +137,7 @@ fn find_data_loss(storage: &Storage) -> Option<(Option<&Pointer>, &'static str)>
 
 #[cfg(test)]
 mod tests {
+    use crate::rules::finding::Severity;
     use crate::rules::storage::storage_ephemeral::StorageEphemeral;
     use crate::rules::testing::{Fixture, finds, passes, shows};
 
@@ -194,5 +206,23 @@ mod tests {
         assert_eq!(found.len(), 1, "{found:#?}");
         let silent = Fixture::new("args: [--save, '']").findings(&StorageEphemeral { even_by_default: true });
         assert!(silent.is_empty(), "{silent:#?}");
+    }
+
+    #[test]
+    fn a_replica_of_another_workload_loses_little() {
+        let severity = |text: &str| Fixture::new(text).findings(&StorageEphemeral::default())[0].severity;
+        let following = |host: &str| deployment(&format!("{AOF}, --replicaof, {host}, '6379'"), "emptyDir: {}");
+        for host in ["cart-master", "cart-master-0.cart-master", "10.0.0.7"] {
+            assert_eq!(severity(&following(host)), Severity::Low, "{host}");
+        }
+        assert_eq!(severity(&following("cart-0.cart")), Severity::High, "one of its own Pods is the master");
+        let sentinel = "containers: [{name: sentinel, image: 'redis:7.4', command: [redis-sentinel, /s.conf]}, ";
+        assert_eq!(severity(&following("cart-master").replace("containers: [", sentinel)), Severity::High);
+        let by_ordinal = "command: [sh, -c, 'case $HOSTNAME in *-0) exec redis-server --appendonly yes;; \
+                          *) exec redis-server --appendonly yes --replicaof first 6379;; esac']";
+        assert_eq!(severity(by_ordinal), Severity::High);
+        let bitnami = "{image: 'bitnami/redis:7.4', env: [{name: REDIS_REPLICATION_MODE, value: replica}, \
+                       {name: REDIS_MASTER_HOST, value: master}, {name: REDIS_EXTRA_FLAGS, value: --appendonly yes}]}";
+        assert_eq!(severity(bitnami), Severity::Low);
     }
 }

@@ -17,6 +17,10 @@ rule! {
     /// workloads that watch the same master, also after a scale down. A workload scaled to 0 is at rest and passes. One or two
     /// with a quorum above their number count on others, which may run elsewhere: `quorum-not-majority` speaks of these.
     ///
+    /// Admission counts the StatefulSets, Deployments and DaemonSets that the namespace holds already: apply a single witness
+    /// before the pair that it completes. Where others may watch the master unseen, the number is an unknown fact: the workloads
+    /// can't be listed, one of them has Sentinels whose master is not written out, or the master is in another namespace.
+    ///
     /// ## Why it matters
     /// A failover needs the agreement of a majority of all Sentinels. With two, the loss of one, which is what happens when
     /// the node of a master and its Sentinel goes away, leaves no majority: there is no failover at all.

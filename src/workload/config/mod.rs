@@ -33,6 +33,8 @@ pub struct Config {
     pub problems: Vec<ConfigProblem>,
     /// What could not be read, if anything: no fix that depends on the effective configuration is applied then.
     pub unseen: Option<Needs>,
+    /// The host of the master that the image's start script makes it follow.
+    pub(crate) master_from_environment: Option<String>,
     /// What [`Config::directive`] looks up.
     pub(crate) directives: Directives,
 }

@@ -70,6 +70,7 @@ pub(crate) fn read_config(start: &Startup, sentinel: bool) -> Read {
         persistence_chosen: ways.iter().any(chooses_persistence),
         files: files_of(&ways),
         replica_buffer_bytes: replica_buffer(&directives),
+        master_from_environment: flavours::master_host(start),
         problems,
         unseen,
         directives,

@@ -161,6 +161,17 @@ impl FlavourFacts for Bitnami {
         }
     }
 
+    /// With `REDIS_SENTINEL_HOST` the script asks a Sentinel for the master.
+    fn master_host(&self, start: &Startup) -> Option<String> {
+        let read = |name: &str| {
+            ["REDIS", "VALKEY"].iter().find_map(|product| start.environment.get(&format!("{product}_{name}")))
+        };
+        let is_replica = makes_configuration(start.container, &start.process)
+            && matches!(read("REPLICATION_MODE"), Some("replica" | "slave"))
+            && read("SENTINEL_HOST").is_none();
+        is_replica.then(|| read("MASTER_HOST").or_else(|| read("PRIMARY_HOST")).unwrap_or("${…}").to_owned())
+    }
+
     /// The image calls a lone server `master` too; the scripts of a release with replicas hold their own.
     fn topology(&self, start: &Startup) -> Option<Topology> {
         let variables = ["REDIS_REPLICATION_MODE", "VALKEY_REPLICATION_MODE"];

@@ -113,6 +113,16 @@ pub(crate) trait FlavourFacts: Sync {
         None
     }
 
+    /// The host of the master that the image's start script takes from the environment.
+    fn master_host(&self, _start: &Startup) -> Option<String> {
+        None
+    }
+
+    /// The user that the entrypoint changes to without taking over a new volume.
+    fn user_without_volume(&self, _start: &Startup) -> Option<i64> {
+        None
+    }
+
     /// What the image and the environment say of the topology; the configuration says the rest.
     fn topology(&self, _start: &Startup) -> Option<Topology> {
         None

@@ -174,6 +174,16 @@ pub(crate) fn data_directory(start: &Startup) -> Option<String> {
     FLAVOURS.iter().find_map(|flavour| flavour.data_directory(start))
 }
 
+/// The host of the master that the image's start script takes from the environment.
+pub(crate) fn master_host(start: &Startup) -> Option<String> {
+    FLAVOURS.iter().find_map(|flavour| flavour.master_host(start))
+}
+
+/// The user that the entrypoint changes to without taking over a new volume.
+pub(crate) fn user_without_volume(start: &Startup) -> Option<i64> {
+    FLAVOURS.iter().find_map(|flavour| flavour.user_without_volume(start))
+}
+
 /// What the image and the environment say of the topology: of several answers the strongest.
 pub(crate) fn topology(start: &Startup) -> Option<Topology> {
     Topology::strongest(FLAVOURS.iter().filter_map(|flavour| flavour.topology(start)))

@@ -28,6 +28,9 @@ const SERVER_WITH_FLAGS: &str = r#"exec valkey-server "$@" $VALKEY_EXTRA_FLAGS"#
 /// What it does with a command.
 const COMMAND_WITH_FLAGS: &str = r#"exec "$@" $VALKEY_EXTRA_FLAGS"#;
 
+/// The number of the user `redis`.
+const REDIS_USER: i64 = 999;
+
 /// What the root folders of Debian and Alpine hold, and `data`.
 const ROOT_FOLDERS: [&str; 24] = [
     "bin",
@@ -136,6 +139,31 @@ impl FlavourFacts for Official {
     fn takes_arguments(&self, image: &str) -> bool {
         is_official(image)
     }
+
+    /// Since Redis 8 the entrypoint takes over only a folder that holds nothing but data files, and a new ext4 volume holds
+    /// `lost+found`. It becomes the user `redis` all the same.
+    fn user_without_volume(&self, start: &Startup) -> Option<i64> {
+        let image = text(start.container, "/image");
+        let drops_root = runs_entrypoint(start.container)
+            && !start.process.scripted
+            && !start.environment.contains_key("SKIP_DROP_PRIVS")
+            && may_change_user(start.container);
+        (is_official(image) && is_redis_8_or_later(image) && drops_root).then_some(REDIS_USER)
+    }
+}
+
+/// A tag without a number, such as `latest` or `alpine`, is the newest release. A digest alone does not say.
+fn is_redis_8_or_later(image: &str) -> bool {
+    image_name(image) == "redis" && tag_numbers(image).next().map_or(!image.contains('@'), |major| major >= 8)
+}
+
+/// Whether a container keeps the capabilities that changing its user takes.
+fn may_change_user(container: &Value) -> bool {
+    let lists =
+        |at: &str, name: &str| said(container, at).any(|word| word == "ALL" || word.trim_start_matches("CAP_") == name);
+    let keeps =
+        |name| !lists("/securityContext/capabilities/drop", name) || lists("/securityContext/capabilities/add", name);
+    keeps("SETUID") && keeps("SETGID")
 }
 
 /// Whether an image of Docker Hub's own lacks a program: those of servers, and the small ones that init containers run.

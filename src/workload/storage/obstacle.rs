@@ -5,6 +5,7 @@ use serde_json::Value;
 use super::{Volume, VolumeSource};
 use crate::kubernetes::{list, member, text};
 use crate::workload::fact::Fact;
+use crate::workload::flavours;
 use crate::workload::start::Startup;
 
 /// What keeps a server from writing to its data directory.
@@ -32,13 +33,20 @@ pub(super) fn find_obstacle(start: &Startup, directory: &Fact<String>, volume: &
     if start.may_write(directory) == Some(false) {
         return Some(if volume.is_unset() { Obstacle::ReadOnlyRoot } else { Obstacle::ReadOnlyMount });
     }
-    let user = start.mounts.plain_user()?;
+    let user = start.mounts.plain_user().or_else(|| user_of_entrypoint(start, directory))?;
     let volume = volume.value()?;
     let is_claim = matches!(
         volume.source,
         VolumeSource::ClaimTemplate(_) | VolumeSource::Claim(_, _) | VolumeSource::EphemeralClaim(_)
     );
     (is_claim && !is_handed_over(start, &volume.name)).then_some(Obstacle::OwnedByRoot { user })
+}
+
+/// Returns the user that the image changes to, where it leaves the directory to root: only a volume's root holds `lost+found`.
+fn user_of_entrypoint(start: &Startup, directory: &str) -> Option<i64> {
+    let (_, mount, rest) = start.mounts.mount(directory)?;
+    let is_root_of_volume = [rest, text(mount, "/subPath"), text(mount, "/subPathExpr")] == [""; 3];
+    flavours::user_without_volume(start).filter(|_| is_root_of_volume)
 }
 
 /// Whether the kubelet gives the volume to a group of the Pod, or another container mounts it, which may change its owner.

@@ -3,6 +3,7 @@
 use super::fact::{Fact, Setting};
 
 pub(crate) mod read;
+mod replica;
 mod watch;
 
 pub use self::watch::{Peer, Ties, find_ties};

@@ -16,3 +16,4 @@ mod serve;
 mod shell;
 mod suppressions;
 mod trial;
+mod working_setups;

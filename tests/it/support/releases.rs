@@ -33,6 +33,11 @@ pub(crate) fn own_cases() -> Vec<Release> {
     files_in("tests/fixtures/cases")
 }
 
+/// The objects of a file of `tests/fixtures/harm`: a working setup whose first line says what is right.
+pub(crate) fn working_setup(name: &str) -> Vec<Value> {
+    documents(&fs::read_to_string(root().join(format!("tests/fixtures/harm/{name}.yaml"))).unwrap())
+}
+
 /// The cases beside the corpus, as far as they are manifests; none, said loudly, where they are absent.
 pub(crate) fn shared_cases(test: &str) -> Vec<Release> {
     let folder = Path::new("../shared/cases");

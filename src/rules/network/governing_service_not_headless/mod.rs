@@ -19,8 +19,9 @@ rule! {
     /// The Service that `spec.serviceName` names is headless (`clusterIP: None`), and its ports equal their targets.
     ///
     /// ## Why it matters
-    /// Only a headless Service gives each Pod a name of its own. Behind a cluster IP a replica that asks for its master, or
-    /// a Sentinel that announces itself, gets any Pod. Low for a standalone server, which nobody asks for by Pod name.
+    /// Only a headless Service is guaranteed to give each Pod a name of its own. CoreDNS answers such names under a cluster IP
+    /// too, but other DNS servers need not: then a replica does not find its master, nor a Sentinel its peers. Low where no Pod
+    /// name is used: for a standalone server, and for replicas that follow the name of a Service.
     ///
     /// ## Fails
     /// ```yaml
@@ -92,12 +93,12 @@ impl Rule for GoverningServiceNotHeadless {
     fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         let Some(governing) = &workload.governing else { return };
         let Some(service) = governing.service.value() else { return };
-        let severity = choose_severity(workload.topology);
+        let severity = choose_severity(workload, governing);
         let at = |path: &str| Place::new(service.object.clone(), Pointer::new(path));
         let by_name = workload.place(Pointer::new("/spec/serviceName"));
         if !service.headless {
             let message = format!(
-                "governing Service {} is not headless: its Pods have no names of their own",
+                "governing Service {} is not headless: names for its Pods are not guaranteed",
                 service.object.name
             );
             findings.push(
@@ -135,8 +136,9 @@ impl Rule for GoverningServiceNotHeadless {
     }
 }
 
-fn choose_severity(topology: Topology) -> Severity {
-    match topology {
+fn choose_severity(workload: &Workload, governing: &GoverningService) -> Severity {
+    match workload.topology {
+        Topology::Replication if workload.follows_without_pod_names(&governing.name) => Severity::Low,
         Topology::Standalone | Topology::Unknown => Severity::Low,
         Topology::Replication | Topology::Sentinel | Topology::Cluster => Severity::High,
     }
@@ -192,5 +194,28 @@ fn use_other_service(governing: &GoverningService, else_by_hand: &str) -> Fix {
                 .replace(Pointer::new("/spec/serviceName"), other.clone())
         }
         None => Fix::display(else_by_hand),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::GoverningServiceNotHeadless;
+    use crate::rules::finding::Severity;
+    use crate::rules::testing::Fixture;
+
+    fn severity(args: &str) -> Severity {
+        let service = "{apiVersion: v1, kind: Service, metadata: {name: cache, namespace: shop}, spec: {}}";
+        Fixture::new(&format!("args: [{args}]\n---\n{service}")).findings(&GoverningServiceNotHeadless {})[0].severity
+    }
+
+    #[test]
+    fn replicas_that_use_no_pod_name_need_no_headless_service() {
+        for host in ["master", "master.cache.svc.cluster.local", "10.0.0.7", "master-0.masters"] {
+            assert_eq!(severity(&format!("--replicaof, {host}, '6379'")), Severity::Low, "{host}");
+        }
+        for host in ["cache-0.cache", "master-0.cache.shop.svc", "'${MASTER}'"] {
+            assert_eq!(severity(&format!("--replicaof, {host}, '6379'")), Severity::High, "{host}");
+        }
+        assert_eq!(severity("--replicaof, master, '6379', --replica-announce-ip, cache-1.cache"), Severity::High);
     }
 }

@@ -6,13 +6,21 @@ use std::net::IpAddr;
 use serde_json::Value;
 
 use super::Topology;
+use super::replica::set_of_pod;
 use crate::kubernetes::{Inventory, ObjectRef, Pointer, Seen, json};
 use crate::redis::has_placeholder;
 use crate::workload::model::Workload;
 use crate::workload::role::Role;
+use crate::workload::unknown::unknown_facts;
 
 /// Workloads whose Sentinels watch one master that are looked at: from three on nothing is short.
 const MAX_FELLOWS: usize = 16;
+/// Workloads with Sentinels of one namespace that are compared with a set that has too few.
+const MAX_NEIGHBOURS: usize = 256;
+/// The fewest Sentinels of which one may be lost.
+const ENOUGH: u64 = 3;
+/// The name in [`Ties::fellows`] of a master that can't be seen.
+const UNSEEN_MASTER: &str = "";
 
 /// What the Sentinels of other workloads are to one.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -20,7 +28,7 @@ pub struct Ties {
     /// The workload whose Sentinels watch its servers.
     pub watched_by: Option<ObjectRef>,
     /// How many Sentinels of other workloads watch a master that its own watch, by the name of that, where there are any;
-    /// nothing where one of these workloads does not say how many Pods it has.
+    /// nothing where one of these workloads does not say how many Pods it has, or where more may watch it unseen.
     pub fellows: Vec<(String, Option<u64>)>,
 }
 
@@ -36,13 +44,27 @@ impl Workload {
             let fellows = ties.fellows.iter().find(|(name, _)| *name == master.name);
             master.fellows = fellows.map_or(Some(0), |(_, count)| *count);
         }
+        if let Some(sentinels) = &mut self.sentinels {
+            if ties.fellows.iter().any(|(name, _)| name == UNSEEN_MASTER) {
+                sentinels.count = None;
+            }
+            self.unknown = unknown_facts(self);
+        }
+    }
+
+    /// Whether its Sentinels are too few by themselves, so that those of other workloads matter.
+    pub(crate) fn needs_more_sentinels(&self) -> bool {
+        self.sentinels.is_some() && self.peer().is_short(0)
     }
 
     /// Takes over its ties from an earlier model of the same workload.
     #[must_use]
     pub fn tied_as(mut self, earlier: &Self) -> Self {
         let masters = earlier.sentinels.iter().flat_map(|sentinels| &sentinels.masters);
-        let fellows = masters.map(|master| (master.name.clone(), master.fellows)).collect();
+        let mut fellows: Vec<_> = masters.map(|master| (master.name.clone(), master.fellows)).collect();
+        if earlier.sentinels.as_ref().is_some_and(|sentinels| sentinels.count.is_none()) {
+            fellows.push((UNSEEN_MASTER.to_owned(), None));
+        }
         self.tie(&Ties { watched_by: earlier.watched_by.clone(), fellows });
         self
     }
@@ -52,7 +74,14 @@ impl Workload {
     pub fn peer(&self) -> Peer {
         let in_pod = self.containers.iter().filter(|container| container.role == Role::Sentinel).count();
         let sentinels = self.sentinels.as_ref();
+        let quorums = sentinels.iter().flat_map(|sentinels| &sentinels.masters).map(|master| master.quorum.value);
+        let mut unknown = self.containers.iter().filter(|container| container.role == Role::Unknown);
         Peer {
+            may_have_sentinels: sentinels.map_or_else(
+                || unknown.any(|container| container.name.contains("sentinel")),
+                |sentinels| sentinels.count != Some(0),
+            ),
+            wanted: sentinels.and_then(|sentinels| sentinels.count).map_or(0, |_| quorums.fold(ENOUGH, enough_for)),
             object: self.object.clone(),
             template: self.template.clone(),
             governing: self.governing.as_ref().map(|governing| governing.name.clone()),
@@ -68,6 +97,11 @@ impl Workload {
     }
 }
 
+/// Raises a number of Sentinels so that a quorum is reached after the loss of one.
+fn enough_for(count: u64, quorum: u64) -> u64 {
+    count.max(quorum.saturating_add(1))
+}
+
 /// What it takes to know of a workload what Sentinels of another one are to it, or its own to another one.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Peer {
@@ -78,6 +112,9 @@ pub struct Peer {
     has_servers: bool,
     /// How many Sentinels it has, where it says so.
     sentinels: Option<u64>,
+    may_have_sentinels: bool,
+    /// How many Sentinels its masters need; 0 where its own are not counted.
+    wanted: u64,
     /// The masters that its Sentinels watch: the name and the host of each.
     masters: Vec<(String, String)>,
 }
@@ -121,7 +158,24 @@ pub fn find_ties(
             }
         }
     }
+    forget_doubtful_counts(peers, &mut ties, sees);
     ties
+}
+
+/// Makes the number of Sentinels unknown where it is too small, and others may watch the same master unseen.
+fn forget_doubtful_counts(peers: &[Peer], ties: &mut [Ties], sees: impl Fn(usize, usize) -> bool) {
+    let mut by_namespace: HashMap<&str, Vec<(usize, &Peer)>> = HashMap::new();
+    for (index, peer) in peers.iter().enumerate().filter(|(_, peer)| peer.may_have_sentinels) {
+        by_namespace.entry(&peer.object.namespace).or_default().push((index, peer));
+    }
+    for (index, (peer, ties)) in peers.iter().zip(ties).enumerate().filter(|(_, (peer, _))| peer.is_short(0)) {
+        let near = by_namespace.get(peer.object.namespace.as_str()).into_iter().flatten().take(MAX_NEIGHBOURS);
+        let mut others = near.filter(|(_, other)| other.object != peer.object);
+        if peer.watches_other_namespace() || others.any(|(at, other)| peer.may_share_master(other) && sees(index, *at))
+        {
+            peer.doubt_short_counts(ties);
+        }
+    }
 }
 
 /// The workloads whose servers Sentinels of another one watch, each with these, as indices of `peers`.
@@ -148,6 +202,54 @@ fn namespaces_of<'a>(host: &'a str, own: &'a str) -> BTreeSet<&'a str> {
 }
 
 impl Peer {
+    /// Whether it has Sentinels, and too few even with so many of others.
+    fn is_short(&self, fellows: u64) -> bool {
+        self.sentinels.is_some_and(|own| own > 0 && own.saturating_add(fellows) < self.wanted)
+    }
+
+    /// Makes the number of Sentinels unknown for each master that has too few known ones.
+    pub(crate) fn doubt_short_counts(&self, ties: &mut Ties) {
+        if self.masters.is_empty() && self.is_short(0) {
+            ties.fellows.push((UNSEEN_MASTER.to_owned(), None));
+        }
+        for (name, _) in &self.masters {
+            let known = ties.fellows.iter().find(|(known, _)| known == name).and_then(|(_, count)| *count);
+            if self.is_short(known.unwrap_or(0)) {
+                ties.fellows.retain(|(known, _)| known != name);
+                ties.fellows.push((name.clone(), None));
+            }
+        }
+    }
+
+    /// Whether it has only Sentinels, for a master in another namespace: more of them may run there.
+    fn watches_other_namespace(&self) -> bool {
+        let own = self.object.namespace.as_str();
+        let mut named = self.masters.iter().filter_map(|(_, host)| host.split_once(".svc")?.0.rsplit('.').next());
+        !self.has_servers && !own.is_empty() && named.any(|namespace| namespace != own)
+    }
+
+    /// Whether another workload's Sentinels may watch one of its masters, though the two are not seen to name the same host.
+    fn may_share_master(&self, other: &Self) -> bool {
+        if self.masters.is_empty() || other.masters.is_empty() {
+            return true;
+        }
+        // Charts work the host out at the start: two releases, each with servers and a Service of its own, stay apart.
+        let is_one_release = !self.has_servers || !other.has_servers || self.governing == other.governing;
+        for (name, host) in self.masters.iter().take(MAX_FELLOWS) {
+            for (other_name, other_host) in other.masters.iter().take(MAX_FELLOWS) {
+                let may_be_same_host = if is_everywhere(host) || is_everywhere(other_host) {
+                    is_one_release
+                } else {
+                    self.short(host) != other.short(other_host) && is_same_service(host, other_host)
+                };
+                if may_be_same_host && may_be_equal(name, other_name) {
+                    return true;
+                }
+            }
+        }
+        false
+    }
+
     /// The masters that its Sentinels watch, as others call them too: Sentinels find one another through a master's address, where
     /// they call it by the same name.
     fn keys(&self) -> impl Iterator<Item = MasterKey<'_>> {
@@ -209,6 +311,21 @@ impl Peer {
     }
 }
 
+fn may_be_equal(one: &str, other: &str) -> bool {
+    one == other || has_placeholder(one.as_bytes()) || has_placeholder(other.as_bytes())
+}
+
+/// Whether two hosts are one Service, or Pods under it: `cart`, `cart-1.cart.shop`.
+fn is_same_service(one: &str, other: &str) -> bool {
+    one.parse::<IpAddr>().is_err() && service_of(one) == service_of(other)
+}
+
+fn service_of(host: &str) -> &str {
+    let mut labels = host.split('.');
+    let first = labels.next().unwrap_or_default();
+    labels.next().filter(|_| set_of_pod(first).is_some()).unwrap_or(first)
+}
+
 /// Whether a host means each Pod itself, or is to be filled in: that is not a common master.
 fn is_everywhere(host: &str) -> bool {
     host.is_empty()
@@ -219,61 +336,4 @@ fn is_everywhere(host: &str) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::sync::Arc;
-
-    use serde_json::json;
-
-    use super::*;
-    use crate::kubernetes::Snapshot;
-
-    #[test]
-    fn a_workload_answers_to_the_names_of_its_pods_and_services() {
-        let set = json!({
-            "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "cart", "namespace": "shop"},
-            "spec": {"serviceName": "pods", "template": {
-                "metadata": {"labels": {"app": "cart", "tier": "x"}},
-                "spec": {"containers": [{"name": "redis", "image": "redis:7"}]},
-            }},
-        });
-        let service = |name: &str, selector: Value| {
-            let metadata = json!({"name": name, "namespace": "shop"});
-            Arc::new(
-                json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": {"selector": selector}}),
-            )
-        };
-        let surroundings = [
-            service("cart", json!({"app": "cart"})),
-            service("master", json!({"app": "cart", "role": "master"})),
-            service("all", json!({})),
-        ];
-        let surroundings = Snapshot::complete(&surroundings);
-        let workload = Workload::read(&set, &surroundings).unwrap().peer();
-        let answers = |host: &str, namespace: &str| workload.answers_to(&set, host, namespace, &surroundings);
-        for host in
-            ["cart", "cart.shop", "cart.shop.svc.cluster.local.", "cart-0.pods", "cart-12.pods.shop.svc", "pods"]
-        {
-            assert!(answers(host, "shop"), "{host}");
-        }
-        for host in ["cart.shop", "cart-0.pods.shop.svc.cluster.local", "pods.shop.svc"] {
-            assert!(answers(host, "other"), "{host} from another namespace");
-        }
-        for host in [
-            "",
-            "10.0.0.1",
-            "cart-0",
-            "cart-x.pods",
-            "cart-.pods",
-            "cart-0.other",
-            "cart.other",
-            "master",
-            "all",
-            "gone",
-        ] {
-            assert!(!answers(host, "shop"), "{host}");
-        }
-        for host in ["cart", "cart-0.pods", "pods"] {
-            assert!(!answers(host, "other"), "{host} from another namespace");
-        }
-    }
-}
+mod tests;

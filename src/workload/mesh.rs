@@ -1,0 +1,84 @@
+//! Probes that a service mesh has pointed at its sidecar, which then probes the server with a time limit of its own.
+//!
+//! Sources: Istio, "Health Checking of Istio Services"; Kuma's application probe proxy; Open Service Mesh's injector;
+//! consul-k8s, `transparent-proxy-overwrite-probes`.
+
+use serde_json::Value;
+
+use super::model::Container;
+use super::probe_timeout::InnerTimeout;
+use super::probes::Probe;
+use crate::kubernetes::{Pointer, json, list, text};
+
+const ISTIO: &str = "Istio";
+const KUMA: &str = "Kuma";
+
+/// The variable of Istio's sidecar that holds the original probes as JSON, by their new paths.
+const ISTIO_PROBES: &str = "ISTIO_KUBE_APP_PROBERS";
+/// Bytes of it that are parsed. No budget counts this.
+const MAX_BYTES: usize = 16 << 10;
+/// The header in which Kuma keeps the original timeout.
+const KUMA_TIMEOUT: &str = "x-kuma-probes-timeout";
+
+impl Probe {
+    /// Names the mesh that has rewritten this probe, if one has.
+    pub(crate) fn mesh(&self) -> Option<&'static str> {
+        let get = json::at(&self.declared, "/httpGet")?;
+        let first = text(get, "/path").split('/').nth(1).unwrap_or_default();
+        match (first, get.get("port").and_then(Value::as_u64)) {
+            ("app-health", _) | (_, Some(15020)) => Some(ISTIO),
+            ("tcp" | "grpc", _) => Some(KUMA),
+            (port, _) if port.parse::<u16>().is_ok() => Some(KUMA),
+            (_, Some(15901..=15904)) => Some("Open Service Mesh"),
+            (_, Some(20300..=20599)) => Some("Consul"),
+            _ => None,
+        }
+    }
+}
+
+/// Gives each rewritten probe the time limit that its mesh keeps, where that can be read.
+pub(super) fn add_mesh_timeouts(containers: &mut [Container], object: &Value) {
+    if !containers.iter().flat_map(|container| container.probes.declared()).any(|(_, probe)| probe.mesh().is_some()) {
+        return;
+    }
+    let istio = read_istio_probes(containers, object);
+    for Container { probes, .. } in containers {
+        for probe in [&mut probes.liveness, &mut probes.readiness, &mut probes.startup].into_iter().flatten() {
+            let kept = match probe.mesh() {
+                Some(ISTIO) => istio.as_ref().and_then(|(originals, at)| istio_timeout(probe, originals, at)),
+                Some(KUMA) => kuma_timeout(probe),
+                _ => continue,
+            };
+            probe.inner =
+                kept.map(|(seconds, at)| InnerTimeout { seconds, at, before: String::new(), after: String::new() });
+        }
+    }
+}
+
+/// Returns the original probes and the place of their variable.
+fn read_istio_probes(containers: &[Container], object: &Value) -> Option<(Value, Pointer)> {
+    for container in containers {
+        let variables = list(container.at.find(object)?, "/env");
+        let Some(index) = variables.iter().position(|entry| text(entry, "/name") == ISTIO_PROBES) else { continue };
+        let value = variables.get(index).map(|entry| text(entry, "/value")).filter(|value| value.len() <= MAX_BYTES)?;
+        return Some((serde_json::from_str(value).ok()?, container.at.join("env").key(index).key("value")));
+    }
+    None
+}
+
+fn istio_timeout(probe: &Probe, originals: &Value, at: &Pointer) -> Option<(i64, Pointer)> {
+    let seconds = originals.get(text(&probe.declared, "/httpGet/path"))?.get("timeoutSeconds")?.as_i64()?;
+    (seconds > 0).then(|| (seconds, at.clone()))
+}
+
+fn kuma_timeout(probe: &Probe) -> Option<(i64, Pointer)> {
+    let mut headers = list(&probe.declared, "/httpGet/httpHeaders").iter();
+    let header = headers.find(|header| text(header, "/name").eq_ignore_ascii_case(KUMA_TIMEOUT));
+    let seconds = match header {
+        Some(header) => text(header, "/value").parse::<u16>().ok()?,
+        // Its probe proxy then waits one second. An HTTP probe may be one of its older listener, which has no such limit.
+        None if text(&probe.declared, "/httpGet/path").starts_with("/tcp/") => 1,
+        None => return None,
+    };
+    Some((seconds.into(), probe.at.join("httpGet/httpHeaders")))
+}
