@@ -13,7 +13,7 @@ metadata:
   name: plimsoll
   labels: {app.kubernetes.io/name: plimsoll}
 rules:
-  # The workload behind a scale; those that read a ConfigMap, are governed by a Service or mount a claim.
+  # The workload behind a scale; those that read a ConfigMap, are governed by a Service, mount a claim or add Sentinels.
   - apiGroups: [apps]
     resources: [statefulsets, deployments, daemonsets]
     verbs: [get, list]

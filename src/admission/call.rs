@@ -62,6 +62,8 @@ pub(super) struct Call<'a> {
     pub(super) hook: Hook,
     pub(super) request: &'a AdmissionRequest<'a>,
     pub(super) body_bytes: usize,
+    /// Whether it is a dry run that other objects may be a part of.
+    pub(super) is_dry_run_of_apply: bool,
     pub(super) deadline: Instant,
     /// From its start to the deadline.
     pub(super) timeout: Duration,
@@ -144,8 +146,9 @@ impl Call<'_> {
         seen.draw_on(self.budget.share());
         let mut found = self.begin_lookups();
         let naming = name_in_workloads(&request).to_owned();
-        let mut resolution =
-            Resolution::new(self.policies.clone(), self.hook, request, seen).with_cache(self.resources.cache.clone());
+        let mut resolution = Resolution::new(self.policies.clone(), self.hook, request, seen)
+            .with_cache(self.resources.cache.clone())
+            .with_dry_run(self.is_dry_run_of_apply);
         let mut looking_up = Duration::ZERO;
         loop {
             let (step, advanced) = self.compute(move || (resolution.advance(), resolution)).await?;
@@ -263,6 +266,7 @@ mod tests {
             hook: Hook::Validate,
             request,
             body_bytes: 0,
+            is_dry_run_of_apply: false,
             timeout: Duration::from_mins(1),
             deadline: Instant::now() + Duration::from_mins(1),
             policies: Policies::profile("baseline").unwrap(),

@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::envelope::AdmissionRequest;
 use super::envelope_error::EnvelopeError;
+use crate::cluster::AUDIT_MANAGER;
 use crate::engine::{Operation, Request};
 use crate::kubernetes::{self, Kind, KindRole, ObjectRef, is_being_deleted, json};
 
@@ -14,6 +15,12 @@ pub(crate) fn may_concern_redis(request: &AdmissionRequest<'_>) -> bool {
     let is_scale = request.sub_resource.as_deref() == Some("scale"); // It holds a number, and no word.
     let objects = [request.object, request.old_object];
     is_scale || objects.into_iter().flatten().any(|raw| kubernetes::may_concern_redis(raw.get().as_bytes()))
+}
+
+/// Whether a review has the field manager of `audit --server-dry-run` in its options. That tries one patch alone, and wants
+/// the verdict of a real request. Searching the text is enough: a false match only makes a dry run as strict as an apply.
+pub(crate) fn is_from_audit(body: &[u8]) -> bool {
+    memchr::memmem::find(body, format!(r#""fieldManager":"{AUDIT_MANAGER}""#).as_bytes()).is_some()
 }
 
 /// The request for the engine; nothing where it is certain to pass.

@@ -19,6 +19,7 @@ use super::findings::RuleActions;
 use super::metrics::{Metrics, ReviewCount, hook_name};
 use super::no_verdict::{NoVerdict, Unanswered};
 use super::outcome::Outcome;
+use super::request::is_from_audit;
 use crate::engine::{Hook, Verdict};
 use crate::kubernetes::Lookups;
 use crate::policy::Policies;
@@ -71,6 +72,7 @@ impl Reviewer {
             hook,
             request: &request,
             body_bytes: body.len(),
+            is_dry_run_of_apply: request.dry_run == Some(true) && !is_from_audit(body),
             deadline: began + timeout,
             timeout,
             policies,

@@ -8,6 +8,9 @@ use super::lists::{ClusterReader, innermost};
 use super::paths::{collection, is_name};
 use crate::kubernetes::{Kind, ObjectRef};
 
+/// The field manager of these dry runs, by which the webhook tells them from those of an apply.
+pub(crate) const AUDIT_MANAGER: &str = "plimsoll-audit-dry-run";
+
 /// How an API server ends what it says of a field that can't be changed, behind the value.
 const IMMUTABLE: &str = "field is immutable";
 
@@ -40,7 +43,8 @@ impl ClusterReader {
         // kube has its own version of json-patch, so the operations get there as JSON.
         let patch = serde_json::to_value(patch).and_then(serde_json::from_value);
         let patch = Patch::<()>::Json(patch.map_err(|error| DryRunError::Failed(error.to_string()))?);
-        let request = requests.patch(&object.name, &PatchParams::default().dry_run(), &patch);
+        let params = PatchParams { field_manager: Some(AUDIT_MANAGER.to_owned()), ..PatchParams::default() };
+        let request = requests.patch(&object.name, &params.dry_run(), &patch);
         let answer = self.client.request_text(request.map_err(|error| DryRunError::Failed(error.to_string()))?);
         let answer = match self.timeout {
             Some(timeout) => tokio::time::timeout(timeout, answer).await.map_err(|_| DryRunError::Late)?,
@@ -107,7 +111,12 @@ mod tests {
     #[tokio::test]
     async fn every_patch_is_a_dry_run() {
         let service = tower::service_fn(|request: Request<Body>| {
-            assert_eq!(request.uri().query(), Some("&dryRun=All"), "{}", request.uri());
+            assert_eq!(
+                request.uri().query(),
+                Some("&dryRun=All&fieldManager=plimsoll-audit-dry-run"),
+                "{}",
+                request.uri()
+            );
             assert_eq!(request.method(), "PATCH");
             std::future::ready(Response::builder().body(Body::from(json!({}).to_string().into_bytes())))
         });

@@ -24,6 +24,7 @@ pub use self::active_policies::PolicyCounts;
 pub(crate) use self::active_policies::{ActivePolicies, ClusterState};
 pub(crate) use self::api_error::{ApiError, answer_within};
 pub use self::connection::{Connection, ConnectionError};
+pub(crate) use self::dry_run::AUDIT_MANAGER;
 pub use self::dry_run::DryRunError;
 pub(crate) use self::fair_semaphore::{FairPermit, FairSemaphore};
 pub(crate) use self::lease::Lease;

@@ -40,6 +40,7 @@ pub struct Resolution {
     /// For a mutation, what an update does to owned values, once computed.
     update: Option<Update>,
     cache: WorkloadCache,
+    is_dry_run: bool,
 }
 
 impl Resolution {
@@ -55,7 +56,13 @@ impl Resolution {
             candidates: None,
             update: None,
             cache: WorkloadCache::default(),
+            is_dry_run: false,
         }
+    }
+
+    /// Says whether the request is the dry run of an apply, which may change other objects too.
+    pub(crate) fn with_dry_run(self, is_dry_run: bool) -> Self {
+        Self { is_dry_run, ..self }
     }
 
     /// With the workloads that other reviews have read, to which this one adds.
@@ -71,7 +78,8 @@ impl Resolution {
             let earlier =
                 Earlier { candidates: self.candidates.as_deref(), update: self.update.take(), now: self.policies.now };
             let surroundings = Surroundings::new(&self.seen, &self.cache.0);
-            let review = Review::read(self.hook, &self.request, surroundings, earlier);
+            let mut review = Review::read(self.hook, &self.request, surroundings, earlier);
+            review.is_dry_run = self.is_dry_run;
             let mut missing = self.rounds.begin(review.missing(&self.policies), &self.seen);
             if missing.is_empty() {
                 return Step::Done(Box::new(review.decide(&self.policies)));

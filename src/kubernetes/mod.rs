@@ -34,7 +34,7 @@ pub(crate) use self::lookup_rounds::LookupRounds;
 pub use self::lookups::{LookupFuture, Lookups, MemoryLookups};
 pub(crate) use self::names::{LABEL, is_label, is_rule_name, is_subdomain};
 pub use self::object::{ObjectRef, Place, Pointer};
-pub(crate) use self::owner::{controller, is_custom, is_made_from_another};
+pub(crate) use self::owner::{controller, is_custom, is_made_from_another, is_named_after};
 pub(crate) use self::parse::{deserialize_object, parse_object};
 pub(crate) use self::printable::{is_unprintable, printable, printable_lines};
 pub use self::quantity::Quantity;

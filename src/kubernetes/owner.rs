@@ -24,3 +24,60 @@ pub(crate) fn controller(object: &Value) -> Option<ObjectRef> {
     let namespace = text(object, "/metadata/namespace");
     Some(ObjectRef::new(text(owner, "/apiVersion"), text(owner, "/kind"), namespace, text(owner, "/name")))
 }
+
+/// Whether an object has a name that a workload's controller gives to its Pods or ReplicaSets: `cart-0`, `cart-59f8d7c9b`,
+/// `cart-59f8d7c9b-x7k2p`. Unlike an owner reference, the name survives a restore.
+pub(crate) fn is_named_after(child: &ObjectRef, workload: &ObjectRef) -> bool {
+    if child.namespace != workload.namespace || workload.group() != "apps" {
+        return false;
+    }
+    let Some(rest) = child.name.strip_prefix(&workload.name).and_then(|rest| rest.strip_prefix('-')) else {
+        return false;
+    };
+    match (workload.kind.as_str(), child.kind.as_str()) {
+        ("StatefulSet", "Pod") => rest.parse::<u32>().is_ok(),
+        ("DaemonSet" | "ReplicaSet", "Pod") => rest.len() == SUFFIX && is_generated(rest),
+        ("Deployment", "ReplicaSet") => is_generated(rest),
+        ("Deployment", "Pod") => match rest.split_once('-') {
+            Some((hash, suffix)) => is_generated(hash) && suffix.len() == SUFFIX,
+            None => child.name.len() == MAX_GENERATED && is_generated(rest),
+        },
+        _ => false,
+    }
+}
+
+/// The random letters at the end of a generated name.
+const SUFFIX: usize = 5;
+/// The length of a generated name whose beginning was cut.
+const MAX_GENERATED: usize = 63;
+
+/// Whether a part of a name looks like a hash: Kubernetes writes those with digits and without vowels.
+fn is_generated(part: &str) -> bool {
+    let is_word = part.contains(['a', 'e', 'i', 'o', 'u']) && !part.contains(|letter: char| letter.is_ascii_digit());
+    part.len() >= SUFFIX && part.bytes().all(|byte| byte.is_ascii_alphanumeric()) && !is_word
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn children_are_known_by_their_names() {
+        for (kind, child_kind, name, expected) in [
+            ("StatefulSet", "Pod", "cart-12", true),
+            ("StatefulSet", "Pod", "cart-replica-0", false),
+            ("StatefulSet", "StatefulSet", "cart-1", false),
+            ("Deployment", "ReplicaSet", "cart-59f8d7c9b", true),
+            ("Deployment", "Pod", "cart-59f8d7c9b-x7k2p", true),
+            ("Deployment", "Pod", "cart-session-x7k2p", false),
+            ("Deployment", "Pod", "cart-old-59f8d7c9b-x7k2p", false),
+            ("Deployment", "Pod", "cart-0", false),
+            ("DaemonSet", "Pod", "cart-x7k2p", true),
+            ("DaemonSet", "Pod", "cart-debug", false),
+        ] {
+            let child = ObjectRef::new("v1", child_kind, "shop", name);
+            assert_eq!(is_named_after(&child, &ObjectRef::new("apps/v1", kind, "shop", "cart")), expected, "{name}");
+            assert!(!is_named_after(&child, &ObjectRef::new("apps/v1", kind, "other", "cart")), "{name}");
+        }
+    }
+}

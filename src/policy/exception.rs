@@ -7,7 +7,7 @@ use jiff::tz::Offset;
 use jiff::{SignedDuration, Timestamp};
 
 use super::api::schema::{API_VERSION, EXCEPTION};
-use crate::kubernetes::ObjectRef;
+use crate::kubernetes::{ObjectRef, is_named_after};
 use crate::rules::Finding;
 
 const DAY: i64 = 24 * 60 * 60;
@@ -47,9 +47,9 @@ impl Exception {
         self.rules.iter().any(|rule| *rule == *finding.rule.as_str()) && self.is_for(&finding.workload)
     }
 
-    /// Whether it speaks of this workload.
+    /// Whether it speaks of this workload, or of the one whose Pod or ReplicaSet this is.
     pub(crate) fn is_for(&self, workload: &ObjectRef) -> bool {
-        key(&self.workload) == key(workload)
+        key(&self.workload) == key(workload) || is_named_after(workload, &self.workload)
     }
 
     /// When it ends where a policy honours it for this many days at most. What is in a file counts from `now`.

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use crate::engine::findings::fixes::touches_others;
+use crate::engine::request::brought_back::is_restored_pod;
 use crate::engine::request::kind::why_never_patched;
 use crate::engine::request::maker::maker_kind;
 use crate::policy::{Action, Mode, Policies, Policy, Replaces};
@@ -23,6 +24,9 @@ pub(crate) fn why_unapplied(
     }
     if let Some(kind) = maker_kind(object) {
         return Some(format!("it is made from a {kind}, which is to be changed instead"));
+    }
+    if is_restored_pod(object) {
+        return Some("a Pod from a backup comes back as it ran".to_owned());
     }
     let name = &policy.name;
     if action != Action::Mutate {

@@ -10,6 +10,7 @@ mod repeated;
 mod service;
 mod workload;
 
+use super::request::brought_back::is_restored_pod;
 use super::request::kind::{RequestKind, why_never_patched};
 use super::request::review::Review;
 use super::verdict::{Operation, Verdict};
@@ -21,6 +22,7 @@ pub(crate) fn mutate(policies: &Policies, review: Review) -> Verdict {
     match review.kind {
         // The template of a Pod that exists can't be changed.
         RequestKind::Workload if request.target.kind == "Pod" && !is_created => Verdict::default(),
+        RequestKind::Workload if is_restored_pod(&request.object) => Verdict::default(),
         RequestKind::Workload if why_never_patched(&request.target).is_some() => Verdict::default(),
         RequestKind::Workload => repeated::patch_once(policies, review),
         RequestKind::Child if is_created => pod::patch_pod(policies, &review),

@@ -1,5 +1,6 @@
 //! What a request is about, and all that it touches.
 
+pub(super) mod brought_back;
 pub(super) mod exempt;
 pub(super) mod kind;
 pub(super) mod maker;
@@ -7,3 +8,4 @@ pub(super) mod needs;
 pub(super) mod past;
 pub(super) mod related;
 pub(super) mod review;
+pub(super) mod sentinels;

@@ -1,5 +1,6 @@
 //! What the rules that are active at a hook need looked up. Nothing is asked of which no answer depends.
 
+use super::brought_back::is_restored_pod;
 use super::kind::RequestKind;
 use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::{Kind, KindRole, Lookup};
@@ -87,6 +88,7 @@ impl LookupNeeds {
 /// Whether a mutation may change the object under review at all: else nothing is looked up for it.
 pub(crate) fn may_be_patched(kind: RequestKind, request: &Request, policies: &Policies) -> bool {
     match kind {
+        RequestKind::Workload if is_restored_pod(&request.object) => false,
         // The template of a Pod that exists can't be changed.
         RequestKind::Workload if request.target.kind == "Pod" => request.operation == Operation::Create,
         RequestKind::Workload => true,

@@ -11,6 +11,7 @@ use super::maker::{Maker, as_its_maker_leaves_it};
 use super::needs::{self, LookupNeeds};
 use super::past::{Past, past_lookups};
 use super::related::{self, RelatedWorkload};
+use super::sentinels::OtherWorkloads;
 use crate::engine::capacity::lookups::{capacity_lookups, shortage_lookup};
 use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, is_being_deleted, json};
@@ -47,6 +48,10 @@ pub(crate) struct Review<'a> {
     pub(crate) update: Option<Update>,
     /// What has to be seen to know whether the objects are Redis workloads.
     undecided: Vec<Lookup>,
+    /// The look-ups that tell how many Sentinels other workloads add.
+    sentinel_lookups: Vec<Lookup>,
+    /// Whether it is a dry run of an apply, which may change other objects too.
+    pub(crate) is_dry_run: bool,
     /// Whether nothing that could be seen changes the verdict: it passes.
     pub(crate) passes: bool,
 }
@@ -74,6 +79,9 @@ impl<'a> Review<'a> {
             review.new = review.read_workload(&request.object);
             if hook == Hook::Validate || matches!(review.update, Some(Update::Rollout(_))) {
                 review.old = review.read_old();
+            }
+            if hook == Hook::Validate && matches!(review.kind, RequestKind::Workload | RequestKind::Scale) {
+                review.count_other_sentinels();
             }
         } else if let Some(candidates) = candidates {
             (review.related, review.has_unread) = related::related(review.kind, request, surroundings, candidates);
@@ -122,6 +130,8 @@ impl<'a> Review<'a> {
             now: earlier.now,
             update,
             undecided: Vec::new(),
+            sentinel_lookups: Vec::new(),
+            is_dry_run: false,
             passes: is_kept || is_part_of_deletion(request),
         }
     }
@@ -145,6 +155,16 @@ impl<'a> Review<'a> {
         }
     }
 
+    /// Reads the other workloads of the namespace, but only for Sentinels that are too few by themselves.
+    fn count_other_sentinels(&mut self) {
+        let Some(new) = self.new.as_ref().filter(|new| new.needs_more_sentinels()) else { return };
+        let others = OtherWorkloads::read(&new.object, self.surroundings);
+        for workload in self.new.iter_mut().chain(&mut self.old) {
+            others.add_sentinels_to(workload);
+        }
+        self.sentinel_lookups = others.unseen;
+    }
+
     /// The model of the object before.
     fn read_old(&mut self) -> Option<Arc<Workload>> {
         let old = self.past.object.clone()?;
@@ -158,7 +178,7 @@ impl<'a> Review<'a> {
         if self.passes || is_idle {
             return Vec::new();
         }
-        let mut wanted: BTreeSet<Lookup> = self.undecided.iter().cloned().collect();
+        let mut wanted: BTreeSet<Lookup> = self.undecided.iter().chain(&self.sentinel_lookups).cloned().collect();
         if self.kind.is_workload() {
             self.workload_lookups(policies, &mut wanted);
         } else if self.kind.is_judged_by_workloads() {

@@ -2,6 +2,7 @@
 
 use super::caps::strongest_action;
 use super::ratchet::Before;
+use crate::engine::request::brought_back::BroughtBack;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Operation;
@@ -20,6 +21,9 @@ pub(super) fn action_at_admission(policy: &Policy, review: &Review, finding: &Fi
     let mut action = action_without_fix(policy, finding).min(strongest);
     if finding.needs.is_some() && is_created && is_workload {
         action = Action::Warn;
+    }
+    if BroughtBack::of_request(review.request).is_some() {
+        action = action.min(Action::Warn);
     }
     if is_old || review.past.is_unseen { action.min(Action::Warn) } else { action }
 }

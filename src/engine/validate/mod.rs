@@ -3,19 +3,23 @@
 mod action;
 mod answer;
 mod caps;
+mod dry_run;
 mod missed_mutation;
 mod neighbours;
 pub(super) mod next_rollout;
 pub(super) mod ratchet;
+mod stored_config;
 
 use serde_json::Value;
 
 use self::action::{action_at_admission, action_without_fix, is_denied_when_new};
 use self::answer::build_verdict;
+use self::dry_run::defer_denials;
 use self::missed_mutation::{explain_unmutated, is_unmutated};
 use self::neighbours::{hidden_directives, neighbour_findings};
 use self::next_rollout::warn_of_next_rollouts;
-use self::ratchet::{Before, Findings, RolloutHistory};
+use self::ratchet::{Before, Findings, RolloutHistory, model_at_last_rollout};
+use self::stored_config::explain_stored_config;
 use super::capacity::Capacity;
 use super::capacity::shortage::warn_of_shortage;
 use super::findings::derivation::derivation_for;
@@ -40,11 +44,17 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
         RequestKind::Other => return Verdict::default(),
     };
     let waiver = explain_waived_denial(policies, review, &findings);
-    let judged = judge_findings(policies, review, findings);
+    let mut judged = judge_findings(policies, review, findings);
+    let deferred = defer_denials(policies, review, &mut judged);
     let existing = review.past.leftover.clone().filter(|_| waiver.is_some() || judged.iter().any(is_withheld));
     let mut warnings = warn_of_side_effects(policies, review, &judged);
-    warnings.extend(waiver);
+    warnings.extend(waiver.into_iter().chain(deferred));
     let mut verdict = build_verdict(judged, warnings, &review.request.target);
+    if let Some(denial) = &mut verdict.denial
+        && let Some(note) = explain_stored_config(review, &verdict.judged)
+    {
+        *denial = format!("{denial}\n{note}");
+    }
     verdict.audit_annotations.extend(existing.map(|leftover| ("existing".to_owned(), leftover)));
     if review.has_unread {
         warn_of_unread(policies, review, &mut verdict);
@@ -131,7 +141,10 @@ fn workload_findings<'a>(policies: &'a Policies, review: &Review) -> Findings<'a
     let Some(new) = &review.new else { return Findings::default() };
     let request = review.request;
     let policy = policies.of(&Target::workload(new, &request.object));
-    let context = read_context(review, policy, &request.object, review.old.as_deref());
+    // The same apply may have changed a ConfigMap a moment ago.
+    let stored = review.past.object.as_ref().zip(review.old.as_ref());
+    let at_rollout = stored.and_then(|(stored, old)| model_at_last_rollout(stored, old));
+    let context = read_context(review, policy, &request.object, at_rollout.as_ref().or(review.old.as_deref()));
     let mut now = evaluate(policy, &context, new);
     if review.kind == RequestKind::Workload {
         let capacity =

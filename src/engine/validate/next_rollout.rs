@@ -44,6 +44,10 @@ pub(crate) fn warn_of_next_rollouts(policies: &Policies, review: &Review, judged
                 warnings.push(format!("{}: the next rollout of {kind}/{name} {happens}", met.join(", ")));
             }
         }
+        if rules.iter().any(|rule| outcome.denied.contains(*rule)) {
+            warnings
+                .push(format!("any Pod of {kind}/{name} that restarts loads this ConfigMap, even without a rollout"));
+        }
     }
     warnings
 }

@@ -1,9 +1,11 @@
 //! What the engine answers to admission requests, without an API server, and the server that carries the answers.
 
 mod bounds;
+mod brought_back;
 mod callers;
 mod claims;
 mod config_maps;
+mod dry_runs;
 mod exceptions;
 mod fairness;
 mod hostile;
@@ -13,6 +15,7 @@ mod pods;
 mod quotas;
 mod ratchet;
 mod secrets;
+mod sentinels;
 mod server;
 mod services;
 mod verdicts;

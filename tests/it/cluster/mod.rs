@@ -29,6 +29,7 @@ mod repairs;
 mod takeover;
 mod updates;
 mod valid;
+mod working_setups;
 
 use serde_json::Value;
 

@@ -10,6 +10,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
 use super::pods::first_ordinal;
+use crate::engine::request::brought_back::BroughtBack;
 use crate::engine::verdict::Request;
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, field, json, list, text};
 
@@ -43,7 +44,10 @@ pub(crate) fn describe_old_claims(
     if list(object, "/spec/volumeClaimTemplates").iter().any(is_filled) {
         return Some("its claims have a dataSource".to_owned());
     }
+    // A synced Pod is created again after each drain, and has to get what it got when its claim was new.
+    let is_synced = BroughtBack::of_object(object) == Some(BroughtBack::Synced);
     list_claims(target, object).iter().find_map(|claim| match inventory.object(claim) {
+        Seen::Found(found) if is_synced && !is_filled(found) => None,
         Seen::Found(found) => Some(format!("claim {} {}", claim.name, describe_data(found, now)?)),
         Seen::Absent | Seen::Unknown(_) => None,
     })

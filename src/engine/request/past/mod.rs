@@ -12,6 +12,7 @@ use serde_json::Value;
 pub(crate) use self::claims::describe_old_claims;
 use self::claims::{claim_lookups, describe_claims};
 use self::pods::{Pods, pod_lookups, read_pods};
+use super::brought_back::BroughtBack;
 use super::kind::RequestKind;
 use super::needs::LookupNeeds;
 use crate::engine::verdict::{Operation, Request};
@@ -41,6 +42,16 @@ impl Past {
 
     /// Reads what was there, as far as the inventory holds it. Without a time, every claim may be old.
     pub(crate) fn read(request: &Request, inventory: &dyn Inventory, now: Option<Timestamp>) -> Self {
+        let past = Self::read_in_namespace(request, inventory, now);
+        let Some(how) = BroughtBack::of_request(request) else { return past };
+        let reason = Some(how.reason().to_owned());
+        match how {
+            BroughtBack::Restored => Self { leftover: reason, lifecycle: Lifecycle::MayHoldData, ..past },
+            BroughtBack::Synced => Self { leftover: past.leftover.or(reason), ..past },
+        }
+    }
+
+    fn read_in_namespace(request: &Request, inventory: &dyn Inventory, now: Option<Timestamp>) -> Self {
         let past = Self { lifecycle: Lifecycle::MayHoldData, ..Self::nothing() };
         if request.operation == Operation::Update {
             return Self { object: request.old.clone(), ..past };

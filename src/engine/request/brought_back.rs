@@ -1,0 +1,95 @@
+//! Objects that a backup or sync tool creates as copies of what was admitted before. Denying one breaks a restore, or keeps
+//! a Pod from coming back after a drain.
+//!
+//! A label is enough for Pods and ReplicaSets, though anybody may write it: see docs/security.md. StatefulSets, Deployments
+//! and DaemonSets take Velero's own account too.
+
+use serde_json::Value;
+
+use super::kind::RequestKind;
+use crate::engine::verdict::{Operation, Request};
+use crate::kubernetes::{field, json, text};
+
+/// The labels and annotations that Velero and Portworx's Stork put on what they bring back.
+const RESTORE_KEYS: [&str; 3] =
+    ["velero.io/restore-name", "velero.io/backup-name", "stork.libopenstorage.org/migrated"];
+
+/// Those of Pods that vcluster, K3k, Liqo and Cluster API's VirtualCluster copy from another cluster.
+const SYNC_KEYS: [&str; 4] =
+    ["vcluster.loft.sh/managed-by", "k3k.io/clusterName", "offloading.liqo.io/origin", "tenancy.x-k8s.io/uid"];
+
+/// The labels that controllers put on their Pods and ReplicaSets.
+const CONTROLLER_KEYS: [&str; 2] = ["controller-revision-hash", "pod-template-hash"];
+
+/// The namespaces in which Velero and OpenShift's OADP are installed by default.
+const VELERO_NAMESPACES: [&str; 2] = ["velero", "openshift-adp"];
+
+/// How a tool brings an object back.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BroughtBack {
+    /// From a backup, which holds it as it ran.
+    Restored,
+    /// From another cluster, which holds it without our patch: it gets the same patch each time.
+    Synced,
+}
+
+impl BroughtBack {
+    /// Recognises the create of a workload by such a tool.
+    pub(crate) fn of_request(request: &Request) -> Option<Self> {
+        if request.operation != Operation::Create || RequestKind::of(request) != RequestKind::Workload {
+            return None;
+        }
+        let is_by_velero = is_velero(&request.user) && has_key(&request.object, &RESTORE_KEYS);
+        if is_by_velero { Some(Self::Restored) } else { Self::of_object(&request.object) }
+    }
+
+    /// Recognises a Pod or ReplicaSet of such a tool, whoever sends it.
+    pub(crate) fn of_object(object: &Value) -> Option<Self> {
+        match text(object, "/kind") {
+            "Pod" | "ReplicaSet" | "ReplicationController" if is_restored(object) => Some(Self::Restored),
+            "ReplicaSet" if is_old_revision(object) => Some(Self::Restored),
+            "Pod" if has_key(object, &SYNC_KEYS) => Some(Self::Synced),
+            _ => None,
+        }
+    }
+
+    /// The reason, as messages give it.
+    pub(crate) fn reason(self) -> &'static str {
+        match self {
+            Self::Restored => "it is restored from a backup",
+            Self::Synced => "it is synced from another cluster",
+        }
+    }
+}
+
+/// Whether an object is a Pod from a backup. It is never patched: it holds what it ran with.
+pub(crate) fn is_restored_pod(object: &Value) -> bool {
+    text(object, "/kind") == "Pod" && is_restored(object)
+}
+
+/// Other backup tools count where a controller's object has a label such as `example.com/restore-id`.
+fn is_restored(object: &Value) -> bool {
+    let mut names = keys(object).filter_map(|key| Some(key.split_once('/')?.1));
+    has_key(object, &RESTORE_KEYS) || (has_key(object, &CONTROLLER_KEYS) && names.any(|name| name.contains("restore")))
+}
+
+/// Whether a ReplicaSet is a Deployment's earlier revision, which starts no Pod.
+fn is_old_revision(object: &Value) -> bool {
+    json::at(object, "/spec/replicas").and_then(Value::as_u64) == Some(0)
+        && field(object, "/metadata/annotations", "deployment.kubernetes.io/revision").is_some()
+}
+
+fn is_velero(user: &str) -> bool {
+    let account = user.strip_prefix("system:serviceaccount:").and_then(|account| account.split_once(':'));
+    account.is_some_and(|(namespace, name)| VELERO_NAMESPACES.contains(&namespace) && name.starts_with("velero"))
+}
+
+fn has_key(object: &Value, wanted: &[&str]) -> bool {
+    keys(object).any(|key| wanted.contains(&key))
+}
+
+/// Lists the keys of an object's labels and annotations.
+fn keys(object: &Value) -> impl Iterator<Item = &str> {
+    let maps = ["/metadata/labels", "/metadata/annotations"].map(|at| json::at(object, at).and_then(Value::as_object));
+    maps.into_iter().flatten().flat_map(|map| map.keys()).map(String::as_str)
+}
