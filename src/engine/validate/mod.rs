@@ -141,8 +141,9 @@ fn workload_findings<'a>(policies: &'a Policies, review: &Review) -> Findings<'a
     let Some(new) = &review.new else { return Findings::default() };
     let request = review.request;
     let policy = policies.of(&Target::workload(new, &request.object));
-    // The same apply may have changed a ConfigMap a moment ago.
+    // The same apply may have changed a ConfigMap a moment ago; its dry run has not.
     let stored = review.past.object.as_ref().zip(review.old.as_ref());
+    let stored = stored.filter(|(stored, _)| !review.is_dry_run && !ownership::same_template(stored, &request.object));
     let at_rollout = stored.and_then(|(stored, old)| model_at_last_rollout(stored, old));
     let context = read_context(review, policy, &request.object, at_rollout.as_ref().or(review.old.as_deref()));
     let mut now = evaluate(policy, &context, new);

@@ -44,6 +44,7 @@ fn the_dry_run_of_a_valid_shrink_passes_as_the_apply_does() {
         told.contains("unless the same apply changes them first, it is denied for maxmemory-above-ratio"),
         "{told}"
     );
+    assert!(!told.contains("maxmemory stays"), "{told}");
     assert_eq!(apply(&release("256Mi", "100mb"), &[]), "");
 }
 
