@@ -14,14 +14,14 @@ use crate::kubernetes::{field, json, text};
 const RESTORE_KEYS: [&str; 3] =
     ["velero.io/restore-name", "velero.io/backup-name", "stork.libopenstorage.org/migrated"];
 
-/// Those of Pods that vcluster, K3k, Liqo and Cluster API's VirtualCluster copy from another cluster.
+/// Those of Pods that vcluster, K3k, Liqo and Cluster API's nested provider copy from another cluster.
 const SYNC_KEYS: [&str; 4] =
     ["vcluster.loft.sh/managed-by", "k3k.io/clusterName", "offloading.liqo.io/origin", "tenancy.x-k8s.io/uid"];
 
 /// The labels that controllers put on their Pods and ReplicaSets.
 const CONTROLLER_KEYS: [&str; 2] = ["controller-revision-hash", "pod-template-hash"];
 
-/// The namespaces in which Velero and OpenShift's OADP are installed by default.
+/// The namespaces in which Velero and Red Hat's OADP are installed by default.
 const VELERO_NAMESPACES: [&str; 2] = ["velero", "openshift-adp"];
 
 /// How a tool brings an object back.
