@@ -178,7 +178,7 @@ spec:
                       - cluster
                       - unknown
               mode:
-                description: "How far this policy may go. observe: Everything is audited, nothing is patched. warn: Mutate and deny become warn, nothing is patched. enforce: As written."
+                description: "How far this policy may go. observe: Everything is audited, and nothing new is patched. warn: Mutate and deny become warn, and nothing new is patched. enforce: As written."
                 type: string
                 enum:
                 - observe
@@ -214,7 +214,7 @@ spec:
                     description: Whether a maxmemory of the user's above the ratio is lowered to it.
                     type: boolean
                   existing:
-                    description: "What becomes of servers that run without a maxmemory of Plimsoll's, at a rollout that their user makes anyway. The annotation `plimsoll.dev/adopt: \"true\"` on a workload is `atRollout` for that one. keep: Nothing is derived. raise: maxmemory is derived where that is not below the one before. Without one before, nothing is. atRollout: maxmemory is derived as for a new server."
+                    description: "What becomes of servers that run without a maxmemory of Plimsoll's, at a rollout that their user makes anyway. The annotation `plimsoll.dev/adopt: \"true\"` on a workload is `atRollout` for that one. keep: A server without maxmemory gets none, and no request is raised. raise: A maxmemory that is taken away is replaced. Without one before, nothing is derived. No request is raised. atRollout: maxmemory is derived and the memory request is raised, as for a new server."
                     type: string
                     enum:
                     - keep

@@ -37,6 +37,10 @@ rules:
   - apiGroups: [""]
     resources: [resourcequotas]
     verbs: [list, watch]
+  # The overhead of a workload's RuntimeClass, which a quota counts.
+  - apiGroups: [node.k8s.io]
+    resources: [runtimeclasses]
+    verbs: [get]
   # Policies and exceptions are followed, and told what became of them.
   - apiGroups: [plimsoll.dev]
     resources: [redispolicies, redispolicyexceptions]

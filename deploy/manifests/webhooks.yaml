@@ -1,10 +1,11 @@
 # What the API server asks Plimsoll under `enforce`. `plimsoll generate manifests` prints it for each mode, with `caBundle`.
 #
-# Mutation is skipped where Plimsoll can't be reached (validation catches that); validation of workloads is not. A namespace
-# labelled `plimsoll.dev/mode: off` is never asked about, even while Plimsoll is dead. The matchConditions keep away what
-# can't be Redis, so that it costs nothing; what they let through Plimsoll decides. The API server refuses an object on which a
-# condition takes too long, or leaves the webhook out: so sizes are asked first, and Plimsoll decides on what has too much of
-# something; and a long argument is searched for plain words and no pattern. DELETE is never intercepted.
+# Mutation is skipped where Plimsoll can't be reached; validation of workloads is not, and refuses an update that would drop
+# what Plimsoll wrote. A namespace labelled `plimsoll.dev/mode: off` is never asked about, even while Plimsoll is dead.
+# The matchConditions keep away what can't be Redis, so that it costs nothing; what they let through Plimsoll decides.
+# The API server refuses an object on which a condition takes too long, or leaves the webhook out: so sizes are asked first,
+# and Plimsoll decides on what has too much of something; and a long argument is searched for plain words and no pattern.
+# DELETE is never intercepted.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:

@@ -9,7 +9,7 @@ use super::request::kind::RequestKind;
 use super::request::related;
 use super::request::review::{Earlier, Review};
 use super::verdict::{Hook, Request, Verdict};
-use crate::kubernetes::{Lookup, LookupRounds, Seen, Snapshot};
+use crate::kubernetes::{Kind, Lookup, LookupRounds, Seen, Snapshot};
 use crate::patch::ownership::Update;
 use crate::policy::Policies;
 use crate::workload::{ModelCache, Surroundings};
@@ -125,10 +125,13 @@ impl Resolution {
         }
     }
 
-    /// A user may name an object of another namespace, which he may not be allowed to read: none is looked into.
+    /// A user may name an object of another namespace, which he may not be allowed to read: none is looked into. A
+    /// `RuntimeClass` belongs to no namespace, and the API server shows its overhead in each Pod that names it.
     fn refuse_foreign(&mut self, missing: &mut Vec<Lookup>) {
         let namespace = &self.request.target.namespace;
-        for lookup in missing.extract_if(.., |lookup| lookup.namespace() != namespace) {
+        let is_foreign =
+            |lookup: &mut Lookup| lookup.namespace() != namespace && lookup.kind() != Some(&Kind::RUNTIME_CLASS);
+        for lookup in missing.extract_if(.., is_foreign) {
             self.seen.insert(lookup, Seen::Unknown("a look into another namespace".to_owned()));
         }
     }

@@ -121,6 +121,13 @@ impl Kind {
         ..Self::new("scheduling.k8s.io/v1", "PriorityClass", "priorityclasses", KindRole::Surroundings)
     };
 
+    /// `RuntimeClass`, whose overhead counts against a quota. It is looked up by name; no audit lists it, so it is not in the
+    /// table.
+    pub(crate) const RUNTIME_CLASS: Self = Self {
+        namespaced: false,
+        ..Self::new("node.k8s.io/v1", "RuntimeClass", "runtimeclasses", KindRole::Surroundings)
+    };
+
     /// `Report` of openreports.io, in which findings are kept. No rule asks for it, so it is not in the table.
     pub const REPORT: Self = Self::new("openreports.io/v1alpha1", "Report", "reports", KindRole::Surroundings);
 
@@ -172,7 +179,7 @@ impl Kind {
     /// The kind of this group (empty for the core group) and name.
     #[must_use]
     pub fn find(group: &str, name: &str) -> Option<&'static Self> {
-        KINDS.iter().find(|kind| kind.name == name && kind.group() == group)
+        KINDS.iter().chain([&Self::RUNTIME_CLASS]).find(|kind| kind.name == name && kind.group() == group)
     }
 
     /// The kind of an object, in any version.

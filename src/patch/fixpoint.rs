@@ -87,6 +87,24 @@ pub fn apply_fix(object: &mut Value, workload: Option<&Workload>, finding: &Find
     Record { mark: Mark::default(), carried: &Mark::default() }.apply_fix(object, workload, finding)
 }
 
+/// Puts a directive where it takes effect, and records it in `mark`. Returns whether the object was changed.
+///
+/// # Errors
+/// When the object has no place for it. Nothing is changed then.
+pub(crate) fn deliver_directive(
+    (object, mark): (&mut Value, &mut Mark),
+    workload: &Workload,
+    key: &Key,
+    value: &str,
+    derived: Option<&Derived>,
+) -> Result<bool, TreeError> {
+    let mut record = Record { mark: std::mem::take(mark), carried: &Mark::default() };
+    let asked = Asked { container: &key.container, directive: Directive { name: &key.path, value }, derived };
+    let delivered = record.deliver(object, workload, &asked);
+    *mark = record.mark;
+    delivered
+}
+
 /// The values owned in the object being fixed, now and before.
 struct Record<'a> {
     mark: Mark,

@@ -11,11 +11,14 @@ mod edit;
 mod fixpoint;
 pub mod ownership;
 
+pub(crate) use self::container_path::container as container_at;
 pub use self::container_path::{key_of, starts_alike};
+pub(crate) use self::delivery::config_map::marked_lines;
 pub use self::delivery::config_map::{Line, keep_lines, lines, put_line, take_out_lines};
 pub use self::delivery::path::DeliveryPath;
 pub use self::diff::diff;
 pub use self::edit::TreeError;
+pub(crate) use self::fixpoint::deliver_directive;
 pub use self::fixpoint::{Evaluation, Fixed, apply_fix, apply_to_fixpoint};
 pub use self::ownership::mark::{ANNOTATION as MARK_ANNOTATION, Entry, Key, Mark};
 pub use self::ownership::report::{AppliedValue, applied_values};

@@ -50,9 +50,9 @@ impl From<Strongest> for Action {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Mode {
-    /// Everything is audited, nothing is patched.
+    /// Everything is audited, and nothing new is patched.
     Observe,
-    /// Mutate and deny become warn, nothing is patched.
+    /// Mutate and deny become warn, and nothing new is patched.
     Warn,
     /// As written.
     Enforce,

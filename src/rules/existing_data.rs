@@ -28,7 +28,10 @@ impl Context<'_> {
         }
         let before = self.before(server, name);
         let is_kept = before.is_kept_by(name, value);
-        let is_owned_again = self.owned.is_waiting(&server.name, name) && (is_kept || before.is_nothing());
+        // A lower maxmemory is better than none.
+        let is_only_bound = name == MAXMEMORY && is_unbounded(server);
+        let is_owned_again =
+            self.owned.is_waiting(&server.name, name) && (is_kept || before.is_nothing() || is_only_bound);
         // What goes with a maxmemory is given together with it: to evict keys is news to who had one before.
         let is_adoptable = name == MAXMEMORY || self.old.is_none() || self.before(server, MAXMEMORY).is_nothing();
         let is_given = match self.derivation.existing {
@@ -67,6 +70,12 @@ impl Before {
     fn is_kept_by(&self, name: &str, value: &str) -> bool {
         matches!(self, Self::Value(before) if is_kept(name, before, value))
     }
+}
+
+/// Whether a server is known to have no maxmemory, or one of 0.
+pub(crate) fn is_unbounded(server: &Container) -> bool {
+    let maxmemory = server.config.as_ref().map(|config| &config.maxmemory);
+    maxmemory.is_some_and(|fact| fact.is_unset() || fact.value().is_some_and(|setting| setting.value == 0))
 }
 
 /// Whether a value takes nothing away from the one before: a maxmemory that is no lower, else the same.

@@ -32,6 +32,7 @@ mod withheld;
 
 pub use self::context::{Context, Lifecycle, OwnedMaxmemory, OwnedValue, OwnedValues};
 pub use self::directive::DirectiveValue;
+pub(crate) use self::existing_data::is_unbounded;
 pub use self::finding::{Applicability, Derived, Edit, Finding, Fix, Identity, Related, Severity};
 pub use self::info::{AtResize, Door, Doors, FixSafety, RuleInfo, Stage, Strongest};
 pub use self::maxmemory::derivation::Derivation;

@@ -18,6 +18,7 @@ use crate::support::releases::{Release, corpus_releases, own_cases, own_releases
 mod amounts;
 mod harm;
 mod known;
+mod sequences;
 
 /// All releases: ours, our cases, and those of the corpus.
 fn releases() -> Vec<Release> {

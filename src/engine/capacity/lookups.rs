@@ -24,9 +24,14 @@ pub(crate) fn capacity_lookups(
         return Vec::new();
     }
     let mut lookups = namespace_lookups(&workload.object.namespace, seen);
-    if lookups.len() > 1 && is_refused_by_quotas(request, workload, seen) {
+    let has_quota = lookups.len() > 1;
+    let namespace = has_quota.then(|| Namespace::read(&workload.object, request.old.as_deref(), seen)).flatten();
+    let Some(namespace) = namespace else { return lookups };
+    let classes = namespace.runtime_class_lookups(&request.object);
+    if classes.is_empty() && is_refused_by_quotas(&namespace, &request.object, workload) {
         lookups.retain(|lookup| lookup.kind() == Some(&Kind::RESOURCE_QUOTA));
     }
+    lookups.extend(classes);
     lookups
 }
 
@@ -58,16 +63,14 @@ fn owns_amounts(object: &Value) -> bool {
 }
 
 /// Whether quotas refuse each raise by what they have given out: then it does not matter who else waits for Pods.
-fn is_refused_by_quotas(request: &Request, workload: &Workload, inventory: &dyn Inventory) -> bool {
-    let object = &request.object;
-    let Some(namespace) = Namespace::read(&workload.object, request.old.as_deref(), inventory) else { return false };
+fn is_refused_by_quotas(namespace: &Namespace, object: &Value, workload: &Workload) -> bool {
     if namespace.unseen.is_some() {
         return false;
     }
     let raised = workload.redis_containers().filter_map(|redis| {
         let limit = redis.memory.limit_bytes()?;
         let at = &redis.memory.request.as_ref().filter(|request| request.bytes < limit)?.at;
-        let mut raised = (**object).clone();
+        let mut raised = object.clone();
         *raised.pointer_mut(at.as_str())? = Value::from(Quantity::of_bytes(limit).to_string());
         Some(raised)
     });

@@ -3,6 +3,7 @@
 
 pub(super) mod lookups;
 mod namespace;
+pub(super) mod running;
 pub(super) mod shortage;
 
 use serde_json::Value;

@@ -71,21 +71,35 @@ impl<'a> Namespace<'a> {
             return by_range;
         }
         if let Some(needs) = &self.unseen {
-            let running = self.stored.map(|stored| Pods::read(stored, self.inventory));
-            let grows = takes_more_memory(&pods, &before) && running.is_none_or(|old| takes_more_memory(&pods, &old));
-            return grows.then(|| format!("whether a ResourceQuota holds it can't be seen: it needs {needs}"));
+            return self.refusal_unseen(&before, &pods, needs);
         }
+        let mut is_counted = false;
         for quota in &self.quotas {
             for bound in &quota.bounds {
-                if count_memory(&pods, quota, bound) > count_memory(&before, quota, bound)
-                    && let Some(why) = self.excess(after, quota, bound)
-                {
+                let grows = count_memory(&pods, quota, bound) > count_memory(&before, quota, bound);
+                is_counted |= grows;
+                if grows && let Some(why) = self.excess(after, quota, bound) {
                     let (name, hard, resource) = (&quota.name, Quantity::of_bytes(bound.hard), bound.resource);
                     return Some(format!("ResourceQuota {name} allows {hard} of {resource}, {why}"));
                 }
             }
         }
-        None
+        let class = pods.runtime_class().filter(|_| is_counted && !pods.is_overhead_known())?;
+        self.refusal_unseen(&before, &pods, &format!("the overhead of RuntimeClass {}", class.name))
+    }
+
+    /// Why Pods may not ask for more than they do now, where a quota can't be checked.
+    fn refusal_unseen(&self, before: &Pods, after: &Pods, needs: &str) -> Option<String> {
+        let running = self.stored.map(|stored| Pods::read(stored, self.inventory));
+        let grows = takes_more_memory(after, before) && running.is_none_or(|old| takes_more_memory(after, &old));
+        grows.then(|| format!("whether a ResourceQuota holds it can't be seen: it needs {needs}"))
+    }
+
+    /// The look-ups of the `RuntimeClasses` of a workload and of the others, where a quota counts their overhead.
+    pub(super) fn runtime_class_lookups(&self, object: &Value) -> Vec<Lookup> {
+        let objects =
+            self.others.iter().copied().chain(self.stored).chain([object]).filter(|_| !self.quotas.is_empty());
+        objects.filter_map(|object| Pods::read(object, self.inventory).runtime_class()).map(Lookup::Object).collect()
     }
 
     /// What would exceed a bound of a quota while the workload is rolled out; nothing where the quota holds it.
@@ -117,7 +131,7 @@ impl<'a> Namespace<'a> {
     fn taken_by_others(&self, quota: &ResourceQuota, bound: &Bound) -> u64 {
         let nothing = Snapshot::new(); // What a LimitRange gives now it may not have given when the Pods were made.
         let own = self.stored.map_or(0, |stored| {
-            let pods = Pods::read(stored, &nothing);
+            let pods = Pods::read(stored, &nothing).with_overhead(self.inventory);
             if quota.surely_counts(&pods) {
                 pods.memory(bound.counted).saturating_mul(count_updated(stored))
             } else {

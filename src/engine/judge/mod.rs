@@ -12,6 +12,7 @@ use serde_json::Value;
 use self::creation::Creation;
 use self::unapplied::why_unapplied;
 use super::capacity::Capacity;
+use super::capacity::running::Running;
 use super::findings::derivation::derivation_for;
 use super::findings::evaluate::evaluate;
 use super::request::maker::{as_its_maker_leaves_it, maker_kind};
@@ -44,6 +45,9 @@ pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory
     let mut findings = evaluate(policy, &context, workload);
     if findings.is_empty() {
         return Vec::new();
+    }
+    if is_stored {
+        Running::new(policy, object, object, None).withhold(&mut findings, object);
     }
     let capacity = Capacity { policies, policy, inventory, stored: is_stored.then_some(object) };
     capacity.withhold(&mut findings, object, workload);

@@ -3,7 +3,7 @@
 //!
 //! It is written if exactly one known workload reads the ConfigMap and has no maxmemory: when the ConfigMap is created
 //! and no Pod of the workload is ready (it may be recreated, or optional); later only if it had an owned line. A
-//! maxmemory from the user ends our ownership.
+//! maxmemory from the user replaces that line, which comes back when the user's goes.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use crate::engine::request::related::RelatedWorkload;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Operation, Verdict};
 use crate::kubernetes::{Layered, ObjectRef, Pointer, json};
-use crate::patch::{self, Line};
+use crate::patch::{self, Line, Mark};
 use crate::policy::{Action, Mode, Policies, Policy, Target};
 use crate::rules::maxmemory::size;
 use crate::rules::{self, Context, Derived, Door, Edit, Lifecycle, OwnedValues};
@@ -23,18 +23,30 @@ use crate::workload::{Container, Workload};
 /// The directive that is written.
 const MAXMEMORY: &str = "maxmemory";
 
+/// The lines that were owned before a request.
+struct Earlier {
+    lines: Vec<Line>,
+    /// Whether they are only kept, not derived anew: under `warn` and `observe`, and when they come back. A rollback applies
+    /// the ConfigMap while the workload still has the later limit.
+    are_kept: bool,
+}
+
 pub(crate) fn patch_config_map(policies: &Policies, review: &Review) -> Verdict {
     let request = review.request;
-    let Some(policy) = choose_policy(policies, review) else { return Verdict::default() };
+    let policy = choose_policy(policies, review);
+    let is_enforced = policies.mode(policy) == Mode::Enforce;
     // An owned line that arrives with a CREATE counts as already present.
     let stored = request.old.as_deref().unwrap_or(&request.object);
-    let is_wanted = policy.adds_to_config_map(MAXMEMORY);
-    if patch::lines(stored).is_empty() && !(is_wanted && request.operation == Operation::Create) {
+    let present = patch::lines(stored);
+    let is_created = request.operation == Operation::Create;
+    let are_kept = !is_enforced || present.is_empty();
+    let earlier = Earlier { lines: if is_created { present } else { patch::marked_lines(stored) }, are_kept };
+    if earlier.lines.is_empty() && !(is_enforced && is_created && policy.adds_to_config_map(MAXMEMORY)) {
         return Verdict::default();
     }
     let mut object = (*request.object).clone();
     patch::take_out_lines(&mut object);
-    let wanted = wanted_lines(policy, review, stored, &object);
+    let wanted = wanted_lines(policy, review, &earlier, &object);
     if wanted.is_empty() {
         patch::keep_lines(&mut object, stored);
     }
@@ -43,23 +55,29 @@ pub(crate) fn patch_config_map(policies: &Policies, review: &Review) -> Verdict 
             return Verdict::default();
         }
     }
+    if !is_created && patch::lines(&object).is_empty() {
+        Mark::of(stored).write(&mut object); // The lines wait until the user's maxmemory goes.
+    }
     Verdict { patch: patch::diff(&request.object, &object), ..Verdict::default() }
 }
 
 /// The policy of the one workload that reads the ConfigMap; of the namespace where none is seen.
-fn choose_policy<'a>(policies: &'a Policies, review: &Review) -> Option<&'a Policy> {
-    let policy = match review.related.first() {
+pub(crate) fn choose_policy<'a>(policies: &'a Policies, review: &Review) -> &'a Policy {
+    match review.related.first() {
         Some(RelatedWorkload { workload, object }) => policies.of(&Target::workload(workload, object)),
         None => policies.of(&Target::namespace(&review.request.target.namespace)),
-    };
-    (policies.mode(policy) == Mode::Enforce).then_some(policy)
+    }
 }
 
 /// The lines that `object` should end with, based on the one workload that reads it. `object` has no owned lines.
-fn wanted_lines(policy: &Policy, review: &Review, stored: &Value, object: &Value) -> Vec<Line> {
-    let Some((maxmemory, workload)) = maxmemory_line(policy, review, stored, object) else { return Vec::new() };
-    let before = patch::lines(stored);
-    let beside = policy_lines(policy, &workload, &maxmemory.key);
+fn wanted_lines(policy: &Policy, review: &Review, earlier: &Earlier, object: &Value) -> Vec<Line> {
+    let Some((maxmemory, workload)) = maxmemory_line(policy, review, earlier, object) else { return Vec::new() };
+    let before = &earlier.lines;
+    let mut beside = policy_lines(policy, &workload, &maxmemory.key);
+    if earlier.are_kept && !before.is_empty() {
+        beside.clone_from(before);
+        beside.retain(|line| line.name != MAXMEMORY && is_unset(&workload, &line.name));
+    }
     let mut lines = vec![maxmemory];
     for line in beside {
         // We do not set an eviction policy on data that was never evicted.
@@ -68,6 +86,11 @@ fn wanted_lines(policy: &Policy, review: &Review, stored: &Value, object: &Value
         }
     }
     lines
+}
+
+fn is_unset(workload: &Workload, directive: &str) -> bool {
+    let mut configs = workload.servers().filter_map(|server| server.config.as_ref());
+    configs.all(|config| config.directive(directive).is_unset())
 }
 
 /// What the policy gives to a server together with a maxmemory.
@@ -90,8 +113,13 @@ fn policy_lines(policy: &Policy, workload: &Workload, key: &str) -> Vec<Line> {
 }
 
 /// The line of maxmemory, and the workload that reads it.
-fn maxmemory_line(policy: &Policy, review: &Review, stored: &Value, object: &Value) -> Option<(Line, Arc<Workload>)> {
-    let lines = patch::lines(stored);
+fn maxmemory_line(
+    policy: &Policy,
+    review: &Review,
+    earlier: &Earlier,
+    object: &Value,
+) -> Option<(Line, Arc<Workload>)> {
+    let lines = &earlier.lines;
     let [RelatedWorkload { object: reader, .. }] = review.related.as_slice() else { return None };
     if review.has_unread || (lines.is_empty() && is_ready(reader)) {
         return None;
@@ -111,11 +139,22 @@ fn maxmemory_line(policy: &Policy, review: &Review, stored: &Value, object: &Val
     }
     let owned: OwnedValues = before.iter().map(|line| line.owned_by(&server.name)).collect();
     let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation).owned(owned);
-    let (limit, text) = server.memory.limit_bytes().zip(server.memory.limit_text())?;
-    let maxmemory = context.maxmemory_for(&workload, server, limit)?;
-    let derived = Some(Derived { limit: text, by: policy.derivation.name() });
-    let line = Line { key, name: size::MAXMEMORY.to_owned(), value: size::directive(maxmemory), derived };
+    let line = match (before, derive_line(&context, &workload, server, key)) {
+        (Some(before), Some(derived)) if earlier.are_kept && !is_lower(&derived, before) => before.clone(),
+        (before, derived) => derived.or_else(|| before.cloned())?,
+    };
     Some((line, workload))
+}
+
+fn derive_line(context: &Context, workload: &Workload, server: &Container, key: String) -> Option<Line> {
+    let (limit, text) = server.memory.limit_bytes().zip(server.memory.limit_text())?;
+    let maxmemory = context.maxmemory_for(workload, server, limit)?;
+    let derived = Some(Derived { limit: text, by: context.derivation.name() });
+    Some(Line { key, name: size::MAXMEMORY.to_owned(), value: size::directive(maxmemory), derived })
+}
+
+fn is_lower(line: &Line, other: &Line) -> bool {
+    size::of_directive(&line.value) < size::of_directive(&other.value)
 }
 
 /// Whether any Pod of a stored workload serves, and so may hold data.

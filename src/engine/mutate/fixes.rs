@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::bounds::Bounds;
 use crate::engine::capacity::Capacity;
+use crate::engine::capacity::running::Running;
 use crate::engine::findings::evaluate::builtin_findings;
 use crate::engine::findings::fixes::{is_audited, is_delivered_here, is_reported_with, may_apply_fix, touches_others};
 use crate::engine::message;
@@ -22,13 +24,20 @@ pub(super) struct Fixes<'a> {
     capacity: &'a Capacity<'a>,
     context: &'a Context<'a>,
     surroundings: Surroundings<'a>,
+    /// The requests and bounds of the stored workload; `None` for a new one.
+    before: Option<(&'a Running<'a>, &'a Bounds<'a>)>,
     /// Findings that the policy only audits, but that may be reported with a fix.
     audited: Vec<Finding>,
 }
 
 impl<'a> Fixes<'a> {
     pub(super) fn new(capacity: &'a Capacity<'a>, context: &'a Context<'a>, surroundings: Surroundings<'a>) -> Self {
-        Self { capacity, context, surroundings, audited: Vec::new() }
+        Self { capacity, context, surroundings, before: None, audited: Vec::new() }
+    }
+
+    /// The same for a workload that runs.
+    pub(super) fn after(self, running: Option<&'a Running<'a>>, bounds: &'a Bounds<'a>) -> Self {
+        Self { before: running.map(|running| (running, bounds)), ..self }
     }
 
     /// Applies them until none is left. `model` is that of the object, and so is the one that comes back.
@@ -45,6 +54,10 @@ impl<'a> Fixes<'a> {
             }
             let Some(workload) = model.clone() else { return Evaluation::default() };
             let mut findings = builtin_findings(policy, self.context, &workload);
+            if let Some((running, bounds)) = self.before {
+                running.withhold(&mut findings, object);
+                bounds.adjust_fixes(&mut findings, &workload);
+            }
             self.capacity.withhold(&mut findings, object, &workload);
             self.audited.clone_from(&findings);
             self.audited.retain(|finding| is_audited(policies, policy, finding));

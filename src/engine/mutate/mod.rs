@@ -1,7 +1,9 @@
 //! The patch of a request: applies Safe fixes in stages and keeps owned values.
 
-mod config_map;
+pub(super) mod bounds;
+pub(super) mod config_map;
 mod fixes;
+mod kept;
 mod owned;
 mod patched;
 mod pod;

@@ -1,11 +1,11 @@
 //! A Pod that a controller makes: an owned maxmemory follows a limit that somebody changed on the way (a
-//! VerticalPodAutoscaler, a LimitRange). Nothing else is ever touched, or the controller would fight.
+//! VerticalPodAutoscaler, a LimitRange), in every mode. Nothing else is ever touched, or the controller would fight.
 
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{FIXED, Verdict};
 use crate::kubernetes::Seen;
 use crate::patch::{self, Mark, ownership};
-use crate::policy::{Mode, Policies, Target};
+use crate::policy::{Policies, Target};
 use crate::rules::{self, maxmemory::size};
 
 pub(crate) fn patch_pod(policies: &Policies, review: &Review) -> Verdict {
@@ -15,9 +15,6 @@ pub(crate) fn patch_pod(policies: &Policies, review: &Review) -> Verdict {
     };
     let Some(pod) = review.new.as_ref().filter(|pod| pod.operator.is_none()) else { return Verdict::default() };
     let policy = policies.of(&Target::workload(pod, &request.object));
-    if policies.mode(policy) != Mode::Enforce {
-        return Verdict::default();
-    }
     let mut object = (*request.object).clone();
     let followed = ownership::follow_limits(&mut object, &Mark::of(owner), &|key, derived_from| {
         let server = pod.servers().find(|server| server.name == key.container && key.path == size::MAXMEMORY)?;

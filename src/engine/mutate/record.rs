@@ -19,15 +19,16 @@ pub(crate) fn record_rollout(
     if workload.object.kind == "Pod" {
         return; // It never rolls out again.
     }
-    let earlier = stored.and_then(|stored| {
-        let record = Record::of(stored)?;
-        // Nobody has looked at what came with an object that ran no Redis.
-        let was_redis = surroundings.read_workload(stored).is_some();
-        was_redis.then_some(record)
-    });
+    // Nobody has looked at what came with an object that ran no Redis.
+    let stored = stored.filter(|stored| surroundings.read_workload(stored).is_some());
+    let earlier = stored.and_then(|stored| Record::of(stored));
     let owned = ownership::still_owned(object);
     let mut facts = workload.outside_facts();
     // Owned values are in the template for as long as it lasts.
     facts.retain(|fact| !owned.entries.contains_key(&Key::directive(&fact.container, &fact.name)));
-    Record::of_rollout(object, &owned, facts, earlier).write(object);
+    let record = Record::of_rollout(object, &owned, facts, earlier);
+    match stored {
+        Some(stored) => record.replacing(stored).write(object),
+        None => record.write(object),
+    }
 }

@@ -1,22 +1,27 @@
 //! The patch of a workload: a rollout gets all Safe fixes of its policy; other updates only get owned values restored.
+//! Under `warn` and `observe` a rollout gets only those, too.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::bounds::Bounds;
 use super::fixes::Fixes;
+use super::kept::keep_owned;
 use super::owned::{restore_unseen, restores_previous};
 use super::patched::patched;
 use super::record::record_rollout;
 use crate::engine::capacity::Capacity;
+use crate::engine::capacity::running::Running;
 use crate::engine::findings::derivation::derivation_for;
+use crate::engine::message;
 use crate::engine::request::review::Review;
 use crate::engine::validate::ratchet::model_at_last_rollout;
 use crate::engine::verdict::Verdict;
-use crate::kubernetes::{Inventory, KindRole, Lookup, json};
-use crate::patch::ownership::{self, ObjectStates, Rollout, Update};
-use crate::patch::{self, Entry, Key, Mark};
+use crate::kubernetes::{Inventory, KindRole, Lookup, field, json};
+use crate::patch::ownership::{self, ObjectStates, OverwrittenRequest, Record, Rollout, Update};
+use crate::patch::{self, Entry, Key, MARK_ANNOTATION, Mark};
 use crate::policy::{Mode, Policies, Policy, Target};
 use crate::rules::{Context, Door, Finding, Lifecycle};
 use crate::workload::{Surroundings, Workload};
@@ -29,32 +34,84 @@ pub(crate) fn patch_workload(policies: &Policies, mut review: Review) -> Verdict
         return Verdict::default();
     }
     let policy = policies.of(&Target::workload(&workload, received));
-    if policies.mode(policy) != Mode::Enforce {
+    let mode = policies.mode(policy);
+    if mode != Mode::Enforce && !review.has_owned_values() {
         return Verdict::default();
     }
-    let rollout = match review.update.take() {
-        Some(Update::Unchanged(kept)) => {
-            return Verdict { patch: patch::diff(received, &kept), ..Verdict::default() };
-        }
-        Some(Update::Rollout(rollout)) => rollout,
-        None => begin_rollout(received, review.lifecycle),
+    let capacity =
+        Capacity { policies, policy, inventory: review.surroundings.inventory, stored: request.old.as_deref() };
+    let patched = match review.update.take() {
+        Some(Update::Unchanged(kept)) => Some((kept, Verdict::default())),
+        Some(Update::Rollout(rollout)) => patch_rollout(&capacity, &review, workload, rollout),
+        None => patch_rollout(&capacity, &review, workload, begin_rollout(received, review.lifecycle)),
     };
-    let inventory = review.surroundings.inventory;
-    let capacity = Capacity { policies, policy, inventory, stored: request.old.as_deref() };
-    fix_rollout(&capacity, &review, workload, rollout)
+    let Some((object, mut verdict)) = patched else { return Verdict { unsettled: true, ..Verdict::default() } };
+    if let Some(stored) = request.old.as_deref().filter(|_| mode != Mode::Observe) {
+        verdict
+            .warnings
+            .extend(ownership::overwritten_requests(stored, received, &object).iter().map(describe_overwritten));
+        verdict.warnings = message::fit(verdict.warnings);
+    }
+    Verdict { patch: patch::diff(received, &object), ..verdict }
 }
 
-/// The patch of a rollout: owned values go back, then the policy's fixes are applied. `workload` is the model of the
-/// object as received.
-fn fix_rollout(capacity: &Capacity, review: &Review, workload: Arc<Workload>, mut rollout: Rollout) -> Verdict {
-    let Review { request, surroundings, lifecycle, past, old, .. } = review;
+fn describe_overwritten(request: &OverwrittenRequest) -> String {
+    let OverwrittenRequest { container, asked, kept } = request;
+    format!(
+        "container {container}: the memory request stays {kept}, to which Plimsoll raised it, and is not lowered to {asked}; \
+         to ask for less, lower the memory limit"
+    )
+}
+
+/// The object to store at a rollout, and the verdict without its patch; `None` if the fixes do not settle. `workload` is the
+/// model of the object as received.
+fn patch_rollout(
+    capacity: &Capacity,
+    review: &Review,
+    workload: Arc<Workload>,
+    mut rollout: Rollout,
+) -> Option<(Value, Verdict)> {
+    let (policy, received) = (capacity.policy, &*review.request.object);
+    let stored = review.past.object.as_deref();
+    let states = ObjectStates { received, stored: stored.unwrap_or(received) };
+    let revision = stored.and_then(|stored| Record::revision_returned_to(stored, received));
+    if let Some(revision) = &revision {
+        rollout.keep_revision(&states, revision);
+    }
+    // A ConfigMap may say otherwise by now.
+    let at_rollout = review.old.as_ref().and_then(|old| model_at_last_rollout(states.stored, old));
+    let bounds = Bounds {
+        policy,
+        old: at_rollout.as_ref().or(review.old.as_deref()),
+        is_old_uncertain: at_rollout.is_none()
+            && review.old.as_ref().is_some_and(|old| !old.outside_facts().is_empty()),
+        revision: revision.as_ref(),
+        is_marked: stored.is_some_and(|stored| field(stored, "/metadata/annotations", MARK_ANNOTATION).is_some()),
+    };
+    if capacity.policies.mode(policy) == Mode::Enforce {
+        return fix_rollout(capacity, review, &bounds, workload, rollout);
+    }
+    let model = keep_owned(&mut rollout, &bounds, &states, review.surroundings);
+    write_mark(&mut rollout, model.as_deref(), review)?;
+    Some((rollout.object, Verdict::default()))
+}
+
+/// Puts owned values back, then applies the policy's fixes.
+fn fix_rollout(
+    capacity: &Capacity,
+    review: &Review,
+    bounds: &Bounds,
+    workload: Arc<Workload>,
+    mut rollout: Rollout,
+) -> Option<(Value, Verdict)> {
+    let Review { request, surroundings, lifecycle, past, .. } = review;
     let (policy, received) = (capacity.policy, &*request.object);
-    let stored = past.object.as_deref().unwrap_or(received);
+    let stored = past.object.as_deref();
     if *lifecycle == Lifecycle::Creating {
         rollout.waiting = awaited_directives(policy, &workload, surroundings.inventory);
     }
     capacity.return_requests(&mut rollout);
-    restore_unseen(policy, &mut rollout, &ObjectStates { received, stored }, *surroundings);
+    restore_unseen(policy, &mut rollout, &ObjectStates { received, stored: stored.unwrap_or(received) }, *surroundings);
     let gitops = workload.gitops;
     let mut model = read_again(workload, received, &rollout.object, *surroundings);
     for container in model.iter_mut().flat_map(|model| &mut Arc::make_mut(model).containers) {
@@ -62,32 +119,35 @@ fn fix_rollout(capacity: &Capacity, review: &Review, workload: Arc<Workload>, mu
             container.memory.default_unseen = None; // No LimitRange gave one when we did, so none was looked up.
         }
     }
-    // A ConfigMap may say otherwise by now.
-    let at_rollout = old.as_ref().and_then(|old| model_at_last_rollout(stored, old));
     let context = Context::new(Door::Admission, *lifecycle, derivation_for(policy, received))
         .owned(rollout.owned_values())
-        .old(at_rollout.as_ref().or(old.as_deref()))
+        .old(bounds.old)
         .data_holder(past.leftover.clone());
-    let mut fixes = Fixes::new(capacity, &context, *surroundings);
+    let running = stored.map(|stored| Running::new(policy, stored, received, bounds.revision));
+    let mut fixes = Fixes::new(capacity, &context, *surroundings).after(running.as_ref(), bounds);
     let (fixed, model) = fixes.apply(&mut rollout, model);
     if !fixed.converged {
-        return Verdict { unsettled: true, ..Verdict::default() };
+        return None;
     }
-    let mark = rollout.mark_to_store(&|key| may_be_set(model.as_deref(), key));
-    let Rollout { mut object, carried, .. } = rollout;
-    if mark != Mark::of(&object) {
-        mark.write(&mut object);
+    let mark = write_mark(&mut rollout, model.as_deref(), review)?;
+    let mut new_fixes: Vec<&Finding> = fixed.applied.iter().collect();
+    new_fixes.retain(|finding| !restores_previous(finding, &rollout.object, &rollout.carried, &mark));
+    let verdict = fixes.add_audit_warnings(&new_fixes, &request.target, patched(Vec::new(), &new_fixes, gitops));
+    Some((rollout.object, verdict))
+}
+
+/// Writes the mark and the record of a rollout into its object, and returns the mark. `None` if it is too large to be read
+/// again: the next update would take our values away.
+fn write_mark(rollout: &mut Rollout, model: Option<&Workload>, review: &Review) -> Option<Mark> {
+    let mark = rollout.mark_to_store(&|key| may_be_set(model, key));
+    let object = &mut rollout.object;
+    if mark != Mark::of(object) {
+        mark.write(object);
     }
     if let Some(model) = model {
-        record_rollout(&mut object, &model, past.object.as_ref(), *surroundings);
+        record_rollout(object, model, review.past.object.as_ref(), review.surroundings);
     }
-    if Mark::of(&object).entries.len() < mark.entries.len() {
-        // The mark is too large to be read again, so the next update would take our values away.
-        return Verdict { unsettled: true, ..Verdict::default() };
-    }
-    let mut new_fixes: Vec<&Finding> = fixed.applied.iter().collect();
-    new_fixes.retain(|finding| !restores_previous(finding, &object, &carried, &mark));
-    fixes.add_audit_warnings(&new_fixes, &request.target, patched(patch::diff(received, &object), &new_fixes, gitops))
+    (Mark::of(object).entries.len() >= mark.entries.len()).then_some(mark)
 }
 
 /// The rollout of a workload of which nothing is stored.

@@ -103,7 +103,8 @@ pub(crate) fn may_be_patched(kind: RequestKind, request: &Request, policies: &Po
 fn may_get_line(request: &Request, policies: &Policies) -> bool {
     let is_created = request.operation == Operation::Create;
     let stored = request.old.as_deref().unwrap_or(&request.object);
-    !patch::lines(stored).is_empty() || (is_created && policies.any(|policy| policy.adds_to_config_map("maxmemory")))
+    !patch::marked_lines(stored).is_empty()
+        || (is_created && policies.any(|policy| policy.adds_to_config_map("maxmemory")))
 }
 
 /// Whether a policy fixes another object than the workload on which a rule found something, such as its Service.
@@ -176,6 +177,7 @@ mod tests {
             assert_eq!(is_granted("watch"), is_followed, "watch {}", kind.plural);
             assert_eq!(is_granted("get"), is_looked_up_by_name(kind), "get {}", kind.plural);
         }
+        assert!(granted.remove(&(Kind::RUNTIME_CLASS.group(), Kind::RUNTIME_CLASS.plural, "get")));
         for (group, resource, verb) in granted {
             let plural = resource.strip_suffix("/status").unwrap_or(resource);
             let mut kinds = Kind::all().iter();

@@ -15,6 +15,7 @@ use super::sentinels::OtherWorkloads;
 use crate::engine::capacity::lookups::{capacity_lookups, shortage_lookup};
 use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, is_being_deleted, json};
+use crate::patch::Mark;
 use crate::patch::ownership::{self, Update};
 use crate::policy::{Mode, Policies, Policy, Target};
 use crate::rules::{Existing, Lifecycle};
@@ -141,6 +142,11 @@ impl<'a> Review<'a> {
         !self.undecided.is_empty()
     }
 
+    /// Whether the mark of the stored workload names any value.
+    pub(crate) fn has_owned_values(&self) -> bool {
+        self.past.object.as_deref().is_some_and(|stored| !Mark::of(stored).entries.is_empty())
+    }
+
     fn read_workload(&mut self, object: &Arc<Value>) -> Option<Arc<Workload>> {
         match self.surroundings.read(object) {
             Reading::Workload(workload) if self.maker == Some(Maker::Operator) => {
@@ -192,10 +198,16 @@ impl<'a> Review<'a> {
     fn workload_lookups(&self, policies: &Policies, wanted: &mut BTreeSet<Lookup>) {
         let Some(new) = &self.new else { return };
         let policy = policies.of(&Target::workload(new, &self.request.object));
-        if self.hook == Hook::Mutate && policies.mode(policy) != Mode::Enforce {
-            return; // Nothing is patched.
+        let mut needs = LookupNeeds::of_hook(self.hook, policies, policy, self.request);
+        if self.hook == Hook::Mutate && policies.mode(policy) != Mode::Enforce && !self.has_owned_values() {
+            // Only owned values are written. An owner may have some, or the revision of Pods that still run.
+            wanted.extend(self.owners.iter().cloned().map(Lookup::Object));
+            if self.kind == RequestKind::Workload {
+                needs.claims = false;
+                wanted.extend(past_lookups(self.request, self.surroundings.inventory, &needs));
+            }
+            return;
         }
-        let needs = LookupNeeds::of_hook(self.hook, policies, policy, self.request);
         let old = self.old.as_ref().filter(|_| self.hook == Hook::Validate || self.depends_on_old(policy, &needs));
         for model in [Some(new), old].into_iter().flatten() {
             wanted.extend(model.references.iter().filter(|lookup| needs.include(lookup)).cloned());
@@ -312,9 +324,9 @@ mod tests {
         assert_eq!(asked(Hook::Mutate, &on_create, &new, None), ["ConfigMap", "PersistentVolumeClaim", "Pod"]);
         assert_eq!(asked(Hook::Mutate, &on_create, &changed, Some(&new)), ["ConfigMap"]);
         assert_eq!(asked(Hook::Mutate, &on_create, &new, Some(&new)), [""; 0], "nothing is put back");
-        let always = only("memory-request-below-limit", "mutate", "enforce");
+        let always = only("probe-timeout-short", "mutate", "enforce");
         assert_eq!(asked(Hook::Mutate, &always, &new, None), ["ConfigMap", "Pod"], "old data is no matter");
-        assert_eq!(asked(Hook::Mutate, "{mode: warn}", &new, None), [""; 0], "nothing is patched");
+        assert_eq!(asked(Hook::Mutate, "{mode: warn}", &new, None), ["Pod"], "it may run with owned values");
     }
 
     #[test]

@@ -5,9 +5,11 @@ mod answer;
 mod caps;
 mod dry_run;
 mod missed_mutation;
+mod missed_update;
 mod neighbours;
 pub(super) mod next_rollout;
 pub(super) mod ratchet;
+mod requests;
 mod stored_config;
 
 use serde_json::Value;
@@ -16,9 +18,11 @@ use self::action::{action_at_admission, action_without_fix, is_denied_when_new};
 use self::answer::build_verdict;
 use self::dry_run::defer_denials;
 use self::missed_mutation::{explain_unmutated, is_unmutated};
+use self::missed_update::refuse_dropped_values;
 use self::neighbours::{hidden_directives, neighbour_findings};
 use self::next_rollout::warn_of_next_rollouts;
 use self::ratchet::{Before, Findings, RolloutHistory, model_at_last_rollout};
+use self::requests::explain_kept_requests;
 use self::stored_config::explain_stored_config;
 use super::capacity::Capacity;
 use super::capacity::shortage::warn_of_shortage;
@@ -59,7 +63,7 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
     if review.has_unread {
         warn_of_unread(policies, review, &mut verdict);
     }
-    verdict
+    refuse_dropped_values(policies, review, verdict)
 }
 
 /// The findings that are not off, each with its action.
@@ -147,6 +151,7 @@ fn workload_findings<'a>(policies: &'a Policies, review: &Review) -> Findings<'a
     let at_rollout = stored.and_then(|(stored, old)| model_at_last_rollout(stored, old));
     let context = read_context(review, policy, &request.object, at_rollout.as_ref().or(review.old.as_deref()));
     let mut now = evaluate(policy, &context, new);
+    let excused = explain_kept_requests(policy, review, &mut now);
     if review.kind == RequestKind::Workload {
         let capacity =
             Capacity { policies, policy, inventory: review.surroundings.inventory, stored: request.old.as_deref() };
@@ -155,7 +160,8 @@ fn workload_findings<'a>(policies: &'a Policies, review: &Review) -> Findings<'a
     // What no active rule needs was not looked up, so nobody has to hear that it could not be seen.
     let needs = LookupNeeds::of_hook(Hook::Validate, policies, policy, request);
     now.retain(|finding| finding.needs.as_ref().is_none_or(|unseen| needs.include_unseen(unseen)));
-    let before = find_before(policy, review, &now);
+    let mut before = find_before(policy, review, &now);
+    before.returned.extend(excused);
     Findings { now: now.into_iter().map(|finding| (policy, finding)).collect(), before }
 }
 

@@ -10,7 +10,7 @@ mod surge;
 
 pub(crate) use self::limit_range::refusal_by_limit_range;
 pub(crate) use self::nodes::{Node, NodeMemory, PodRequest};
-pub(crate) use self::pods::{Counted, Pods, take_out_uncounted};
+pub(crate) use self::pods::{Counted, Pods, bytes, take_out_uncounted};
 pub(crate) use self::resource_quota::{Bound, ResourceQuota};
 pub(crate) use self::scope::{ScopeError, Scopes};
 pub(crate) use self::surge::{count_surge, count_updated};

@@ -6,8 +6,16 @@ use serde_json::Value;
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity, json};
 
 /// The fields of a Pod's spec that say what it asks for, and which quotas count it.
-const COUNTED_BY: [&str; 7] =
-    ["activeDeadlineSeconds", "affinity", "containers", "initContainers", "overhead", "priorityClassName", "resources"];
+const COUNTED_BY: [&str; 8] = [
+    "activeDeadlineSeconds",
+    "affinity",
+    "containers",
+    "initContainers",
+    "overhead",
+    "priorityClassName",
+    "resources",
+    "runtimeClassName",
+];
 
 /// What is counted of the memory of Pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,6 +34,8 @@ pub(crate) struct Pods<'a> {
     pub(crate) each_node: bool,
     defaults: Defaults,
     class: Class<'a>,
+    /// The memory overhead of their `RuntimeClass` in bytes; `None` if they name one that is not seen.
+    overhead: Option<u64>,
 }
 
 /// The `PriorityClass` of Pods.
@@ -69,7 +79,30 @@ impl<'a> Pods<'a> {
             None if is_stored => Class::None,
             None => Class::Unwritten,
         };
-        Self { spec, number, each_node, defaults: Defaults::read(&name.namespace, inventory), class }
+        let defaults = Defaults::read(&name.namespace, inventory);
+        Self { spec, number, each_node, defaults, class, overhead: None }.with_overhead(inventory)
+    }
+
+    /// The same with the overhead of their `RuntimeClass` as this inventory has it.
+    pub(crate) fn with_overhead(self, inventory: &dyn Inventory) -> Self {
+        let memory = |object, at| json::at(object, at).and_then(bytes).unwrap_or(0);
+        let overhead = match self.runtime_class() {
+            Some(class) => inventory.object(&class).found().map(|class| memory(class, "/overhead/podFixed/memory")),
+            None => Some(self.spec.map_or(0, |spec| memory(spec, "/overhead/memory"))),
+        };
+        Self { overhead, ..self }
+    }
+
+    /// The `RuntimeClass` whose overhead the API server adds to each Pod; `None` if the spec holds an overhead already.
+    pub(crate) fn runtime_class(&self) -> Option<ObjectRef> {
+        let spec = self.spec.filter(|spec| json::at(spec, "/overhead/memory").is_none())?;
+        let name = text(spec, "/runtimeClassName").filter(|name| !name.is_empty())?;
+        Some(ObjectRef::new(Kind::RUNTIME_CLASS.api_version, Kind::RUNTIME_CLASS.name, "", name))
+    }
+
+    /// Whether [`Pods::memory`] includes their overhead.
+    pub(crate) fn is_overhead_known(&self) -> bool {
+        self.overhead.is_some()
     }
 
     pub(crate) fn class(&self) -> Class<'a> {
@@ -96,11 +129,10 @@ impl<'a> Pods<'a> {
             Counted::Requests => request.or(limit.filter(|_| containers == 0)).unwrap_or(containers),
             Counted::Limits => limit.unwrap_or(containers),
         };
-        let overhead = self.spec.and_then(|spec| bytes(json::at(spec, "/overhead/memory")?));
         match counted {
             // Without any limit there is nothing that the overhead is added to.
             Counted::Limits if pod == 0 => 0,
-            _ => pod.saturating_add(overhead.unwrap_or(0)),
+            _ => pod.saturating_add(self.overhead.unwrap_or(0)),
         }
     }
 

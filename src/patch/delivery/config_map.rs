@@ -51,7 +51,7 @@ impl Line {
 }
 
 /// The lines that a ConfigMap's mark names.
-fn marked_lines(config_map: &Value) -> Vec<Line> {
+pub(crate) fn marked_lines(config_map: &Value) -> Vec<Line> {
     let mut marked = Vec::new();
     for (key, entry) in Mark::of(config_map).entries {
         if entry.via.as_deref() == Some(PATH) {

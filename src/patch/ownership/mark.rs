@@ -153,7 +153,7 @@ fn write_members(object: &mut Value, members: Map<String, Value>) {
 }
 
 /// An entry under `container/path`; nothing where it is none.
-fn parse_entry(key: &str, value: Value) -> Option<(Key, Entry)> {
+pub(super) fn parse_entry(key: &str, value: Value) -> Option<(Key, Entry)> {
     let (container, path) = key.split_once('/')?;
     let key = Key { container: container.to_owned(), path: path.to_owned() };
     Some((key, serde_json::from_value(value).ok()?))

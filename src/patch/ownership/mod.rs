@@ -1,9 +1,12 @@
 //! Which values of a workload are owned, and how they survive an update: neither lost nor the reason for a rollout.
 
 mod chart_values;
+mod digests;
 mod follow;
+mod kept;
 pub(crate) mod mark;
 pub(crate) mod owned;
+mod past_revision;
 mod record;
 pub(crate) mod report;
 mod resubmitted;
@@ -15,7 +18,10 @@ mod update;
 
 pub use self::chart_values::{ChartValues, chart_values};
 pub use self::follow::follow_limits;
+pub(crate) use self::kept::{OverwrittenRequest, overwritten_requests};
+pub(crate) use self::owned::holds;
 pub use self::owned::{owned_values, still_owned};
+pub(crate) use self::past_revision::PastRevision;
 pub use self::record::{Record, forget_record};
 pub use self::resubmitted::take_out_resubmitted;
 pub use self::rollout::{ObjectStates, Rollout, roll_out};

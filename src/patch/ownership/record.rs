@@ -5,16 +5,16 @@
 //! `{"template":"9f2c41aa0b7d3e58","seen":[{"pod":"41aa0b7d3e589f2c",
 //! "redis/maxmemory":"100mb","redis/maxmemory-policy":null}]}`. `template` tells whether the stored Pod template is
 //! still that of the newest, `pod` knows a revision again to which somebody goes back. Both leave out owned values, and
-//! there are facts only where other objects decide: the template says the rest.
+//! there are facts only where other objects decide: the template says the rest. The optional member `ran` lists the
+//! [earlier revisions](PastRevision), the newest first.
 
 use serde_json::{Value, json};
-use sha2::{Digest as _, Sha256};
 
+use super::digests::Digests;
 use super::mark::{Mark, read_record, write_record};
 use super::owned::still_owned;
-use super::resubmitted::take_out;
-use crate::kubernetes::Quantity;
-use crate::patch::container_path;
+use super::past_revision::PastRevision;
+use crate::kubernetes::list;
 use crate::workload::ExternalSetting;
 
 /// As many as Kubernetes keeps of a workload (`revisionHistoryLimit`, where unset).
@@ -29,6 +29,8 @@ pub struct Record {
     template: String,
     /// The newest first.
     revisions: Vec<Revision>,
+    /// The revisions that a rollout has replaced, the newest first, as JSON.
+    ran: Vec<Value>,
 }
 
 /// One revision, with what its servers took from other objects.
@@ -46,7 +48,8 @@ impl Record {
         let member = read_record(object).filter(|member| member.to_string().len() <= MAX_BYTES)?;
         let seen = member.get("seen")?.as_array()?;
         let revisions = seen.iter().take(MAX_REVISIONS).filter_map(Revision::parse).collect();
-        Some(Self { template: member.get("template")?.as_str()?.to_owned(), revisions })
+        let ran = list(&member, "/ran").iter().take(MAX_REVISIONS).cloned().collect();
+        Some(Self { template: member.get("template")?.as_str()?.to_owned(), revisions, ran })
     }
 
     /// The record of an object that rolls out, with what its servers take from other objects now. `owned` is what it
@@ -55,13 +58,44 @@ impl Record {
     pub fn of_rollout(object: &Value, owned: &Mark, facts: Vec<ExternalSetting>, earlier: Option<Self>) -> Self {
         let Digests { template, pod } = Digests::of(object, owned);
         let newest = Revision { pod, facts };
-        let mut revisions = earlier.map_or(Vec::new(), |earlier| earlier.revisions);
+        let (mut revisions, ran) = earlier.map(|earlier| (earlier.revisions, earlier.ran)).unwrap_or_default();
         revisions.retain(|revision| *revision != newest);
         revisions.insert(0, newest);
         revisions.truncate(MAX_REVISIONS);
-        let mut record = Self { template, revisions };
-        while record.to_json().to_string().len() > MAX_BYTES && record.revisions.pop().is_some() {}
-        record
+        Self { template, revisions, ran }.shortened()
+    }
+
+    /// Adds the revision that this rollout replaces.
+    pub(crate) fn replacing(mut self, stored: &Value) -> Self {
+        let replaced = PastRevision::of(stored).to_json();
+        self.ran.retain(|revision| revision.get("template") != replaced.get("template"));
+        self.ran.insert(0, replaced);
+        self.ran.truncate(MAX_REVISIONS);
+        self.shortened()
+    }
+
+    /// Whether this record was written for the rollout from `stored` to `new`.
+    pub(crate) fn is_of_rollout(&self, stored: &Value, new: &Value) -> bool {
+        let digest = |object| Digests::of(object, &still_owned(object)).template;
+        self.ran.first().is_some_and(|replaced| replaced["template"] == digest(stored)) && self.template == digest(new)
+    }
+
+    /// The earlier revision of `stored` to which `new` goes back.
+    pub(crate) fn revision_returned_to(stored: &Value, new: &Value) -> Option<PastRevision> {
+        let revisions = Self::of(stored)?.ran.iter().filter_map(PastRevision::parse).collect();
+        PastRevision::find(revisions, stored, new)
+    }
+
+    /// Drops the oldest entries of the longer list until the record fits.
+    fn shortened(mut self) -> Self {
+        while self.to_json().to_string().len() > MAX_BYTES {
+            if !self.ran.is_empty() && self.ran.len() >= self.revisions.len() {
+                self.ran.pop();
+            } else if self.revisions.pop().is_none() {
+                break;
+            }
+        }
+        self
     }
 
     /// Writes it into the mark of an object.
@@ -85,7 +119,11 @@ impl Record {
 
     fn to_json(&self) -> Value {
         let seen: Vec<Value> = self.revisions.iter().map(Revision::to_json).collect();
-        json!({"template": self.template, "seen": seen})
+        let mut record = json!({"template": self.template, "seen": seen});
+        if !self.ran.is_empty() {
+            record["ran"] = json!(self.ran);
+        }
+        record
     }
 }
 
@@ -124,78 +162,6 @@ pub(crate) fn put_back(object: &mut Value, stored: &Value) {
     let record = read_record(stored);
     if read_record(object) != record {
         write_record(object, record);
-    }
-}
-
-/// What tells the Pod templates of a user apart.
-struct Digests {
-    /// The digest of the whole template, with the labels and annotations that people use to restart Pods.
-    template: String,
-    /// The digest of the Pod spec.
-    pod: String,
-}
-
-impl Digests {
-    /// Computed from an object's template, without owned values.
-    fn of(object: &Value, owned: &Mark) -> Self {
-        let template_at = container_path::template(object);
-        let template = template_at.find(object).unwrap_or(&Value::Null);
-        let mut bare = json!({"kind": object.get("kind")});
-        bare["spec"]["template"] = template.clone();
-        take_out(&mut bare, owned, owned);
-        let [metadata, pod] = ["metadata", "spec"].map(|name| digest(&bare["spec"]["template"][name]));
-        Self { template: digest(&json!([metadata, pod])), pod }
-    }
-}
-
-/// The first 16 hex digits of SHA-256 over a tree: amounts by value, keys in any order, unset and empty alike.
-fn digest(value: &Value) -> String {
-    let mut hasher = Sha256::new();
-    hash_value(&mut hasher, value, false);
-    hasher.finalize().iter().take(8).map(|byte| format!("{byte:02x}")).collect()
-}
-
-fn hash_value(hasher: &mut Sha256, value: &Value, amounts: bool) {
-    match value {
-        Value::Object(map) => {
-            let mut members: Vec<(&String, &Value)> = map.iter().filter(|(_, value)| !is_empty(value)).collect();
-            members.sort_by_key(|(key, _)| *key);
-            hasher.update(b"{");
-            for (key, value) in members {
-                feed_text(hasher, key);
-                hash_value(hasher, value, amounts || key == "requests" || key == "limits");
-            }
-            hasher.update(b"}");
-        }
-        Value::Array(list) => {
-            hasher.update(b"[");
-            for value in list {
-                hash_value(hasher, value, amounts);
-            }
-            hasher.update(b"]");
-        }
-        Value::String(text) if amounts => {
-            let amount = Quantity::parse(text).map(|amount| amount.to_string());
-            feed_text(hasher, amount.as_deref().unwrap_or(text));
-        }
-        Value::String(text) => feed_text(hasher, text),
-        plain => feed_text(hasher, &plain.to_string()),
-    }
-}
-
-/// A text with its length: no two trees feed the same bytes.
-fn feed_text(hasher: &mut Sha256, text: &str) {
-    hasher.update(text.len().to_le_bytes());
-    hasher.update(text.as_bytes());
-}
-
-/// Whether nothing is set in a tree.
-fn is_empty(value: &Value) -> bool {
-    match value {
-        Value::Null => true,
-        Value::Array(list) => list.is_empty(),
-        Value::Object(map) => map.values().all(is_empty),
-        _ => false,
     }
 }
 

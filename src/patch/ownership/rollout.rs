@@ -13,8 +13,8 @@ use crate::rules::maxmemory::size;
 use crate::rules::{Derivation, OwnedValues};
 use crate::workload::declared_limit;
 
-const REQUEST: &str = "resources.requests.memory";
-const LIMIT: &str = "resources.limits.memory";
+pub(super) const REQUEST: &str = "resources.requests.memory";
+pub(super) const LIMIT: &str = "resources.limits.memory";
 
 /// A rollout: the new object without owned values, to be evaluated afresh.
 #[derive(Debug)]
@@ -148,7 +148,7 @@ fn find_raised_request(object: &Value, key: &Key, entry: &Entry) -> Option<Value
 }
 
 /// An owned request that is now above its limit, because only the limit was lowered, becomes the limit.
-fn lower_requests(object: &mut Value, mark: &mut Mark) {
+pub(super) fn lower_requests(object: &mut Value, mark: &mut Mark) {
     for (key, entry) in mark.entries.iter_mut().filter(|(key, _)| key.path == REQUEST) {
         let Some(at) = container_path::container(object, &key.container) else { continue };
         let at_request = at.join("resources/requests/memory");
@@ -165,7 +165,7 @@ fn lower_requests(object: &mut Value, mark: &mut Mark) {
 }
 
 /// An amount with the value that it was read from.
-fn read_amount(object: &Value, at: &Pointer) -> Option<(Quantity, Value)> {
+pub(super) fn read_amount(object: &Value, at: &Pointer) -> Option<(Quantity, Value)> {
     let value = at.find(object)?;
     let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     Some((Quantity::parse(&text).ok()?, value.clone()))

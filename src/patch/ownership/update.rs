@@ -3,7 +3,8 @@
 
 use serde_json::Value;
 
-use super::mark::{Entry, Key, Mark, same};
+use super::kept::has_original;
+use super::mark::{Entry, Key, Mark};
 use super::owned::{delivered, directive, holds, split_mark, value_of};
 use super::record;
 use super::rollout::{Rollout, roll_out};
@@ -91,15 +92,8 @@ fn put_back_directive(copy: &mut Value, stored: &Value, carried: &Mark, key: &Ke
 
 fn put_back_value(copy: &mut Value, stored: &Value, key: &Key, entry: &Entry) -> bool {
     let Some(at) = container_path::of_key(copy, key) else { return false };
-    let users_word = match (value_of(copy, key), &entry.was) {
-        (None, None) => {
-            key.path.starts_with("resources.") || at.parent().is_some_and(|parent| parent.find(copy).is_some())
-        }
-        (Some(value), Some(was)) => same(value, was),
-        _ => false,
-    };
     let Some(value) = value_of(stored, key) else { return false };
-    users_word && edit::set(copy, &at, value.clone()).is_ok()
+    has_original(copy, key, entry) && edit::set(copy, &at, value.clone()).is_ok()
 }
 
 #[cfg(test)]

@@ -7,11 +7,11 @@ use serde::Deserialize;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Existing {
-    /// Nothing is derived.
+    /// A server without maxmemory gets none, and no request is raised.
     #[default]
     Keep,
-    /// maxmemory is derived where that is not below the one before. Without one before, nothing is.
+    /// A maxmemory that is taken away is replaced. Without one before, nothing is derived. No request is raised.
     Raise,
-    /// maxmemory is derived as for a new server.
+    /// maxmemory is derived and the memory request is raised, as for a new server.
     AtRollout,
 }

@@ -39,7 +39,8 @@ rule! {
     /// ## Fix safety
     /// Safe on CREATE: maxmemory becomes the share of the limit, in whole MiB, written where it takes effect. Unsafe on a
     /// running server, where it may evict keys or refuse writes, unless Plimsoll set it before or the policy's
-    /// `spec.maxmemory.existing` allows it. No fix below a limit of 32 MiB, nor where the server shares a limit of the whole Pod
+    /// `spec.maxmemory.existing` allows it. A rollback gets the maxmemory that its revision ran with.
+    /// No fix below a limit of 32 MiB, nor where the server shares a limit of the whole Pod
     /// (`spec.resources`) with containers that have none.
     ///
     /// ## Sources

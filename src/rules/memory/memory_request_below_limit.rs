@@ -35,8 +35,11 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Safe: the request is raised to the limit that the user chose. It costs schedulable memory; the warning says how
-    /// much over all replicas. A request above the limit is refused by Kubernetes itself and is never patched, nor is anything
+    /// Safe on CREATE: the request is raised to the limit that the user chose, and follows that limit from then on. It costs
+    /// schedulable memory; the warning says how much over all replicas. Unsafe on a running workload, whose Pods may then fit
+    /// no node, unless its owner chose it (`spec.maxmemory.existing: atRollout`, or the annotation `plimsoll.dev/adopt`). A
+    /// rollback gets the request that its revision ran with.
+    /// A request above the limit is refused by Kubernetes itself and is never patched, nor is anything
     /// in a Pod with memory of its own, which the requests of its containers must not exceed.
     ///
     /// ## Sources
@@ -45,7 +48,7 @@ rule! {
         id: "memory-request-below-limit",
         group: "memory",
         severity: Severity::High,
-        fix: FixSafety::Safe,
+        fix: FixSafety::SafeOnCreate,
         profiles: Profiles::all(MUTATE_OR_WARN).production(MUTATE_OR_DENY),
         stage: Some(Stage::Request),
     }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use plimsoll::engine::Hook;
 use plimsoll::kubernetes::Seen;
 use serde_json::{Value, json};
 
@@ -78,7 +79,7 @@ fn the_config_map_of_one_known_workload_gets_the_line() {
 }
 
 #[test]
-fn the_line_follows_the_limit_and_ends_where_the_user_writes_his_own() {
+fn the_line_follows_the_limit_and_waits_while_the_user_has_a_maxmemory() {
     let mut namespace = namespace("delivery: configmap");
     stands(&mut namespace, &[set("cache", "1Gi")]);
     let (stored, _) = namespace.apply(&conf("appendonly no"), None);
@@ -87,7 +88,27 @@ fn the_line_follows_the_limit_and_ends_where_the_user_writes_his_own() {
     assert_eq!(text(&followed), "appendonly no\nmaxmemory 1536mb\n");
     let own = conf("maxmemory 500mb");
     let (users, _) = namespace.apply(&own, Some(&followed));
-    assert_eq!(*users, own);
+    assert_eq!(users["data"], own["data"]);
+    // A rollback applies the ConfigMap while the workload still has the larger limit.
+    stands(&mut namespace, &[set("cache", "4Gi")]);
+    assert_eq!(namespace.apply(&conf("appendonly no"), Some(&users)).0, followed);
+}
+
+#[test]
+fn the_line_survives_a_missed_mutation_and_a_lower_mode() {
+    let mut enforcing = namespace("delivery: configmap");
+    stands(&mut enforcing, &[set("cache", "1Gi")]);
+    let (stored, _) = enforcing.apply(&conf("appendonly no"), None);
+    for (manifest, is_refused) in [("appendonly no", true), ("maxmemory 500mb", false)] {
+        let missed = Namespace::request(&Arc::new(conf(manifest)), Some(&stored));
+        let denial = enforcing.decide(Hook::Validate, &missed).denial;
+        assert_eq!(denial.is_some_and(|denial| denial.starts_with("try again: ")), is_refused, "{manifest}");
+        assert_eq!(enforcing.apply(&conf(manifest), Some(&stored)).1.denial, None);
+    }
+    let mut warning = namespace("delivery: configmap\nmode: warn");
+    stands(&mut warning, &[set("cache", "2Gi")]);
+    assert_eq!(text(&warning.apply(&conf("appendonly yes"), Some(&stored)).0), "appendonly yes\nmaxmemory 768mb\n");
+    assert_eq!(text(&warning.apply(&conf("appendonly yes"), None).0), "appendonly yes");
 }
 
 #[test]

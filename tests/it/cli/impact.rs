@@ -65,6 +65,15 @@ fn tells_who_is_denied_and_what_the_next_rollout_brings() {
 }
 
 #[test]
+fn a_running_workload_is_raised_only_by_choice() {
+    let json = impact(&[&file_with_only("baseline", &RULES), MANIFESTS, "--old", "none", "-o", "json"]).json();
+    let cart = workload(&json, "cart");
+    assert_eq!(cart["create"]["new"]["patched"], json!(["memory-request-below-limit"]));
+    assert_eq!(cart["rollout"]["new"]["warned"], json!(["memory-request-below-limit"]));
+    assert_eq!(json["namespaces"][0]["added_bytes"], 0);
+}
+
+#[test]
 fn counts_the_existing_servers_that_come_under_the_line() {
     let only = |profile: &str| file_with_only(profile, &["maxmemory-missing"]);
     for (profile, given, line) in [
@@ -290,7 +299,7 @@ fn an_object_of_a_cluster_is_taken_as_it_is_stored() {
     let answer = piped(&["policy", "impact", &policy(), "-", "-o", "json", "--old", &baseline], stored);
     let json = answer.json();
     let cart = workload(&json, "cart");
-    assert_eq!(cart["rollout"]["old"]["patched"], json!(["memory-request-below-limit"]), "baseline would fix it too");
+    assert_eq!(cart["rollout"]["old"]["warned"], json!(["memory-request-below-limit"]), "it was never raised");
 }
 
 #[test]

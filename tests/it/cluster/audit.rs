@@ -85,6 +85,9 @@ fn two_releases(cluster: &ControlPlane, name: &str) -> String {
 fn it_says_what_enforcing_would_do() {
     let Some(cluster) = shared("it_says_what_enforcing_would_do") else { return };
     let namespace = two_releases(cluster, "audit-enforced");
+    let left = plimsoll(cluster, &["audit", "-n", &namespace, "-l", "app=mended"]).out;
+    assert!(left.contains("fix (unsafe): raise the request") && !left.contains("patched by"), "{left}");
+    cluster.kubectl(&["annotate", "statefulsets", "--all", "-n", &namespace, "plimsoll.dev/adopt=true"], "").done();
     let report = judge(cluster, &["audit", "-n", &namespace, "--mode", "observe"]).json();
     let rollouts: BTreeSet<(&str, &str)> = report["rollouts"]
         .as_array()

@@ -45,7 +45,7 @@ fn what_rollouts_add_is_held_against_the_nodes() {
     for release in [Release::new("cart"), ledger] {
         cluster.apply(&namespace, &release.manifest());
     }
-    let policy = file_with_only("baseline", &["memory-request-below-limit"]);
+    let policy = file_with_only("cache", &["memory-request-below-limit"]);
     let audit = |format: &str| plimsoll(&cluster, &["audit", "-A", "--policy", &policy, "-o", format]);
     // Two Pods of 256Mi wait for a node beside the one of 2Gi.
     let nodes = json!({

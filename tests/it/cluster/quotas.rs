@@ -69,7 +69,8 @@ fn a_rollout_through_us_loses_none() {
     let told = "not fixed: ResourceQuota team allows 300Mi of requests.memory, and 2 Pods of 256Mi do not fit";
     assert!(applied.stderr.contains(told), "{}", applied.stderr);
     await_images(cluster, &namespace, &["redis:7.4.1", "redis:7.4.2"]);
-    // With room for both, the next rollout raises them.
+    // With room for both, the next rollout raises them if their owner asks for it.
+    cluster.kubectl(&["annotate", "statefulset", "cache", "-n", &namespace, "plimsoll.dev/adopt=true"], "").done();
     let more = r#"{"spec": {"hard": {"requests.memory": "600Mi"}}}"#;
     cluster.kubectl(&["patch", "quota", "team", "-n", &namespace, "-p", more], "").done();
     let request = |ran: String| {

@@ -230,7 +230,8 @@ fn comes_and_goes(webhook: &Webhook, namespace: &str, how: &[&str], objects: &mu
     apply(objects);
     assert_eq!(count(), 3, "{name} {how:?}: settled");
     let container = &template(namespace)["spec"]["containers"][0];
-    assert_eq!(container["resources"]["requests"], container["resources"]["limits"], "{name} {how:?}");
+    let request = &without["spec"]["containers"][0]["resources"]["requests"];
+    assert_eq!(container["resources"]["requests"], *request, "{name} {how:?}: it has run with that");
     let container = container.to_string();
     assert!(
         container.contains("--maxmemory") || container.contains("plimsoll"),

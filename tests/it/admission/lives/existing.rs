@@ -80,7 +80,8 @@ fn existing_sets_come_under_the_line_as_their_policy_says() {
         ("keep", LOWER, ""),
         ("raise", &[], ""),
         ("raise", LOWER, "192mb"),
-        ("raise", HIGHER, ""),
+        ("raise", HIGHER, "230mb"),
+        ("keep", HIGHER, ""),
         ("atRollout", &[], "192mb"),
         ("atRollout", HIGHER, "192mb"),
     ] {

@@ -1,7 +1,9 @@
 //! Sequences of an operator's day, with what the server has after each.
 
 mod existing;
+mod modes;
 mod orphans;
+mod requests;
 mod returning;
 mod skipped;
 
@@ -37,6 +39,20 @@ fn cache(args: &[&str]) -> StatefulSet {
 /// The same under another image: somebody rolls out.
 fn rolled_out(args: &[&str], image: &str) -> Value {
     cache(args).image(image).build()
+}
+
+/// A stored object with another memory amount among its `requests` or `limits`, as `kubectl set resources` sends it.
+fn edited(stored: &Value, amounts: &str, memory: &str) -> Value {
+    let mut object = stored.clone();
+    object["spec"]["template"]["spec"]["containers"][0]["resources"][amounts]["memory"] = json!(memory);
+    object
+}
+
+/// A stored object with the template of an earlier one, as `kubectl rollout undo` sends it.
+fn undone(stored: &Value, earlier: &Value) -> Value {
+    let mut object = stored.clone();
+    object["spec"]["template"] = earlier["spec"]["template"].clone();
+    object
 }
 
 fn configure(namespace: &mut Namespace, text: &str) {

@@ -4,11 +4,12 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use super::{cache, configure, maxmemory, namespace, request, rolled_out, says_why};
+use super::{MARK, RULES, cache, configure, maxmemory, namespace, request, rolled_out, undone};
+use crate::support::policy::policies_with_only;
 
 #[test]
 fn ours_comes_back_when_the_users_maxmemory_goes() {
-    for (theirs, after) in [("100mb", "192mb"), ("192mb", "192mb"), ("230mb", "")] {
+    for theirs in ["100mb", "192mb", "230mb"] {
         let mut namespace = namespace("baseline");
         configure(&mut namespace, "appendonly yes\n");
         let (ours, _) = namespace.apply(&cache(&[]).build(), None);
@@ -17,21 +18,15 @@ fn ours_comes_back_when_the_users_maxmemory_goes() {
         let mut labelled = (*set).clone();
         labelled["metadata"]["labels"] = json!({"team": "shop"});
         let (set, _) = namespace.apply(&labelled, Some(&set));
-        let (back, verdict) = namespace.apply(&cache(&[]).build(), Some(&set));
-        assert_eq!(maxmemory(&back), after, "{theirs}");
-        if after.is_empty() {
-            says_why(&verdict, "or annotate plimsoll.dev/adopt=true; not done, as it had 230mb");
-            // Nor is it lowered behind the user's back, a rollout later.
-            let (later, verdict) = namespace.apply(&rolled_out(&[], "redis:8"), Some(&back));
-            assert_eq!(maxmemory(&later), "");
-            says_why(&verdict, "it may already hold data");
+        for back in [cache(&[]).build(), rolled_out(&[], "redis:8")] {
+            assert_eq!(maxmemory(&namespace.apply(&back, Some(&set)).0), "192mb", "{theirs}");
         }
     }
 }
 
 #[test]
 fn ours_comes_back_when_the_maxmemory_of_a_config_map_goes() {
-    for (theirs, after) in [("100mb", "192mb"), ("230mb", "")] {
+    for theirs in ["100mb", "230mb"] {
         let mut namespace = namespace("baseline");
         configure(&mut namespace, "appendonly yes\n");
         let (ours, _) = namespace.apply(&cache(&[]).build(), None);
@@ -40,7 +35,7 @@ fn ours_comes_back_when_the_maxmemory_of_a_config_map_goes() {
         assert_eq!(maxmemory(&set), "", "{theirs} holds");
         configure(&mut namespace, "appendonly yes\n");
         let (back, _) = namespace.apply(&rolled_out(&[], "redis:7.4.2"), Some(&set));
-        assert_eq!(maxmemory(&back), after, "{theirs}");
+        assert_eq!(maxmemory(&back), "192mb", "{theirs}");
     }
 }
 
@@ -56,7 +51,7 @@ fn ours_comes_back_after_somebody_rolled_out_without_us() {
     let (same, _) = namespace.apply(&bare, Some(&bare));
     assert_eq!(same["spec"], bare["spec"], "nobody is rolling out");
     let (back, _) = namespace.apply(&rolled_out(&[], "redis:8"), Some(&same));
-    assert_eq!((maxmemory(&back), request(&back)), ("192mb", &json!("256Mi")));
+    assert_eq!((maxmemory(&back), request(&back)), ("192mb", &json!("64Mi")), "it runs with that request");
 }
 
 #[test]
@@ -97,4 +92,43 @@ fn a_rollback_keeps_the_request_ours() {
         let (lower, _) = namespace.apply(&limited(&undone, "128Mi"), Some(&undone));
         assert_eq!((maxmemory(&lower), request(&lower)), ("96mb", &json!("128Mi")));
     }
+}
+
+#[test]
+fn a_rollback_gets_the_maxmemory_that_its_revision_ran_with() {
+    for profile in ["baseline", "production"] {
+        let mut namespace = namespace(profile);
+        configure(&mut namespace, "appendonly yes\n");
+        let (first, _) = namespace.apply(&cache(&[]).build(), None);
+        configure(&mut namespace, "maxmemory 300mb\n");
+        let (grown, _) = namespace.apply(&cache(&[]).limit("512Mi").build(), Some(&first));
+        assert_eq!(maxmemory(&grown), "");
+        let (back, verdict) = namespace.apply(&undone(&grown, &first), Some(&grown));
+        assert_eq!((&back["spec"], verdict.denial), (&first["spec"], None), "the ConfigMap still says 300mb");
+        configure(&mut namespace, "appendonly yes\n");
+        // A mark of an earlier release lists no revisions.
+        let mut older = (*grown).clone();
+        let mut mark: Value = serde_json::from_str(older["metadata"]["annotations"][MARK].as_str().unwrap()).unwrap();
+        mark["revisions"].as_object_mut().unwrap().remove("ran").unwrap();
+        older["metadata"]["annotations"][MARK] = json!(mark.to_string());
+        assert_eq!(namespace.apply(&cache(&[]).build(), Some(&Arc::new(older))).0["spec"], first["spec"]);
+        namespace.policies = policies_with_only(profile, &RULES, "maxmemory: {ratio: 0.9}");
+        assert_eq!(namespace.apply(&cache(&[]).build(), Some(&grown)).0["spec"], first["spec"], "whatever the ratio");
+    }
+}
+
+#[test]
+fn a_server_that_had_a_maxmemory_keeps_one() {
+    let mut namespace = namespace("baseline");
+    configure(&mut namespace, "appendonly yes\n");
+    for (theirs, limit, after) in [("100mb", "256Mi", "192mb"), ("230mb", "256Mi", "230mb"), ("230mb", "128Mi", "96mb")]
+    {
+        let (set, _) = namespace.apply(&cache(&["--maxmemory", theirs]).build(), None);
+        let (without, _) = namespace.apply(&cache(&[]).limit(limit).build(), Some(&set));
+        let (later, _) = namespace.apply(&cache(&[]).limit(limit).image("redis:8").build(), Some(&without));
+        assert_eq!([maxmemory(&without), maxmemory(&later)], [after; 2], "{theirs} {limit}");
+    }
+    let (ours, _) = namespace.apply(&cache(&[]).build(), None);
+    let unlimited = cache(&[]).container("resources", json!({})).build();
+    assert_eq!(maxmemory(&namespace.apply(&unlimited, Some(&ours)).0), "192mb", "nothing can be derived");
 }

@@ -1,12 +1,14 @@
-//! A workload that was created while the mutating webhook was away: who creates it is told, and what has it fixed later.
+//! Requests that the mutating webhook missed: a create is told why nothing was fixed, an update that would drop owned values
+//! is refused.
 
 use std::sync::Arc;
 
 use plimsoll::engine::{Hook, Verdict};
-use serde_json::json;
+use serde_json::{Value, json};
 
-use super::{cache, configure, maxmemory, namespace, request, rolled_out, says_why};
+use super::{MARK, RULES, cache, configure, edited, maxmemory, namespace, request, rolled_out, says_why};
 use crate::support::namespace::Namespace;
+use crate::support::policy::policies_with_only;
 
 const WHY: &str = "not done, as the mutating webhook gave no answer";
 
@@ -37,11 +39,12 @@ fn what_it_is_told_has_it_fixed() {
     let mut namespace = namespace("baseline");
     configure(&mut namespace, "appendonly yes\n");
     let skipped = Arc::new(cache(&[]).build());
-    for (adopt, given) in [(json!(null), ""), (json!({"plimsoll.dev/adopt": "true"}), "192mb")] {
+    for (adopt, given, asked) in [(json!(null), "", "64Mi"), (json!({"plimsoll.dev/adopt": "true"}), "192mb", "256Mi")]
+    {
         let mut next = rolled_out(&[], "redis:8");
         next["metadata"]["annotations"] = adopt;
         let (next, _) = namespace.apply(&next, Some(&skipped));
-        assert_eq!((maxmemory(&next), request(&next)), (given, &json!("256Mi")));
+        assert_eq!((maxmemory(&next), request(&next)), (given, &json!(asked)));
     }
 }
 
@@ -51,8 +54,57 @@ fn it_is_said_only_of_what_would_have_been_fixed() {
     configure(&mut namespace, "maxmemory 250mb\n");
     let (_, verdict) = namespace.apply(&cache(&[]).build(), None);
     assert!(verdict.denial.is_some_and(|denial| !denial.contains(WHY)), "it was asked");
-    namespace.policies = crate::support::policy::policies_with_only("baseline", &super::RULES, "mode: warn");
+    namespace.policies = policies_with_only("baseline", &RULES, "mode: warn");
     configure(&mut namespace, "appendonly yes\n");
     let verdict = created_past_mutation(&mut namespace);
     assert!(!verdict.warnings.is_empty() && !verdict.warnings.concat().contains(WHY), "{:?}", verdict.warnings);
+}
+
+fn updated_past_mutation(namespace: &mut Namespace, object: &Value, old: &Arc<Value>) -> Verdict {
+    namespace.decide(Hook::Validate, &Namespace::request(&Arc::new(object.clone()), Some(old)))
+}
+
+/// A manifest as `kubectl apply` sends it: the mark stays.
+fn applied(mut manifest: Value, stored: &Value) -> Value {
+    manifest["metadata"]["annotations"][MARK] = stored["metadata"]["annotations"][MARK].clone();
+    manifest
+}
+
+#[test]
+fn an_update_that_would_drop_owned_values_is_refused_once() {
+    for (profile, kind) in [("baseline", "StatefulSet"), ("production", "StatefulSet"), ("baseline", "Deployment")] {
+        let mut namespace = namespace(profile);
+        configure(&mut namespace, "appendonly yes\n");
+        let manifest = cache(&[]).build_as(kind);
+        let (ours, _) = namespace.apply(&manifest, None);
+        let upgraded = applied(cache(&[]).image("redis:8").build_as(kind), &ours);
+        for object in [applied(manifest.clone(), &ours), manifest, upgraded, edited(&ours, "limits", "1Gi")] {
+            let denial = updated_past_mutation(&mut namespace, &object, &ours).denial.unwrap();
+            assert!(
+                denial.starts_with("try again: ") && denial.contains("(maxmemory, resources.requests.memory)"),
+                "{denial}"
+            );
+            assert_eq!(namespace.apply(&object, Some(&ours)).1.denial, None);
+        }
+    }
+}
+
+#[test]
+fn an_update_that_drops_nothing_passes() {
+    let mut namespace = namespace("production");
+    configure(&mut namespace, "appendonly yes\n");
+    let (ours, _) = namespace.apply(&cache(&[]).build(), None);
+    let mut with_image = (*ours).clone();
+    with_image["spec"]["template"]["spec"]["containers"][0]["image"] = json!("redis:8");
+    let taken_over = cache(&["--maxmemory", "192mb"]).request("256Mi").build();
+    let own = applied(cache(&["--maxmemory", "100mb"]).request("256Mi").build(), &ours);
+    for object in [with_image, taken_over, own] {
+        assert_eq!(updated_past_mutation(&mut namespace, &object, &ours).denial, None, "{object}");
+    }
+    namespace.policies = policies_with_only("production", &[], "");
+    let without = applied(rolled_out(&[], "redis:8"), &ours);
+    assert_eq!(updated_past_mutation(&mut namespace, &without, &ours).denial, None, "the rules are off");
+    namespace.policies = policies_with_only("production", &RULES, "mode: warn");
+    let verdict = updated_past_mutation(&mut namespace, &without, &ours);
+    assert!(verdict.denial.is_none() && verdict.warnings[0].contains("drops what Plimsoll wrote"), "{verdict:?}");
 }

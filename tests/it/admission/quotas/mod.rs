@@ -68,8 +68,9 @@ fn applied_in(
     (request.map_or(String::new(), |request| request.as_str().unwrap().to_owned()), verdict)
 }
 
+/// A policy that raises the requests of running workloads too.
 fn baseline() -> Policies {
-    policies_with_only("baseline", &[RULE], "")
+    policies_with_only("baseline", &[RULE], "maxmemory: {existing: atRollout}")
 }
 
 #[test]
@@ -152,6 +153,25 @@ fn pods_that_surge_need_room_too() {
     let (request, verdict) = applied(&baseline(), &daemon_set, None, &[quota("9Gi", "0")]);
     assert_eq!(request, "512Mi");
     assert!(verdict.warnings[0].contains("how many nodes"), "{:?}", verdict.warnings);
+}
+
+#[test]
+fn the_overhead_of_a_runtime_class_counts() {
+    let mut object = set(2, "256Mi", "1Gi").build();
+    object["spec"]["template"]["spec"]["runtimeClassName"] = json!("sandbox");
+    let class = json!({"apiVersion": "node.k8s.io/v1", "kind": "RuntimeClass", "metadata": {"name": "sandbox"},
+        "overhead": {"podFixed": {"memory": "200Mi"}}});
+    let (request, verdict) = applied(&baseline(), &object, None, &[quota("2Gi", "0"), class.clone()]);
+    assert_eq!(request, "256Mi");
+    assert!(verdict.warnings[0].ends_with("2 Pods of 1224Mi do not fit"), "{:?}", verdict.warnings);
+    assert_eq!(applied(&baseline(), &object, None, &[quota("2448Mi", "0"), class.clone()]).0, "1Gi");
+    let old = stored(object.clone());
+    let surroundings = [quota("2448Mi", "912Mi"), class];
+    assert_eq!(applied(&baseline(), &rolled_out(object.clone()), Some(&old), &surroundings).0, "1Gi", "it counts once");
+    let (request, verdict) = applied(&baseline(), &object, None, &[quota("9Gi", "0")]);
+    assert_eq!(request, "256Mi");
+    assert!(verdict.warnings[0].ends_with("the overhead of RuntimeClass sandbox"), "{:?}", verdict.warnings);
+    assert_eq!(applied(&baseline(), &object, None, &[]).0, "1Gi", "no quota counts it");
 }
 
 /// Two sets of one release come within milliseconds: no Pod of the first is there when the second is asked about.

@@ -61,6 +61,7 @@ lives!(
     own_value_in_args,
     own_value_in_configmap,
     own_value_rolled_back,
+    grown_and_rolled_back,
     raised_above_the_limit,
     raised_in_configmap,
     set_before_configmap,
@@ -70,11 +71,14 @@ lives!(
     glass_broken,
     restored,
     older,
+    full_node,
     existing_cache,
     claimed_beforehand,
     created_past_mutate,
+    synced_past_mutate,
     plimsoll_away,
     trial,
+    back_to_warn,
     uninstalled,
 );
 

@@ -1,0 +1,123 @@
+//! An update that the mutating webhook did not answer, so that the API server skipped it. Stored as it is, it would drop the
+//! values that Plimsoll wrote and restart Redis without them.
+//!
+//! The mutation is computed here, and only what that would keep counts as dropped. So a retry that the mutating webhook
+//! answers passes, and so does a value that an exception or the user's own setting ends.
+
+use serde_json::Value;
+
+use super::ratchet::model_at_last_rollout;
+use crate::engine::message;
+use crate::engine::mutate::bounds::bound_of;
+use crate::engine::mutate::config_map::{choose_policy, patch_config_map};
+use crate::engine::request::kind::RequestKind;
+use crate::engine::request::review::{Earlier, Review};
+use crate::engine::verdict::{Hook, Verdict};
+use crate::kubernetes::{field, printable};
+use crate::patch::ownership::{self, Record};
+use crate::patch::{self, MARK_ANNOTATION, Mark};
+use crate::policy::{Mode, Policies, Target};
+use crate::rules::maxmemory::size::MAXMEMORY;
+
+/// Refuses an update that would drop owned values; under `warn` it only warns. The findings of a refused update are left
+/// out: the retry has others.
+pub(super) fn refuse_dropped_values(policies: &Policies, review: &Review, mut verdict: Verdict) -> Verdict {
+    let request = review.request;
+    let (policy, mut dropped) = match (review.kind, &review.new) {
+        (RequestKind::Workload, Some(new)) => {
+            (policies.of(&Target::workload(new, &request.object)), dropped_values(policies, review))
+        }
+        (RequestKind::ConfigMap, _) => (choose_policy(policies, review), dropped_lines(policies, review)),
+        _ => return verdict,
+    };
+    if dropped.is_empty() {
+        return verdict;
+    }
+    dropped.sort_unstable();
+    dropped.dedup();
+    let dropped = dropped.join(", ");
+    match policies.mode(policy) {
+        Mode::Enforce => {
+            let denial = format!(
+                "try again: the mutating webhook gave no answer, so this update would drop what Plimsoll wrote ({dropped}). \
+                 To store it as it is: kubectl label namespace {} plimsoll.dev/mode=off",
+                request.target.namespace
+            );
+            return Verdict { denial: Some(printable(&denial)), ..Verdict::default() };
+        }
+        Mode::Warn => {
+            let warning =
+                format!("the mutating webhook gave no answer, so this update drops what Plimsoll wrote: {dropped}");
+            verdict.warnings.insert(0, warning);
+            verdict.warnings = message::fit(verdict.warnings);
+        }
+        Mode::Observe => {}
+    }
+    verdict
+}
+
+/// The names of the owned values that a mutation would keep, and that the workload under review lacks.
+fn dropped_values(policies: &Policies, review: &Review) -> Vec<String> {
+    let new = &*review.request.object;
+    let Some(stored) = review.past.object.as_deref().filter(|stored| may_have_missed(stored, new)) else {
+        return Vec::new();
+    };
+    let earlier = Earlier { now: review.now, ..Earlier::default() };
+    let mutation = Review::read(Hook::Mutate, review.request, review.surroundings, earlier).decide(policies);
+    let Some(mutated) = apply_patch(new, &mutation) else { return Vec::new() };
+    let (before, brought, owned) = (Mark::of(stored), Mark::of(new), ownership::still_owned(&mutated));
+    let at_rollout = review.old.as_ref().and_then(|old| model_at_last_rollout(stored, old));
+    let old = at_rollout.as_ref().or(review.old.as_deref());
+    let mut dropped = Vec::new();
+    let has_mark = field(new, "/metadata/annotations", MARK_ANNOTATION).is_some();
+    for (key, entry) in Mark::of(&mutated).entries {
+        let had_bound = key.path == MAXMEMORY && bound_of(old, &key.container).is_some();
+        let was_there = before.entries.contains_key(&key) || had_bound;
+        let marked = brought.entries.get(&key);
+        let is_dropped = if !owned.entries.contains_key(&key) {
+            was_there && marked.is_none() // A directive that waits is only in the mark.
+        } else if ownership::holds(new, &owned, &key) {
+            // An undo brings values that the mark does not name: the next sync would take them away.
+            has_mark && marked.is_none_or(|marked| marked.set != entry.set)
+        } else {
+            was_there
+        };
+        if is_dropped {
+            dropped.push(key.path);
+        }
+    }
+    dropped
+}
+
+/// Whether an update of a marked workload changes its Pod template or its mark, without proof that it was mutated.
+fn may_have_missed(stored: &Value, new: &Value) -> bool {
+    let [before, now] = [stored, new].map(|object| field(object, "/metadata/annotations", MARK_ANNOTATION));
+    match before {
+        None => false,
+        _ if before == now => !ownership::same_template(stored, new),
+        _ => !Record::of(new).is_some_and(|record| record.is_of_rollout(stored, new)),
+    }
+}
+
+/// The names of the owned lines that a mutation would keep, and that the ConfigMap under review lacks.
+fn dropped_lines(policies: &Policies, review: &Review) -> Vec<String> {
+    let request = review.request;
+    if request.old.as_deref().is_none_or(|stored| patch::marked_lines(stored).is_empty()) {
+        return Vec::new();
+    }
+    let Some(mutated) = apply_patch(&request.object, &patch_config_map(policies, review)) else { return Vec::new() };
+    let present = patch::lines(&request.object);
+    let mut dropped: Vec<String> = patch::lines(&mutated).into_iter().map(|line| line.name).collect();
+    dropped.retain(|name| present.iter().all(|line| line.name != *name));
+    dropped
+}
+
+/// The object after a mutation; `None` if that changes nothing.
+fn apply_patch(object: &Value, mutation: &Verdict) -> Option<Value> {
+    if mutation.patch.is_empty() {
+        return None;
+    }
+    let mut object = object.clone();
+    json_patch::patch(&mut object, &mutation.patch).ok()?;
+    Some(object)
+}

@@ -1,0 +1,103 @@
+//! Memory requests of a workload that runs: raised only by its owner's choice, and restored by a rollback.
+
+use std::sync::Arc;
+
+use plimsoll::engine::Verdict;
+use plimsoll::rules::Applicability;
+use serde_json::{Value, json};
+
+use super::{cache, configure, edited, namespace, request, rolled_out, undone};
+use crate::support::namespace::Namespace;
+
+fn configured(profile: &str) -> Namespace {
+    let mut namespace = namespace(profile);
+    configure(&mut namespace, "maxmemory 100mb\nmaxmemory-policy noeviction\n");
+    namespace
+}
+
+fn adopted(mut object: Value) -> Value {
+    object["metadata"]["annotations"]["plimsoll.dev/adopt"] = json!("true");
+    object
+}
+
+#[track_caller]
+fn assert_warned(verdict: &Verdict, words: &str) {
+    assert!(verdict.denial.is_none() && verdict.warnings.iter().any(|told| told.ends_with(words)), "{verdict:?}");
+}
+
+#[test]
+fn a_workload_that_ran_without_us_keeps_its_request() {
+    for (profile, kind) in [("baseline", "StatefulSet"), ("production", "StatefulSet"), ("production", "Deployment")] {
+        let mut namespace = configured(profile);
+        let old = Arc::new(cache(&[]).build_as(kind));
+        let (next, verdict) = namespace.apply(&cache(&[]).image("redis:8").build_as(kind), Some(&old));
+        assert_eq!(request(&next), "64Mi");
+        assert_warned(
+            &verdict,
+            "(192Mi more to schedule), or annotate plimsoll.dev/adopt=true; not done, as it may then fit no node",
+        );
+        let (larger, verdict) = namespace.apply(&edited(&next, "limits", "32Gi"), Some(&next));
+        assert_eq!(request(&larger), "64Mi");
+        assert_warned(&verdict, "not done, as it may then fit no node");
+        let (_, verdict) = namespace.apply(&edited(&next, "requests", "32Mi"), Some(&next));
+        assert_eq!(verdict.denial.is_some(), profile == "production", "a lower request is the user's doing");
+    }
+}
+
+#[test]
+fn its_owner_may_choose_to_have_it_raised() {
+    let old = Arc::new(cache(&[]).build());
+    let next = rolled_out(&[], "redis:8");
+    assert_eq!(request(&configured("cache").apply(&next, Some(&old)).0), "256Mi");
+    assert_eq!(request(&configured("baseline").apply(&adopted(next), Some(&old)).0), "256Mi");
+}
+
+#[test]
+fn an_audit_does_not_call_the_raise_safe() {
+    let mut stored = cache(&[]).build();
+    stored["metadata"]["uid"] = json!("u");
+    for (object, trust) in [(adopted(stored.clone()), Applicability::Safe), (stored, Applicability::Unsafe)] {
+        let judged = configured("baseline").judge(&object);
+        assert_eq!(judged[0].finding.fix.as_ref().map(|fix| fix.applicability), Some(trust));
+    }
+}
+
+#[test]
+fn going_back_restores_the_request_that_a_revision_ran_with() {
+    for profile in ["baseline", "production", "cache"] {
+        let mut namespace = configured(profile);
+        let first = Arc::new(adopted(cache(&[]).build()));
+        let (raised, _) = namespace.apply(&adopted(rolled_out(&[], "redis:8")), Some(&first));
+        assert_eq!(request(&raised), "256Mi");
+        // `kubectl rollout undo`, and the first manifest.
+        for back in [undone(&raised, &first), (*first).clone()] {
+            let (back, verdict) = namespace.apply(&back, Some(&raised));
+            assert_eq!(back["spec"], first["spec"], "{profile}");
+            assert_warned(&verdict, "not done, as this revision ran with it");
+            let (forward, _) = namespace.apply(&undone(&back, &raised), Some(&back));
+            let (synced, _) = namespace.apply(&rolled_out(&[], "redis:8"), Some(&forward));
+            assert_eq!(synced["spec"], raised["spec"], "{profile}: the raised request is ours again");
+        }
+    }
+}
+
+#[test]
+fn a_request_that_is_lowered_by_hand_is_not_overwritten_in_silence() {
+    let mut namespace = namespace("baseline");
+    configure(&mut namespace, "maxmemory-policy noeviction\n");
+    let (ours, _) = namespace.apply(&cache(&[]).build(), None);
+    let mut mutate = |object: Value| {
+        namespace.decide(plimsoll::engine::Hook::Mutate, &Namespace::request(&Arc::new(object), Some(&ours)))
+    };
+    let original = edited(&ours, "requests", "64Mi");
+    let mut with_image = original.clone();
+    with_image["spec"]["template"]["spec"]["containers"][0]["image"] = json!("redis:8");
+    for object in [original, with_image] {
+        assert_warned(&mutate(object), "is not lowered to 64Mi; to ask for less, lower the memory limit");
+    }
+    assert_warned(
+        &mutate(edited(&ours, "requests", "128Mi")),
+        "fixed: raise the request to the limit (128Mi more to schedule)",
+    );
+    assert_eq!(mutate(cache(&[]).build()).warnings, [""; 0], "the same manifest again");
+}
