@@ -97,7 +97,7 @@ fn it_says_what_enforcing_would_do() {
         .collect();
     assert_eq!(rollouts, BTreeSet::from([("above", "patched"), ("mended", "patched")]));
     let text = plimsoll(cluster, &["audit", "-n", &namespace, "-l", "app=mended"]).out;
-    assert!(text.contains("StatefulSet audit-enforced/mended: patched by memory-request-below-limit"), "{text}");
+    assert!(text.contains("mended: patched by maxmemory-missing, memory-request-below-limit"), "{text}");
     assert!(!text.contains("above:"), "{text}");
 }
 
