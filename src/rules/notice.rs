@@ -41,6 +41,7 @@ pub const NOTICES: [Notice; 5] = [
 ## What it says
 A rule had to know something that is not there to see: a ConfigMap that was not given or does not exist yet, a start
 script that can't be followed, a directive that only some versions of Redis know. The finding names what it would take.
+Facts that one cause hides are one finding; `plimsoll inspect` lists each.
 
 ## Why it matters
 What was not seen is neither right nor wrong. It is never a silent pass and never a denial, and no fix that depends on

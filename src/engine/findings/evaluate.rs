@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::causes::group_by_cause;
 use super::delivery::adapt_fix_to_delivery;
 use crate::engine::message::describe_unseen;
 use crate::kubernetes::{Place, text};
@@ -69,8 +70,8 @@ fn sort(findings: &mut [Finding]) {
 }
 
 fn unknown_facts(findings: &mut Vec<Finding>, workload: &Workload) {
-    for unknown in &workload.unknown {
-        let message = describe_unseen(&[unknown.fact], &unknown.needs);
+    for (unknown, facts) in group_by_cause(workload) {
+        let message = describe_unseen(&facts, &unknown.needs);
         let mut finding = unknown_fact(workload, unknown.fact.field(), workload.place(unknown.at.clone()), message);
         finding.fact = Some(unknown.fact);
         findings.push(finding.needs(unknown.needs.clone()));

@@ -39,7 +39,8 @@ pub fn group_findings<'f>(findings: &[&'f Finding]) -> Vec<ReportedFinding<'f>> 
                 needed.push(needs);
                 let same = findings.iter().filter(|other| other.needs.as_ref() == Some(needs));
                 let facts: Vec<FactName> = same.filter_map(|other| other.fact).collect();
-                reported.push(ReportedFinding::Unseen(describe_unseen(&facts, needs)));
+                let text = if facts.len() == 1 { finding.message.clone() } else { describe_unseen(&facts, needs) };
+                reported.push(ReportedFinding::Unseen(text));
             }
             None => reported.push(ReportedFinding::Finding(finding)),
         }
