@@ -1,4 +1,4 @@
-//! A Service that is created: headless where a StatefulSet names it as governing, or where it asks to be.
+//! A Service that is created: headless where a StatefulSet names it as governing, or where it is meant to be.
 
 use super::patched::patched;
 use crate::engine::findings::evaluate::{builtin_findings, unnamed_findings};
@@ -9,12 +9,19 @@ use crate::engine::verdict::Verdict;
 use crate::kubernetes::ObjectRef;
 use crate::patch;
 use crate::policy::{Mode, Policies, Policy, Target};
-use crate::rules::{Context, Door, Finding, Lifecycle};
+use crate::rules::{Applicability, Context, Door, Finding, Lifecycle};
 
 pub(crate) fn patch_service(policies: &Policies, review: &Review) -> Verdict {
     let request = review.request;
-    let governed = review.related.iter().find_map(|related| governing_finding(policies, review, related));
-    let Some(finding) = governed.or_else(|| unnamed_finding(policies, review)) else { return Verdict::default() };
+    let governed: Vec<(&Policy, Finding)> =
+        review.related.iter().flat_map(|related| governing_findings(policies, review, related)).collect();
+    let finding = match governed.iter().find(|(policy, finding)| is_wanted(policies, policy, finding)) {
+        Some((_, finding)) => Some(finding.clone()),
+        // A set that is there already knows more than the Service tells: a mapped port, or a variable in use.
+        None if governed.iter().any(|(_, finding)| !is_safe(finding)) => None,
+        None => unnamed_finding(policies, review),
+    };
+    let Some(finding) = finding else { return Verdict::default() };
     let mut object = (*request.object).clone();
     if patch::apply_fix(&mut object, None, &finding).is_err() {
         return Verdict::default();
@@ -22,14 +29,18 @@ pub(crate) fn patch_service(policies: &Policies, review: &Review) -> Verdict {
     patched(patch::diff(&request.object, &object), &[&finding], None)
 }
 
-/// What is wrong with the Service for a workload that it governs, and is fixed in the Service.
-fn governing_finding(policies: &Policies, review: &Review, related: &RelatedWorkload) -> Option<Finding> {
+/// Returns the findings on the Service of a workload that it governs, each with the workload's policy.
+fn governing_findings<'a>(
+    policies: &'a Policies,
+    review: &Review,
+    related: &RelatedWorkload,
+) -> Vec<(&'a Policy, Finding)> {
     let RelatedWorkload { workload, object } = related;
     let policy = policies.of(&Target::workload(workload, object));
     let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation).service_is_new(true);
     let own = ObjectRef::of(&review.request.object);
     let findings = builtin_findings(policy, &context, workload);
-    findings.into_iter().find(|finding| finding.at.object == own && is_wanted(policies, policy, finding))
+    findings.into_iter().filter(|finding| finding.at.object == own).map(|finding| (policy, finding)).collect()
 }
 
 /// What is wrong with the Service by itself, and is fixed without a workload that names it.
@@ -38,6 +49,10 @@ fn unnamed_finding(policies: &Policies, review: &Review) -> Option<Finding> {
     let policy = policies.of(&Target::namespace(&request.target.namespace));
     let findings = unnamed_findings(policy, &request.object);
     findings.into_iter().find(|finding| is_wanted(policies, policy, finding))
+}
+
+fn is_safe(finding: &Finding) -> bool {
+    finding.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Safe)
 }
 
 fn is_wanted(policies: &Policies, policy: &Policy, finding: &Finding) -> bool {

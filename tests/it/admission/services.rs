@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 
 use crate::support::namespace::{Namespace, warns_of};
-use crate::support::releases::{corpus_releases, own_releases};
+use crate::support::releases::{corpus_releases, own_releases, rendered_charts};
 use crate::support::statefulset::{in_namespace, statefulset};
 
 const RULE: &str = "governing-service-not-headless";
@@ -60,10 +60,102 @@ fn none_for_clients_is_warned_of() {
             let mut service = in_namespace(object.clone(), "shop");
             service["spec"].as_object_mut().unwrap().remove("clusterIP");
             let name = object["metadata"]["name"].as_str().unwrap();
-            let (_, verdict) = Namespace::with_only("production", &[RULE]).apply(&service, None);
-            assert!(!warns_of(&verdict, RULE) || governing.contains(name), "{}: {name}", release.name);
-            warned += usize::from(warns_of(&verdict, RULE));
+            let (stored, verdict) = Namespace::with_only("production", &[RULE]).apply(&service, None);
+            let is_told = warns_of(&verdict, RULE) || *stored != service;
+            assert!(!is_told || governing.contains(name), "{}: {name}", release.name);
+            warned += usize::from(is_told);
         }
     }
     assert!(warned > 3, "{warned}");
+}
+
+/// A Service as charts write it, without `clusterIP: None`.
+fn meant_headless() -> Value {
+    json!({
+        "apiVersion": "v1", "kind": "Service", "metadata": {"name": "cart-headless", "namespace": "shop"},
+        "spec": {"selector": {"app": "redis"}, "ports": [{"port": 6379, "targetPort": "redis"}]},
+    })
+}
+
+fn becomes_headless(service: &Value) -> bool {
+    let (stored, _) = Namespace::with_only("baseline", &[RULE]).apply(service, None);
+    let is_patched = *stored != *service;
+    assert!(!is_patched || stored["spec"]["clusterIP"] == "None", "{stored}");
+    is_patched
+}
+
+#[test]
+fn one_that_is_plainly_meant_to_be_headless_is_patched() {
+    let changed = |change: Value| {
+        let mut service = meant_headless();
+        json_patch::merge(&mut service, &change);
+        becomes_headless(&service)
+    };
+    for change in [
+        json!({}),
+        json!({"metadata": {"name": "cart-hl"}}),
+        json!({"spec": {"type": "ClusterIP", "ports": [{"port": 26379, "targetPort": 26379}, {"port": 9121}]}}),
+        json!({"metadata": {"labels": {"app": "cart", "chart": "valkey-4.0.2"}}, "spec": {"selector": {"app": "cart"}}}),
+    ] {
+        assert!(changed(change.clone()), "{change}");
+    }
+    for change in [
+        json!({"metadata": {"name": "cart-headless-metrics"}}),
+        json!({"metadata": {"name": "redis-dhl"}}),
+        json!({"spec": {"type": "NodePort"}}),
+        json!({"spec": {"type": "LoadBalancer"}}),
+        json!({"spec": {"type": "ExternalName"}}),
+        json!({"spec": {"clusterIP": "10.0.0.7"}}),
+        json!({"spec": {"clusterIPs": ["10.0.0.7"]}}),
+        json!({"spec": {"externalIPs": ["192.0.2.1"]}}),
+        json!({"spec": {"ports": [{"port": 9121}]}}),
+        json!({"spec": {"ports": [{"port": 6379, "targetPort": 6380}]}}),
+        json!({"spec": {"selector": null}}),
+        json!({"spec": {"selector": {"statefulset.kubernetes.io/pod-name": "redis-0"}}}),
+        json!({"metadata": {"labels": {"chart": "redis-23.1.1"}}, "spec": {"selector": {"app": "proxy"}}}),
+    ] {
+        assert!(!changed(change.clone()), "{change}");
+    }
+}
+
+#[test]
+fn a_set_that_maps_the_port_overrules_the_name() {
+    for (port, address) in [(6379, json!("None")), (6380, Value::Null)] {
+        let set = statefulset("cart").container("ports", json!([{"name": "redis", "containerPort": port}]));
+        let mut set = in_namespace(set.build(), "shop");
+        set["spec"]["serviceName"] = json!("cart-headless");
+        let mut namespace = Namespace::with_only("baseline", &[RULE]);
+        namespace.snapshot.insert_workloads("shop", &plimsoll::kubernetes::Seen::Found(vec![Arc::new(set)]));
+        assert_eq!(namespace.apply(&meant_headless(), None).0["spec"]["clusterIP"], address, "{port}");
+    }
+}
+
+/// Every Service of public charts, sent first and without `clusterIP: None`.
+#[test]
+fn of_public_charts_only_headless_ones_are_patched() {
+    let releases = rendered_charts("of_public_charts_only_headless_ones_are_patched");
+    let mut patched = 0;
+    for release in &releases {
+        for object in release.objects().iter().filter(|object| object["kind"] == "Service") {
+            let mut service = in_namespace(object.clone(), "shop");
+            let was_headless = service["spec"].as_object_mut().unwrap().remove("clusterIP") == Some(json!("None"));
+            let name = object["metadata"]["name"].as_str().unwrap();
+            let is_of_redis = ["redis", "valkey", "keydb"].iter().any(|word| name.contains(word));
+            let is_meant = was_headless && is_of_redis && (name.ends_with("-headless") || name.ends_with("-hl"));
+            assert_eq!(becomes_headless(&service), is_meant, "{}: {name}", release.name);
+            patched += usize::from(is_meant);
+        }
+    }
+    assert!(releases.is_empty() || patched > 25, "{patched}");
+}
+
+#[test]
+fn a_single_pod_keeps_its_ordinary_service() {
+    for (replicas, is_told_to_delete) in [(1, false), (3, true)] {
+        let mut namespace = Namespace::with_only("production", &[RULE]);
+        namespace.snapshot.insert_object(Arc::new(service("cart")));
+        let set = in_namespace(statefulset("cart").replicas(replicas).build(), "shop");
+        let told = namespace.apply(&set, None).1.warnings;
+        assert!(told.len() == 1 && told[0].contains("kubectl delete") == is_told_to_delete, "{told:?}");
+    }
 }

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::manifests::{Release, list, sentinels, without_namespace};
 use super::rollouts;
 use super::webhook::baseline;
-use crate::support::control_plane::ControlPlane;
+use crate::support::control_plane::{ControlPlane, shared_with_helm};
 
 const OVERLAID: &str = include_str!("../../fixtures/releases/bitnami-standalone.yaml");
 
@@ -41,12 +41,55 @@ fn a_service_that_comes_before_its_set_is_warned_of_where_it_calls_itself_headle
         service["spec"].as_object_mut().unwrap().remove("clusterIP");
         service.to_string()
     };
-    let told = webhook.cluster.apply(&namespace, &with_ip("redis-headless")).stderr;
-    let expected = "Warning: governing-service-not-headless: Service redis-headless has a cluster IP, but is called headless; \
+    let told = webhook.cluster.apply(&namespace, &with_ip("cart-headless")).stderr;
+    let expected = "Warning: governing-service-not-headless: Service cart-headless has a cluster IP, but is called headless; \
                     if a StatefulSet is to name it, write clusterIP: None: it can't be changed later";
     assert!(told.contains(expected), "{told}");
     let told = webhook.cluster.apply(&namespace, &with_ip("redis")).stderr;
     assert!(!told.contains("Warning"), "{told}");
+}
+
+/// A Service as charts write it, without `clusterIP: None`.
+fn meant_headless(name: &str) -> Value {
+    json!({
+        "apiVersion": "v1", "kind": "Service", "metadata": {"name": name},
+        "spec": {"selector": {"app.kubernetes.io/name": "redis"}, "ports": [{"port": 6379, "targetPort": "redis"}]},
+    })
+}
+
+#[test]
+fn a_service_that_is_meant_to_be_headless_becomes_so_and_can_be_applied_again() {
+    const TEST: &str = "a_service_that_is_meant_to_be_headless_becomes_so_and_can_be_applied_again";
+    let (Some(cluster), Some(webhook)) = (shared_with_helm(TEST), baseline(TEST)) else { return };
+    let namespace = webhook.namespace("meant-headless");
+    let address = |name: &str| cluster.get("service", &namespace, name)["spec"]["clusterIP"].clone();
+    let ways: [(&str, &[&str], &[&str]); 3] = [
+        ("client-headless", &["apply"], &["apply"]),
+        ("server-headless", &["apply", "--server-side"], &["apply", "--server-side"]),
+        ("replaced-hl", &["create"], &["replace"]),
+    ];
+    for (name, create, update) in ways {
+        let mut service = meant_headless(name);
+        for (revision, verb) in [("1", create), ("1", update), ("2", update)] {
+            service["metadata"]["labels"] = json!({"revision": revision});
+            cluster.kubectl(&[verb, &["-n", &namespace, "-f", "-"]].concat(), &service.to_string()).done();
+            assert_eq!(address(name), "None", "{name}");
+        }
+    }
+
+    let chart = tempfile::tempdir().unwrap();
+    std::fs::create_dir(chart.path().join("templates")).unwrap();
+    std::fs::write(chart.path().join("Chart.yaml"), "{apiVersion: v2, name: cart, version: 1.0.0}").unwrap();
+    for revision in ["1", "1", "2"] {
+        for name in ["helm-headless", "helm"] {
+            let mut service = meant_headless(name);
+            service["metadata"]["labels"] = json!({"revision": revision});
+            std::fs::write(chart.path().join(format!("templates/{name}.yaml")), service.to_string()).unwrap();
+        }
+        cluster.helm(&["upgrade", "--install", "cart", chart.path().to_str().unwrap(), "-n", &namespace]).done();
+        assert_eq!(address("helm-headless"), "None");
+        assert_ne!(address("helm"), "None");
+    }
 }
 
 #[test]

@@ -100,3 +100,13 @@ fn read_documents(text: &str) -> Result<Vec<Value>, serde_saphyr::Error> {
     options.legacy_octal_numbers = true;
     serde_saphyr::from_multiple_with_options(text, options)
 }
+
+/// Renderings of public charts, by name; none, said loudly, where they are absent.
+pub(crate) fn rendered_charts(test: &str) -> Vec<Release> {
+    const FOLDER: &str = "../shared/charts";
+    if !root().join(FOLDER).is_dir() {
+        left_out(test, "../shared/charts is absent");
+        return Vec::new();
+    }
+    files_in(FOLDER)
+}

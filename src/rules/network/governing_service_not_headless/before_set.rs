@@ -1,7 +1,7 @@
 //! What a Service tells of itself while no StatefulSet names it yet: Helm and `kubectl apply -f` send it first.
 //!
 //! Whether a StatefulSet will name it can't be known. A cluster IP is right for clients, so nothing is changed unless it asks
-//! for that, and nothing is said unless it tells that Pods find each other through it.
+//! for that or is plainly meant to be headless, and nothing is said unless it tells that Pods find each other through it.
 
 use serde_json::Value;
 
@@ -19,9 +19,52 @@ const PORTS: [i64; 3] = [6379, 26379, CLUSTER_BUS];
 /// be resolved, so every port has to equal its target.
 pub(super) fn asks_to_be_headless(service: &Value) -> bool {
     field(service, "/metadata/annotations", HEADLESS_ANNOTATION) == Some("true")
-        && text(service, "/spec/clusterIP").is_empty()
-        && is_plain(service)
+        && can_be_headless(service)
         && list(service, "/spec/ports").iter().all(is_straight)
+}
+
+/// True if name, selector and ports all say that this is the headless Service of a Redis. Charts name their target ports;
+/// such a port is assumed to have the Service's number, as a headless Service needs it.
+pub(super) fn is_meant_to_be_headless(service: &Value) -> bool {
+    let ports = list(service, "/spec/ports");
+    has_headless_name(service)
+        && can_be_headless(service)
+        && selects_redis(service)
+        && !selects_one_pod(service)
+        && ports.iter().any(is_redis_port)
+        && ports.iter().all(|port| is_straight(port) || port.get("targetPort").is_some_and(Value::is_string))
+}
+
+fn has_headless_name(service: &Value) -> bool {
+    let name = text(service, "/metadata/name");
+    name.ends_with("-headless") || name.ends_with("-hl")
+}
+
+/// True if nobody chose an address for it or reaches it from outside.
+fn can_be_headless(service: &Value) -> bool {
+    is_plain(service)
+        && text(service, "/spec/clusterIP").is_empty()
+        && list(service, "/spec/clusterIPs").is_empty()
+        && list(service, "/spec/externalIPs").is_empty()
+}
+
+/// True if the selector names a Redis, or repeats labels of a Service whose other labels do: `nameOverride` changes the
+/// selector, but not the chart's label.
+fn selects_redis(service: &Value) -> bool {
+    let Some(selector) = json::at(service, "/spec/selector").and_then(Value::as_object) else { return false };
+    let is_own_release = !selector.is_empty()
+        && selector.iter().all(|(key, value)| field(service, "/metadata/labels", key) == value.as_str());
+    list_values(service, "/spec/selector").any(is_redis_name)
+        || (is_own_release && list_values(service, "/metadata/labels").any(is_redis_name))
+}
+
+/// True for the Service of one Pod, which gives that Pod an address that stays.
+fn selects_one_pod(service: &Value) -> bool {
+    field(service, "/spec/selector", "statefulset.kubernetes.io/pod-name").is_some()
+}
+
+fn is_redis_name(text: &str) -> bool {
+    ["redis", "valkey", "keydb"].iter().any(|name| text.contains(name))
 }
 
 /// What tells that Pods find each other through the Service of a Redis which has a cluster IP; nothing where it may be one for
@@ -30,13 +73,15 @@ pub(super) fn why_for_peers(service: &Value) -> Option<&'static str> {
     if text(service, "/spec/clusterIP") == "None" || !is_plain(service) || !names_redis(service) {
         return None;
     }
-    // The Service of one Pod gives that Pod an address which stays.
-    if field(service, "/spec/selector", "statefulset.kubernetes.io/pod-name").is_some() {
+    if selects_one_pod(service) {
         return None;
     }
     // `publishNotReadyAddresses` tells nothing: some charts set it for clients.
     let calls_itself = |text: &str| text.split(['-', '.', '_']).any(|word| word == "headless");
-    if calls_itself(text(service, "/metadata/name")) || list_values(service, "/metadata/labels").any(calls_itself) {
+    if has_headless_name(service)
+        || calls_itself(text(service, "/metadata/name"))
+        || list_values(service, "/metadata/labels").any(calls_itself)
+    {
         return Some("is called headless");
     }
     list(service, "/spec/ports").iter().any(is_bus).then_some("at port 16379 only the nodes of a Redis Cluster speak")
@@ -54,9 +99,8 @@ fn is_straight(port: &Value) -> bool {
 
 /// Whether the labels of its release, its selector or its ports name a Redis.
 fn names_redis(service: &Value) -> bool {
-    let is_named = |text: &str| ["redis", "valkey", "keydb"].iter().any(|name| text.contains(name));
-    is_named(text(service, "/metadata/name"))
-        || list_values(service, "/metadata/labels").chain(list_values(service, "/spec/selector")).any(is_named)
+    is_redis_name(text(service, "/metadata/name"))
+        || list_values(service, "/metadata/labels").chain(list_values(service, "/spec/selector")).any(is_redis_name)
         || list(service, "/spec/ports").iter().any(is_redis_port)
 }
 

@@ -68,11 +68,14 @@ rule! {
     /// Safe while the Service itself is created, where a StatefulSet names it or it carries the annotation
     /// `plimsoll.dev/headless: "true"`, no port is mapped (a headless Service ignores `targetPort`), nobody wrote a `clusterIP`
     /// into it, and nobody outside of the cluster uses it (type `LoadBalancer` or `NodePort`, `externalIPs`). Later a cluster IP
-    /// can't be changed: the message gives the commands.
+    /// can't be changed: the message gives the commands. A single standalone Pod can keep its Service.
     ///
-    /// A Service that comes before its StatefulSet, as Helm and `kubectl apply -f` send them, may as well be one for clients.
-    /// Admission leaves it as it is, and warns where it says itself that Pods find each other through it: by the word
-    /// `headless` in its name or labels, or by port 16379, at which only the nodes of a Redis Cluster speak.
+    /// Helm and `kubectl apply -f` send a Service before its StatefulSet. Admission then makes it headless if its name ends
+    /// in `-headless` or `-hl`, it selects the Pods of a Redis, Valkey or KeyDB release, and it has port 6379, 26379 or
+    /// 16379. A `targetPort` that is a name is assumed to lead to the same number. The same manifest can be applied again.
+    ///
+    /// Any other such Service may be one for clients. Admission leaves it as it is, and warns if it has the word `headless`
+    /// in its name or labels, a name that ends in `-hl`, or port 16379, at which only the nodes of a Redis Cluster speak.
     ///
     /// ## Sources
     /// Kubernetes, "Headless Services".
@@ -104,7 +107,7 @@ impl Rule for GoverningServiceNotHeadless {
             findings.push(
                 Self::finding(workload, "serviceName", at("/spec/clusterIP"), message)
                     .severity(severity)
-                    .fix(make_headless(context, governing, service))
+                    .fix(make_headless(context, workload, governing, service))
                     .related(by_name, "named here"),
             );
         } else if !service.mapped_ports.is_empty() {
@@ -127,6 +130,10 @@ impl Rule for GoverningServiceNotHeadless {
         if before_set::asks_to_be_headless(service) {
             let fix = Fix::safe("make it headless: clusterIP None").add(at.clone(), "None");
             findings.push(find(format!("Service {name} asks to be headless")).fix(fix));
+        } else if before_set::is_meant_to_be_headless(service) {
+            let fix = Fix::safe("make it headless: clusterIP None").add(at.clone(), "None");
+            findings
+                .push(find(format!("Service {name} is named as a headless one, but would get a cluster IP")).fix(fix));
         }
         if let Some(why) = before_set::why_for_peers(service) {
             let fix = Fix::display("if a StatefulSet is to name it, write clusterIP: None: it can't be changed later");
@@ -144,8 +151,18 @@ fn choose_severity(workload: &Workload, governing: &GoverningService) -> Severit
     }
 }
 
-fn make_headless(context: &Context, governing: &GoverningService, service: &Service) -> Fix {
+/// True if the set runs one Pod at most, and nothing is known to look for that Pod by its name.
+fn is_single_pod(workload: &Workload, governing: &GoverningService) -> bool {
+    choose_severity(workload, governing) == Severity::Low && workload.replicas.value().is_some_and(|pods| *pods <= 1)
+}
+
+fn make_headless(context: &Context, workload: &Workload, governing: &GoverningService, service: &Service) -> Fix {
     let name = &service.object.name;
+    if !context.service_is_new && is_single_pod(workload, governing) {
+        return Fix::display(
+            "leave it while there is one Pod, which clients reach through it; more replicas need a headless Service as serviceName",
+        );
+    }
     if let Some(why) = &service.exposed {
         return use_other_service(
             governing,
