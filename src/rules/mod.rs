@@ -4,6 +4,7 @@
 //! To add a rule: write its file in the folder of its group; there add `mod x;` and one line to `RULES`. Rules see the
 //! model and nothing else; they don't know policies, doors or the network.
 
+mod chart_fix;
 mod context;
 mod directive;
 mod existing_data;
@@ -30,6 +31,7 @@ mod tests;
 mod topology;
 mod withheld;
 
+pub(crate) use self::chart_fix::{Advice, ChartFix};
 pub use self::context::{Context, Lifecycle, OwnedMaxmemory, OwnedValue, OwnedValues};
 pub use self::directive::DirectiveValue;
 pub(crate) use self::existing_data::is_unbounded;

@@ -4,6 +4,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use super::chart_fix::{Advice, ChartFix, InValues};
 use super::context::Context;
 use super::finding::{Finding, Identity};
 use super::info::RuleInfo;
@@ -69,6 +70,7 @@ pub struct Entry {
     pub info: &'static RuleInfo,
     build: Build,
     schema: fn(&mut SchemaGenerator) -> Schema,
+    in_values: Option<InValues>,
 }
 
 type Build = fn(Option<&Value>) -> Result<Box<dyn Check>, ParamError>;
@@ -77,7 +79,17 @@ impl Entry {
     /// The line of a rule.
     #[must_use]
     pub const fn new<R: Rule>() -> Self {
-        Self { info: &R::INFO, build: build::<R>, schema: R::json_schema }
+        Self { info: &R::INFO, build: build::<R>, schema: R::json_schema, in_values: None }
+    }
+
+    /// Adds the function that puts the rule's fix into the values of a chart.
+    pub(crate) const fn with_values(self, in_values: InValues) -> Self {
+        Self { in_values: Some(in_values), ..self }
+    }
+
+    /// Returns the values that fix a finding of this rule.
+    pub(crate) fn in_values(&self, fix: &ChartFix) -> Option<Advice> {
+        self.in_values?(fix)
     }
 
     /// The rule with these parameters, or with its defaults.

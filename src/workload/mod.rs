@@ -4,6 +4,7 @@
 //! what can't be seen is unknown and says what it needs. No rule lives here.
 
 mod cached_model;
+mod charts;
 mod config;
 mod delivery;
 mod detect;
@@ -43,6 +44,7 @@ mod unknown;
 mod unknown_fact;
 mod view;
 
+pub(crate) use self::charts::{ChartRelease, Directives, Section};
 pub use self::config::{Config, ConfigProblem, Persistence};
 pub use self::external_settings::ExternalSetting;
 pub use self::fact::{Fact, Setting};

@@ -13,6 +13,7 @@ use self::creation::Creation;
 use self::unapplied::why_unapplied;
 use super::capacity::Capacity;
 use super::capacity::running::Running;
+use super::findings::charts::ChartWording;
 use super::findings::derivation::derivation_for;
 use super::findings::evaluate::evaluate;
 use super::request::maker::{as_its_maker_leaves_it, maker_kind};
@@ -54,6 +55,7 @@ pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory
     let cache = ModelCache::default();
     let surroundings = Surroundings::new(inventory, &cache);
     let creation = Creation::simulate(policies, (workload, object), surroundings, lifecycle);
+    let chart = ChartWording::new(&context, workload, object);
     let mut judged = Vec::with_capacity(findings.len());
     for mut finding in findings {
         let action = creation.action_for(policy, &finding);
@@ -65,6 +67,11 @@ pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory
         } else {
             why_unapplied(policies, policy, (workload, object), &finding)
         };
+        if action == Action::Mutate {
+            chart.add_alternative(&mut finding);
+        } else {
+            chart.rewrite(std::slice::from_mut(&mut finding));
+        }
         if maker_kind(object).is_some() {
             finding.fix = finding.fix.map(|fix| Fix::display(&fix.description));
         }

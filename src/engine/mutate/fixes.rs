@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::bounds::Bounds;
 use crate::engine::capacity::Capacity;
 use crate::engine::capacity::running::Running;
+use crate::engine::findings::charts::ChartWording;
 use crate::engine::findings::evaluate::builtin_findings;
 use crate::engine::findings::fixes::{is_audited, is_delivered_here, is_reported_with, may_apply_fix, touches_others};
 use crate::engine::message;
@@ -61,6 +62,7 @@ impl<'a> Fixes<'a> {
             self.capacity.withhold(&mut findings, object, &workload);
             self.audited.clone_from(&findings);
             self.audited.retain(|finding| is_audited(policies, policy, finding));
+            ChartWording::new(self.context, &workload, object).rewrite(&mut self.audited);
             findings.retain(|finding| self.includes(finding));
             Evaluation { workload: Some(workload), findings }
         });

@@ -26,6 +26,7 @@ use self::requests::explain_kept_requests;
 use self::stored_config::explain_stored_config;
 use super::capacity::Capacity;
 use super::capacity::shortage::warn_of_shortage;
+use super::findings::charts::ChartWording;
 use super::findings::derivation::derivation_for;
 use super::findings::evaluate::evaluate;
 use super::message;
@@ -160,6 +161,7 @@ fn workload_findings<'a>(policies: &'a Policies, review: &Review) -> Findings<'a
     // What no active rule needs was not looked up, so nobody has to hear that it could not be seen.
     let needs = LookupNeeds::of_hook(Hook::Validate, policies, policy, request);
     now.retain(|finding| finding.needs.as_ref().is_none_or(|unseen| needs.include_unseen(unseen)));
+    ChartWording::new(&context, new, &request.object).rewrite(&mut now);
     let mut before = find_before(policy, review, &now);
     before.returned.extend(excused);
     Findings { now: now.into_iter().map(|finding| (policy, finding)).collect(), before }

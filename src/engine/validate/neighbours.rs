@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::action::is_safe;
 use super::ratchet::Findings;
+use crate::engine::findings::charts::ChartWording;
 use crate::engine::findings::derivation::derivation_for;
 use crate::engine::findings::evaluate::{evaluate, unnamed_findings};
 use crate::engine::request::related::RelatedWorkload;
@@ -32,8 +33,10 @@ pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) ->
             .owned(ownership::owned_values(object))
             .old(Some(workload))
             .service_is_new(review.request.operation == Operation::Create);
-        let seen = evaluate(policy, &context, workload).into_iter().filter(|finding| finding.needs.is_none());
-        findings.now.extend(seen.map(|finding| (policy, finding)));
+        let mut seen = evaluate(policy, &context, workload);
+        seen.retain(|finding| finding.needs.is_none());
+        ChartWording::new(&context, workload, object).rewrite(&mut seen);
+        findings.now.extend(seen.into_iter().map(|finding| (policy, finding)));
         if let Some(workload) = before.read_workload(object) {
             findings.before.found.extend(evaluate(policy, &context, &workload));
         }

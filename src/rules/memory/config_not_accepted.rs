@@ -1,11 +1,12 @@
 //! A configuration that redis-server refuses.
 
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{FixSafety, Strongest};
 use crate::rules::profile::{DENY, Profiles};
 use crate::rules::registry::{Rule, rule};
-use crate::workload::Workload;
+use crate::workload::{Directives, Workload};
 
 rule! {
     /// redis-server refuses this configuration
@@ -71,6 +72,15 @@ impl Rule for ConfigNotAccepted {
             }
         }
     }
+}
+
+/// Names the value of a chart that holds the line.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let key = match chart.source_of(&chart.finding.at)? {
+        Directives::Map(key) => key.to_owned(),
+        keys => keys.key(chart.finding.subject.rsplit('/').next()?),
+    };
+    Some(chart.point_to(&key))
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! A maxmemory that leaves too little of the memory limit.
 
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::directive::DirectiveValue;
 use crate::rules::finding::{Finding, Fix, Severity};
@@ -103,6 +104,21 @@ fn lower_maxmemory(context: &Context, workload: &Workload, server: &Container, m
     let value = DirectiveValue::from(lower).derived(limit, context.derivation.name());
     let fix = Fix::directive(context, server, size::MAXMEMORY, value).described(&description);
     if context.derivation.override_ { fix } else { fix.at_most_unsafe() }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let (derivation, server) = (chart.context.derivation, chart.container);
+    let maxmemory = server.config.as_ref()?.maxmemory.value()?.value;
+    let raise = format!("raise {} to {}", chart.limit_key(), size::quantity(derivation.limit_for(maxmemory)));
+    let Some(lower) = derivation.maxmemory_for(chart.workload, server, server.memory.limit_bytes()?) else {
+        return Some(chart.advise(&raise));
+    };
+    let lower = size::directive(lower);
+    Some(chart.advise(&match chart.assignment(size::MAXMEMORY, &lower) {
+        Some(assignment) => format!("set {assignment}, or {raise}"),
+        None => format!("lower maxmemory to {lower}, or {raise}"),
+    }))
 }
 
 #[cfg(test)]

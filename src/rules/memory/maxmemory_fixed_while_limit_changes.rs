@@ -1,5 +1,6 @@
 //! A memory limit that changes while maxmemory stays.
 
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::gap::share;
@@ -102,4 +103,12 @@ fn read_limit(server: &Container) -> Option<(u64, String)> {
 fn find_maxmemory(server: &Container) -> Option<(u64, crate::kubernetes::Place)> {
     let setting = server.config.as_ref()?.maxmemory.value()?;
     (setting.value > 0).then(|| (setting.value, setting.origin.clone()))
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let server = chart.container;
+    let derived = chart.context.derivation.maxmemory_for(chart.workload, server, server.memory.limit_bytes()?)?;
+    let assignment = chart.assignment(size::MAXMEMORY, &size::directive(derived))?;
+    Some(chart.advise(&format!("set {assignment}")))
 }

@@ -1,5 +1,6 @@
 //! A Redis server without maxmemory.
 
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::directive::DirectiveValue;
 use crate::rules::finding::{Finding, Fix, Severity};
@@ -110,6 +111,21 @@ fn first_step(workload: &Workload, server: &Container) -> String {
         Some(Wrong::Open) => "first have the memory limit filled in".to_owned(),
         Some(_) => "first correct the memory limit".to_owned(),
         None => "first set the memory limit".to_owned(),
+    }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let (context, server) = (chart.context, chart.container);
+    let limit = server.memory.limit_bytes();
+    let Some(bytes) = limit.and_then(|limit| context.maxmemory_for(chart.workload, server, limit)) else {
+        const LIMIT: &str = "the memory limit";
+        let description = &chart.fix.description;
+        return description.contains(LIMIT).then(|| chart.advise(&description.replacen(LIMIT, &chart.limit_key(), 1)));
+    };
+    match chart.assignment(size::MAXMEMORY, &size::directive(bytes)) {
+        Some(assignment) => Some(chart.advise(&format!("set {assignment}"))),
+        None => chart.lacks_directives(),
     }
 }
 

@@ -3,8 +3,9 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Edit, Finding, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, MUTATE_OR_WARN, Profiles, WARN};
@@ -118,6 +119,18 @@ impl Rule for MaxmemoryPolicyMissing {
             let place = workload.place(server.at.clone());
             findings.push(Self::finding(workload, &server.name, place, message).fix(fix));
         }
+    }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let (value, choice) = match chart.fix.edits.first() {
+        Some(Edit::Directive { value, .. }) => (value.as_str(), ""),
+        _ => ("allkeys-lru", " for a cache, or noeviction to lose no key"),
+    };
+    match chart.assignment(DIRECTIVE, value) {
+        Some(assignment) => Some(chart.advise(&format!("set {assignment}{choice}"))),
+        None => chart.lacks_directives(),
     }
 }
 

@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
@@ -150,6 +151,19 @@ impl MemoryLimitMissing {
             None => self.default.as_ref().map(|default| (default.bytes(), size::quantity(default.bytes()))),
         }
     }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    if let Some(limit) = chart.edited("/limits/memory") {
+        return Some(chart.set_memory(limit.as_str()?));
+    }
+    let description = &chart.fix.description;
+    Some(if description.contains(LIMIT) {
+        chart.advise(&description.replacen(LIMIT, &chart.limit_key(), 1))
+    } else {
+        chart.point_to(chart.keys.resources)
+    })
 }
 
 #[cfg(test)]

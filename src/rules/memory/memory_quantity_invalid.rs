@@ -1,6 +1,7 @@
 //! A memory request or limit that is not an amount of memory.
 
 use crate::kubernetes::Quantity;
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
@@ -105,6 +106,12 @@ fn correct_quantity(malformed: &Malformed) -> Fix {
         (Some(meant), _) => format!("write {meant}"),
         (None, _) => "write it as `512Mi` or `1.5Gi`".to_owned(),
     })
+}
+
+/// Names the value of a chart that holds the quantity.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let field = chart.finding.at.at.as_str().strip_prefix(chart.container.at.join("resources").as_str())?;
+    Some(chart.point_to(&format!("{}{}", chart.keys.resources, field.replace('/', "."))))
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! A Redis container whose memory request is lower than its limit.
 
 use crate::kubernetes::Quantity;
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::gap::share;
@@ -149,6 +150,12 @@ fn describe_increase(workload: &Workload, added: u64) -> String {
         None | Some(1) => format!("{all} more to schedule"),
         Some(replicas) => format!("{all} more to schedule over {replicas} replicas"),
     }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let limit = chart.container.memory.limit_text()?;
+    chart.finding.at.at.is_within(&chart.container.at).then(|| chart.set_memory(&limit))
 }
 
 #[cfg(test)]

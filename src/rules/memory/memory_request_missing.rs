@@ -1,5 +1,6 @@
 //! A Redis container that asks the scheduler for no memory.
 
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
@@ -76,6 +77,13 @@ impl Rule for MemoryRequestMissing {
             findings.push(Self::finding(workload, &redis.name, place, message).fix(fix).gap(1.0));
         }
     }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let limit = chart.container.memory.limit_text();
+    let is_of_container = chart.finding.at.at.is_within(&chart.container.at);
+    is_of_container.then(|| chart.set_memory(limit.as_deref().unwrap_or("the same amount")))
 }
 
 #[cfg(test)]

@@ -14,13 +14,15 @@ use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::new::<memory_quantity_invalid::MemoryQuantityInvalid>(),
-    Entry::new::<memory_limit_missing::MemoryLimitMissing>(),
-    Entry::new::<memory_request_missing::MemoryRequestMissing>(),
-    Entry::new::<memory_request_below_limit::MemoryRequestBelowLimit>(),
-    Entry::new::<maxmemory_missing::MaxmemoryMissing>(),
-    Entry::new::<maxmemory_policy_missing::MaxmemoryPolicyMissing>(),
-    Entry::new::<maxmemory_above_ratio::MaxmemoryAboveRatio>(),
-    Entry::new::<maxmemory_fixed_while_limit_changes::MaxmemoryFixedWhileLimitChanges>(),
-    Entry::new::<config_not_accepted::ConfigNotAccepted>(),
+    Entry::new::<memory_quantity_invalid::MemoryQuantityInvalid>().with_values(memory_quantity_invalid::in_values),
+    Entry::new::<memory_limit_missing::MemoryLimitMissing>().with_values(memory_limit_missing::in_values),
+    Entry::new::<memory_request_missing::MemoryRequestMissing>().with_values(memory_request_missing::in_values),
+    Entry::new::<memory_request_below_limit::MemoryRequestBelowLimit>()
+        .with_values(memory_request_below_limit::in_values),
+    Entry::new::<maxmemory_missing::MaxmemoryMissing>().with_values(maxmemory_missing::in_values),
+    Entry::new::<maxmemory_policy_missing::MaxmemoryPolicyMissing>().with_values(maxmemory_policy_missing::in_values),
+    Entry::new::<maxmemory_above_ratio::MaxmemoryAboveRatio>().with_values(maxmemory_above_ratio::in_values),
+    Entry::new::<maxmemory_fixed_while_limit_changes::MaxmemoryFixedWhileLimitChanges>()
+        .with_values(maxmemory_fixed_while_limit_changes::in_values),
+    Entry::new::<config_not_accepted::ConfigNotAccepted>().with_values(config_not_accepted::in_values),
 ];

@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
@@ -89,6 +90,13 @@ impl Rule for ProbeDelayShort {
             findings.push(Self::finding(workload, &redis.name, workload.place(at), message).fix(fix).gap(gap));
         }
     }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let Some(prefix) = chart.keys.probes else { return Some(chart.no_value()) };
+    let delay = chart.edited("/initialDelaySeconds")?;
+    Some(chart.advise(&format!("set {prefix}livenessProbe.initialDelaySeconds to {delay}")))
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
@@ -128,6 +129,17 @@ fn raise_timeout(probe: &Probe, minimum: i64) -> Fix {
         fix = if declared { fix.replace(at, wanted) } else { fix.add(at, wanted) };
     }
     fix
+}
+
+/// Names the value of a chart that fixes it. Charts derive both limits of a probe from that one value.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let Some(prefix) = chart.keys.probes else { return Some(chart.no_value()) };
+    let (kind, _) = chart.container.probes.declared().find(|(_, probe)| chart.finding.at.at.is_within(&probe.at))?;
+    let timeout = chart.edited("/timeoutSeconds")?.as_i64()?;
+    // The fix gives the kubelet one second more than the command; the value is that of the command.
+    let raises_command = chart.fix.edits.len() > 1;
+    let seconds = if raises_command { timeout - 1 } else { timeout };
+    Some(chart.advise(&format!("set {prefix}{kind}.timeoutSeconds to {seconds}")))
 }
 
 #[cfg(test)]

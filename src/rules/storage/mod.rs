@@ -9,8 +9,8 @@ use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::new::<storage_ephemeral::StorageEphemeral>(),
+    Entry::new::<storage_ephemeral::StorageEphemeral>().with_values(storage_ephemeral::in_values),
     Entry::new::<dir_off_volume::DirOffVolume>(),
-    Entry::new::<volume_too_small::VolumeTooSmall>(),
+    Entry::new::<volume_too_small::VolumeTooSmall>().with_values(volume_too_small::in_values),
     Entry::new::<save_cannot_write::SaveCannotWrite>(),
 ];

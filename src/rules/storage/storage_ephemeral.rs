@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::kubernetes::Pointer;
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
@@ -133,6 +134,12 @@ fn find_data_loss(storage: &Storage) -> Option<(Option<&Pointer>, &'static str)>
         VolumeSource::EphemeralClaim(_) => Some((Some(&volume.mount), "an ephemeral volume, which ends with the Pod")),
         _ => None,
     }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let persistence = chart.keys.persistence?;
+    Some(chart.advise(&format!("turn persistence off (save \"\", appendonly no), or set {persistence}")))
 }
 
 #[cfg(test)]

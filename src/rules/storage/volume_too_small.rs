@@ -1,6 +1,7 @@
 //! A claim that can't hold two copies of the data set.
 
 use crate::kubernetes::{Place, Quantity};
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::gap::share;
@@ -138,6 +139,11 @@ fn grow_claim(source: &VolumeSource, claim: &Claim, needed: u64) -> Fix {
         _ if is_live => format!("grow the claim to {enough} or more"),
         _ => format!("claim {enough} or more"),
     })
+}
+
+/// Names the value of a chart that holds the size.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    chart.keys.claim_size.map(|key| chart.point_to(key))
 }
 
 #[cfg(test)]

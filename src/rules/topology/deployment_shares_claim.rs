@@ -1,6 +1,7 @@
 //! A Deployment that starts a new server while the old one still holds the claim.
 
 use crate::kubernetes::{Place, Pointer};
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
@@ -107,6 +108,11 @@ impl Rule for DeploymentSharesClaim {
         let finding = Self::finding(workload, &volume.name, place, message).severity(severity);
         findings.push(finding.related(modes, "the claim").fix(fix));
     }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    Some(chart.advise(&format!("set {} to Recreate", chart.keys.strategy?)))
 }
 
 #[cfg(test)]

@@ -10,9 +10,9 @@ use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::new::<too_few_sentinels::TooFewSentinels>(),
-    Entry::new::<quorum_not_majority::QuorumNotMajority>(),
-    Entry::new::<pdb_missing::PdbMissing>(),
-    Entry::new::<deployment_shares_claim::DeploymentSharesClaim>(),
+    Entry::new::<too_few_sentinels::TooFewSentinels>().with_values(too_few_sentinels::in_values),
+    Entry::new::<quorum_not_majority::QuorumNotMajority>().with_values(quorum_not_majority::in_values),
+    Entry::new::<pdb_missing::PdbMissing>().with_values(pdb_missing::in_values),
+    Entry::new::<deployment_shares_claim::DeploymentSharesClaim>().with_values(deployment_shares_claim::in_values),
     Entry::new::<servers_share_claim::ServersShareClaim>(),
 ];

@@ -1,6 +1,7 @@
 //! Several Redis Pods without a PodDisruptionBudget.
 
 use crate::kubernetes::Pointer;
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
@@ -83,6 +84,11 @@ impl Rule for PdbMissing {
         let place = workload.place(Pointer::new("/spec/replicas"));
         findings.push(Self::finding(workload, "replicas", place, message).fix(fix));
     }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    Some(chart.advise(&format!("set {}", chart.keys.disruption_budget?)))
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! A quorum that no number of Sentinels reaches, or that too few do.
 
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{FixSafety, Strongest};
@@ -131,6 +132,18 @@ fn check_quorum(context: &Context, workload: &Workload, quorum: &Setting<u64>, c
     let gap = value.abs_diff(majority) as f64 / majority as f64;
     let finding = QuorumNotMajority::finding(workload, "quorum", quorum.origin.clone(), message);
     Some(finding.severity(severity).fix(fix).gap(gap))
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let (quorum, pods) = chart.release.chart.quorum.zip(chart.release.chart.sentinel_pods)?;
+    let count = chart.workload.sentinels.as_ref()?.known()?;
+    let majority = count / 2 + 1;
+    Some(chart.advise(&if majority < count {
+        format!("set {quorum} to {majority}")
+    } else {
+        format!("set {pods} to 3 and {quorum} to 2")
+    }))
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Sentinels too few to agree.
 
 use crate::kubernetes::Pointer;
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage, Strongest};
@@ -91,4 +92,10 @@ impl Rule for TooFewSentinels {
         let gap = (ENOUGH - count) as f64 / ENOUGH as f64;
         findings.push(Self::finding(workload, &container.name, workload.place(at), message).fix(fix).gap(gap));
     }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let replicas = chart.edited("/spec/replicas")?;
+    Some(chart.advise(&format!("set {} to {replicas}", chart.release.chart.sentinel_pods?)))
 }

@@ -10,7 +10,7 @@ use super::bitnami_start::{
 use super::facts::FlavourFacts;
 use super::variable::FlagsVariable;
 use super::{bitnami_library, bitnami_start};
-use crate::kubernetes::{Inventory, Seen, field, json, text};
+use crate::kubernetes::{Inventory, Seen, json, text};
 use crate::workload::image::image_name;
 use crate::workload::role::Role;
 use crate::workload::start::Startup;
@@ -145,22 +145,6 @@ impl FlavourFacts for Bitnami {
         }
     }
 
-    fn values_section(&self, object: &Value, container: &str) -> Option<&'static str> {
-        if !is_made_by(object, "redis") && !is_made_by(object, "valkey") {
-            return None;
-        }
-        if container == "sentinel" {
-            return Some("sentinel");
-        }
-        match field(object, "/metadata/labels", "app.kubernetes.io/component")? {
-            "master" => Some("master"),
-            "primary" => Some("primary"),
-            // A Sentinel's node runs a replica's container.
-            "replica" | "node" => Some("replica"),
-            _ => None,
-        }
-    }
-
     /// With `REDIS_SENTINEL_HOST` the script asks a Sentinel for the master.
     fn master_host(&self, start: &Startup) -> Option<String> {
         let read = |name: &str| {
@@ -179,13 +163,6 @@ impl FlavourFacts for Bitnami {
         let is_replica = matches!(mode, "replica" | "slave");
         Some(if is_replica || has_replica_script(start) { Topology::Replication } else { Topology::Standalone })
     }
-}
-
-/// Whether a chart of this name made an object: it labels it with its name and version.
-pub(super) fn is_made_by(object: &Value, chart: &str) -> bool {
-    let label = field(object, "/metadata/labels", "helm.sh/chart").unwrap_or_default();
-    let version = label.strip_prefix(chart).and_then(|rest| rest.strip_prefix('-'));
-    version.is_some_and(|version| version.starts_with(|letter: char| letter.is_ascii_digit()))
 }
 
 fn has_replica_script(start: &Startup) -> bool {

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::bitnami::{self, REDIS_FLAGS, VALKEY_FLAGS};
+use super::bitnami::{REDIS_FLAGS, VALKEY_FLAGS};
 use super::bitnami_start;
 use super::facts::FlavourFacts;
 use super::variable::FlagsVariable;
@@ -60,11 +60,6 @@ impl FlavourFacts for BitnamiCluster {
             "valkey-cluster" => bitnami_start::data_directory_by(start, "VALKEY_DATA_DIR", "/bitnami/valkey/data"),
             _ => None,
         }
-    }
-
-    fn values_section(&self, object: &Value, _container: &str) -> Option<&'static str> {
-        let charts = [("redis-cluster", "redis"), ("valkey-cluster", "valkey")];
-        charts.into_iter().find(|(chart, _)| bitnami::is_made_by(object, chart)).map(|(_, section)| section)
     }
 
     fn topology(&self, start: &Startup) -> Option<Topology> {

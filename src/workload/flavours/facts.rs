@@ -109,10 +109,6 @@ pub(crate) trait FlavourFacts: Sync {
     }
 
     /// The part of the chart's values that speaks of a container, by the workload that the chart made.
-    fn values_section(&self, _object: &Value, _container: &str) -> Option<&'static str> {
-        None
-    }
-
     /// The host of the master that the image's start script takes from the environment.
     fn master_host(&self, _start: &Startup) -> Option<String> {
         None

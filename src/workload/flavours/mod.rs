@@ -21,6 +21,7 @@ use serde_json::Value;
 
 use self::facts::FlavourFacts;
 use self::variable::FlagsVariable;
+use super::charts;
 use super::role::Role;
 use super::start::Startup;
 use super::start::entrypoint::Process;
@@ -73,7 +74,7 @@ impl Flavour {
     /// no chart that we know.
     #[must_use]
     pub fn values_section(self, object: &Value, container: &str) -> Option<&'static str> {
-        self.0.values_section(object, container)
+        charts::whole_fields_section(object, container)
     }
 }
 

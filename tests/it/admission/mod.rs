@@ -3,6 +3,7 @@
 mod bounds;
 mod brought_back;
 mod callers;
+mod chart_values;
 mod claims;
 mod config_maps;
 mod dry_runs;

@@ -1,0 +1,112 @@
+//! The shape of the table of charts: how a chart is recognised, and which of its values set what.
+
+/// A Helm chart, in the range of versions that share their keys.
+#[derive(Debug)]
+pub(crate) struct Chart {
+    /// Its row in `docs/charts.md`, with the versions whose keys were checked.
+    #[cfg_attr(not(test), expect(dead_code, reason = "a test holds the page to it"))]
+    pub(super) documented: (&'static str, &'static str),
+    /// The name in the label `helm.sh/chart` or `chart`.
+    pub(crate) name: &'static str,
+    /// The first version with these keys, as major and minor.
+    pub(super) since: (u32, u32),
+    /// Texts that its workloads hold in their spec. Many charts are called `redis`.
+    pub(super) signs: &'static [&'static str],
+    /// The ending of its own ConfigMap's name, if the user may replace that ConfigMap with another.
+    pub(super) config_map: Option<&'static str>,
+    /// Whether it keeps the configuration where Plimsoll can't read it.
+    pub(crate) hides_config: bool,
+    /// Whether its sections take whole probes, as `customLivenessProbe`.
+    pub(super) takes_whole_probes: bool,
+    /// The keys of its servers; the first that selects a workload holds.
+    pub(super) servers: &'static [Section],
+    /// The keys of its Sentinel containers.
+    pub(super) sentinel: Option<Section>,
+    /// The key of the Sentinels' quorum.
+    pub(crate) quorum: Option<&'static str>,
+    /// The key of the number of Pods that run a Sentinel.
+    pub(crate) sentinel_pods: Option<&'static str>,
+}
+
+/// The keys of one container. `None` means that the chart has no such key.
+#[derive(Debug)]
+pub(crate) struct Section {
+    pub(super) selector: Selector,
+    /// Takes a new directive.
+    pub(crate) directives: Option<Directives>,
+    /// Holds the lines of the file that all servers share, where that is another key.
+    pub(crate) shared_lines: Option<&'static str>,
+    /// Lists options for the command line, which win over every file.
+    pub(crate) options: Option<&'static str>,
+    /// Takes the container's `resources`.
+    pub(crate) resources: &'static str,
+    /// The prefix of `livenessProbe.timeoutSeconds` and the like.
+    pub(crate) probes: Option<&'static str>,
+    /// Gives the server a claim: keys with their values.
+    pub(crate) persistence: Option<&'static str>,
+    /// The size of that claim.
+    pub(crate) claim_size: Option<&'static str>,
+    /// Creates a PodDisruptionBudget: a key with its value.
+    pub(crate) disruption_budget: Option<&'static str>,
+    /// Takes a Deployment's strategy type.
+    pub(crate) strategy: Option<&'static str>,
+}
+
+/// Selects the workloads of a section.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Selector {
+    Any,
+    /// By the label `app.kubernetes.io/component` or `component`.
+    Component(&'static str),
+    /// By the end of the workload's name.
+    NameEnd(&'static str),
+    /// By the workload's kind.
+    Kind(&'static str),
+    /// By the name of the server's container.
+    Container(&'static str),
+}
+
+/// A key that takes directives, by the form of its value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Directives {
+    /// Text in the syntax of redis.conf.
+    Lines(&'static str),
+    /// A list of such lines.
+    LineList(&'static str),
+    /// A map from directive to value.
+    Map(&'static str),
+    /// A list of maps from directive to value.
+    MapList(&'static str),
+    /// A list of command-line words.
+    Options(&'static str),
+    /// A key for maxmemory that also writes the eviction policy of `policy`, and a list of lines for the rest.
+    Named { maxmemory: &'static str, policy: &'static str, others: &'static str },
+}
+
+impl Directives {
+    /// Returns the key that takes this directive.
+    pub(crate) fn key(self, directive: &str) -> String {
+        match self {
+            Self::Map(key) => format!("{key}.{directive}"),
+            Self::Named { maxmemory, .. } if directive == "maxmemory" => maxmemory.to_owned(),
+            Self::Named { others: key, .. }
+            | Self::Lines(key)
+            | Self::LineList(key)
+            | Self::MapList(key)
+            | Self::Options(key) => key.to_owned(),
+        }
+    }
+
+    /// Returns the key and the value that set a directive, as the object of "set".
+    pub(crate) fn assignment(self, name: &str, value: &str) -> String {
+        let key = self.key(name);
+        match self {
+            Self::Lines(_) => format!("`{name} {value}` in {key}"),
+            Self::Map(_) => format!("{key} to {value}"),
+            Self::Named { policy, .. } if name == "maxmemory" => format!("{key} to {value} and choose {policy}"),
+            Self::LineList(_) | Self::Named { .. } => format!("`[{name} {value}]` in {key}"),
+            Self::MapList(_) => format!("`[{name}: {value}]` in {key}"),
+            Self::Options(_) => format!("`[--{name}, {value}]` in {key}"),
+        }
+    }
+}

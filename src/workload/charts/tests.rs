@@ -1,0 +1,74 @@
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::table::CHARTS;
+use super::{Chart, ChartRelease, Section};
+
+const PAGE: &str = include_str!("../../../docs/charts.md");
+
+fn workload(chart: &str, component: &str, image: &str) -> Value {
+    json!({
+        "kind": "StatefulSet",
+        "metadata": {"name": "cart", "labels": {"helm.sh/chart": chart, "app.kubernetes.io/component": component}},
+        "spec": {"template": {"spec": {"containers": [{"name": "redis", "image": image}]}}},
+    })
+}
+
+fn disruption_budget(chart: &str, component: &str, image: &str) -> Option<&'static str> {
+    ChartRelease::of(&workload(chart, component, image), "redis")?.server.disruption_budget
+}
+
+#[test]
+fn keys_follow_the_version_and_the_component() {
+    let key = |chart, component| disruption_budget(chart, component, "bitnami/redis:7.4");
+    assert_eq!(key("redis-19.5.0", "master"), Some("master.pdb.create to true"));
+    assert_eq!(key("redis-100.0.0-rc.1", "node"), Some("replica.pdb.create to true"));
+    assert_eq!(key("redis-19.4.9", "node"), Some("pdb.create to true"));
+    assert_eq!(key("valkey-4.0.2", "primary"), Some("primary.pdb.create to true"));
+}
+
+#[test]
+fn another_chart_of_the_same_name_is_not_known() {
+    assert_eq!(disruption_budget("redis-20.1.0", "master", "redis:7.4"), None);
+    for chart in ["redis-0.1.0", "redis", "redis-", "redis-x.1", "redis-stack-20.1.0", "my-redis-20.1.0", ""] {
+        assert_eq!(disruption_budget(chart, "master", "bitnami/redis:7.4"), None, "{chart}");
+    }
+}
+
+#[test]
+fn a_replaced_config_map_is_not_the_charts() {
+    let release = ChartRelease::of(&workload("redis-23.1.1", "master", "bitnami/redis:8"), "redis").unwrap();
+    assert!(release.makes_config_map("cart-redis-master", "cart-redis-configuration"));
+    assert!(!release.makes_config_map("cart-redis-master", "cart-redis-custom"));
+    assert!(!release.makes_config_map("cart-redis-master", "our-configuration"));
+}
+
+fn cells(row: &str) -> Vec<&str> {
+    row.trim_matches('|').split('|').map(str::trim).collect()
+}
+
+/// The cell of a chart's row under this heading.
+fn cell(chart: &Chart, heading: &str) -> &'static str {
+    let title = chart.documented.0;
+    let mut rows = PAGE.lines().skip_while(|line| !(line.starts_with('|') && cells(line).contains(&heading)));
+    let column = cells(rows.next().unwrap()).iter().position(|cell| *cell == heading).unwrap();
+    let row = rows.map(cells).find(|row| row[0] == title);
+    row.unwrap_or_else(|| panic!("docs/charts.md has no row for {title}"))[column]
+}
+
+fn assert_keys(chart: &Chart, heading: &str, key_of: fn(&Section) -> Option<String>) {
+    let shown: BTreeSet<String> = cell(chart, heading).split('`').skip(1).step_by(2).map(str::to_owned).collect();
+    let keys: BTreeSet<String> = chart.servers.iter().chain(&chart.sentinel).filter_map(key_of).collect();
+    assert_eq!(shown, keys, "docs/charts.md: {heading} of {}", chart.documented.0);
+}
+
+#[test]
+fn the_page_shows_the_table() {
+    for chart in CHARTS {
+        assert_eq!(cell(chart, "versions tried"), chart.documented.1);
+        assert_keys(chart, "value for maxmemory", |section| Some(section.directives?.key("maxmemory")));
+        assert_keys(chart, "value for the limit", |section| Some(section.resources.to_owned()));
+        assert_keys(chart, "value for probes", |section| Some(format!("{}livenessProbe", section.probes?)));
+    }
+}

@@ -1,0 +1,126 @@
+//! Findings on the releases of known charts name values; facts of one cause are one finding.
+
+use std::sync::Arc;
+
+use plimsoll::engine::Verdict;
+use serde_json::{Value, json};
+
+use crate::support::command::{piped, plimsoll};
+use crate::support::namespace::Namespace;
+use crate::support::releases::{documents, rendered_charts};
+use crate::support::statefulset::statefulset;
+
+const BITNAMI: &str = include_str!("../../fixtures/releases/bitnami-standalone.yaml");
+const RULES: [&str; 4] =
+    ["maxmemory-missing", "maxmemory-above-ratio", "maxmemory-policy-missing", "memory-request-below-limit"];
+
+/// Scripts, configuration and StatefulSet of a release of Bitnami's chart.
+fn release() -> [Value; 3] {
+    let [scripts, config, _service, mut set] = documents(BITNAMI).try_into().unwrap();
+    set["metadata"]["labels"] = json!({"helm.sh/chart": "redis-23.1.1", "app.kubernetes.io/component": "master"});
+    [scripts, config, set]
+}
+
+fn namespace_of(profile: &str, [scripts, config, _]: &[Value; 3]) -> Namespace {
+    let mut namespace = Namespace::with_only(profile, &RULES);
+    namespace.snapshot.insert_object(Arc::new(scripts.clone()));
+    namespace.snapshot.insert_object(Arc::new(config.clone()));
+    namespace
+}
+
+fn create(profile: &str, release: &[Value; 3]) -> Verdict {
+    namespace_of(profile, release).apply(&release[2], None).1
+}
+
+fn append(config_map: &mut Value, key: &str, line: &str) {
+    config_map["data"][key] = json!(format!("{}{line}\n", config_map["data"][key].as_str().unwrap()));
+}
+
+#[test]
+fn a_denial_names_the_key_that_the_value_comes_from() {
+    let denial = |release: &[Value; 3]| create("production", release).denial.unwrap();
+    for (file, key) in [("master.conf", "master.configuration"), ("redis.conf", "commonConfiguration")] {
+        let mut release = release();
+        append(&mut release[1], file, "maxmemory 960mb");
+        let expected = format!("set `maxmemory 768mb` in {key}, or raise master.resources.limits.memory to 1280Mi");
+        assert!(denial(&release).contains(&expected), "{}", denial(&release));
+    }
+    let mut release = release();
+    let script = release[0]["data"]["start-master.sh"].as_str().unwrap();
+    release[0]["data"]["start-master.sh"] = json!(script.replace("exec ", "ARGS+=(--maxmemory 960mb)\nexec "));
+    assert!(denial(&release).contains("set `[--maxmemory, 768mb]` in master.extraFlags"), "{}", denial(&release));
+}
+
+#[test]
+fn a_running_server_is_told_the_values_and_why_nothing_is_done() {
+    let release = release();
+    let stored = Arc::new(release[2].clone());
+    let told = namespace_of("baseline", &release).apply(&release[2], Some(&stored)).1.warnings.join("\n");
+    assert!(told.contains("set `maxmemory 768mb` in master.configuration (values of chart redis)"), "{told}");
+    assert!(told.contains("set master.resources.requests.memory and master.resources.limits.memory to 1Gi"), "{told}");
+    assert!(!told.contains("end master.conf") && told.contains("as it may already hold data"), "{told}");
+    // A warning holds 256 bytes: the end of the reason may be cut, never what the user can do.
+    assert_eq!(told.matches("or annotate plimsoll.dev/adopt=true; not done").count(), 2, "{told}");
+}
+
+#[test]
+fn a_config_map_of_the_users_own_is_not_called_a_value() {
+    let mut release = release();
+    append(&mut release[1], "master.conf", "maxmemory 960mb");
+    release[1]["metadata"]["name"] = json!("tuned");
+    release[2]["spec"]["template"]["spec"]["volumes"][1]["configMap"]["name"] = json!("tuned");
+    let denial = create("production", &release).denial.unwrap();
+    assert!(denial.contains("lower maxmemory to 768mb") && !denial.contains("master.configuration"), "{denial}");
+}
+
+/// Public releases with a key for maxmemory that their findings have to name, and one for the limit. An empty one is
+/// not checked.
+const PUBLIC: [(&str, &str, &str); 21] = [
+    ("airflow", "chart airflow has no value for it", ""),
+    ("airflow-community", "", "master.resources"),
+    ("argocd-helm-ha", "", "redis.resources"),
+    ("bitnami-keydb", "master.configuration", "replica.resources"),
+    ("bitnami-redis-cluster", "redis.configmap", "redis.resources"),
+    ("bitnami-redis-replication", "replica.configuration", "master.resources"),
+    ("bitnami-redis-sentinel", "replica.configuration", "replica.resources"),
+    ("bitnami-valkey-standalone", "primary.configuration", "primary.resources"),
+    ("cloudpirates-redis-standalone", "extraConfig", "set resources.requests"),
+    ("cloudpirates-valkey-standalone", "config.maxMemory", "set resources.requests"),
+    ("dify", "", "replica.resources"),
+    ("enapter-keydb", "`[maxmemory: 384mb]` in configExtraArgs", "set resources.requests"),
+    ("falcosidekick", "", "webui.redis.resources"),
+    ("gitea-subchart", "valkey.configmap", "valkey.resources"),
+    ("groundhog2k-redis", "redisConfig", "set resources.requests"),
+    ("groundhog2k-valkey", "valkeyConfig", "set resources.requests"),
+    ("harbor-head", "", "redis.internal.resources"),
+    ("pascaliske-redis", "`[--maxmemory, 384mb]` in extraArgs", "set resources.requests"),
+    ("redis-ha", "", "redis.resources"),
+    ("superset-subchart", "", "master.resources"),
+    ("valkey-helm-standalone", "valkeyConfig", "set resources.requests"),
+];
+
+#[test]
+fn check_names_the_values_of_public_charts() {
+    let releases = rendered_charts("check_names_the_values_of_public_charts");
+    for (name, maxmemory, limit) in PUBLIC.into_iter().filter(|_| !releases.is_empty()) {
+        let release = releases.iter().find(|release| release.name == name).unwrap();
+        let told = plimsoll(&["check", "--profile", "production", "-o", "json", release.path.to_str().unwrap()]).out;
+        assert!(told.contains(maxmemory) && told.contains(limit), "{name}: {told}");
+        assert!(!name.contains("sentinel") || !told.contains("master.configuration"), "{name}: it has no effect");
+    }
+}
+
+#[test]
+fn facts_of_one_cause_are_one_finding() {
+    let set = statefulset("cart").args(&["/conf/redis.conf"]);
+    let set = set.volume("conf", "/conf", json!({"secret": {"secretName": "cart"}})).build_as("Deployment");
+    let checked = piped(&["check", "-o", "json", "-"], set.to_string()).json();
+    let mut unknown = checked["findings"].as_array().unwrap().clone();
+    unknown.retain(|finding| finding["rule"] == "unknown-fact");
+    assert_eq!(unknown.len(), 1, "{unknown:#?}");
+    assert_eq!(unknown[0]["subject"], "maxmemory_bytes");
+    let message = unknown[0]["message"].as_str().unwrap();
+    assert!(message.starts_with("maxmemory, maxmemory-policy, persistence could not"), "{message}");
+    let inspected = piped(&["inspect", "-o", "json", "-"], set.to_string()).json();
+    assert_eq!(inspected["workloads"][0]["unknown"].as_array().unwrap().len(), 4, "{inspected}");
+}
