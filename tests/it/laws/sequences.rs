@@ -128,8 +128,8 @@ impl Subject {
     fn render_config_map(&self, own: Option<u64>) -> Option<Value> {
         let (mut config_map, place) = self.file.clone()?;
         if let Some(own) = own {
-            let text = config_map.pointer_mut(place.at.as_str()).unwrap();
-            *text = json!(format!("{}\nmaxmemory {own}mb\n", text.as_str().unwrap()));
+            let text = config_map.pointer_mut(place.at.as_str())?;
+            *text = json!(format!("{}\nmaxmemory {own}mb\n", text.as_str()?));
         }
         Some(config_map)
     }
@@ -244,7 +244,7 @@ impl<'a> Walk<'a> {
             }
             (Step::RemoveOwn, _) => (self.configured, template.checksum, template.own) = (None, None, None),
             (Step::Rollback(_), Some(target)) => {
-                (template, self.configured) = (target.template, target.template.checksum)
+                (template, self.configured) = (target.template, target.template.checksum);
             }
             (Step::Undo(_), Some(target)) => template = target.template,
             (Step::Mode(mode), _) => (self.mode, self.namespace.policies) = (mode, self.enforced.clone().capped(mode)),
