@@ -396,6 +396,32 @@ spec:
                   - name
                   - expression
                   - message
+              images:
+                description: >-
+                  Private images and mirrors, each with the public image that it behaves as. The
+                  first match counts. Images that Plimsoll knows are always read as themselves.
+                type: array
+                items:
+                  description: A private image or a mirror, and the public image that it behaves as.
+                  type: object
+                  properties:
+                    match:
+                      description: "The image as manifests write it, with or without its tag; `*` matches any text: `registry.example.com/team/redis*`."
+                      type: string
+                      minLength: 1
+                      maxLength: 512
+                    like:
+                      description: >-
+                        The public image whose entrypoint and configuration it has, such as `redis`,
+                        `valkey/valkey` or `bitnami/redis`. Without a tag, the private image's tag is taken
+                        for the version.
+                      type: string
+                      minLength: 1
+                      maxLength: 512
+                  required:
+                  - match
+                  - like
+                maxItems: 64
               exceptions:
                 description: Whose RedisPolicyExceptions are honoured.
                 type: object

@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::cluster::{item_of_list, resource_in_table, to_json};
-use crate::kubernetes::{Kind, KindRole, Snapshot, json};
+use crate::kubernetes::{Kind, KindRole, Snapshot, json, list, text};
 use crate::workload::Reading;
 
 /// Holds the whole manifest once more.
@@ -44,11 +44,30 @@ pub(super) fn choose(kind: &Kind, item: &str) -> Option<Value> {
 /// Likewise of an object that is not a child of a usual controller.
 fn choose_read(kind: &Kind, mut object: Value) -> Option<Value> {
     let is_workload = matches!(kind.role, KindRole::Workload | KindRole::Controller);
-    if is_workload && matches!(Reading::of_object(&object, &Snapshot::new()), Reading::NotRedis) {
+    if is_workload
+        && !has_sign_of_redis(kind, &object)
+        && matches!(Reading::of_object(&object, &Snapshot::new()), Reading::NotRedis)
+    {
         return None;
     }
     take_out_unread(&mut object);
     Some(json::compact(object))
+}
+
+/// Whether a label, a container's name or image, or a port points to Redis, as the webhook's match conditions ask. A policy's
+/// `images` may make a server of such a workload, and policies change while objects are watched.
+fn has_sign_of_redis(kind: &Kind, object: &Value) -> bool {
+    let names_redis = |text: &str| ["redis", "valkey", "keydb"].iter().any(|name| text.contains(name));
+    let Some(template) = kind.template.and_then(|template| object.pointer(template)) else { return false };
+    for container in list(template, "/spec/containers") {
+        let mut ports = list(container, "/ports").iter().filter_map(|port| port.get("containerPort")?.as_i64());
+        let is_named = names_redis(text(container, "/name")) || names_redis(text(container, "/image"));
+        if is_named || ports.any(|port| matches!(port, 6379 | 26379)) {
+            return true;
+        }
+    }
+    let labels = json::at(object, "/metadata/labels").and_then(Value::as_object);
+    labels.is_some_and(|labels| labels.values().filter_map(Value::as_str).any(names_redis))
 }
 
 /// What is kept of an object that is watched: the same, without what changes though nothing of it does.
@@ -142,6 +161,7 @@ mod tests {
         };
         let kept = |image: &str, owner: &str| choose(kind("pod"), &item(image, owner).to_string());
         assert_eq!(kept("nginx", "Custom"), None);
+        assert!(kept("registry.example.com/shop-redis:3", "Custom").is_some(), "a policy may say what it is like");
         assert_eq!(kept("redis:7", "StatefulSet"), None);
         assert_eq!(kept("redis:7", "Job"), None);
         let pod = kept("redis:7", "Custom").unwrap();

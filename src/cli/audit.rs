@@ -83,7 +83,7 @@ impl Audit {
         let LiveObjects { set, unread, is_whole, nodes, namespace } = self.read_objects()?;
         let policies = if self.policies.are_files() { policies } else { add_policies_of(&set, &policies) };
         let policies = policies.with_namespaces(set.namespaces());
-        let mut workloads = self.select_workloads(&set)?;
+        let mut workloads = self.select_workloads(&set, &policies)?;
         let alone = self.running.ask(Some(&self.cluster).filter(|_| self.from_dump.is_empty()), &mut workloads)?;
         let unknown: Vec<Diagnostic> = workloads.iter().flat_map(ManifestWorkload::unknown_rules).collect();
         print_diagnostics(&unknown);
@@ -117,8 +117,12 @@ impl Audit {
     }
 
     /// The workloads that were asked for. All are read first: Sentinels of one namespace may watch the servers of another.
-    fn select_workloads<'a>(&self, set: &'a ManifestSet) -> Result<Vec<ManifestWorkload<'a>>, Failure> {
-        let mut workloads = set.workloads();
+    fn select_workloads<'a>(
+        &self,
+        set: &'a ManifestSet,
+        policies: &Policies,
+    ) -> Result<Vec<ManifestWorkload<'a>>, Failure> {
+        let mut workloads = set.workloads_under(Some(policies));
         if let Some(namespace) = self.namespace.as_ref().filter(|_| !self.all_namespaces) {
             workloads.retain(|workload| workload.workload.object.namespace == *namespace);
         }

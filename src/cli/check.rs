@@ -39,7 +39,7 @@ impl Check {
         let policies = self.policies.load()?;
         let manifests = self.input.read()?;
         let policies = policies.with_namespaces(manifests.namespaces());
-        let workloads = manifests.workloads();
+        let workloads = manifests.workloads_under(Some(&policies));
         let unknown: Vec<Diagnostic> = workloads.iter().flat_map(ManifestWorkload::unknown_rules).collect();
         print_diagnostics(&unknown);
         print_diagnostics(&find_misplaced(&workloads));

@@ -77,7 +77,7 @@ impl Resolution {
             self.seek_candidates();
             let earlier =
                 Earlier { candidates: self.candidates.as_deref(), update: self.update.take(), now: self.policies.now };
-            let surroundings = Surroundings::new(&self.seen, &self.cache.0);
+            let surroundings = Surroundings::new(&self.seen, &self.cache.0).with_aliases(self.policies.image_aliases());
             let mut review = Review::read(self.hook, &self.request, surroundings, earlier);
             review.is_dry_run = self.is_dry_run;
             let mut missing = self.rounds.begin(review.missing(&self.policies), &self.seen);

@@ -28,8 +28,13 @@ pub(crate) struct ManifestWorkload<'a> {
 impl ManifestSet {
     /// The Redis workloads, in the order of the files. Children of a workload that is given too are left to it.
     pub(crate) fn workloads(&self) -> Vec<ManifestWorkload<'_>> {
+        self.workloads_under(None)
+    }
+
+    /// The same, with the `images` of these policies.
+    pub(crate) fn workloads_under(&self, policies: Option<&Policies>) -> Vec<ManifestWorkload<'_>> {
         let candidates: Vec<&Document> = self.candidates().collect();
-        let read = map_in_parallel(&candidates, |document| ManifestWorkload::read(self, document));
+        let read = map_in_parallel(&candidates, |document| ManifestWorkload::read(self, document, policies));
         let mut workloads: Vec<ManifestWorkload> = read.into_iter().flatten().collect();
         join_sentinels(&mut workloads);
         workloads
@@ -71,10 +76,13 @@ pub(crate) fn judge_workloads(policies: &Policies, workloads: &[ManifestWorkload
 }
 
 impl<'a> ManifestWorkload<'a> {
-    fn read(set: &'a ManifestSet, document: &'a Document) -> Option<Self> {
+    fn read(set: &'a ManifestSet, document: &'a Document, policies: Option<&Policies>) -> Option<Self> {
         let inventory = NearestFirst::new(set, document);
-        let workload =
-            Workload::read(document.value(), &inventory).filter(|_| !has_owner(document.value(), &inventory))?;
+        let workload = match policies {
+            Some(policies) => policies.read_workload(document.value(), &inventory),
+            None => Workload::read(document.value(), &inventory),
+        };
+        let workload = workload.filter(|_| !has_owner(document.value(), &inventory))?;
         Some(Self { workload: Box::new(workload), document, inventory })
     }
 

@@ -9,11 +9,12 @@ use serde_json::Value;
 use super::action::Mode;
 use super::api::exception as exception_api;
 use super::api::load::{self, Policy};
-use super::api::matching::{Labels, Target};
+use super::api::matching::{Labels, Target, labels_of};
 use super::api::schema::{EXCEPTION, OnBudget, OnError, POLICY};
 use super::exception::Exception;
-use crate::kubernetes::ObjectRef;
+use crate::kubernetes::{Inventory, ObjectRef, text};
 use crate::rules::{self, Finding};
+use crate::workload::{ImageAliases, Surroundings, Workload};
 use crate::yaml::{Diagnostic, Diagnostics, hint};
 
 /// The policies in force. Cheap to clone.
@@ -167,6 +168,17 @@ impl Policies {
         matching.unwrap_or(&self.fallback)
     }
 
+    /// The source of image aliases; `None` if no policy has `images`.
+    pub(crate) fn image_aliases(&self) -> Option<&dyn ImageAliases> {
+        if self.ranked.iter().all(|policy| policy.images.is_empty()) { None } else { Some(self) }
+    }
+
+    /// Reads a workload as [`Workload::read`] does, with the `images` of these policies.
+    pub(crate) fn read_workload(&self, object: &Arc<Value>, inventory: &dyn Inventory) -> Option<Workload> {
+        let surroundings = Surroundings::from(inventory).with_aliases(self.image_aliases());
+        surroundings.read_workload(object).map(Arc::unwrap_or_clone)
+    }
+
     /// The policy that might hold for a workload instead of the one that does: it asks for labels of the namespace, which
     /// are not known.
     #[must_use]
@@ -296,6 +308,24 @@ impl Policies {
             Some(now) if now < exception.ends(days, now) => Ok(()),
             _ => Err(InactiveError::Expired),
         }
+    }
+}
+
+impl ImageAliases for Policies {
+    /// Flavour and topology depend on the image, so a policy that asks for them is tried, and so is the next one.
+    fn find_alias(&self, object: &Value, image: &str) -> Option<String> {
+        let target = Target::namespace(text(object, "/metadata/namespace"));
+        let (namespace, labels) = (target.namespace_labels(&self.namespaces), labels_of(object));
+        for policy in &*self.ranked {
+            if !policy.matches.matches_before_reading(&target, &namespace, &labels) {
+                continue;
+            }
+            let alias = policy.images.iter().find_map(|alias| alias.resolve(image));
+            if alias.is_some() || !policy.matches.needs_model() {
+                return alias;
+            }
+        }
+        None
     }
 }
 

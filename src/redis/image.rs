@@ -4,7 +4,20 @@ use super::server::{Numbers, Server};
 use super::versions::Product;
 
 /// Folders of Docker Hub's own images, in whose place a mirror may put its own.
-const HUB: [&str; 6] = ["library", "docker.io", "index.docker.io", "registry-1.docker.io", "dockerhub", "docker-hub"];
+const HUB: [&str; 8] = [
+    "library",
+    "docker.io",
+    "index.docker.io",
+    "registry-1.docker.io",
+    "registry.hub.docker.com",
+    "mirror.gcr.io",
+    "dockerhub",
+    "docker-hub",
+];
+
+/// The folders of Valkey's makers: `valkey` on Docker Hub and ECR Public, `valkey-io` on GHCR.
+/// Source: valkey-io/valkey-container, issue 17; valkey-io/valkey-bundle, issue 16.
+const VALKEY_FOLDERS: [&str; 2] = ["valkey", "valkey-io"];
 
 /// Folders in which Docker Hub keeps its own images for one architecture each.
 /// Source: docker-library/official-images, "Architectures other than amd64?".
@@ -86,7 +99,7 @@ fn maker(image: &Image) -> Option<(Product, Maker)> {
     } else if image.name.starts_with("redis-stack") {
         if last == Some("redis") { Maker::Stack } else { Maker::Private }
     } else if image.name == "valkey-bundle" {
-        if last == Some("valkey") { Maker::Stack } else { Maker::Private }
+        if last.is_some_and(|folder| VALKEY_FOLDERS.contains(&folder)) { Maker::Stack } else { Maker::Private }
     } else if is_official(image, last) {
         Maker::Official
     } else {
@@ -100,7 +113,8 @@ fn is_official(image: &Image, last: Option<&str>) -> bool {
     match (image.name, last) {
         ("redis" | "valkey", None) => is_hub,
         ("redis", Some(folder)) => HUB.contains(&folder) || (is_hub && ARCHITECTURES.contains(&folder)),
-        ("valkey", Some("valkey")) | ("keydb", Some("eqalpha")) => true,
+        ("valkey", Some(folder)) => VALKEY_FOLDERS.contains(&folder),
+        ("keydb", Some("eqalpha")) => true,
         _ => false,
     }
 }
@@ -143,6 +157,9 @@ mod tests {
         is("redis/redis-stack:6.2.6-v14", "Redis 6.2");
         is("valkey/valkey:9-alpine", "Valkey 9");
         is("ghcr.io/mirror/valkey/valkey:8.1.1", "Valkey 8.1.1");
+        is("ghcr.io/valkey-io/valkey:9.0.4-alpine", "Valkey 9.0.4");
+        is("public.ecr.aws/valkey/valkey:8.1.1", "Valkey 8.1.1");
+        is("mirror.gcr.io/redis:7.2.4", "Redis 7.2.4");
         is("valkey/valkey-bundle:8.1.3", "Valkey 8.1");
         is("arm64v8/redis:7.2.4", "Redis 7.2.4");
         is("eqalpha/keydb:alpine_x86_64_v6.3.4", "KeyDB 6.3.4");

@@ -81,6 +81,9 @@ impl MarkedValue {
 }
 
 fn describe_former_value(applied: &AppliedValue, was: &Value) -> String {
+    if applied.entry.via.is_some() && was.is_array() {
+        return "the image's default command; Plimsoll wrote it into args and added to it".to_owned();
+    }
     if applied.entry.via.is_some() {
         return "the user's own value; Plimsoll added to it".to_owned();
     }

@@ -49,7 +49,10 @@ impl Fix {
         let DirectiveValue { text, reason, derived } = value.into();
         let reason = reason.map_or(String::new(), |reason| format!(" ({reason})"));
         let description = match &*server.delivery_of(name) {
-            Delivery::Args => format!("add `--{name} {text}` to args{reason}"),
+            Delivery::Args => match server.config.as_ref().and_then(|config| config.image_command) {
+                Some(command) => format!("set args to `{} --{name} {text}`{reason}", command.join(" ")),
+                None => format!("add `--{name} {text}` to args{reason}"),
+            },
             Delivery::Env(variable) => format!("add `--{name} {text}` to env {variable}{reason}"),
             Delivery::Overlay(overlay) => format!("end {} with `{name} {text}`{reason}", overlay.key),
             Delivery::Display(why) => return Self::display(&format!("set `{name} {text}`{reason}; {why}")),

@@ -57,13 +57,19 @@ pub(crate) fn delivery(start: &Startup, read: &Read, servers: usize) -> Delivery
             Err(why) => Delivery::Display(why.to_string()),
         };
     }
+    if read.config.image_command.is_some() {
+        return Delivery::Args;
+    }
     deliver_by_args(mounts.container, process)
 }
 
 /// Whether `args` are the server's own words: it is named itself, or the image's entrypoint hands them on.
 pub(crate) fn hands_on_args(container: &Value, process: &Process) -> bool {
     let is_server = process.argv.first().is_some_and(|program| base_name(program).ends_with("-server"));
-    is_server || flavours::takes_arguments(text(container, "/image")) || !words(container, "/args").is_empty()
+    is_server
+        || flavours::runs_server_script(process)
+        || flavours::takes_arguments(text(container, "/image"))
+        || !words(container, "/args").is_empty()
 }
 
 fn deliver_by_args(container: &Value, process: &Process) -> Delivery {

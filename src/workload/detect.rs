@@ -104,6 +104,15 @@ pub(crate) fn needs_of_role(container: &Value, process: &Process) -> Needs {
     }
 }
 
+/// Whether an image is that of an exporter, a proxy or a tool, whatever else its name says.
+pub(crate) fn is_other_program(image: &str) -> bool {
+    let name = image_name(image);
+    name.contains("exporter")
+        || name.ends_with("-proxy")
+        || name.starts_with("redisinsight")
+        || OTHER_IMAGES.contains(&name)
+}
+
 fn find_role(container: &Value, process: &Process) -> Role {
     let image = text(container, "/image");
     let name = image_name(image);
@@ -117,16 +126,19 @@ fn find_role(container: &Value, process: &Process) -> Role {
     if name.ends_with("-proxy") || matches!(name, "envoy" | "haproxy" | "twemproxy") {
         return if mentions_redis(container) { Role::Proxy } else { Role::Other };
     }
-    if OTHER_IMAGES.contains(&name) || name.starts_with("redisinsight") {
+    if is_other_program(image) {
         return Role::Other;
+    }
+    if flavours::runs_server_script(process) {
+        return role_by_arguments(process);
     }
     match program.map(base_name) {
         Some("redis-server" | "valkey-server" | "keydb-server") => role_by_arguments(process),
         Some("redis-sentinel" | "valkey-sentinel" | "keydb-sentinel") => Role::Sentinel,
-        Some(_) if !process.scripted => role_of_command(name, container, process),
+        Some(_) if !process.scripted => role_of_command(image, container, process),
         Some(_) => Role::Other,
-        None if process.scripted => role_of_scripted(name, container, process),
-        None => flavours::role_of_image(name).unwrap_or_else(|| guess_role(container)),
+        None if process.scripted => role_of_scripted(image, container, process),
+        None => flavours::role_of_image(image).unwrap_or_else(|| guess_role(container)),
     }
 }
 
@@ -146,7 +158,7 @@ fn role_of_command(image: &str, container: &Value, process: &Process) -> Role {
             None => {}
         }
     }
-    if let Some(role) = process.argv.iter().find_map(|word| flavours::role_of_script(word)) {
+    if let Some(role) = process.argv.iter().chain(&process.runs).find_map(|word| flavours::role_of_script(word)) {
         return role;
     }
     if CLIENTS.contains(&base_name(first)) {
@@ -302,8 +314,9 @@ mod tests {
             (json!({"image": "bitnami/redis-sentinel:7"}), Role::Sentinel),
             (json!({"image": "rediscommander/redis-commander"}), Role::Other),
             (json!({"image": "mine/redis-fork", "name": "redis", "ports": [{"containerPort": 6379}]}), Role::Unknown),
-            (json!({"image": "registry.redhat.io/rhel9/redis-7:1", "name": "redis"}), Role::Unknown),
-            (json!({"image": "quay.io/sclorg/redis-6-c9s", "name": "store"}), Role::Unknown),
+            (json!({"image": "registry.redhat.io/rhel9/redis-7:1", "name": "redis"}), Role::Server),
+            (json!({"image": "quay.io/sclorg/redis-6-c9s", "name": "store"}), Role::Server),
+            (json!({"image": "registry.corp/team/redis-7:1", "name": "store"}), Role::Unknown),
             (json!({"image": "rancher/mirrored-library-redis:7.2.4", "name": "redis"}), Role::Unknown),
             (json!({"image": "registry1.dso.mil/opensource/redis/redis7:7.2.4", "name": "redis"}), Role::Unknown),
             (json!({"image": "cgr.dev/chainguard/valkey-bitnami:8", "name": "redis"}), Role::Unknown),

@@ -14,7 +14,7 @@ pub(crate) fn is_scripted(start: &Startup) -> bool {
 pub(crate) fn find_variable(start: &Startup) -> Option<FlagsVariable> {
     let variable = flags_variable(start.container, &start.process)?;
     let last = start.process.argv.last();
-    let has_args = last.is_some_and(|last| role_of_script(last).is_none());
+    let has_args = last.is_some_and(|last| last != "/run.sh" && role_of_script(last).is_none());
     let wins = variable.is_last && start.environment.may_hold(variable.name);
     (!has_args || wins).then_some(variable)
 }

@@ -7,6 +7,15 @@ pub(crate) fn image_name(image: &str) -> &str {
     name.split(':').next().unwrap_or_default()
 }
 
+/// The image without tag and digest, and its tag.
+pub(crate) fn split_image(image: &str) -> (&str, Option<&str>) {
+    let path = image.split('@').next().unwrap_or(image);
+    match path.rsplit_once(':') {
+        Some((repository, tag)) if !tag.contains('/') => (repository, Some(tag)),
+        _ => (path, None),
+    }
+}
+
 /// The numbers at the start of an image's tag: 7, 4 and 2 of `redis:7.4.2-alpine`.
 pub(crate) fn tag_numbers(image: &str) -> impl Iterator<Item = u16> {
     let path = image.split('@').next().unwrap_or(image);

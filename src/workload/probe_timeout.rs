@@ -7,7 +7,7 @@ use crate::kubernetes::Pointer;
 /// What separates the commands of a script.
 const OPERATORS: &str = ";|&(){}`\n";
 /// Bytes of a command that is searched for a time limit. No budget counts this, and it is done again after each fix.
-const MAX_BYTES: usize = 64 << 10;
+pub(super) const MAX_BYTES: usize = 64 << 10;
 /// Time limits in it that are compared: each takes a copy of the command.
 const MAX_LIMITS: usize = 16;
 
@@ -16,9 +16,9 @@ const MAX_LIMITS: usize = 16;
 pub struct InnerTimeout {
     /// In seconds.
     pub seconds: i64,
-    /// The command word that holds it, as a pointer.
+    /// The command word that holds it, as a pointer; the root where a mounted script holds it.
     pub at: Pointer,
-    /// That word before the number.
+    /// That word before the number, or the path of that script.
     pub before: String,
     /// That word behind the number.
     pub after: String,
@@ -29,6 +29,16 @@ impl InnerTimeout {
     #[must_use]
     pub fn raised(&self, seconds: i64) -> String {
         format!("{}{seconds}{}", self.before, self.after)
+    }
+
+    /// A limit that is written in a mounted script, where no patch of the workload can raise it.
+    pub(super) fn in_script(path: &str, seconds: i64) -> Self {
+        Self { seconds, at: Pointer::root(), before: path.to_owned(), after: String::new() }
+    }
+
+    /// The path of the mounted script that holds it; `None` if the command does.
+    pub(crate) fn script(&self) -> Option<&str> {
+        (self.at == Pointer::root()).then_some(&self.before)
     }
 }
 
@@ -49,8 +59,7 @@ pub(super) fn find_inner_timeout(command: &[String], at: &Pointer) -> Inner {
     }
     let tokens = read_tokens(command);
     // Several commands with a limit each take their time one after the other: how long in all is not known.
-    let has_loop = tokens.iter().any(|token| token.is_command && matches!(token.text, "for" | "while" | "until"));
-    if has_loop && tokens.iter().any(|token| base_name(token.text) == "timeout") {
+    if has_loop(&tokens) && tokens.iter().any(|token| base_name(token.text) == "timeout") {
         return Inner::Unread;
     }
     let mut shortest: Option<InnerTimeout> = None;
@@ -59,7 +68,7 @@ pub(super) fn find_inner_timeout(command: &[String], at: &Pointer) -> Inner {
         let behind = tokens.get(index + 1..).unwrap_or_default();
         let limit = match base_name(token.text) {
             "timeout" => find_duration(behind),
-            script if script.starts_with("ping_") && script.ends_with(".sh") => behind.first(),
+            script if is_ping_script(script) => behind.first(),
             _ => continue,
         };
         limits += 1;
@@ -80,8 +89,17 @@ pub(super) fn find_inner_timeout(command: &[String], at: &Pointer) -> Inner {
     }
 }
 
+pub(super) fn has_loop(tokens: &[Token]) -> bool {
+    tokens.iter().any(|token| token.is_command && matches!(token.text, "for" | "while" | "until"))
+}
+
+/// Whether a script is named like Bitnami's, whose one argument is the limit.
+pub(super) fn is_ping_script(name: &str) -> bool {
+    name.starts_with("ping_") && name.ends_with(".sh")
+}
+
 /// The duration that `timeout` is given, behind its options. Old versions of Busybox have it behind `-t`.
-fn find_duration<'t, 'a>(words: &'t [Token<'a>]) -> Option<&'t Token<'a>> {
+pub(super) fn find_duration<'t, 'a>(words: &'t [Token<'a>]) -> Option<&'t Token<'a>> {
     let mut words = words.iter();
     loop {
         let word = words.next()?;
@@ -95,18 +113,18 @@ fn find_duration<'t, 'a>(words: &'t [Token<'a>]) -> Option<&'t Token<'a>> {
 }
 
 /// A word of a command, or of a script in one of its words.
-struct Token<'a> {
-    text: &'a str,
+pub(super) struct Token<'a> {
+    pub(super) text: &'a str,
     /// The command word that contains it, and its position.
     word: usize,
-    start: usize,
+    pub(super) start: usize,
     /// Whether this position holds a program rather than an argument.
-    is_command: bool,
+    pub(super) is_command: bool,
 }
 
 impl Token<'_> {
     /// The time limit that it is: a number of seconds, or one with a unit.
-    fn read_timeout(&self, command: &[String], at: &Pointer) -> Option<InnerTimeout> {
+    pub(super) fn read_timeout(&self, command: &[String], at: &Pointer) -> Option<InnerTimeout> {
         let unit = self.text.chars().next_back().filter(char::is_ascii_alphabetic);
         let number = self.text.strip_suffix(|last: char| Some(last) == unit).unwrap_or(self.text);
         let factor = match unit {
@@ -127,7 +145,7 @@ impl Token<'_> {
 }
 
 /// The words of a command, with those of the scripts in it.
-fn read_tokens(command: &[String]) -> Vec<Token<'_>> {
+pub(super) fn read_tokens(command: &[String]) -> Vec<Token<'_>> {
     let mut tokens: Vec<Token> = Vec::new();
     for (word, text) in command.iter().enumerate() {
         let leads = tokens.last().is_none_or(|last| leads_to_command(last.text));

@@ -18,6 +18,7 @@ use super::network::read_governing_service;
 use super::operators;
 use super::placeholder::is_to_be_filled_in;
 use super::pod_memory::share_pod_limit;
+use super::probe_script::add_script_limits;
 use super::probes::{Probes, read_probes};
 use super::read_requests::find_read_requests;
 use super::reading::Reading;
@@ -162,13 +163,17 @@ impl<'a> StartedContainer<'a> {
             None => Delivery::Display("it runs no Redis server".to_owned()),
         };
         let storage = server.map(|read| read_storage(&self.start, read));
-        let Startup { container, at, process, .. } = self.start;
+        let Startup { container, at, process, mounts, .. } = self.start;
+        let mut probes = read_probes(container, &at, Probes::default());
+        if self.role.is_redis() {
+            add_script_limits(&mut probes, &mounts);
+        }
         Container {
             name: text(container, "/name").to_owned(),
             role: self.role,
             image: text(container, "/image").to_owned(),
             memory: read_memory(container, &at),
-            probes: read_probes(container, &at, Probes::default()),
+            probes,
             config: self.read.map(|read| read.config),
             storage,
             hands_on_args: !process.scripted && hands_on_args(container, &process),

@@ -7,6 +7,7 @@ use super::model::Workload;
 use super::model_diff::{Likeness, RESOURCE_FIELDS, compare, has_resource_field};
 use super::network::read_governing_service;
 use super::pod_memory::share_pod_limit;
+use super::probe_script::has_changed_script_probe;
 use super::unknown::unknown_facts;
 use super::{probes, resources};
 use crate::kubernetes::{Inventory, Pointer};
@@ -45,6 +46,9 @@ impl Workload {
             let Some(value) = container.at.find(after) else { return false };
             if has_resource_field(value) {
                 return false; // What it starts with hangs on the limit.
+            }
+            if container.role.is_redis() && has_changed_script_probe(&container.probes, value) {
+                return false;
             }
             let mut memory = resources::read_memory(value, &container.at);
             if !memory.has_limit_field() && container.memory.has_limit_field() {

@@ -7,6 +7,7 @@ mod cases;
 mod cli;
 mod cluster;
 mod docs;
+mod images;
 mod laws;
 mod live;
 mod node;

@@ -42,7 +42,7 @@ impl Judgement {
     /// Judges an object of a cluster, as if the Sentinels of others were this to it.
     pub(super) fn new(object: &Arc<Value>, ties: &Ties, cluster: &dyn Inventory, policies: &Policies) -> Self {
         let cluster = Recorder::new(cluster);
-        let workload = Workload::read(object, &cluster).filter(|_| !has_owner(object, &cluster));
+        let workload = policies.read_workload(object, &cluster).filter(|_| !has_owner(object, &cluster));
         let (mut ends, mut redis) = (None, None);
         if let Some(mut workload) = workload {
             let peer = workload.peer();

@@ -113,7 +113,7 @@ impl Case {
         let mut wrong = Vec::new();
         let policies = &policies.clone().with_namespaces(self.namespaces());
         let workloads: Vec<&Arc<Value>> =
-            self.objects.iter().filter(|object| Workload::read(object, self).is_some()).collect();
+            self.objects.iter().filter(|object| policies.read_workload(object, self).is_some()).collect();
         for expected in &self.expected {
             match workloads.iter().find(|object| expected.names(&ObjectRef::of(object))) {
                 Some(object) => wrong.extend(expected.compare(&self.outcome(policies, object))),

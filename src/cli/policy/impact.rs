@@ -110,7 +110,8 @@ impl ImpactCommand {
 fn print_impact(format: Format, policies: Change<NamedPolicies>, objects: &ManifestSet) -> Result<(), Failure> {
     let Change { old, new } = policies;
     let policies = Change { old: old.with_namespaces_of(objects), new: new.with_namespaces_of(objects) };
-    let workloads = objects.workloads();
+    let mut both = [&policies.new, &policies.old].into_iter().filter_map(|named| named.policies.as_ref());
+    let workloads = objects.workloads_under(both.find(|policies| policies.image_aliases().is_some()));
     for named in [&policies.old, &policies.new] {
         if let Some(policies) = &named.policies {
             print_diagnostics(&find_labels_to_give(policies, &workloads));

@@ -53,7 +53,7 @@ pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory
     let capacity = Capacity { policies, policy, inventory, stored: is_stored.then_some(object) };
     capacity.withhold(&mut findings, object, workload);
     let cache = ModelCache::default();
-    let surroundings = Surroundings::new(inventory, &cache);
+    let surroundings = Surroundings::new(inventory, &cache).with_aliases(policies.image_aliases());
     let creation = Creation::simulate(policies, (workload, object), surroundings, lifecycle);
     let chart = ChartWording::new(&context, workload, object);
     let mut judged = Vec::with_capacity(findings.len());

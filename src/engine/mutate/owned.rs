@@ -49,7 +49,8 @@ pub(super) fn restore_unseen(
             continue;
         }
         let in_args = entry.via.as_deref().and_then(DeliveryPath::parse) == Some(DeliveryPath::Args);
-        let is_reached = in_args && server.hands_on_args;
+        // The default command of one image (`was`) does not start another.
+        let is_reached = in_args && server.hands_on_args && entry.was.is_none();
         if !is_reached && !patch::starts_alike(&stored, &rollout.object, &key.container) {
             continue;
         }

@@ -165,6 +165,10 @@ fn begin_rollout(received: &Value, lifecycle: Lifecycle) -> Rollout {
 
 /// Removes the owned server values when an update leaves a workload without Redis.
 fn take_back(policies: &Policies, review: Review) -> Verdict {
+    // A policy may have dropped the image from its `images`. That alone must not restart the server.
+    if let Some(Update::Unchanged(kept)) = &review.update {
+        return Verdict { patch: patch::diff(&review.request.object, kept), ..Verdict::default() };
+    }
     if review.is_undecided() {
         return Verdict::default();
     }

@@ -52,7 +52,7 @@ fn is_denied(judged: &Judged) -> bool {
 /// Judges the workload under review with all other objects unknown.
 fn denials_of_workload_alone(policies: &Policies, review: &Review) -> Vec<Finding> {
     let object = &review.request.object;
-    let (Some(new), Some(alone)) = (&review.new, Workload::read(object, &hide_objects(review))) else {
+    let (Some(new), Some(alone)) = (&review.new, policies.read_workload(object, &hide_objects(review))) else {
         return Vec::new();
     };
     let mut alone = Arc::new(alone);
@@ -71,7 +71,7 @@ fn denials_in_any_version(policies: &Policies, review: &Review) -> Vec<Finding> 
                 *image = without_tag(&container.image).into();
             }
         }
-        if let Some(workload) = Workload::read(&untagged, &after) {
+        if let Some(workload) = policies.read_workload(&Arc::new(untagged), &after) {
             denials.extend(find_denials(policies, review, (&related.workload, &related.object), &workload));
         }
     }

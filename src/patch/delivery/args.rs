@@ -1,11 +1,31 @@
 //! Owned directives as pairs of words in a container's `args`: the option, then its value. Of several the last one
 //! wins.
+//!
+//! `args` replace an image's default command. Where an image needs that command, it is written before the first directive,
+//! recorded as `was` in the mark, and taken out with the last directive.
 
 use serde_json::{Value, json};
 
 use super::directive::Directive;
-use crate::kubernetes::Pointer;
+use crate::kubernetes::{Pointer, list};
 use crate::patch::edit::{self, TreeError};
+
+/// Writes the image's default command into a container without `command` and `args`.
+pub(crate) fn start_with(object: &mut Value, container: &Pointer, command: Option<&Value>) -> Result<(), TreeError> {
+    match command {
+        Some(command) if is_bare(object, container) => {
+            edit::set(object, &container.key("args"), command.clone()).map(drop)
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Whether a container runs its image's default command.
+pub(crate) fn is_bare(object: &Value, container: &Pointer) -> bool {
+    container
+        .find(object)
+        .is_some_and(|container| list(container, "/command").is_empty() && list(container, "/args").is_empty())
+}
 
 /// Puts a directive behind all other words.
 pub(crate) fn append(object: &mut Value, container: &Pointer, directive: Directive) -> Result<(), TreeError> {
@@ -36,13 +56,13 @@ fn is_option(word: &Value, option: &str) -> bool {
     rest.is_some_and(|rest| !rest.starts_with(|letter: char| letter == '-' || letter.is_alphanumeric()))
 }
 
-/// Takes the two words of a directive out, and `args` where nothing is left.
-pub(crate) fn take_out(object: &mut Value, container: &Pointer, directive: Directive) {
+/// Takes the two words of a directive out, and `args` where nothing is left but the image's `command` that we wrote.
+pub(crate) fn take_out(object: &mut Value, container: &Pointer, directive: Directive, command: Option<&Value>) {
     let args = container.key("args");
     let Some(list) = object.pointer_mut(args.as_str()).and_then(Value::as_array_mut) else { return };
     let Some(index) = find_pair(list, directive) else { return };
     list.drain(index..index + 2);
-    if list.is_empty() {
+    if list.is_empty() || command.and_then(Value::as_array) == Some(&*list) {
         edit::remove(object, &args);
     }
 }

@@ -18,6 +18,8 @@ pub(crate) struct Delivered<'a> {
     pub(crate) container: &'a str,
     pub(crate) path: DeliveryPath,
     pub(crate) directives: Vec<Directive<'a>>,
+    /// The image's default command, where we wrote it before the directives in `args`.
+    pub(crate) image_command: Option<&'a Value>,
 }
 
 /// The place of a path in one object.
@@ -53,11 +55,12 @@ impl Delivered<'_> {
         }
     }
 
-    /// What the user has in the environment variable besides the owned directives; nothing for another path.
+    /// What the user has in the environment variable besides the owned directives, or the image's command that `args` replace.
     pub(crate) fn users_word(&self, object: &Value) -> Option<Value> {
         let container = self.container_in(object)?;
         match self.place(&container) {
             Place::Env(variable) => variable.users_word(object),
+            Place::Args(at) if args::is_bare(object, at) => self.image_command.cloned(),
             Place::Args(_) | Place::Overlay(_) => None,
         }
     }
@@ -76,7 +79,7 @@ impl Delivered<'_> {
     pub(crate) fn take_out(&self, object: &mut Value, directive: Directive, was: Option<&Value>) {
         let Some(container) = self.container_in(object) else { return };
         match self.place(&container) {
-            Place::Args(at) => args::take_out(object, at, directive),
+            Place::Args(at) => args::take_out(object, at, directive, was),
             Place::Env(variable) => variable.take_out(object, directive, was),
             Place::Overlay(mounted) => mounted.take_out(object, directive),
         }
@@ -92,7 +95,10 @@ impl Delivered<'_> {
             return Ok(());
         };
         match self.place(&container) {
-            Place::Args(at) => args::append(object, at, directive),
+            Place::Args(at) => {
+                args::start_with(object, at, self.image_command)?;
+                args::append(object, at, directive)
+            }
             Place::Env(variable) if variable.is_given_anew(object, (stored, &there)) => Ok(()),
             Place::Env(variable) => {
                 let index = Variable { container: &there, ..variable }.index(stored);

@@ -13,7 +13,7 @@ use crate::workload::{Delivery, Workload};
 #[derive(Debug)]
 pub(crate) struct Put {
     pub(crate) path: DeliveryPath,
-    /// What was in the environment variable before, if it was there.
+    /// What was in the environment variable before, if it was there; for `args`, the image's command that they repeat.
     pub(crate) was: Option<Value>,
     /// Whether it was newly added.
     pub(crate) is_change: bool,
@@ -32,8 +32,10 @@ pub(crate) fn put(
     let Some(server) = workload.containers.iter().find(|server| server.name == container) else { return Ok(None) };
     Ok(match &*server.delivery_of(directive.name) {
         Delivery::Args => {
+            let command = server.config.as_ref().and_then(|config| config.image_command).map(Value::from);
+            args::start_with(object, &server.at, command.as_ref())?;
             args::append(object, &server.at, directive)?;
-            Some(Put { path: DeliveryPath::Args, was: None, is_change: true })
+            Some(Put { path: DeliveryPath::Args, was: command, is_change: true })
         }
         Delivery::Env(name) => {
             let variable = Variable { container: &server.at, name, owned: &[] };

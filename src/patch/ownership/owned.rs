@@ -58,7 +58,8 @@ pub(crate) fn delivered<'m>(mark: &'m Mark, key: &'m Key) -> Option<Delivered<'m
             directives.extend(directive(other, entry));
         }
     }
-    Some(Delivered { container: &key.container, path: DeliveryPath::parse(via)?, directives })
+    let image_command = mark.entries.get(key)?.was.as_ref().filter(|was| was.is_array());
+    Some(Delivered { container: &key.container, path: DeliveryPath::parse(via)?, directives, image_command })
 }
 
 /// The directive of an entry.

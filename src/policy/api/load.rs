@@ -6,6 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::crd::POLICY_SPEC;
+use super::images::{ImageAlias, check_images};
 use super::matching::{RawMatch, check_namespaces};
 use super::object::{head, read};
 use super::schema::{
@@ -34,6 +35,7 @@ pub struct Policy {
     pub(crate) on_budget: OnBudget,
     pub(crate) rules: BTreeMap<&'static str, RuleSetting>,
     pub(crate) custom: Vec<CustomRule>,
+    pub(crate) images: Vec<ImageAlias>,
     pub(crate) exceptions: RawExceptions,
     exempt_users: Vec<String>,
 }
@@ -136,6 +138,7 @@ impl Policy {
             on_budget: OnBudget::Warn,
             rules: BTreeMap::new(),
             custom: Vec::new(),
+            images: Vec::new(),
             exceptions: RawExceptions::default(),
             exempt_users: Vec::new(),
         }
@@ -200,6 +203,7 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
     spec.matches.check(&at.key("match"), diagnostics);
     let homes = at.key("exceptions").key("namespaces");
     check_namespaces(&spec.exceptions.namespaces, "name each: there is no pattern", &homes, diagnostics);
+    check_images(&spec.images, &at.key("images"), diagnostics);
     check_users(&spec.exempt_users, &at.key("exemptUsers"), diagnostics);
     let mut policy = Policy {
         name: ObjectRef::of(object).name,
@@ -213,6 +217,7 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
         on_budget: spec.on_budget.unwrap_or(base.on_budget),
         rules: base.rules,
         custom: Vec::new(),
+        images: spec.images,
         exceptions: spec.exceptions,
         exempt_users: spec.exempt_users,
     };

@@ -225,6 +225,16 @@ impl RawMatch {
         self.names(target) && self.matches_workload(target)
     }
 
+    /// Whether the conditions hold that need no model: all but flavours and topologies.
+    pub(crate) fn matches_before_reading(&self, target: &Target, namespace: &Labels, labels: &Labels) -> bool {
+        self.names(target) && self.namespace_selector.matches(namespace) && self.selector.matches(labels)
+    }
+
+    /// Whether it has a condition on the model.
+    pub(crate) fn needs_model(&self) -> bool {
+        !self.flavours.is_empty() || !self.topologies.is_empty()
+    }
+
     fn names(&self, target: &Target) -> bool {
         self.namespaces.is_empty() || self.namespaces.contains(&target.namespace)
     }

@@ -10,6 +10,7 @@ use serde::de::{self, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value, json};
 
+use super::images::{ImageAlias, MAX_IMAGES};
 use super::matching::RawMatch;
 use crate::policy::action::{Action, Mode};
 use crate::policy::custom_rules::RawCustomRule;
@@ -67,6 +68,10 @@ pub(crate) struct RawSpec {
     pub(crate) rules: BTreeMap<String, RawRule>,
     /// Rules of your own, in CEL over the model of a workload.
     pub(crate) custom_rules: Vec<RawCustomRule>,
+    /// Private images and mirrors, each with the public image that it behaves as. The first match counts. Images that
+    /// Plimsoll knows are always read as themselves.
+    #[schemars(length(max = MAX_IMAGES))]
+    pub(crate) images: Vec<ImageAlias>,
     /// Whose RedisPolicyExceptions are honoured.
     pub(crate) exceptions: RawExceptions,
     /// Users whose requests are neither patched nor denied nor warned of under this policy: exact names, or with a `*` at

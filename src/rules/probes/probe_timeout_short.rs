@@ -9,7 +9,7 @@ use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::{Rule, rule};
-use crate::workload::{Probe, Workload};
+use crate::workload::{InnerTimeout, Probe, Workload};
 
 /// The parameters, as a `RedisPolicy` writes them.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -32,6 +32,8 @@ rule! {
     /// The effective timeout of each probe of a server or Sentinel: the smaller of `timeoutSeconds` (1 where unset) and the
     /// limit that the probe's own command carries, as Bitnami's `ping_readiness_local.sh 1` and `timeout 1 redis-cli ping` do,
     /// also in a script for a shell. For a probe that Istio or Kuma has rewritten, the limit that the mesh keeps counts too.
+    /// A script that is mounted from a ConfigMap is read under any name: the duration that it gives to `timeout` counts,
+    /// whether that is an argument or a number.
     ///
     /// ## Why it matters
     /// Redis answers one command at a time. While it forks for a save, or runs one slow command, a probe of one second
@@ -61,6 +63,7 @@ rule! {
     /// outer one second above the inner. A script that we don't know keeps its own limit, and the fix says so.
     /// A probe that a mesh has rewritten (Istio, Kuma, Open Service Mesh, Consul) is not patched: the sidecar keeps the timeout
     /// that it was injected with.
+    /// A number in a mounted script is for you to raise.
     ///
     /// ## Sources
     /// jfrog/charts#1655: thousands of restarts from probes of 1 s.
@@ -115,6 +118,14 @@ fn raise_timeout(probe: &Probe, minimum: i64) -> Fix {
         Some(inner) => inner.seconds.max(minimum) + 1,
         None => minimum,
     };
+    if let Some(script) = short_inner.and_then(InnerTimeout::script) {
+        let by_hand = format!("raise the `timeout` in {script} to {minimum} s");
+        if probe.timeout_seconds >= minimum {
+            return Fix::display(&by_hand);
+        }
+        let fix = Fix::safe(&format!("raise timeoutSeconds to {wanted}; the limit in the script stays: {by_hand}"));
+        return set_timeout(fix, probe, wanted);
+    }
     let note = if probe.script_unknown { "; a limit inside its script, if any, stays" } else { "" };
     let mut fix = match short_inner {
         Some(_) => Fix::safe(&format!("raise the command's own limit to {minimum} s and timeoutSeconds to {wanted}")),
@@ -123,12 +134,13 @@ fn raise_timeout(probe: &Probe, minimum: i64) -> Fix {
     if let Some(inner) = short_inner {
         fix = fix.replace(inner.at.clone(), inner.raised(minimum));
     }
-    if probe.timeout_seconds < wanted {
-        let at = probe.at.join("timeoutSeconds");
-        let declared = probe.declared.get("timeoutSeconds").is_some_and(|value| !value.is_null());
-        fix = if declared { fix.replace(at, wanted) } else { fix.add(at, wanted) };
-    }
-    fix
+    if probe.timeout_seconds < wanted { set_timeout(fix, probe, wanted) } else { fix }
+}
+
+fn set_timeout(fix: Fix, probe: &Probe, seconds: i64) -> Fix {
+    let at = probe.at.join("timeoutSeconds");
+    let declared = probe.declared.get("timeoutSeconds").is_some_and(|value| !value.is_null());
+    if declared { fix.replace(at, seconds) } else { fix.add(at, seconds) }
 }
 
 /// Names the value of a chart that fixes it. Charts derive both limits of a probe from that one value.

@@ -31,7 +31,7 @@ impl Command {
             is_made: false,
         };
         // What the image's script is given comes behind what it says itself.
-        let mut given = Vec::new();
+        let mut given: Vec<String> = Vec::new();
         if flavours::makes_command_line(process) {
             let words = std::mem::take(&mut command.words);
             if files.way.is_of_image {
@@ -42,6 +42,11 @@ impl Command {
         if !is_program && command.words.is_empty() {
             command.words = flavours::own_words(start, files, sentinel);
             command.is_made = command.words.first().is_none_or(|first| first.starts_with("--"));
+        }
+        // Redis Stack's wrapper takes a file, and puts its own options behind that.
+        if command.is_made && given.first().is_some_and(|first| !first.starts_with("--")) {
+            command.words.insert(0, given.remove(0));
+            command.is_made = false;
         }
         if let Some(variable) = flavours::flags_variable(start.container, process) {
             let (words, hidden) = variable.words(start, files);

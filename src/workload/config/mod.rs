@@ -35,6 +35,8 @@ pub struct Config {
     pub unseen: Option<Needs>,
     /// The host of the master that the image's start script makes it follow.
     pub(crate) master_from_environment: Option<String>,
+    /// The image's default command, where the container runs it and `args` have to repeat it before an option.
+    pub(crate) image_command: Option<&'static [&'static str]>,
     /// What [`Config::directive`] looks up.
     pub(crate) directives: Directives,
 }

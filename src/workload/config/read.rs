@@ -68,6 +68,7 @@ pub(crate) fn read_config(start: &Startup, sentinel: bool) -> Read {
         }),
         persistence: read_persistence(&directives, |way| derive_persistence(way, start)),
         persistence_chosen: ways.iter().any(chooses_persistence),
+        image_command: flavours::running_default_command(start),
         files: files_of(&ways),
         replica_buffer_bytes: replica_buffer(&directives),
         master_from_environment: flavours::master_host(start),
@@ -134,7 +135,8 @@ fn derive_persistence(way: &LoadedWay, start: &Startup) -> Persistence {
     let found = way.loaded.persistence();
     let is_default = way.is_made && way.loaded.last("appendonly").is_none();
     let aof = found.aof || (is_default && flavours::appends_by_default(start));
-    match (aof, found.rdb) {
+    let is_off = way.is_made && way.loaded.all("save").next().is_none() && flavours::has_snapshots_off(start);
+    match (aof, found.rdb && !is_off) {
         (true, true) => Persistence::Both,
         (true, false) => Persistence::Aof,
         (false, true) => Persistence::Rdb,

@@ -1,20 +1,19 @@
-//! Bitnami's charts `redis` and `valkey` and their images, whose entrypoints write the configuration.
+//! Bitnami's charts `redis`, `valkey` and `keydb` and their images, whose entrypoints write the configuration.
 //!
-//! Source: bitnami/containers, `rootfs/opt/bitnami/scripts` of redis, redis-sentinel and valkey.
+//! Source: bitnami/containers, `rootfs/opt/bitnami/scripts` of redis, redis-sentinel, valkey and keydb.
 
 use serde_json::Value;
 
-use super::bitnami_start::{
-    data_directory_by, is_image, is_of_bitnami, makes_configuration, runs_start_script, start_script_of,
-};
+use super::bitnami_start::{is_image, is_of_bitnami, makes_configuration, runs_start_script, start_script_of};
 use super::facts::FlavourFacts;
 use super::variable::FlagsVariable;
 use super::{bitnami_library, bitnami_start};
 use crate::kubernetes::{Inventory, Seen, json, text};
-use crate::workload::image::image_name;
+use crate::workload::image::{image_name, tag_numbers};
 use crate::workload::role::Role;
 use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::Process;
+use crate::workload::start::filesystem::Found;
 use crate::workload::start::shell::run::world::Known;
 use crate::workload::start::shell::text::{Shape, Text};
 use crate::workload::start::way::WayFiles;
@@ -35,15 +34,23 @@ pub(super) const REDIS_FLAGS: FlagsVariable = FlagsVariable {
 pub(super) const VALKEY_FLAGS: FlagsVariable =
     FlagsVariable { name: "VALKEY_EXTRA_FLAGS", file: Some("VALKEY_EXTRA_FLAGS_FILE"), ..REDIS_FLAGS };
 
+/// The same of `KeyDB`'s image.
+const KEYDB_FLAGS: FlagsVariable =
+    FlagsVariable { name: "KEYDB_EXTRA_FLAGS", file: Some("KEYDB_EXTRA_FLAGS_FILE"), ..REDIS_FLAGS };
+
 /// The entrypoint and the scripts of the charts alone write here.
 const OWN_FOLDERS: [&str; 3] =
     ["/opt/bitnami/redis/etc/", "/opt/bitnami/valkey/etc/", "/opt/bitnami/redis-sentinel/etc/prepare-"];
 
 /// Whether the configuration that the entrypoint makes keeps an append-only file.
-const AOF_VARIABLES: [&str; 2] = ["REDIS_AOF_ENABLED", "VALKEY_AOF_ENABLED"];
+const AOF_VARIABLES: [&str; 3] = ["REDIS_AOF_ENABLED", "VALKEY_AOF_ENABLED", "KEYDB_AOF_ENABLED"];
 
 /// The script of a replica, in the ConfigMap of a release that has any.
 const REPLICA_SCRIPT: &str = "/data/start-replica.sh";
+
+/// The chart `keydb` mounts this script into every server of a release that has replicas, and of no other.
+/// Source: bitnami/charts, `bitnami/keydb/templates/health-configmap.yaml`.
+const KEYDB_REPLICA_PROBE: &str = "/opt/bitnami/scripts/health/ping_readiness_master.sh";
 
 impl FlavourFacts for Bitnami {
     fn name(&self) -> &'static str {
@@ -59,9 +66,9 @@ impl FlavourFacts for Bitnami {
         is_image(image) && !image_name(image).ends_with("-cluster")
     }
 
-    fn role_of_image(&self, name: &str) -> Option<Role> {
-        match name {
-            "redis" | "valkey" => Some(Role::Server),
+    fn role_of_image(&self, image: &str) -> Option<Role> {
+        match image_name(image) {
+            "redis" | "valkey" | "keydb" => Some(Role::Server),
             "redis-sentinel" | "valkey-sentinel" => Some(Role::Sentinel),
             _ => None,
         }
@@ -82,6 +89,7 @@ impl FlavourFacts for Bitnami {
         match image_name(text(container, "/image")) {
             "redis" => Some(REDIS_FLAGS),
             "valkey" => Some(VALKEY_FLAGS),
+            "keydb" => Some(KEYDB_FLAGS),
             _ => None,
         }
     }
@@ -128,7 +136,8 @@ impl FlavourFacts for Bitnami {
     }
 
     fn known_command(&self, container: &Value, name: &str, arguments: &[Text]) -> Option<Known> {
-        bitnami_library::known_command(is_of_bitnami(container), name, arguments)
+        bitnami_start::follow_link(container, name)
+            .or_else(|| bitnami_library::known_command(is_of_bitnami(container), name, arguments))
     }
 
     /// Where no redis.conf is mounted the entrypoint writes `appendonly yes`, unless a variable says otherwise.
@@ -137,12 +146,18 @@ impl FlavourFacts for Bitnami {
             && !AOF_VARIABLES.iter().any(|name| start.environment.may_hold(name))
     }
 
+    /// The build writes `save ""` into the image's file (`postunpack.sh`), but not for Redis 6.2 and the cluster images.
+    fn has_snapshots_off(&self, start: &Startup) -> bool {
+        let image = text(start.container, "/image");
+        let is_off = match image_name(image) {
+            "redis" => tag_numbers(image).next().is_none_or(|major| major >= 7),
+            name => matches!(name, "valkey" | "keydb"),
+        };
+        is_off && makes_configuration(start.container, &start.process)
+    }
+
     fn data_directory(&self, start: &Startup) -> Option<String> {
-        match image_name(text(start.container, "/image")) {
-            "redis" => data_directory_by(start, "REDIS_DATA_DIR", "/bitnami/redis/data"),
-            "valkey" => data_directory_by(start, "VALKEY_DATA_DIR", "/bitnami/valkey/data"),
-            _ => None,
-        }
+        bitnami_start::data_directory(start, image_name(text(start.container, "/image")))
     }
 
     /// With `REDIS_SENTINEL_HOST` the script asks a Sentinel for the master.
@@ -158,11 +173,19 @@ impl FlavourFacts for Bitnami {
 
     /// The image calls a lone server `master` too; the scripts of a release with replicas hold their own.
     fn topology(&self, start: &Startup) -> Option<Topology> {
-        let variables = ["REDIS_REPLICATION_MODE", "VALKEY_REPLICATION_MODE"];
+        if has_keydb_replicas(start) {
+            return Some(Topology::Replication);
+        }
+        let variables = ["REDIS_REPLICATION_MODE", "VALKEY_REPLICATION_MODE", "KEYDB_REPLICATION_MODE"];
         let mode = variables.iter().find_map(|name| start.environment.get(name))?;
         let is_replica = matches!(mode, "replica" | "slave");
         Some(if is_replica || has_replica_script(start) { Topology::Replication } else { Topology::Standalone })
     }
+}
+
+fn has_keydb_replicas(start: &Startup) -> bool {
+    image_name(text(start.container, "/image")) == "keydb"
+        && matches!(start.mounts.find(KEYDB_REPLICA_PROBE), Found::File(_))
 }
 
 fn has_replica_script(start: &Startup) -> bool {

@@ -36,8 +36,8 @@ impl FlavourFacts for BitnamiCluster {
         bitnami_start::is_image(image) && is_cluster_image(image)
     }
 
-    fn role_of_image(&self, name: &str) -> Option<Role> {
-        matches!(name, "redis-cluster" | "valkey-cluster").then_some(Role::Server)
+    fn role_of_image(&self, image: &str) -> Option<Role> {
+        matches!(image_name(image), "redis-cluster" | "valkey-cluster").then_some(Role::Server)
     }
 
     fn role_of_script(&self, path: &str) -> Option<Role> {
@@ -55,11 +55,8 @@ impl FlavourFacts for BitnamiCluster {
     }
 
     fn data_directory(&self, start: &Startup) -> Option<String> {
-        match image_name(text(start.container, "/image")) {
-            "redis-cluster" => bitnami_start::data_directory_by(start, "REDIS_DATA_DIR", "/bitnami/redis/data"),
-            "valkey-cluster" => bitnami_start::data_directory_by(start, "VALKEY_DATA_DIR", "/bitnami/valkey/data"),
-            _ => None,
-        }
+        let product = image_name(text(start.container, "/image")).strip_suffix("-cluster")?;
+        bitnami_start::data_directory(start, product)
     }
 
     fn topology(&self, start: &Startup) -> Option<Topology> {

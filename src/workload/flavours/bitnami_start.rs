@@ -1,7 +1,7 @@
 //! How Bitnami's images start: what their entrypoint makes of the files and variables that it is given.
 //!
 //! Source: bitnami/containers, `rootfs/opt/bitnami/scripts` of redis and valkey: `entrypoint.sh`, `run.sh`, `redis-env.sh`
-//! and, in `libredis.sh`, `redis_configure_default`. Those of redis-cluster and valkey-cluster call the same.
+//! and, in `libredis.sh`, `redis_configure_default`. Those of redis-cluster and valkey-cluster call the same, and keydb's are alike.
 
 use serde_json::Value;
 
@@ -11,7 +11,7 @@ use crate::kubernetes::{list, text};
 use crate::redis::is_official_image;
 use crate::workload::image::image_name;
 use crate::workload::start::entrypoint::Process;
-use crate::workload::start::shell::run::world::AtPath;
+use crate::workload::start::shell::run::world::{AtPath, Known};
 use crate::workload::start::shell::text::Text;
 use crate::workload::start::way::{WayFiles, shown};
 use crate::workload::start::{Startup, base_name};
@@ -20,15 +20,19 @@ use crate::workload::start::{Startup, base_name};
 const START_SCRIPT: &str = "/run.sh";
 
 /// A file mounted here is copied as it is, and nothing is made of the variables then.
-const COPIED_FILES: [&str; 2] =
-    ["/opt/bitnami/redis/mounted-etc/redis.conf", "/opt/bitnami/valkey/mounted-etc/valkey.conf"];
+const COPIED_FILES: [&str; 3] = [
+    "/opt/bitnami/redis/mounted-etc/redis.conf",
+    "/opt/bitnami/valkey/mounted-etc/valkey.conf",
+    "/opt/bitnami/keydb/mounted-etc/keydb.conf",
+];
 
 /// A file mounted here is what the entrypoint changes and adds to.
-const CHANGED_FILES: [&str; 4] = [
+const CHANGED_FILES: [&str; 5] = [
     "/opt/bitnami/redis/etc/redis.conf",
     "/opt/bitnami/redis/etc/redis-default.conf",
     "/opt/bitnami/valkey/etc/valkey.conf",
     "/opt/bitnami/valkey/etc/valkey-default.conf",
+    "/opt/bitnami/keydb/etc/keydb.conf",
 ];
 
 const SENTINEL_FILES: [&str; 2] =
@@ -53,6 +57,20 @@ pub(super) fn start_script_of(path: &str) -> Option<&str> {
     path.strip_suffix(START_SCRIPT).map(base_name)
 }
 
+/// The scripts behind `/run.sh` and `/entrypoint.sh`. Old images had them there, and later ones keep links.
+pub(super) fn follow_link(container: &Value, path: &str) -> Option<Known> {
+    if !matches!(path, START_SCRIPT | "/entrypoint.sh") || !is_of_bitnami(container) || mounts_below(container, path) {
+        return None;
+    }
+    let script = match image_name(text(container, "/image")) {
+        "redis" => "/opt/bitnami/scripts/redis/run.sh",
+        "redis-sentinel" => "/opt/bitnami/scripts/redis-sentinel/run.sh",
+        "valkey" => "/opt/bitnami/scripts/valkey/run.sh",
+        _ => return None,
+    };
+    Some(if path == START_SCRIPT { Known::RunsServer(script) } else { Known::Runs(1) })
+}
+
 pub(super) fn runs_start_script(process: &Process) -> bool {
     process.runs.iter().chain(&process.argv).any(|path| path.ends_with(START_SCRIPT))
 }
@@ -63,16 +81,11 @@ pub(super) fn makes_configuration(container: &Value, process: &Process) -> bool 
     (is_image(text(container, "/image")) && is_bare) || runs_start_script(process)
 }
 
-/// The directory that a variable names, else the default; nothing where the variable can't be seen.
-pub(super) fn data_directory_by(start: &Startup, variable: &str, default: &str) -> Option<String> {
-    if !is_image(text(start.container, "/image")) || !makes_configuration(start.container, &start.process) {
-        return None;
-    }
-    match start.environment.get(variable) {
-        Some(directory) if !directory.is_empty() => Some(directory.to_owned()),
-        Some(_) => Some(default.to_owned()),
-        None => (!start.environment.may_hold(variable)).then(|| default.to_owned()),
-    }
+/// The `dir` that the build writes into the image's file. `REDIS_DATA_DIR` does not change it: at a start that folder is only
+/// created.
+pub(super) fn data_directory(start: &Startup, product: &str) -> Option<String> {
+    let is_known = is_image(text(start.container, "/image")) && matches!(product, "redis" | "valkey" | "keydb");
+    (is_known && makes_configuration(start.container, &start.process)).then(|| format!("/bitnami/{product}/data"))
 }
 
 /// What the start script gives a server or Sentinel, as words of a command line: the file, and what it writes into that.
@@ -96,7 +109,7 @@ pub(super) fn own_words(start: &Startup, files: &WayFiles, is_sentinel: bool) ->
     Some(words)
 }
 
-/// The variables of one product's images, `REDIS_…` or `VALKEY_…`.
+/// The variables of one product's images, `REDIS_…`, `VALKEY_…` or `KEYDB_…`.
 struct Variables<'v> {
     start: &'v Startup<'v>,
     files: &'v WayFiles<'v, 'v, 'v>,
@@ -105,9 +118,11 @@ struct Variables<'v> {
 
 impl<'v> Variables<'v> {
     fn of(start: &'v Startup<'v>, files: &'v WayFiles<'v, 'v, 'v>) -> Self {
-        let is_valkey = image_name(text(start.container, "/image")).starts_with("valkey")
-            || mounts_below(start.container, "/opt/bitnami/valkey/");
-        Self { start, files, product: if is_valkey { "valkey" } else { "redis" } }
+        let name = image_name(text(start.container, "/image"));
+        let product = ["valkey", "keydb"].into_iter().find(|product| {
+            name.starts_with(product) || mounts_below(start.container, &format!("/opt/bitnami/{product}/"))
+        });
+        Self { start, files, product: product.unwrap_or("redis") }
     }
 
     /// A variable that is not empty. Each may be given by a file, which a second one names.

@@ -22,8 +22,8 @@ pub(crate) trait FlavourFacts: Sync {
     /// Whether a server or Sentinel of this container makes its workload one of this flavour.
     fn is_it(&self, container: &Value, process: &Process) -> bool;
 
-    /// What an image of this name runs when it is given nothing, options, or a configuration file.
-    fn role_of_image(&self, _name: &str) -> Option<Role> {
+    /// What an image runs when it is given nothing, options, or a configuration file.
+    fn role_of_image(&self, _image: &str) -> Option<Role> {
         None
     }
 
@@ -55,6 +55,16 @@ pub(crate) trait FlavourFacts: Sync {
 
     /// The file that an image's default command names, which `args` would take from the server.
     fn default_file(&self, _image: &str) -> Option<&'static str> {
+        None
+    }
+
+    /// The image's default command, where `args` replace it and so have to repeat it.
+    fn default_command(&self, _image: &str) -> Option<&'static [&'static str]> {
+        None
+    }
+
+    /// The directives that rules read of a configuration file in the image.
+    fn directives_of_file(&self, _image: &str, _path: &str) -> Option<&'static str> {
         None
     }
 
@@ -90,6 +100,11 @@ pub(crate) trait FlavourFacts: Sync {
 
     /// Whether the entrypoint turns the append-only file on where it makes the configuration and nobody says anything of it.
     fn appends_by_default(&self, _start: &Startup) -> bool {
+        false
+    }
+
+    /// Whether the configuration that the image brings has no save points.
+    fn has_snapshots_off(&self, _start: &Startup) -> bool {
         false
     }
 

@@ -8,9 +8,12 @@ mod bitnami_cluster;
 mod bitnami_library;
 mod bitnami_start;
 mod facts;
+mod harbor;
 mod official;
 mod plain;
+mod sclorg;
 mod script;
+mod stack;
 #[cfg(test)]
 mod tests;
 pub(crate) mod variable;
@@ -20,6 +23,7 @@ use std::fmt;
 use serde_json::Value;
 
 use self::facts::FlavourFacts;
+pub(crate) use self::plain::runs_start_script as runs_server_script;
 use self::variable::FlagsVariable;
 use super::charts;
 use super::role::Role;
@@ -30,6 +34,8 @@ use super::start::shell::run::world::Known;
 use super::start::shell::text::{Shape, Text};
 use super::start::way::WayFiles;
 use super::topology::Topology;
+use crate::kubernetes::{list, text};
+use crate::redis::is_official_image;
 
 /// All flavours. The last one takes what no other does.
 const FLAVOURS: [&dyn FlavourFacts; 5] =
@@ -92,9 +98,26 @@ impl fmt::Debug for Flavour {
     }
 }
 
-/// What an image of this name runs when it is given nothing, options, or a configuration file.
-pub(crate) fn role_of_image(name: &str) -> Option<Role> {
-    FLAVOURS.iter().find_map(|flavour| flavour.role_of_image(name))
+/// What an image runs when it is given nothing, options, or a configuration file.
+pub(crate) fn role_of_image(image: &str) -> Option<Role> {
+    FLAVOURS.iter().find_map(|flavour| flavour.role_of_image(image))
+}
+
+/// Whether an image is a public image of a server or Sentinel whose start is known, or a mirror that keeps its path.
+pub(crate) fn is_known_image(image: &str) -> bool {
+    let has_known_maker =
+        is_official_image(image) || bitnami_start::is_image(image) || default_command(image).is_some();
+    has_known_maker && role_of_image(image).is_some()
+}
+
+/// The image's default command, where the container runs it and `args` have to repeat it before an option.
+pub(crate) fn running_default_command(start: &Startup) -> Option<&'static [&'static str]> {
+    let is_bare = ["/command", "/args"].iter().all(|field| list(start.container, field).is_empty());
+    default_command(text(start.container, "/image")).filter(|_| is_bare)
+}
+
+fn default_command(image: &str) -> Option<&'static [&'static str]> {
+    FLAVOURS.iter().find_map(|flavour| flavour.default_command(image))
 }
 
 /// What a start script of an image's runs, by the script's path.
@@ -132,6 +155,11 @@ pub(crate) fn appends_by_default(start: &Startup) -> bool {
     FLAVOURS.iter().any(|flavour| flavour.appends_by_default(start))
 }
 
+/// Whether the configuration that the image brings has no save points.
+pub(crate) fn has_snapshots_off(start: &Startup) -> bool {
+    FLAVOURS.iter().any(|flavour| flavour.has_snapshots_off(start))
+}
+
 /// What all flavours together know of images.
 pub(crate) struct Flavours;
 
@@ -142,6 +170,10 @@ impl Images for Flavours {
 
     fn replaced_start(&self, image: &str) -> Option<&'static str> {
         FLAVOURS.iter().find_map(|flavour| flavour.replaced_start(image))
+    }
+
+    fn directives_of_file(&self, image: &str, path: &str) -> Option<&'static str> {
+        FLAVOURS.iter().find_map(|flavour| flavour.directives_of_file(image, path))
     }
 
     fn lacks(&self, image: &str, path: &str) -> bool {

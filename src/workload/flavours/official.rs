@@ -70,11 +70,11 @@ impl FlavourFacts for Official {
 
     fn is_it(&self, container: &Value, process: &Process) -> bool {
         let image = text(container, "/image");
-        !process.scripted && !image.contains("bitnami") && self.role_of_image(image_name(image)).is_some()
+        !process.scripted && !image.contains("bitnami") && self.role_of_image(image).is_some()
     }
 
-    fn role_of_image(&self, name: &str) -> Option<Role> {
-        matches!(name, "redis" | "valkey" | "valkey-bundle").then_some(Role::Server)
+    fn role_of_image(&self, image: &str) -> Option<Role> {
+        matches!(image_name(image), "redis" | "valkey" | "valkey-bundle").then_some(Role::Server)
     }
 
     /// Only Valkey's entrypoint has one, which a `command` passes by.
@@ -224,6 +224,10 @@ mod tests {
             "valkey/valkey:8",
             "valkey/valkey-bundle:8.1",
             "arm64v8/redis:7",
+            "ghcr.io/valkey-io/valkey:9.0.4-alpine",
+            "ghcr.io/valkey-io/valkey-bundle:9",
+            "public.ecr.aws/valkey/valkey:8",
+            "mirror.gcr.io/redis:7",
         ] {
             assert!(is_official(image), "{image}");
         }

@@ -3,25 +3,21 @@
 use serde_json::Value;
 
 use super::facts::FlavourFacts;
-use super::variable::{FlagsVariable, read_variable};
+use super::variable::FlagsVariable;
+use super::{harbor, sclorg, stack};
 use crate::kubernetes::text;
 use crate::redis::is_official_image;
 use crate::workload::image::image_name;
 use crate::workload::role::Role;
-use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::Process;
-use crate::workload::start::way::{WayFiles, shown};
+use crate::workload::start::shell::run::world::Known;
+use crate::workload::start::shell::text::Text;
+use crate::workload::start::way::WayFiles;
+use crate::workload::start::{Startup, base_name};
 use crate::workload::topology::Topology;
 
 /// The flavour.
 pub(crate) struct Plain;
-
-/// Images of other makers whose entrypoint starts a server.
-const SERVER_IMAGES: [&str; 5] = ["redis-stack", "redis-stack-server", "redis-photon", "valkey-photon", "keydb"];
-
-/// Redis Stack's start script gives this file to the server, where it is there.
-/// Source: redis-stack/redis-stack, `etc/scripts/entrypoint.sh`.
-const STACK_FILE: &str = "/redis-stack.conf";
 
 /// The default command of `KeyDB`'s image names this file, and the image has one. Its entrypoint takes options and files.
 /// Source: Snapchat/KeyDB, `pkg/docker/Dockerfile`.
@@ -40,44 +36,71 @@ impl FlavourFacts for Plain {
         true
     }
 
-    fn role_of_image(&self, name: &str) -> Option<Role> {
-        SERVER_IMAGES.contains(&name).then_some(Role::Server)
+    fn role_of_image(&self, image: &str) -> Option<Role> {
+        let is_server = image_name(image) == "keydb"
+            || stack::is_image(image)
+            || harbor::is_image(image)
+            || sclorg::is_image(image);
+        is_server.then_some(Role::Server)
+    }
+
+    fn makes_command_line(&self, process: &Process) -> bool {
+        runs_start_script(process)
     }
 
     /// Redis Stack's start script puts one behind its own options.
     fn flags_variable(&self, container: &Value, process: &Process) -> Option<FlagsVariable> {
-        let is_read = is_stack(text(container, "/image")) && is_bare(process);
+        let is_read = stack::is_image(text(container, "/image")) && is_bare(process);
         is_read.then_some(FlagsVariable::split_by_shell("REDIS_ARGS"))
     }
 
-    /// Redis Stack's images have no entrypoint; their start script is the default command.
     fn replaced_start(&self, image: &str) -> Option<&'static str> {
-        is_stack(image).then_some("the image's start script, which `args` replace (it takes options from REDIS_ARGS)")
+        if stack::is_image(image) {
+            Some("the image's start script, which `args` replace (it takes options from REDIS_ARGS)")
+        } else {
+            self.default_command(image).map(|_| "a program at the start of `args`, which replace the image's command")
+        }
     }
 
     fn own_words(&self, start: &Startup, files: &WayFiles, _is_sentinel: bool) -> Option<Vec<String>> {
         let image = text(start.container, "/image");
-        if !is_bare(&start.process) {
+        let is_bare = is_bare(&start.process);
+        if !is_bare && !runs_start_script(&start.process) {
             return None;
         }
-        let file = |path: &str| files.has_file(path).then(|| path.to_owned());
-        if is_stack(image) {
-            let mut words: Vec<String> = file(STACK_FILE).into_iter().collect();
-            let directory = read_variable(start, files, "REDIS_DATA_DIR", None).filter(|value| !value.is_empty());
-            words.push("--dir".to_owned());
-            words.push(directory.map_or_else(|| "/data".to_owned(), |directory| shown(&directory)));
-            return Some(words);
+        if stack::is_image(image) {
+            Some(if is_bare { stack::words_of_start_script(start, files) } else { stack::words_of_wrapper(start) })
+        } else if sclorg::is_image(image) {
+            Some(vec![sclorg::find_file(start, image)])
+        } else if harbor::is_image(image) {
+            Some(vec![harbor::FILE.to_owned()])
+        } else {
+            is_keydb(image).then(|| files.has_file(KEYDB_FILE).then(|| KEYDB_FILE.to_owned()).into_iter().collect())
         }
-        is_keydb(image).then(|| file(KEYDB_FILE).into_iter().collect())
     }
 
     fn default_file(&self, image: &str) -> Option<&'static str> {
         is_keydb(image).then_some(KEYDB_FILE)
     }
 
+    fn default_command(&self, image: &str) -> Option<&'static [&'static str]> {
+        harbor::default_command(image).or_else(|| sclorg::default_command(image))
+    }
+
+    fn directives_of_file(&self, image: &str, path: &str) -> Option<&'static str> {
+        (path == harbor::FILE && harbor::is_image(image)).then_some(harbor::DIRECTIVES)
+    }
+
+    fn known_command(&self, container: &Value, name: &str, _arguments: &[Text]) -> Option<Known> {
+        if base_name(name) == stack::WRAPPER {
+            return stack::is_image(text(container, "/image")).then_some(Known::StartsServer);
+        }
+        sclorg::known_command(text(container, "/image"), name)
+    }
+
     /// `KeyDB`'s Dockerfile says `WORKDIR /data`, and so does its file.
     fn working_directory(&self, image: &str) -> Option<&'static str> {
-        is_keydb(image).then_some("/data")
+        if harbor::is_image(image) { Some(harbor::WORKING_DIRECTORY) } else { is_keydb(image).then_some("/data") }
     }
 
     /// The image of OpsTree's operator takes its mode from a variable.
@@ -94,13 +117,16 @@ impl FlavourFacts for Plain {
     }
 }
 
+/// Whether a container starts its server by a script of Redis Stack's or sclorg's image.
+pub(crate) fn runs_start_script(process: &Process) -> bool {
+    let mut programs = process.runs.iter().map(|path| base_name(path));
+    process.ways.iter().any(|way| way.is_of_image)
+        && programs.any(|name| name == stack::WRAPPER || sclorg::START_SCRIPTS.contains(&name))
+}
+
 /// Whether the manifest leaves the start to the image.
 fn is_bare(process: &Process) -> bool {
     process.argv.is_empty() && !process.scripted
-}
-
-fn is_stack(image: &str) -> bool {
-    matches!(image_name(image), "redis-stack" | "redis-stack-server")
 }
 
 fn is_keydb(image: &str) -> bool {

@@ -84,12 +84,12 @@ fn bitnamis_start_script_reads_the_first_line_of_its_variable() {
     assert_descriptions(
         "bitnami/redis:7.2.4",
         &[
-            (json!({}), "none, both, by REDIS_EXTRA_FLAGS"),
-            (env(&[(FLAGS, "--maxmemory 700mb")]), "700mb, both, by REDIS_EXTRA_FLAGS"),
-            (env(&[(FLAGS, "--maxmemory 700mb\n")]), "700mb, both, by REDIS_EXTRA_FLAGS"),
-            (env(&[(FLAGS, "--hz 10\n--maxmemory 700mb\n")]), "none, both, by hand"),
-            (env(&[(FLAGS, "--hz 10"), (FLAGS, "--maxmemory 300mb")]), "300mb, both, by REDIS_EXTRA_FLAGS"),
-            (json!({"env": password}), "700mb, both, by REDIS_EXTRA_FLAGS"),
+            (json!({}), "none, aof, by REDIS_EXTRA_FLAGS"),
+            (env(&[(FLAGS, "--maxmemory 700mb")]), "700mb, aof, by REDIS_EXTRA_FLAGS"),
+            (env(&[(FLAGS, "--maxmemory 700mb\n")]), "700mb, aof, by REDIS_EXTRA_FLAGS"),
+            (env(&[(FLAGS, "--hz 10\n--maxmemory 700mb\n")]), "none, aof, by hand"),
+            (env(&[(FLAGS, "--hz 10"), (FLAGS, "--maxmemory 300mb")]), "300mb, aof, by REDIS_EXTRA_FLAGS"),
+            (json!({"env": password}), "700mb, aof, by REDIS_EXTRA_FLAGS"),
         ],
     );
 }
@@ -98,7 +98,7 @@ fn bitnamis_start_script_reads_the_first_line_of_its_variable() {
 fn a_variable_that_comes_from_elsewhere_is_not_hidden() {
     let from_map = json!([{"configMapRef": {"name": "c"}}]);
     let from_secret = json!([{"secretRef": {"name": "s"}}]);
-    for (image, persistence) in [("bitnami/redis:7.2.4", "both"), ("redis/redis-stack-server:7.2.0-v10", "rdb")] {
+    for (image, persistence) in [("bitnami/redis:7.2.4", "aof"), ("redis/redis-stack-server:7.2.0-v10", "rdb")] {
         let rows = [
             (json!({"envFrom": from_map}), format!("none, {persistence}, by hand")),
             (json!({"envFrom": from_secret}), "unknown, unknown, by nothing".to_owned()),
@@ -116,8 +116,8 @@ fn options_do_not_reach_a_server_whose_start_script_they_replace() {
         "bitnami/redis:7.2.4",
         &[
             (json!({"args": ["--maxmemory", "700mb"]}), "unknown, unknown, by nothing"),
-            (json!({"args": [run, "--maxmemory", "700mb"]}), "700mb, both, by args"),
-            (json!({"args": [run]}), "none, both, by REDIS_EXTRA_FLAGS"),
+            (json!({"args": [run, "--maxmemory", "700mb"]}), "700mb, aof, by args"),
+            (json!({"args": [run]}), "none, aof, by REDIS_EXTRA_FLAGS"),
         ],
     );
     assert_descriptions(
@@ -137,11 +137,11 @@ fn bitnamis_entrypoint_makes_the_configuration_of_files_and_variables() {
         "bitnami/redis:7.2.4",
         &[
             (both, "700mb, rdb, by REDIS_EXTRA_FLAGS"),
-            (mounted(overrides, "overrides.conf", json!({})), "100mb, both, by REDIS_EXTRA_FLAGS"),
-            (mounted("/x/over.conf", "overrides.conf", named.clone()), "100mb, both, by REDIS_EXTRA_FLAGS"),
+            (mounted(overrides, "overrides.conf", json!({})), "100mb, aof, by REDIS_EXTRA_FLAGS"),
+            (mounted("/x/over.conf", "overrides.conf", named.clone()), "100mb, aof, by REDIS_EXTRA_FLAGS"),
             (named, "unknown, unknown, by nothing"),
-            (mounted("/x/flags", "flags", flags_file), "300mb, both, by hand"),
-            (env(&[no_aof]), "none, rdb, by REDIS_EXTRA_FLAGS"),
+            (mounted("/x/flags", "flags", flags_file), "300mb, aof, by hand"),
+            (env(&[no_aof]), "none, none, by REDIS_EXTRA_FLAGS"),
             (env(&[no_aof, ("REDIS_RDB_POLICY_DISABLED", "true")]), "none, none, by REDIS_EXTRA_FLAGS"),
             (env(&[("REDIS_RDB_POLICY_DISABLED", "yes")]), "none, aof, by REDIS_EXTRA_FLAGS"),
             (env(&[no_aof, ("REDIS_RDB_POLICY", "900#1 60#1000")]), "none, rdb, by REDIS_EXTRA_FLAGS"),
@@ -212,6 +212,103 @@ fn images_of_other_makers_read_files_of_their_own() {
         &[(mounted("/redis-stack.conf", "redis.conf", json!({})), "none, rdb, by args")],
     );
     assert_descriptions("ghcr.io/acme/redis:7.2.4", &[(json!({}), "unknown, unknown, by nothing")]);
+}
+
+#[test]
+fn bitnamis_images_start_alike_under_each_name() {
+    let script = |script: &str| json!({"command": ["/bin/bash", "-c", script]});
+    assert_descriptions(
+        "bitnamilegacy/redis:6.2.14",
+        &[
+            (json!({}), "none, both, by REDIS_EXTRA_FLAGS"),
+            (json!({"args": ["/run.sh"]}), "none, both, by REDIS_EXTRA_FLAGS"),
+            (json!({"args": ["/run.sh", "--maxmemory", "700mb"]}), "700mb, both, by args"),
+            (script("/entrypoint.sh /run.sh --port 6379"), "none, both, by REDIS_EXTRA_FLAGS"),
+        ],
+    );
+    assert_descriptions("bitnami/redis-cluster:8.2.1", &[(json!({}), "none, both, by REDIS_EXTRA_FLAGS")]);
+    assert_descriptions("bitnami/valkey:8.1", &[(json!({}), "none, aof, by VALKEY_EXTRA_FLAGS")]);
+    assert_descriptions(
+        "bitnami/keydb:6.3.4",
+        &[
+            (env(&[("KEYDB_EXTRA_FLAGS", "--maxmemory 700mb")]), "700mb, aof, by KEYDB_EXTRA_FLAGS"),
+            (env(&[("KEYDB_AOF_ENABLED", "no")]), "none, none, by KEYDB_EXTRA_FLAGS"),
+            (
+                mounted("/opt/bitnami/keydb/mounted-etc/keydb.conf", "redis.conf", json!({})),
+                "700mb, rdb, by KEYDB_EXTRA_FLAGS",
+            ),
+        ],
+    );
+}
+
+#[test]
+fn a_keydb_master_has_replicas_where_its_chart_mounts_their_probe() {
+    let probe = "/opt/bitnami/scripts/health/ping_readiness_master.sh";
+    for (container, topology) in [(mounted(probe, "flags", json!({})), "replication"), (json!({}), "standalone")] {
+        assert_eq!(read("bitnami/keydb:6.3.4", container).topology.name(), topology);
+    }
+}
+
+#[test]
+fn harbors_file_is_known_until_somebody_changes_it() {
+    let script = |script: &str| json!({"command": ["sh", "-c", script]});
+    for image in ["goharbor/redis-photon:v2.4.1", "mirror.example/harbor/valkey-photon:dev"] {
+        assert_descriptions(
+            image,
+            &[
+                (json!({}), "none, rdb, by args"),
+                (json!({"args": ["redis-server", "/etc/redis.conf", "--maxmemory", "700mb"]}), "700mb, rdb, by args"),
+                (mounted("/etc/redis.conf", "redis.conf", json!({})), "700mb, rdb, by args"),
+                (json!({"args": ["--maxmemory", "700mb"]}), "unknown, unknown, by nothing"),
+                (
+                    script("sed -i s/a/b/ /etc/redis.conf; exec redis-server /etc/redis.conf"),
+                    "unknown, unknown, by nothing",
+                ),
+            ],
+        );
+    }
+}
+
+#[test]
+fn sclorgs_start_script_puts_its_arguments_behind_its_file() {
+    for (image, script, file) in [
+        ("quay.io/sclorg/redis-7-c9s:latest", "run-redis", "/etc/redis/redis.conf"),
+        ("registry.redhat.io/rhel8/redis-6@sha256:0a", "/usr/bin/run-redis", "/etc/redis.conf"),
+        ("centos/redis-5-centos7", "run-redis", "/etc/redis.conf"),
+        (
+            "image-registry.openshift-image-registry.svc:5000/openshift/redis:7-el9",
+            "run-redis",
+            "/etc/redis/redis.conf",
+        ),
+        ("registry.redhat.io/rhel10/valkey-8", "run-valkey", "/etc/valkey/valkey.conf"),
+    ] {
+        let command = json!({"command": ["container-entrypoint", script]});
+        assert_descriptions(
+            image,
+            &[
+                (json!({}), "unknown, unknown, by nothing"),
+                (json!({"args": [script, "--maxmemory", "300mb"]}), "300mb, unknown, by nothing"),
+                (mounted(file, "redis.conf", json!({})), "700mb, rdb, by args"),
+                (mounted(file, "redis.conf", command), "700mb, rdb, by args"),
+            ],
+        );
+    }
+}
+
+#[test]
+fn redis_stacks_wrapper_takes_a_file_and_options() {
+    let file = |container| mounted("/c/redis.conf", "redis.conf", container);
+    assert_descriptions(
+        "redis/redis-stack-server:7.4.0-v3",
+        &[
+            (json!({"command": ["redis-stack-server"]}), "none, rdb, by args"),
+            (json!({"args": ["/usr/bin/redis-stack-server", "--maxmemory", "300mb"]}), "300mb, rdb, by args"),
+            (file(json!({"command": ["redis-stack-server", "/c/redis.conf"]})), "700mb, rdb, by args"),
+        ],
+    );
+    let container = json!({"command": ["redis-stack-server"], "securityContext": {"runAsUser": 1000}});
+    let server = read("redis/redis-stack-server:7.4.0-v3", container).containers.remove(0);
+    assert!(server.storage.unwrap().directory.is_unknown());
 }
 
 #[test]

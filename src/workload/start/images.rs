@@ -14,6 +14,9 @@ pub(crate) trait Images: Sync {
     /// What it takes to know what an image starts with `args`, where those replace its own start script.
     fn replaced_start(&self, image: &str) -> Option<&'static str>;
 
+    /// The directives that rules read of a configuration file in the image.
+    fn directives_of_file(&self, image: &str, path: &str) -> Option<&'static str>;
+
     /// Whether an image is known to have nothing at a path.
     fn lacks(&self, image: &str, path: &str) -> bool;
 

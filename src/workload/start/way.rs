@@ -9,6 +9,7 @@ use super::shell::run::shared::Shared;
 use super::shell::run::start::{After, Start};
 use super::shell::run::world::{AtPath, World};
 use super::shell::text::{Piece, Shape, Text};
+use crate::kubernetes::text;
 use crate::redis::{self, FileSeen, UnseenPart};
 use crate::workload::needs::Needs;
 
@@ -176,8 +177,16 @@ impl WayFiles<'_, '_, '_> {
             AtPath::File(content) => Ok(FileSeen::Text(render_content(&content)?.into_bytes())),
             AtPath::Missing => Ok(FileSeen::Missing),
             AtPath::Folder => Ok(FileSeen::Folder),
-            AtPath::Unknown(needs) => Err(needs),
+            AtPath::Unknown(needs) => self.read_image_file(path).ok_or(needs),
         }
+    }
+
+    /// A known file of the image, unless a mount hides it or a script has touched it. Scripts never see this summary.
+    fn read_image_file(&self, path: &str) -> Option<FileSeen> {
+        let ContainerWorld { images, mounts, .. } = self.world;
+        let directives = images.directives_of_file(text(mounts.container, "/image"), path)?;
+        let is_untouched = mounts.mount(path).is_none() && self.look(path) == self.world.look(path);
+        is_untouched.then(|| FileSeen::Text(directives.as_bytes().to_vec()))
     }
 
     /// Whether branches of the script are why nothing is certain of its options, or of its configuration file.

@@ -71,10 +71,9 @@ fn the_directory_is_what_is_configured_or_what_the_image_starts_in() {
         (json!({"image": "mirror.example/redis:7", "args": ["--dir", "sub"]}), None),
         (json!({"image": "bitnami/redis:7"}), Some("/bitnami/redis/data")),
         (json!({"image": "bitnami/valkey:8"}), Some("/bitnami/valkey/data")),
-        (json!({"image": "bitnami/redis:7", "env": [{"name": "REDIS_DATA_DIR", "value": "/x"}]}), Some("/x")),
         (
-            json!({"image": "bitnami/redis:7", "env": [{"name": "REDIS_DATA_DIR", "valueFrom": {"secretKeyRef": {}}}]}),
-            None,
+            json!({"image": "bitnami/redis:7", "env": [{"name": "REDIS_DATA_DIR", "value": "/x"}]}),
+            Some("/bitnami/redis/data"),
         ),
         (json!({"image": "bitnami/redis:7", "command": ["redis-server"]}), None),
     ] {

@@ -215,7 +215,7 @@ fn starts_of_incidents_are_read_right() {
         says(&run("inspect", case), &["maxmemory       700mb"]);
         is_silent_on(&run("check", case), &["config-not-accepted", "could not be seen"]);
     }
-    says(&run("inspect", "config/bitnami-aof-default.yaml"), &["persistence     both"]);
+    says(&run("inspect", "config/bitnami-aof-default.yaml"), &["persistence     aof"]);
 }
 
 #[test]

@@ -25,7 +25,8 @@ impl Redis {
         Self::start_as(program, &["--sentinel"], conf)
     }
 
-    fn start_as(program: &Path, options: &[&str], conf: &str) -> Self {
+    /// Starts a server with options behind its file.
+    pub(crate) fn start_as(program: &Path, options: &[&str], conf: &str) -> Self {
         let (folder, port) = (run_folder("redis"), free_port());
         let file = folder.join("redis.conf");
         fs::write(&file, format!("port {port}\nbind 127.0.0.1\ndir {}\n{conf}\n", folder.display())).unwrap();

@@ -1,0 +1,152 @@
+//! `spec.images`: private images and mirrors, and the public images that they behave as.
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use crate::workload::{is_known_image, split_image};
+use crate::yaml::{Diagnostic, Path};
+
+/// Entries of one policy. Each is tried on every container of a request.
+pub(super) const MAX_IMAGES: usize = 64;
+
+/// The longest image reference that is matched: a name of 255 characters with a tag and a digest.
+const MAX_REFERENCE: usize = 512;
+
+/// A private image or a mirror, and the public image that it behaves as.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ImageAlias {
+    /// The image as manifests write it, with or without its tag; `*` matches any text: `registry.example.com/team/redis*`.
+    #[serde(rename = "match")]
+    #[schemars(length(min = 1, max = MAX_REFERENCE))]
+    pattern: String,
+    /// The public image whose entrypoint and configuration it has, such as `redis`, `valkey/valkey` or `bitnami/redis`.
+    /// Without a tag, the private image's tag is taken for the version.
+    #[schemars(length(min = 1, max = MAX_REFERENCE))]
+    like: String,
+}
+
+impl ImageAlias {
+    /// The public image for a private one; `None` if the pattern does not match.
+    pub(crate) fn resolve(&self, image: &str) -> Option<String> {
+        if image.len() > MAX_REFERENCE {
+            return None;
+        }
+        let (repository, tag) = split_image(image);
+        let tagged = image.split('@').next().unwrap_or(image);
+        if ![repository, tagged, image].iter().any(|text| matches_pattern(&self.pattern, text)) {
+            return None;
+        }
+        Some(match (split_image(&self.like), tag) {
+            ((like, None), Some(tag)) => format!("{like}:{tag}"),
+            _ => self.like.clone(),
+        })
+    }
+
+    fn find_pattern_error(&self) -> Option<String> {
+        if let Some(letter) = self.pattern.chars().find(|letter| *letter != '*' && !is_in_references(*letter)) {
+            let letter = letter.escape_debug();
+            return Some(format!("`{letter}` is in no image's name; the only wildcard is `*`"));
+        }
+        let (repository, _) = split_image(&self.pattern);
+        let name = repository.rsplit('/').next().unwrap_or(repository);
+        if name.chars().all(|letter| letter == '*') {
+            let example = "registry.example.com/team/redis*";
+            return Some(format!("would take images of any name for Redis; write a part of the name: {example}"));
+        }
+        let is_known = !self.pattern.contains('*') && is_known_image(&self.pattern);
+        is_known.then(|| format!("Plimsoll knows `{}` and always reads it as itself; leave it out", self.pattern))
+    }
+
+    fn find_like_error(&self) -> Option<String> {
+        const EXAMPLES: &str = "redis, valkey/valkey, bitnami/redis, bitnami/valkey, bitnami/redis-cluster, \
+            redis/redis-stack-server, eqalpha/keydb, goharbor/redis-photon or quay.io/sclorg/redis-7-c9s";
+        if self.like.chars().all(is_in_references) && is_known_image(&self.like) {
+            return None;
+        }
+        let like = self.like.escape_debug();
+        Some(format!("`{like}` is not a Redis image that Plimsoll knows; write one such as {EXAMPLES}"))
+    }
+}
+
+/// Checks what the schema can't.
+pub(super) fn check_images(images: &[ImageAlias], at: &Path, diagnostics: &mut Vec<Diagnostic>) {
+    for (index, alias) in images.iter().enumerate() {
+        let is_repeated = images.iter().take(index).any(|earlier| earlier.pattern == alias.pattern);
+        let repeated = is_repeated.then(|| "is in an earlier entry too, and the first match counts".to_owned());
+        for (field, what) in [("match", alias.find_pattern_error().or(repeated)), ("like", alias.find_like_error())] {
+            diagnostics.extend(what.map(|what| Diagnostic::new(at.index(index).key(field), what)));
+        }
+    }
+}
+
+fn is_in_references(letter: char) -> bool {
+    letter.is_ascii_alphanumeric() || "._-/:@".contains(letter)
+}
+
+/// Whether the whole text matches a pattern in which `*` is any text.
+fn matches_pattern(pattern: &str, text: &str) -> bool {
+    let mut parts = pattern.split('*');
+    let Some(mut rest) = parts.next().and_then(|first| text.strip_prefix(first)) else { return false };
+    let Some(last) = parts.next_back() else { return rest.is_empty() };
+    for part in parts {
+        let Some((_, after)) = rest.split_once(part) else { return false };
+        rest = after;
+    }
+    rest.ends_with(last)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn alias(pattern: &str, like: &str) -> ImageAlias {
+        ImageAlias { pattern: pattern.to_owned(), like: like.to_owned() }
+    }
+
+    #[test]
+    fn a_pattern_matches_the_whole_name_and_the_tag_is_kept() {
+        for (pattern, like, image, expected) in [
+            ("r.example/team/redis*", "redis", "r.example/team/redis:7.2.4", Some("redis:7.2.4")),
+            ("r.example/team/redis*", "redis", "r.example/team/redis-fips", Some("redis")),
+            ("r.example/team/redis", "redis:7.4", "r.example/team/redis:2026.1", Some("redis:7.4")),
+            ("r.example:5000/cache", "valkey/valkey", "r.example:5000/cache:8@sha256:0a", Some("valkey/valkey:8")),
+            ("r.example:5000/cache", "redis", "r.example:5000/cache@sha256:0a", Some("redis")),
+            ("*/cache:7.*", "redis", "r.example/a/cache:7.2@sha256:0a", Some("redis:7.2")),
+            ("*/cache:7.*", "redis", "r.example/a/cache:6.2", None),
+            ("r.example/team/redis", "redis", "r.example/team/redis-ui:1", None),
+            ("team/redis", "redis", "r.example/team/redis:1", None),
+            ("r.example/re*redis", "redis", "r.example/redis", None),
+        ] {
+            assert_eq!(alias(pattern, like).resolve(image).as_deref(), expected, "{pattern} {image}");
+        }
+    }
+
+    #[test]
+    fn errors_say_what_to_write() {
+        for (pattern, like, expected) in [
+            ("r.example/*", "redis", "would take images of any name"),
+            ("*", "redis", "would take images of any name"),
+            ("r.example/*:7", "redis", "would take images of any name"),
+            ("r.example/redis[0-9]", "redis", "`[` is in no image's name"),
+            ("redis:7", "bitnami/redis", "always reads it as itself"),
+            ("r.example/cache", "nginx", "`nginx` is not a Redis image"),
+            ("r.example/cache", "bitnami/redis-exporter", "is not a Redis image"),
+            ("r.example/cache", "r.example/team/redis", "is not a Redis image"),
+            ("r.example/cache", "redis:*", "is not a Redis image"),
+        ] {
+            let mut diagnostics = Vec::new();
+            check_images(&[alias(pattern, like)], &Path::root("images"), &mut diagnostics);
+            assert!(matches!(&diagnostics[..], [one] if one.message.contains(expected)), "{pattern}: {diagnostics:?}");
+        }
+    }
+
+    #[test]
+    fn every_example_of_the_error_is_accepted() {
+        let error = alias("a", "nginx").find_like_error().unwrap();
+        let examples = error.split_once("such as ").unwrap().1.replace(" or ", ", ");
+        for like in examples.split(", ") {
+            assert_eq!(alias("a", like).find_like_error(), None);
+        }
+    }
+}

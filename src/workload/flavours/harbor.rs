@@ -1,0 +1,26 @@
+//! Harbor's images `redis-photon` and, since Harbor 2.16, `valkey-photon`.
+//!
+//! Source: goharbor/harbor, `make/photon/redis` (1.5 to 2.15) and `make/photon/valkey`: `Dockerfile` and `redis.conf`.
+
+use crate::workload::image::image_name;
+
+/// The file that the default command names.
+pub(super) const FILE: &str = "/etc/redis.conf";
+
+/// The directives of that file that rules read and that differ from the server's defaults. No version sets maxmemory.
+pub(super) const DIRECTIVES: &str = "dir /var/lib/redis\nprotected-mode no\n";
+
+pub(super) const WORKING_DIRECTORY: &str = "/var/lib/redis";
+
+/// The default command. The names are Harbor's alone, so they count in any registry.
+pub(super) fn default_command(image: &str) -> Option<&'static [&'static str]> {
+    match image_name(image) {
+        "redis-photon" => Some(&["redis-server", FILE]),
+        "valkey-photon" => Some(&["valkey-server", FILE]),
+        _ => None,
+    }
+}
+
+pub(super) fn is_image(image: &str) -> bool {
+    default_command(image).is_some()
+}

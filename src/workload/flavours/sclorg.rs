@@ -1,0 +1,75 @@
+//! The images of Software Collections, which Red Hat and Fedora publish too: `sclorg/redis-7-c9s`, `rhel9/redis-7`.
+//!
+//! Their start script gives the server a file and then its own arguments. The file comes from the distribution's package and
+//! not from the image's sources, so it is unknown unless the manifest mounts one in its place.
+//!
+//! Source: sclorg/redis-container and sclorg/valkey-container: the Dockerfiles, `run-redis` and `run-valkey`.
+
+use crate::workload::image::image_name;
+use crate::workload::start::shell::run::world::Known;
+use crate::workload::start::{Startup, base_name};
+
+/// The start scripts, which are the default commands.
+pub(super) const START_SCRIPTS: [&str; 2] = ["run-redis", "run-valkey"];
+
+/// The default command.
+pub(super) fn default_command(image: &str) -> Option<&'static [&'static str]> {
+    if !is_image(image) {
+        return None;
+    }
+    Some(if is_valkey(image) { &["run-valkey"] } else { &["run-redis"] })
+}
+
+/// Whether an image is one of these: its name, or else its folder, names the distribution.
+pub(super) fn is_image(image: &str) -> bool {
+    let mut words = image_name(image).split('-');
+    if !matches!(words.next(), Some("redis" | "valkey")) {
+        return false;
+    }
+    let folder = image.rsplit('/').nth(1).unwrap_or_default();
+    match (words.next(), words.next(), words.next()) {
+        // OpenShift's image streams.
+        (None, _, _) => folder == "openshift",
+        (Some(version), None, _) => is_number(version) && is_distribution(folder),
+        (Some(version), Some(distribution), None) => is_number(version) && is_distribution(distribution),
+        _ => false,
+    }
+}
+
+/// The entrypoint runs what it is given.
+pub(super) fn known_command(image: &str, name: &str) -> Option<Known> {
+    let known = match base_name(name) {
+        "container-entrypoint" => Known::Runs(1),
+        script if START_SCRIPTS.contains(&script) => Known::StartsServer,
+        _ => return None,
+    };
+    is_image(image).then_some(known)
+}
+
+/// The file that the start script gives the server.
+pub(super) fn find_file(start: &Startup, image: &str) -> String {
+    const BEFORE_9: [&str; 7] = ["rhel7", "rhel8", "centos7", "centos8", "c8s", "-el7", "-el8"];
+    let variable = if is_valkey(image) { "VALKEY_CONF" } else { "REDIS_CONF" };
+    let file = match start.environment.get(variable) {
+        Some(file) => file,
+        None if is_valkey(image) => "/etc/valkey/valkey.conf",
+        None if BEFORE_9.iter().any(|name| image.contains(name)) => "/etc/redis.conf",
+        None => "/etc/redis/redis.conf",
+    };
+    file.to_owned()
+}
+
+fn is_valkey(image: &str) -> bool {
+    image_name(image).starts_with("valkey")
+}
+
+/// `rhel9`, `centos7`, `c10s` or `fedora`.
+fn is_distribution(word: &str) -> bool {
+    let stream = word.strip_prefix('c').and_then(|rest| rest.strip_suffix('s'));
+    let versions = [word.strip_prefix("rhel"), word.strip_prefix("centos"), stream];
+    word == "fedora" || versions.into_iter().flatten().any(is_number)
+}
+
+fn is_number(word: &str) -> bool {
+    !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_digit())
+}

@@ -1,0 +1,215 @@
+//! The time limit inside a mounted script that a probe runs: `timeout $1 redis-cli ping` in a file of any name.
+
+use serde_json::Value;
+
+use super::probe_timeout::{InnerTimeout, MAX_BYTES, Token, find_duration, has_loop, is_ping_script, read_tokens};
+use super::probes::Probes;
+use super::start::base_name;
+use super::start::filesystem::{Found, Mounts};
+use crate::kubernetes::{Pointer, json, member, words};
+
+/// Scripts that are read for one probe, with those that they call.
+const MAX_SCRIPTS: usize = 8;
+/// Work of splitting a script into words, for each of its bytes.
+const WORK_OF_BYTE: usize = 16;
+
+/// The duration that a script gives to `timeout`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Limit {
+    /// Its own argument of this number, from 1.
+    Argument(usize),
+    Seconds(i64),
+}
+
+/// Adds the limits of mounted scripts to probes whose commands have none, or a longer one.
+pub(super) fn add_script_limits(probes: &mut Probes, mounts: &Mounts) {
+    for probe in [&mut probes.liveness, &mut probes.readiness, &mut probes.startup].into_iter().flatten() {
+        let command = words(&probe.declared, "/exec/command");
+        let tokens = read_bounded(&command);
+        let mut reader = ScriptReader { mounts, scripts_left: MAX_SCRIPTS };
+        for (index, path) in find_scripts(&tokens) {
+            for limit in reader.read_limits(path) {
+                let found = match limit {
+                    Limit::Argument(number) => find_argument(&tokens, index, number)
+                        .and_then(|token| token.read_timeout(&command, &probe.at.join("exec/command"))),
+                    Limit::Seconds(seconds) => Some(InnerTimeout::in_script(path, seconds)),
+                };
+                let shortest = probe.inner.as_ref().map_or(i64::MAX, |inner| inner.seconds);
+                if found.as_ref().is_some_and(|found| (1..shortest).contains(&found.seconds)) {
+                    probe.inner = found;
+                    probe.script_unknown = false;
+                }
+            }
+        }
+    }
+}
+
+/// Whether a probe of `container` differs from what was read and runs a script, so that the script has to be read again.
+pub(super) fn has_changed_script_probe(read: &Probes, container: &Value) -> bool {
+    read.declared().any(|(field, probe)| {
+        let Some(now) = member(container, field).filter(|now| !json::equal(now, &probe.declared)) else { return false };
+        find_scripts(&read_bounded(&words(now, "/exec/command"))).next().is_some()
+    })
+}
+
+fn read_bounded(command: &[String]) -> Vec<Token<'_>> {
+    let bytes: usize = command.iter().map(|word| 1 + word.len()).sum();
+    if bytes > MAX_BYTES { Vec::new() } else { read_tokens(command) }
+}
+
+/// The scripts that a command runs by an absolute path. Bitnami's are known by name, without a look-up.
+fn find_scripts<'t, 'a>(tokens: &'t [Token<'a>]) -> impl Iterator<Item = (usize, &'a str)> + 't {
+    let programs = (0..tokens.len()).filter_map(|index| Some((index, find_program(tokens, index)?)));
+    programs.filter(|(_, path)| path.starts_with('/') && !is_shell(path) && !is_ping_script(base_name(path)))
+}
+
+/// The word at an index, if it is run: as a command, or as the file of a shell.
+fn find_program<'a>(tokens: &[Token<'a>], index: usize) -> Option<&'a str> {
+    let token = tokens.get(index)?;
+    let before = index.checked_sub(1).and_then(|before| tokens.get(before));
+    (token.is_command || before.is_some_and(|before| is_shell(before.text))).then_some(token.text)
+}
+
+fn is_shell(path: &str) -> bool {
+    matches!(base_name(path), "sh" | "bash" | "dash" | "ash")
+}
+
+/// The argument of this number of the program at `index`.
+fn find_argument<'t, 'a>(tokens: &'t [Token<'a>], index: usize, number: usize) -> Option<&'t Token<'a>> {
+    tokens.iter().skip(index + 1).take_while(|token| !token.is_command).nth(number.checked_sub(1)?)
+}
+
+struct ScriptReader<'m, 'a> {
+    mounts: &'m Mounts<'a>,
+    scripts_left: usize,
+}
+
+impl ScriptReader<'_, '_> {
+    /// The limits of a script, and of the scripts in its folder that it calls.
+    fn read_limits(&mut self, path: &str) -> Vec<Limit> {
+        let Some(text) = self.read_script(path) else { return Vec::new() };
+        let command = [text];
+        let [text] = &command;
+        let tokens = read_tokens(&command);
+        if has_loop(&tokens) {
+            return Vec::new();
+        }
+        // In a function, and after `shift`, `$1` is another word.
+        let keeps_arguments = !text.contains("()") && !tokens.iter().any(|it| matches!(it.text, "shift" | "function"));
+        let folder = path.rsplit_once('/').map_or("", |(folder, _)| folder);
+        let mut limits = Vec::new();
+        for (index, token) in tokens.iter().enumerate() {
+            let Some(program) = find_program(&tokens, index) else { continue };
+            let behind = tokens.get(index + 1..).unwrap_or_default();
+            if base_name(token.text) == "timeout" {
+                let limit = find_duration(behind).and_then(|duration| read_limit(duration, &command));
+                // A fixed limit may be that of a look-up or a clean-up, and not of the check.
+                let asks_server = behind.iter().take_while(|it| !it.is_command).any(|it| it.text.ends_with("-cli"));
+                limits.extend(limit.filter(|limit| asks_server || matches!(limit, Limit::Argument(_))));
+            } else if program.contains('/') && program.ends_with(".sh") {
+                for limit in self.read_limits(&format!("{folder}/{}", base_name(program))) {
+                    limits.extend(match limit {
+                        Limit::Argument(number) => {
+                            find_argument(&tokens, index, number).and_then(|argument| read_limit(argument, &command))
+                        }
+                        Limit::Seconds(_) => Some(limit),
+                    });
+                }
+            }
+        }
+        limits.retain(|limit| keeps_arguments || matches!(limit, Limit::Seconds(_)));
+        limits
+    }
+
+    /// The text of a mounted script, with continued lines joined.
+    fn read_script(&mut self, path: &str) -> Option<String> {
+        self.scripts_left = self.scripts_left.checked_sub(1)?;
+        let Found::File(source) = self.mounts.find(path) else { return None };
+        let fits = source.text.len() <= MAX_BYTES && self.mounts.pod.meter.work(WORK_OF_BYTE * source.text.len());
+        fits.then(|| source.text.replace("\\\n", " "))
+    }
+}
+
+/// The limit that a word of a script is: a duration, an argument, or a variable that is set to one once.
+fn read_limit(token: &Token, script: &[String; 1]) -> Option<Limit> {
+    if let Some(timeout) = token.read_timeout(script, &Pointer::root()) {
+        return Some(Limit::Seconds(timeout.seconds));
+    }
+    let [text] = script;
+    let name = read_parameter(text.get(token.start..)?)?;
+    if let Ok(number) = name.parse() {
+        return Some(Limit::Argument(number));
+    }
+    let assignment = format!("{name}=");
+    let mut values = text.split_whitespace().filter_map(|word| word.strip_prefix(&assignment));
+    let (Some(value), None) = (values.next(), values.next()) else { return None };
+    let value = value.trim_matches(['"', ';']);
+    match read_parameter(value) {
+        Some(number) => number.parse().ok().map(Limit::Argument),
+        None => value.parse().ok().map(Limit::Seconds),
+    }
+}
+
+/// The name of the parameter at the start of a text: `1` of `$1`, `${1}` and `${1:-5}`.
+fn read_parameter(text: &str) -> Option<&str> {
+    let rest = text.strip_prefix('$')?;
+    let rest = rest.strip_prefix('{').unwrap_or(rest);
+    rest.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_').next().filter(|name| !name.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use serde_json::json;
+
+    use crate::kubernetes::Snapshot;
+    use crate::workload::Workload;
+
+    /// The limit of a probe that runs `command` beside `/health/ready.sh`, and the command with that limit at 5 s.
+    fn limit(command: &[&str], script: &str) -> Option<(i64, String)> {
+        let data = json!({"ready.sh": script, "local.sh": "timeout $2 redis-cli -p $1 ping"});
+        let map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "h"}, "data": data});
+        let container = json!({
+            "name": "redis", "image": "redis:7.4", "readinessProbe": {"exec": {"command": command}},
+            "volumeMounts": [{"name": "h", "mountPath": "/health"}],
+        });
+        let spec = json!({"containers": [container], "volumes": [{"name": "h", "configMap": {"name": "h"}}]});
+        let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a"}, "spec": spec});
+        let mut workload = Workload::read(&pod, &Snapshot::complete([&Arc::new(map)])).unwrap();
+        let inner = workload.containers.remove(0).probes.readiness.unwrap().inner?;
+        Some((inner.seconds, inner.script().map_or_else(|| inner.raised(5), |path| format!("in {path}"))))
+    }
+
+    #[test]
+    fn an_argument_is_the_limit_where_the_script_gives_it_to_timeout() {
+        let command = ["sh", "-c", "/health/ready.sh 1 2"];
+        let [first, second] = [(1, "/health/ready.sh 5 2"), (2, "/health/ready.sh 1 5")].map(Some);
+        for (script, expected) in [
+            ("#!/bin/bash\nanswer=$(timeout -s 3 $1 redis-cli ping)", first),
+            ("answer=$(\n  timeout -s 15 \\\n  \"${2}\" \\\n  redis-cli ping\n)", second),
+            ("LIMIT=\"${1:-5}\"\ntimeout \"$LIMIT\" valkey-cli ping", first),
+            ("dir=$(dirname \"$0\")\n\"$dir/local.sh\" 6379 $1 || exit 1", first),
+            ("timeout 3 redis-cli ping", Some((3, "in /health/ready.sh"))),
+            ("timeout 1 getent hosts a\nredis-cli ping", None),
+            ("# timeout $1\nredis-cli -n $1 ping", None),
+            ("shift\ntimeout $1 redis-cli ping", None),
+            ("ask() {\n timeout $1 redis-cli ping\n}\nask 9", None),
+            ("timeout $3 redis-cli ping", None),
+            ("timeout $0 redis-cli ping", None),
+            ("/health/ready.sh $1\n", None),
+        ] {
+            let expected = expected.map(|(seconds, raised)| (seconds, raised.to_owned()));
+            assert_eq!(limit(&command, script), expected, "{script}");
+        }
+    }
+
+    #[test]
+    fn the_script_may_be_the_program_or_the_file_of_a_shell() {
+        let script = "timeout $1 redis-cli ping";
+        for command in [&["/health/ready.sh", "2"][..], &["/bin/bash", "/health/ready.sh", "2"]] {
+            assert_eq!(limit(command, script), Some((2, "5".to_owned())), "{command:?}");
+        }
+        assert_eq!(limit(&["/other/ready.sh", "2"], script), None);
+    }
+}
