@@ -176,8 +176,8 @@ mod tests {
         });
         let spec = json!({"containers": [container], "volumes": [{"name": "h", "configMap": {"name": "h"}}]});
         let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a"}, "spec": spec});
-        let mut workload = Workload::read(&pod, &Snapshot::complete([&Arc::new(map)])).unwrap();
-        let inner = workload.containers.remove(0).probes.readiness.unwrap().inner?;
+        let mut workload = Workload::read(&pod, &Snapshot::complete([&Arc::new(map)]))?;
+        let inner = workload.containers.remove(0).probes.readiness?.inner?;
         Some((inner.seconds, inner.script().map_or_else(|| inner.raised(5), |path| format!("in {path}"))))
     }
 

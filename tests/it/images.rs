@@ -28,7 +28,9 @@ fn path_of(case: &str) -> String {
 fn case(name: &str, profile: &str, rules: &[&str]) -> (Value, Namespace) {
     let mut namespace = Namespace::with_only(profile, rules);
     let mut objects = documents(&fs::read_to_string(root().join(path_of(name))).unwrap());
-    objects.iter_mut().for_each(|object| object["metadata"]["namespace"] = json!("shop"));
+    for object in &mut objects {
+        object["metadata"]["namespace"] = json!("shop");
+    }
     let workload = objects.remove(objects.iter().position(|object| object.pointer(CONTAINER).is_some()).unwrap());
     for object in objects {
         namespace.snapshot.insert_object(Arc::new(object));
