@@ -3,6 +3,7 @@
 
 mod object;
 mod probe;
+mod references;
 mod words;
 
 use serde::Serialize;

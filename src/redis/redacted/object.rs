@@ -3,6 +3,7 @@
 use serde_json::{Map, Value};
 
 use super::probe::redact_probe;
+use super::references::refers_to_secrets_only;
 use super::words::{HIDDEN, NAME_PARTS, OPTIONS_IN_LINE, names_secret, takes_secret};
 
 /// Holds the whole manifest, passwords included, on one line.
@@ -66,6 +67,9 @@ fn redact_line(text: &str) -> String {
     let lower = text.to_ascii_lowercase(); // As long as the text, whatever it holds.
     if lower.trim_start().starts_with(['{', '[']) && names_secret(text) {
         return HIDDEN.to_owned();
+    }
+    if refers_to_secrets_only(text) {
+        return redact_url(text);
     }
     match start_of_secret(&lower).and_then(|start| text.split_at_checked(start)) {
         Some((shown, rest)) if !rest.trim().is_empty() => format!("{} {HIDDEN}", redact_url(shown.trim_end())),

@@ -1,0 +1,69 @@
+//! Lines of a script that take their passwords from variables or files. They hold no secret, and may be shown.
+
+use super::words::{OPTIONS_IN_LINE, names_secret};
+
+/// Returns true if a variable or a file follows each word of a line that tells of a password, and there is such a word.
+pub(super) fn refers_to_secrets_only(line: &str) -> bool {
+    let mut words = line.split_whitespace().peekable();
+    let mut has_reference = false;
+    if words.peek().is_some_and(|first| first.eq_ignore_ascii_case("user")) {
+        return false; // Any word of an ACL may be a password.
+    }
+    while let Some(word) = words.next() {
+        if !names_secret(word) && !OPTIONS_IN_LINE.iter().any(|option| option.trim() == word) {
+            continue;
+        }
+        let next = words.peek().copied().unwrap_or_default();
+        let is_open = match word.split_once('=') {
+            Some((_, value)) => is_reference(value),
+            None if is_reference(word) => !next.ends_with('='), // A test compares it with the password.
+            None if word.trim_start_matches('"').starts_with('/') => word.trim_end_matches(['"', ';']).ends_with(')'),
+            None => is_reference(next) && !word.contains(['$', ':']),
+        };
+        if !is_open {
+            return false;
+        }
+        has_reference = true;
+    }
+    has_reference
+}
+
+/// Returns true for `${NAME}`, `$(NAME)`, a `$NAME` that tells of a password, and the start of `$(cat FILE)`.
+fn is_reference(word: &str) -> bool {
+    let Some(rest) = word.trim_matches(['"', ';']).strip_prefix('$') else { return false };
+    if matches!(rest, "(cat" | "(<") {
+        return true;
+    }
+    let name = rest.trim_start_matches(['{', '(']).trim_end_matches(['}', ')', '"']);
+    let is_name = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_');
+    is_name && (rest.starts_with(['{', '(']) || names_secret(name) || name.ends_with("PW"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_is_open_only_if_all_its_passwords_come_from_elsewhere() {
+        for line in [
+            "exec valkey-server \"$FILE\" --requirepass \"${VALKEY_PASSWORD}\" --maxmemory 384mb",
+            "redis-server --requirepass $REDIS_PASSWORD --masterauth $(PW)",
+            "[[ -f $REDIS_PASSWORD_FILE ]] && export REDIS_PASSWORD=\"$(< \"${REDIS_PASSWORD_FILE}\")\"",
+            "redis-server --requirepass \"$(cat /secret/password)\"",
+        ] {
+            assert!(refers_to_secrets_only(line), "{line}");
+        }
+        for line in [
+            "redis-server --requirepass $REDIS_PASSWORD --masterauth hunter2",
+            "redis-server --requirepass ${REDIS_PASSWORD:-hunter2} $REDIS_PASSWORD",
+            "redis-cli -a hunter2 auth $REDIS_PASSWORD",
+            "requirepass $HUNTER",
+            "requirepass /hunter2password)",
+            "[ \"$REDIS_PASSWORD\" = hunter2 ]",
+            "user default on >hunter2 $REDIS_PASSWORD",
+            "PASSWORD=hunter2 $REDIS_PASSWORD",
+        ] {
+            assert!(!refers_to_secrets_only(line), "{line}");
+        }
+    }
+}
