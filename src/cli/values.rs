@@ -87,11 +87,11 @@ fn take_out_secrets(lines: &mut Value, owned: &Mark) -> Vec<String> {
     for list in ["containers", "initContainers"] {
         let containers = lines.pointer_mut(&format!("{template}/{list}")).and_then(Value::as_array_mut);
         for container in containers.into_iter().flatten().filter_map(Value::as_object_mut) {
-            for (field, via) in [("args", "args"), ("env", "env:")] {
+            for (field, vias) in [("command", &["script"][..]), ("args", &["args", "script"]), ("env", &["env:"])] {
                 let is_open = container.get(field).is_none_or(|words| Redacted::object(words).value() == words);
                 if !is_open {
                     container.shift_remove(field);
-                    by_hand.extend(describe_words(container, via, owned));
+                    by_hand.extend(describe_words(container, vias, owned));
                 }
             }
         }
@@ -100,12 +100,15 @@ fn take_out_secrets(lines: &mut Value, owned: &Mark) -> Vec<String> {
 }
 
 /// What is to be written at the end of a container's words.
-fn describe_words(container: &Map<String, Value>, via: &str, owned: &Mark) -> Vec<String> {
+fn describe_words(container: &Map<String, Value>, vias: &[&str], owned: &Mark) -> Vec<String> {
     let name = container.get("name").and_then(Value::as_str).unwrap_or_default();
     let mut described = Vec::new();
     for (key, entry) in owned.entries.iter().filter(|(key, _)| key.container == name) {
-        let Some(path) = entry.via.as_deref().filter(|path| path.starts_with(via)) else { continue };
-        let place = path.strip_prefix("env:").unwrap_or("args");
+        let Some(path) = entry.via.as_deref().filter(|path| vias.iter().any(|via| path.starts_with(via))) else {
+            continue;
+        };
+        let place =
+            if path == "script" { "script's server command" } else { path.strip_prefix("env:").unwrap_or("args") };
         let set = entry.set.as_str().unwrap_or_default();
         let words = format!("container {name}: end its {place} in `--{} {set}` by hand", key.path);
         described.push(format!("{words}: the value may also contain a password, so it is not shown"));

@@ -1,6 +1,7 @@
 //! Which server is started: the releases that it may be, as far as anybody says.
 
-use super::versions::{ModuleNames, Product, Release, Releases, Version, releases};
+use super::args::takes_more;
+use super::versions::{ModuleNames, Options, Product, Release, Releases, Version, releases};
 
 /// Which server is started, as far as its image tells.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -102,6 +103,12 @@ impl Server {
     #[must_use]
     pub fn may_bake_configuration(&self) -> bool {
         self.may_bake
+    }
+
+    /// Returns true if it may read its command line as the newest versions do, and those take a further option after `args`.
+    pub(crate) fn newest_takes_more(&self, args: &[Vec<u8>]) -> bool {
+        let newest = self.releases.and(Releases::which(|release| release.options == Options::Free));
+        !newest.is_empty() && takes_more(args, newest)
     }
 
     /// What to call it in a message.

@@ -37,7 +37,7 @@ pub struct MarkedValue {
     pub set: String,
     /// The previous value; `None` if the value was added.
     pub was: Option<String>,
-    /// For a directive, how it is delivered: `args`, `env:NAME` or `overlay:<mountPath>:<key>`.
+    /// For a directive, how it is delivered: `args`, `script`, `env:NAME` or `overlay:<mountPath>:<key>`.
     pub via: Option<String>,
     /// For a directive, the limit that it was derived from.
     pub limit: Option<String>,

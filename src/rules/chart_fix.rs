@@ -116,6 +116,10 @@ impl<'a> ChartFix<'a> {
         if is_in_container && origin.at.is_within(&self.container.at.join("env")) {
             return None;
         }
+        // A file that an init script has edited has no place of its own.
+        if origin.at == self.container.at && !is_in_config_map {
+            return self.keys.directives.filter(|_| self.reads_charts_files());
+        }
         if is_in_container || (is_in_config_map && file.starts_with("start-")) {
             return self.keys.options.map(Directives::Options);
         }

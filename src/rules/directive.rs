@@ -2,7 +2,7 @@
 
 use super::context::Context;
 use super::finding::{Applicability, Derived, Edit, Fix};
-use crate::workload::{Container, Delivery, Fact};
+use crate::workload::{Container, Delivery, Fact, describe_assumptions};
 
 /// A value for a directive.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -48,7 +48,8 @@ impl Fix {
     pub fn directive(context: &Context, server: &Container, name: &str, value: impl Into<DirectiveValue>) -> Self {
         let DirectiveValue { text, reason, derived } = value.into();
         let reason = reason.map_or(String::new(), |reason| format!(" ({reason})"));
-        let description = match &*server.delivery_of(name) {
+        let mut description = match &*server.delivery_of(name) {
+            _ if server.delivers_in_script(name) => format!("add `--{name} {text}` to the start script{reason}"),
             Delivery::Args => match server.config.as_ref().and_then(|config| config.image_command) {
                 Some(command) => format!("set args to `{} --{name} {text}`{reason}", command.join(" ")),
                 None => format!("add `--{name} {text}` to args{reason}"),
@@ -60,6 +61,9 @@ impl Fix {
                 return Self::waiting_for(&format!("set `{name} {text}`{reason}; where it takes effect"), needs);
             }
         };
+        if !server.delivery_assumptions().is_empty() {
+            description = format!("{description}, {}", describe_assumptions(server.delivery_assumptions()));
+        }
         let withheld = context.check_data(server, name, &text).err();
         let trust = if withheld.is_none() { Applicability::Safe } else { Applicability::Unsafe };
         let mut fix = Self::new(trust, &description);

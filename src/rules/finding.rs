@@ -73,7 +73,7 @@ pub struct Finding {
     pub gap: f64,
     /// For [`UNKNOWN_FACT`](super::UNKNOWN_FACT): what it would take to see it.
     pub needs: Option<Needs>,
-    /// The fact of the model that could not be seen, where it is one.
+    /// The fact of the model that could not be seen, where it is one. Without `needs`, a fact that was assumed.
     pub fact: Option<FactName>,
 }
 
@@ -123,6 +123,11 @@ impl Finding {
     #[must_use]
     pub fn is_same(&self, other: &Self) -> bool {
         self.rule == other.rule && self.workload == other.workload && self.subject == other.subject
+    }
+
+    /// Returns true if it rests on an assumption. Then it is never denied.
+    pub(crate) fn is_assumed(&self) -> bool {
+        self.fact.is_some() && self.needs.is_none()
     }
 
     /// Adds another place.

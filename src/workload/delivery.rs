@@ -4,15 +4,19 @@ use std::borrow::Cow;
 
 use serde_json::Value;
 
+use super::assumption::Assumption;
+use super::config::LastWord;
 use super::config::read::Read;
-use super::flags::find_variable;
+use super::flags::{find_variable, is_scripted};
 use super::flavours;
 use super::flavours::variable::FlagsVariable;
+use super::inline_script::InlineScript;
 use super::model::{Container, Delivery};
 use super::overlay::overlay;
 use super::start::Startup;
 use super::start::base_name;
 use super::start::entrypoint::Process;
+use super::start::shell::run::start::{After, SEVERAL_SERVERS};
 use crate::kubernetes::{list, text, words};
 
 impl Container {
@@ -28,15 +32,60 @@ impl Container {
         }
         Cow::Borrowed(&self.delivery)
     }
+
+    /// Returns true if this directive is appended to the server's command in an inline script. [`Delivery`] is released without
+    /// such a variant, and says [`Delivery::Display`] then.
+    pub(crate) fn delivers_in_script(&self, directive: &str) -> bool {
+        let has_script = self.config.as_ref().is_some_and(|config| config.last_word == Some(LastWord::Script));
+        has_script && matches!(*self.delivery_of(directive), Delivery::Display(_))
+    }
+
+    /// Returns true if Plimsoll has a place to write directives.
+    pub(super) fn has_delivery(&self) -> bool {
+        !matches!(self.delivery, Delivery::Display(_) | Delivery::Unknown(_)) || self.delivers_in_script("maxmemory")
+    }
+
+    /// Lists the assumptions that the delivery rests on.
+    pub(crate) fn delivery_assumptions(&self) -> &[Assumption] {
+        let config = self.config.as_ref().filter(|_| self.has_delivery());
+        config.map_or(&[], |config| &config.delivery_assumptions)
+    }
+}
+
+/// Finds the place where an option ends the command line of a server. The server's files need not be known for that.
+pub(crate) fn find_last_word(start: &Startup, read: &Read) -> Option<LastWord> {
+    if read.fails_to_start() || !read.ways.iter().all(|way| way.takes_options) {
+        return None;
+    }
+    if !is_scripted(start) && read.ways.iter().all(|way| way.hidden.is_none()) {
+        match find_delivery(start, read, 1) {
+            Delivery::Args => return Some(LastWord::Args),
+            Delivery::Env(name) => return Some(LastWord::Env(name)),
+            _ => {}
+        }
+    }
+    let script = start.process.scripted.then(|| InlineScript::of(start.container))??;
+    (!may_run_several(start, read, &script)).then_some(LastWord::Script)
+}
+
+/// Returns true if servers may run side by side: each would get the share of the whole limit.
+fn may_run_several(start: &Startup, read: &Read, script: &InlineScript) -> bool {
+    let is_one = read.ways.len() == 1 && read.config.unseen.is_none();
+    let is_beside = read.ways.iter().any(|way| way.after == After::IsBeside) || script.text.contains("daemonize yes");
+    (is_beside && !is_one) || start.process.unseen == Some(SEVERAL_SERVERS)
 }
 
 /// How directives reach one server container.
 pub(crate) fn delivery(start: &Startup, read: &Read, servers: usize) -> Delivery {
-    let Startup { mounts, process, .. } = start;
-    if let Some(needs) = &read.config.unseen {
-        return Delivery::Unknown(needs.clone());
+    match &read.config.unseen {
+        Some(needs) => Delivery::Unknown(needs.clone()),
+        None => find_delivery(start, read, servers),
     }
-    let takes_options = read.ways.iter().all(|way| way.loaded.takes_options);
+}
+
+fn find_delivery(start: &Startup, read: &Read, servers: usize) -> Delivery {
+    let Startup { mounts, process, .. } = start;
+    let takes_options = read.ways.iter().all(|way| way.takes_options);
     if !takes_options && !process.scripted {
         return Delivery::Display(
             "redis-server may take what is added for a value of the last option: write each word of that apart first"

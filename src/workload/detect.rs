@@ -85,7 +85,7 @@ const SERVER_WORDS: [&str; 36] = [
 /// The role of a container.
 pub(crate) fn detect_role(container: &Value, process: &Process) -> Role {
     match find_role(container, process) {
-        Role::Other | Role::Client if process.is_unfinished => Role::Unknown,
+        Role::Server | Role::Sentinel | Role::Other | Role::Client if process.is_unfinished => Role::Unknown,
         role => role,
     }
 }

@@ -58,6 +58,8 @@ pub struct WorkloadView<'a> {
     pub(crate) probes: Option<ProbesView>,
     /// What could not be seen.
     pub(crate) unknown: Vec<UnknownView>,
+    /// The assumptions that values rest on. Nothing is denied for such a value.
+    pub(crate) assumed: Vec<AssumedView>,
 }
 
 /// A container or native sidecar.
@@ -160,6 +162,16 @@ pub(crate) struct UnknownView {
     pub(crate) fact: FactName,
     /// What it would take to see it.
     pub(crate) needs: String,
+}
+
+/// An assumption that a field rests on.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(deny_unknown_fields, rename = "assumed")]
+pub(crate) struct AssumedView {
+    /// The field, or `delivery` for the place where a directive is added.
+    pub(crate) fact: &'static str,
+    /// The assumption.
+    pub(crate) assumption: &'static str,
 }
 
 /// One probe as declared, without passwords.

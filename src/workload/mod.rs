@@ -3,6 +3,8 @@
 //! [`Workload::read`] is the entry. It reads JSON trees, trusts no shape and never fails: what is absurd counts as unset,
 //! what can't be seen is unknown and says what it needs. No rule lives here.
 
+mod assumed_facts;
+mod assumption;
 mod cached_model;
 mod charts;
 mod config;
@@ -11,11 +13,13 @@ mod detect;
 mod disruption;
 mod external_settings;
 mod fact;
+mod fallback;
 mod fields;
 mod flags;
 mod flavours;
 mod image;
 mod image_alias;
+mod inline_script;
 mod live;
 mod live_workload;
 mod long_names;
@@ -46,7 +50,9 @@ mod unknown;
 mod unknown_fact;
 mod view;
 
+pub(crate) use self::assumption::describe_assumptions;
 pub(crate) use self::charts::{ChartRelease, Directives, Section};
+pub(crate) use self::config::LastWord;
 pub use self::config::{Config, ConfigProblem, Persistence};
 pub use self::external_settings::ExternalSetting;
 pub use self::fact::{Fact, Setting};
@@ -55,6 +61,7 @@ pub use self::flavours::Flavour;
 pub(crate) use self::flavours::is_known_image;
 pub(crate) use self::image::split_image;
 pub(crate) use self::image_alias::ImageAliases;
+pub(crate) use self::inline_script::InlineScript;
 pub use self::live::{Answers, Fields, LiveServer, SLOTS};
 pub use self::model::*;
 pub use self::model_cache::ModelCache;

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::config::read::{Read, read_config};
-use super::delivery::{delivery, hands_on_args};
+use super::delivery::{delivery, find_last_word, hands_on_args};
 use super::detect::{detect_role, needs_of_role};
 use super::disruption::read_disruption_budgets;
 use super::fact::Fact;
+use super::fallback::fill_in_by_search;
 use super::flavours::{Flavour, Flavours};
 use super::long_names::has_long_name;
 use super::mesh::add_mesh_timeouts;
@@ -31,6 +32,7 @@ use super::storage::read::read_storage;
 use super::topology::read::{read_sentinels, read_server_topology};
 use super::topology::{Sentinels, Strategy, Topology};
 use super::unknown::unknown_facts;
+use super::unknown_fact::FactName;
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Recorder, Seen, json, plain, text};
 
 /// Containers that are read of an object: no Pod of that size ever ran.
@@ -79,7 +81,55 @@ pub(super) fn follow_startups<'a>(pod: &'a Pod<'a>) -> Vec<Startup<'a>> {
 }
 
 /// The reading of a workload whose containers start so.
+/// Facts that can't be proved are filled in by assumptions, then by a search.
 pub(super) fn read_workload(pod: &Pod, starts: Vec<Startup>) -> Reading {
+    let mut reading = read_model(pod, starts);
+    if let Reading::Workload(workload) = &mut reading
+        && has_unknown_start(workload)
+        && !waits_for_config_map(pod, workload)
+    {
+        let workload = Arc::make_mut(workload);
+        if !pod.meter.is_spent() {
+            fill_in_by_assumptions(pod, workload);
+        }
+        fill_in_by_search(pod, workload);
+        workload.references = pod.inventory.references();
+    }
+    reading
+}
+
+/// Returns true if the start of a container leaves a fact unknown, or no place for a directive.
+fn has_unknown_start(workload: &Workload) -> bool {
+    use FactName::{MaxmemoryBytes, MaxmemoryPolicy, Persistence, Quorum, Role, Topology};
+    let of_start = [Role, MaxmemoryBytes, MaxmemoryPolicy, Persistence, Topology, Quorum];
+    workload.unknown.iter().any(|unknown| of_start.contains(&unknown.fact))
+        || workload.containers.iter().any(Container::lacks_delivery)
+}
+
+/// Returns true if a ConfigMap is still to be looked up. No assumption can stand in for it.
+fn waits_for_config_map(pod: &Pod, workload: &Workload) -> bool {
+    let mut config_maps =
+        workload.references.iter().filter(|lookup| lookup.kind().is_some_and(|kind| kind.name == "ConfigMap"));
+    config_maps.any(|lookup| matches!(pod.inventory.look(lookup), Seen::Unknown(_)))
+}
+
+/// Reads the Pod again with assumptions, and takes that model if it knows more.
+fn fill_in_by_assumptions(pod: &Pod, workload: &mut Workload) {
+    let mut assuming = pod.with_assumptions();
+    let mut reading = read_model(&assuming, follow_startups(&assuming));
+    if assuming.meter.ran_out_with_cache() {
+        assuming = pod.with_assumptions().without_cache();
+        reading = read_model(&assuming, follow_startups(&assuming));
+    }
+    workload.is_cut_short |= assuming.meter.is_cut_short();
+    let assumed = reading.workload().map(Arc::unwrap_or_clone);
+    if let Some(assumed) = assumed.and_then(|assumed| assumed.filling_in(workload, &assuming.assumptions.used())) {
+        *workload = assumed;
+    }
+}
+
+/// Builds the model from the starts of the containers.
+fn read_model(pod: &Pod, starts: Vec<Startup>) -> Reading {
     let is_too_large = pod.list_containers().len() > starts.len();
     let mut found = 0;
     let mut containers: Vec<_> = starts.into_iter().map(|start| StartedContainer::read(start, &mut found)).collect();
@@ -140,7 +190,10 @@ impl<'a> StartedContainer<'a> {
             let needs = Needs::thing("a Pod with at most {} servers and Sentinels");
             start.process.unseen = Some(needs.with(MAX_REDIS_CONTAINERS.to_string()));
         }
-        let read = role.is_redis().then(|| read_config(&start, role == Role::Sentinel));
+        let mut read = role.is_redis().then(|| read_config(&start, role == Role::Sentinel));
+        if let Some(read) = read.as_mut().filter(|_| role == Role::Server) {
+            read.config.last_word = find_last_word(&start, read);
+        }
         Self { start, role, read }
     }
 

@@ -36,6 +36,13 @@ pub(crate) fn unknown_facts(workload: &Workload) -> Vec<UnknownFact> {
     facts.0
 }
 
+/// Lists the facts of one container that could not be seen.
+pub(super) fn unknown_facts_of(container: &Container) -> Vec<UnknownFact> {
+    let mut facts = Facts(Vec::new());
+    add_container(&mut facts, container);
+    facts.0
+}
+
 fn add_container(facts: &mut Facts, container: &Container) {
     if container.role == Role::Unknown {
         let needs = if let Delivery::Unknown(needs) = &container.delivery { Some(needs) } else { None };

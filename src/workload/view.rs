@@ -5,7 +5,8 @@ use serde_json::Value;
 use super::config::Persistence;
 use super::fact::Fact;
 use super::fields::{
-    ContainerView, MemoryView, ObjectView, OriginView, ProbeView, ProbesView, StorageView, UnknownView, WorkloadView,
+    AssumedView, ContainerView, MemoryView, ObjectView, OriginView, ProbeView, ProbesView, StorageView, UnknownView,
+    WorkloadView,
 };
 use super::model::{Container, Workload};
 use super::probes::{Probe, Probes};
@@ -28,6 +29,7 @@ impl Workload {
         let persistence = config.and_then(|config| config.persistence.value());
         let governing = self.governing.as_ref();
         let quorum = self.sentinels.as_ref().and_then(|sentinels| sentinels.quorum.value());
+        let assumptions = self.assumptions().into_iter();
         WorkloadView {
             api_version: &self.object.api_version,
             kind: &self.object.kind,
@@ -49,6 +51,9 @@ impl Workload {
             governing_service_headless: governing.and_then(|governing| Some(governing.service.value()?.headless)),
             probes: main.map(|main| ProbesView::new(&main.probes)),
             unknown: self.unknown.iter().map(UnknownView::new).collect(),
+            assumed: assumptions
+                .map(|(fact, assumption)| AssumedView { fact, assumption: assumption.words() })
+                .collect(),
         }
     }
 

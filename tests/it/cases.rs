@@ -257,14 +257,14 @@ fn an_option_with_an_equals_sign_is_refused_and_not_mended() {
 }
 
 #[test]
-fn nothing_of_ours_is_put_behind_a_shell() {
+fn an_owned_option_moves_into_the_script_that_replaces_args() {
     let mut namespace = namespace_under("baseline");
     let (stored, _) = namespace.apply(&objects("args")[0], None);
     assert_eq!(container(&stored)["args"], json!(["--appendonly", "yes", "--maxmemory", "384mb"]));
     let new = &objects("shell-unseen-config")[0];
     let (again, _) = namespace.apply(new, Some(&stored));
-    assert_eq!(container(&again)["args"], container(new)["args"]);
-    assert_eq!(without_record(&again)["metadata"].get("annotations"), None);
+    let script = "echo port 6379 > r.conf && exec redis-server r.conf --maxmemory 384mb";
+    assert_eq!(container(&again)["args"], json!([script]));
 }
 
 /// The review of a rollout of a Redis older than we are, as an API server sent it; another webhook follows.

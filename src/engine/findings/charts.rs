@@ -24,6 +24,7 @@ impl<'a> ChartWording<'a> {
     pub(crate) fn rewrite(&self, findings: &mut [Finding]) {
         for finding in findings {
             if finding.fact == Some(FactName::MaxmemoryBytes)
+                && !finding.is_assumed()
                 && let Some(hint) = self.hidden_maxmemory()
             {
                 finding.message.push_str(&hint);

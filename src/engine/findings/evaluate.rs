@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::assumed::mark_assumed;
 use super::causes::group_by_cause;
 use super::delivery::adapt_fix_to_delivery;
 use crate::engine::message::describe_unseen;
@@ -16,23 +17,33 @@ pub(crate) fn evaluate(policy: &Policy, context: &Context, workload: &Workload) 
         .into_iter()
         .map(|finding| adapt_fix_to_delivery(policy, context, finding))
         .collect();
-    let mut active = policy.custom.iter().filter(|rule| rule.action() != Action::Off).peekable();
-    if active.peek().is_some() {
-        let facts = Facts::of(workload);
-        let context = facts.context();
-        active.for_each(|rule| rule.check(&context, &mut findings, workload));
+    if policy.custom.iter().any(|rule| rule.action() != Action::Off) {
+        findings.extend(mark_assumed(workload, |workload| custom_findings(policy, workload)));
     }
     unknown_facts(&mut findings, workload);
     sort(&mut findings);
     findings
 }
 
+fn custom_findings(policy: &Policy, workload: &Workload) -> Vec<Finding> {
+    let facts = Facts::of(workload);
+    let context = facts.context();
+    let mut findings = Vec::new();
+    for rule in policy.custom.iter().filter(|rule| rule.action() != Action::Off) {
+        rule.check(&context, &mut findings, workload);
+    }
+    findings
+}
+
 /// What our own rules find: custom rules have no fixes, and what could not be seen neither.
 pub(crate) fn builtin_findings(policy: &Policy, context: &Context, workload: &Workload) -> Vec<Finding> {
-    let mut findings = Vec::new();
-    for setting in policy.active_at(context.door) {
-        setting.check.check(context, &mut findings, workload);
-    }
+    let mut findings = mark_assumed(workload, |workload| {
+        let mut findings = Vec::new();
+        for setting in policy.active_at(context.door) {
+            setting.check.check(context, &mut findings, workload);
+        }
+        findings
+    });
     for finding in &mut findings {
         distrust_read_request(finding, workload);
     }

@@ -1,5 +1,6 @@
 //! What a policy finds wrong with a workload, and which of the fixes it wants.
 
+mod assumed;
 mod causes;
 pub(super) mod charts;
 pub(super) mod delivery;

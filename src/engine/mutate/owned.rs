@@ -8,7 +8,7 @@ use crate::patch::{self, DeliveryPath, Entry, Key, Mark};
 use crate::policy::Policy;
 use crate::rules::maxmemory::size;
 use crate::rules::{Edit, Finding};
-use crate::workload::{Container, Surroundings, Workload};
+use crate::workload::{Container, LastWord, Surroundings, Workload};
 
 /// Whether a fix only restored the previous value, even by another derivation. Such a fix is not reported.
 pub(super) fn restores_previous(finding: &Finding, object: &Value, carried: &Mark, mark: &Mark) -> bool {
@@ -49,8 +49,10 @@ pub(super) fn restore_unseen(
             continue;
         }
         let in_args = entry.via.as_deref().and_then(DeliveryPath::parse) == Some(DeliveryPath::Args);
+        let has_script = server.config.as_ref().is_some_and(|config| config.last_word == Some(LastWord::Script));
+        let in_script = has_script && entry.via.as_deref() == Some("script");
         // The default command of one image (`was`) does not start another.
-        let is_reached = in_args && server.hands_on_args && entry.was.is_none();
+        let is_reached = in_script || (in_args && server.hands_on_args && entry.was.is_none());
         if !is_reached && !patch::starts_alike(&stored, &rollout.object, &key.container) {
             continue;
         }

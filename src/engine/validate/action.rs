@@ -38,6 +38,11 @@ pub(crate) fn action_without_fix(policy: &Policy, finding: &Finding) -> Action {
     if finding.needs.is_some() {
         return Action::Audit;
     }
+    let action = action_of_policy(policy, finding);
+    if finding.is_assumed() { action.min(Action::Warn) } else { action }
+}
+
+fn action_of_policy(policy: &Policy, finding: &Finding) -> Action {
     let (action, otherwise) = policy.action(&finding.rule, finding.severity);
     if action != Action::Mutate {
         return action;

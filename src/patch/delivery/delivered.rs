@@ -7,7 +7,8 @@ use super::args;
 use super::directive::Directive;
 use super::env::Variable;
 use super::overlay::{Mounted, Stored};
-use super::path::DeliveryPath;
+use super::path::{DeliveryPath, Via};
+use super::script::Script;
 use crate::kubernetes::Pointer;
 use crate::patch::container_path;
 use crate::patch::edit::TreeError;
@@ -16,7 +17,7 @@ use crate::patch::edit::TreeError;
 #[derive(Debug, Clone)]
 pub(crate) struct Delivered<'a> {
     pub(crate) container: &'a str,
-    pub(crate) path: DeliveryPath,
+    pub(crate) path: Via,
     pub(crate) directives: Vec<Directive<'a>>,
     /// The image's default command, where we wrote it before the directives in `args`.
     pub(crate) image_command: Option<&'a Value>,
@@ -27,6 +28,7 @@ enum Place<'a> {
     Args(&'a Pointer),
     Env(Variable<'a>),
     Overlay(Mounted<'a>),
+    Script(Script<'a>),
 }
 
 impl Delivered<'_> {
@@ -42,6 +44,7 @@ impl Delivered<'_> {
             Place::Args(at) => args::position(object, at, directive),
             Place::Env(variable) => variable.position(object, directive),
             Place::Overlay(mounted) => mounted.position(object, directive),
+            Place::Script(script) => script.position(object, directive),
         }
     }
 
@@ -52,6 +55,7 @@ impl Delivered<'_> {
             Place::Args(at) => args::is_occupied(object, at, name),
             Place::Env(variable) => variable.is_occupied(object, name),
             Place::Overlay(mounted) => mounted.is_occupied(object, name),
+            Place::Script(script) => script.is_occupied(object, name),
         }
     }
 
@@ -61,7 +65,7 @@ impl Delivered<'_> {
         match self.place(&container) {
             Place::Env(variable) => variable.users_word(object),
             Place::Args(at) if args::is_bare(object, at) => self.image_command.cloned(),
-            Place::Args(_) | Place::Overlay(_) => None,
+            Place::Args(_) | Place::Overlay(_) | Place::Script(_) => None,
         }
     }
 
@@ -71,7 +75,7 @@ impl Delivered<'_> {
         match self.place(&container) {
             Place::Args(at) => args::is_occupied(object, at, name),
             Place::Env(variable) => !variable.is_users_as_before(object, was),
-            Place::Overlay(_) => false,
+            Place::Overlay(_) | Place::Script(_) => false,
         }
     }
 
@@ -82,6 +86,7 @@ impl Delivered<'_> {
             Place::Args(at) => args::take_out(object, at, directive, was),
             Place::Env(variable) => variable.take_out(object, directive, was),
             Place::Overlay(mounted) => mounted.take_out(object, directive),
+            Place::Script(script) => script.take_out(object, directive),
         }
     }
 
@@ -99,6 +104,7 @@ impl Delivered<'_> {
                 args::start_with(object, at, self.image_command)?;
                 args::append(object, at, directive)
             }
+            Place::Script(script) => script.append(object, directive),
             Place::Env(variable) if variable.is_given_anew(object, (stored, &there)) => Ok(()),
             Place::Env(variable) => {
                 let index = Variable { container: &there, ..variable }.index(stored);
@@ -117,6 +123,7 @@ impl Delivered<'_> {
             Place::Args(at) => args::rewrite(object, at, directive, wanted),
             Place::Env(variable) => variable.rewrite(object, directive, wanted),
             Place::Overlay(mounted) => mounted.rewrite(object, directive, wanted),
+            Place::Script(script) => script.rewrite(object, directive, wanted),
         }
     }
 
@@ -126,9 +133,10 @@ impl Delivered<'_> {
 
     fn place<'a>(&'a self, container: &'a Pointer) -> Place<'a> {
         match &self.path {
-            DeliveryPath::Args => Place::Args(container),
-            DeliveryPath::Env(name) => Place::Env(Variable { container, name, owned: &self.directives }),
-            DeliveryPath::Overlay { mount_path, .. } => {
+            Via::Script => Place::Script(Script { container, owned: &self.directives }),
+            Via::Path(DeliveryPath::Args) => Place::Args(container),
+            Via::Path(DeliveryPath::Env(name)) => Place::Env(Variable { container, name, owned: &self.directives }),
+            Via::Path(DeliveryPath::Overlay { mount_path, .. }) => {
                 Place::Overlay(Mounted { container, mount_path, owned: &self.directives })
             }
         }

@@ -1,6 +1,6 @@
-//! How owned directives are stored in an object: pairs of words in `args`, words of an environment variable, lines of
-//! the overlay, or lines of a ConfigMap. Any set can be added; each can be recognised, removed, restored from the
-//! stored object, and rewritten.
+//! How owned directives are stored in an object: pairs of words in `args`, options in an inline script, words of an
+//! environment variable, lines of the overlay, or lines of a ConfigMap. Any set can be added; each can be recognised,
+//! removed, restored from the stored object, and rewritten.
 
 mod args;
 pub(crate) mod config_map;
@@ -11,6 +11,7 @@ mod list;
 pub(crate) mod overlay;
 pub(crate) mod path;
 pub(crate) mod put;
+mod script;
 mod tail;
 #[cfg(test)]
 mod tests;

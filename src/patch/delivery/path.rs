@@ -45,14 +45,37 @@ impl DeliveryPath {
     }
 }
 
+/// A path into a workload, with the one that the released [`DeliveryPath`] has no variant for.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Via {
+    Path(DeliveryPath),
+    /// `script`: the server's commands in an inline script.
+    Script,
+}
+
+impl Via {
+    /// Reads the mark's name.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        if text == "script" { Some(Self::Script) } else { DeliveryPath::parse(text).map(Self::Path) }
+    }
+
+    /// Returns the mark's name.
+    pub(crate) fn name(&self) -> String {
+        match self {
+            Self::Path(path) => path.name(),
+            Self::Script => "script".to_owned(),
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn paths_have_names() {
-        for name in ["args", "env:REDIS_ARGS", "overlay:/opt/conf:master.conf"] {
-            assert_eq!(DeliveryPath::parse(name).unwrap().name(), name);
+        for name in ["args", "script", "env:REDIS_ARGS", "overlay:/opt/conf:master.conf"] {
+            assert_eq!(Via::parse(name).unwrap().name(), name);
         }
         assert_eq!(DeliveryPath::parse("elsewhere"), None);
     }

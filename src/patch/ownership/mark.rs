@@ -56,7 +56,7 @@ impl Key {
 /// One owned value.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Entry {
-    /// For a directive, by which path it is delivered: `args`, `env:NAME` or `overlay:<mountPath>:<key>`.
+    /// For a directive, by which path it is delivered: `args`, `script`, `env:NAME` or `overlay:<mountPath>:<key>`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub via: Option<String>,
     /// What we set.

@@ -6,7 +6,7 @@ use super::mark::{Entry, Key, Mark, same};
 use crate::patch::container_path;
 use crate::patch::delivery::delivered::Delivered;
 use crate::patch::delivery::directive::Directive;
-use crate::patch::delivery::path::DeliveryPath;
+use crate::patch::delivery::path::Via;
 use crate::rules::{OwnedValue, OwnedValues};
 
 /// The entries of an object's mark that it still holds.
@@ -59,7 +59,7 @@ pub(crate) fn delivered<'m>(mark: &'m Mark, key: &'m Key) -> Option<Delivered<'m
         }
     }
     let image_command = mark.entries.get(key)?.was.as_ref().filter(|was| was.is_array());
-    Some(Delivered { container: &key.container, path: DeliveryPath::parse(via)?, directives, image_command })
+    Some(Delivered { container: &key.container, path: Via::parse(via)?, directives, image_command })
 }
 
 /// The directive of an entry.

@@ -52,6 +52,7 @@ pub(crate) fn full() -> Value {
         }, "sentinels": 3, "quorum": 2,
         "governing_service": "cache-headless", "governing_service_headless": true,
         "probes": probes, "unknown": [{"fact": "role", "needs": "to know"}],
+        "assumed": [{"fact": "quorum", "assumption": "an address is one word"}],
     })
 }
 
@@ -60,6 +61,7 @@ pub(crate) fn empty() -> Value {
     json!({
         "apiVersion": "apps/v1", "kind": "DaemonSet", "namespace": "", "name": "cache",
         "flavour": "plain", "topology": "unknown", "containers": [], "persistence": "unknown", "unknown": [],
+        "assumed": [],
     })
 }
 

@@ -93,6 +93,11 @@ pub(crate) const WORKLOAD: &[Field] = &[
         FieldType::List(&FieldType::Object(UNKNOWN), CONTAINERS),
         "!workload.unknown.exists(u, u.fact == 'persistence')",
     ),
+    field(
+        "assumed",
+        FieldType::List(&FieldType::Object(ASSUMED), CONTAINERS),
+        "!workload.assumed.exists(a, a.fact == 'maxmemory_bytes')",
+    ),
 ];
 
 const CONTAINER: &[Field] = &[
@@ -277,4 +282,9 @@ const GRPC: &[Field] = &[
 const UNKNOWN: &[Field] = &[
     field("fact", FieldType::Text(NAME), "workload.unknown.all(u, u.fact != 'quorum')"),
     field("needs", FieldType::Text(LONG), "!workload.unknown.exists(u, u.needs.startsWith('ConfigMap '))"),
+];
+
+const ASSUMED: &[Field] = &[
+    field("fact", FieldType::Text(NAME), "workload.assumed.all(a, a.fact != 'quorum')"),
+    field("assumption", FieldType::Text(NAME), "!workload.assumed.exists(a, a.assumption.contains('password'))"),
 ];

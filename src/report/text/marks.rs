@@ -39,6 +39,7 @@ fn describe_source(value: &MarkedValue) -> Option<String> {
     let delivery = match value.via.as_deref()?.split_once(':') {
         Some(("env", name)) => format!("the environment variable {name}"),
         Some(("overlay", place)) => format!("the overlay of {}", place.replacen(':', ", key ", 1)),
+        _ if value.via.as_deref() == Some("script") => "the server's command in the inline script".to_owned(),
         _ => "the container's args".to_owned(),
     };
     if value.limit.is_none() && value.derive.is_none() {

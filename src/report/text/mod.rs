@@ -96,6 +96,13 @@ impl Page<'_> {
                 self.line(2, unknown.fact.field(), &format!("needs {}", unknown.needs))?;
             }
         }
+        let assumptions = workload.assumptions();
+        if !assumptions.is_empty() {
+            self.head("assumed", "", "")?;
+            for (fact, assumption) in assumptions {
+                self.line(2, fact, assumption.words())?;
+            }
+        }
         Ok(())
     }
 
@@ -124,7 +131,7 @@ impl Page<'_> {
         }
         if let Some(config) = container.config.as_ref().filter(|_| container.role == Role::Server) {
             self.config(model, config, container.storage.as_ref())?;
-            self.line(2, "delivery", &describe_delivery(&container.delivery_of("maxmemory")))?;
+            self.line(2, "delivery", &describe_delivery(container))?;
         }
         let probes = [
             ("liveness", &container.probes.liveness),
@@ -239,8 +246,11 @@ fn describe_defaults(memory: &Memory) -> String {
     request.into_iter().chain(limit).collect::<Vec<_>>().join(", ")
 }
 
-fn describe_delivery(delivery: &Delivery) -> String {
-    match delivery {
+fn describe_delivery(server: &Container) -> String {
+    match &*server.delivery_of("maxmemory") {
+        _ if server.delivers_in_script("maxmemory") => {
+            "a maxmemory would go to the end of the server's command in the inline script".to_owned()
+        }
         Delivery::Args => "a maxmemory would go to the end of args".to_owned(),
         Delivery::Env(name) => format!("a maxmemory would go into the variable {name}"),
         Delivery::Overlay(overlay) => {

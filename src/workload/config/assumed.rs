@@ -5,6 +5,7 @@ use crate::kubernetes::Place;
 use crate::redis::Bytes;
 use crate::workload::fact::{Fact, Setting};
 use crate::workload::needs::Needs;
+use crate::workload::unknown_fact::{FactName, UnknownFact};
 
 impl Config {
     /// Takes a directive as it is known to have been, unset where there is no value. What is no value of it changes nothing.
@@ -46,5 +47,20 @@ impl Config {
         self.unseen = Some(needs.clone());
         self.directives.hidden = Some(needs.clone());
         self.directives.assumed.clear();
+        self.assumed.clear();
+    }
+
+    /// Makes an assumed fact unknown again, and with it the directives that have no field of their own.
+    pub(crate) fn forget(&mut self, unknown: &UnknownFact) {
+        let needs = unknown.needs.clone();
+        match unknown.fact {
+            FactName::MaxmemoryBytes => self.maxmemory = Fact::Unknown(needs.clone()),
+            FactName::MaxmemoryPolicy => self.maxmemory_policy = Fact::Unknown(needs.clone()),
+            FactName::Persistence => self.persistence = Fact::Unknown(needs.clone()),
+            _ => {}
+        }
+        self.replica_buffer_bytes = None;
+        self.directives.assumed.clear();
+        self.directives.hidden = Some(needs);
     }
 }

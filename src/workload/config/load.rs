@@ -24,6 +24,8 @@ pub(crate) struct LoadedWay {
     pub(crate) after: After,
     /// Whether the image's entrypoint makes the configuration file.
     pub(crate) is_made: bool,
+    /// Whether an option after its words begins a line of its own, at least in the newest version that the image may hold.
+    pub(crate) takes_options: bool,
 }
 
 impl LoadedWay {
@@ -54,7 +56,9 @@ impl LoadedWay {
         let baked = is_baked.then(|| Needs::thing("the configuration inside the image"));
         let hidden = hidden.or(baked);
         let unread = loaded.unseen.first().map(|unseen| files.needs(unseen));
-        Self { loaded: Arc::new(loaded), places: Arc::new(places), hidden, unread, after: way.after, is_made }
+        let takes_options = loaded.takes_options || server.newest_takes_more(&args);
+        let (loaded, places) = (Arc::new(loaded), Arc::new(places));
+        Self { loaded, places, hidden, unread, after: way.after, is_made, takes_options }
     }
 
     /// What could not be read of it, if anything.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use self::directives::Directives;
+use super::assumption::{AssumedFact, Assumption};
 use super::fact::{Fact, Setting};
 use super::needs::Needs;
 use crate::kubernetes::Place;
@@ -39,6 +40,22 @@ pub struct Config {
     pub(crate) image_command: Option<&'static [&'static str]>,
     /// What [`Config::directive`] looks up.
     pub(crate) directives: Directives,
+    /// The facts of its container that rest on assumptions.
+    pub(crate) assumed: Vec<AssumedFact>,
+    /// The place where an option ends the command line, and so wins over every file; `None` if there is none.
+    pub(crate) last_word: Option<LastWord>,
+    /// The assumptions by which an added directive takes effect and disturbs nothing.
+    pub(crate) delivery_assumptions: Vec<Assumption>,
+}
+
+/// The place where an option ends a server's command line.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum LastWord {
+    Args,
+    /// A variable that the entrypoint appends.
+    Env(String),
+    /// The server's commands in an inline script.
+    Script,
 }
 
 impl Config {

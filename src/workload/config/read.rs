@@ -6,6 +6,7 @@ use super::load::{LoadedWay, distinguish_ways};
 use super::{Config, ConfigProblem, Persistence};
 use crate::kubernetes::Place;
 use crate::redis::{self, Loaded};
+use crate::workload::assumption::Assumption;
 use crate::workload::fact::{Fact, Setting};
 use crate::workload::flags::is_scripted;
 use crate::workload::flavours;
@@ -25,6 +26,12 @@ impl Read {
     /// What the first way to start loads.
     pub(crate) fn loaded(&self) -> Option<&Loaded> {
         self.ways.first().map(|way| &*way.loaded)
+    }
+
+    /// Returns true if the server ends at once, since it refuses its configuration or finds no file.
+    pub(crate) fn fails_to_start(&self) -> bool {
+        let is_missing = self.ways.iter().any(|way| way.loaded.problems.iter().any(is_unopened));
+        is_missing || find_refusal(&self.config.problems).is_some()
     }
 
     /// Whether all ways to start say the same of something.
@@ -57,6 +64,7 @@ pub(crate) fn read_config(start: &Startup, sentinel: bool) -> Read {
         is_scripted: is_scripted(start),
         assumed: Vec::new(),
     };
+    let needs_newest = ways.iter().any(|way| way.takes_options && !way.loaded.takes_options);
     let config = Config {
         maxmemory: directives.known("maxmemory", |way| {
             let (value, origin) = way.loaded.maxmemory()?;
@@ -75,6 +83,9 @@ pub(crate) fn read_config(start: &Startup, sentinel: bool) -> Read {
         problems,
         unseen,
         directives,
+        assumed: Vec::new(),
+        last_word: None,
+        delivery_assumptions: Vec::from_iter(needs_newest.then_some(Assumption::NewestVersion)),
     };
     Read { config, ways }
 }
@@ -218,7 +229,7 @@ mod tests {
         for (script, is_known) in [
             ("I=$(getent hosts $HOSTNAME | awk '{ print $1 }'); echo \"replica-announce-ip $I\" >> $F", true),
             ("I=$(redis-cli -h s info | head -1 || echo ''); [ -z \"$I\" ] || echo \"replicaof $I 6379\" >> $F", true),
-            ("I=$(redis-cli -h s info); echo \"replicaof $I 6379\" >> $F", false),
+            ("I=$(redis-cli -h s info); echo \"dir $I\" >> $F", false),
             ("[ -f /usr/local/etc/redis/redis.conf ] && cat /usr/local/etc/redis/redis.conf >> $F", true),
             ("[ -f /etc/redis/redis.conf ] && cat /etc/redis/redis.conf >> $F", false),
             ("F=${CONFIG_PATH:-/tmp/redis.conf}", true),

@@ -176,6 +176,13 @@ impl Images for Flavours {
         FLAVOURS.iter().find_map(|flavour| flavour.directives_of_file(image, path))
     }
 
+    fn is_known(&self, container: &Value) -> bool {
+        let image = crate::kubernetes::text(container, "/image");
+        !crate::redis::Server::of_image(image).may_bake_configuration()
+            || bitnami_start::is_of_bitnami(container)
+            || matches!(super::image::image_name(image), "busybox" | "alpine" | "debian" | "ubuntu" | "bash")
+    }
+
     fn lacks(&self, image: &str, path: &str) -> bool {
         FLAVOURS.iter().any(|flavour| flavour.lacks(image, path))
     }

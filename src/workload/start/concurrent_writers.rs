@@ -1,9 +1,6 @@
 //! What runs beside a container's start: its `postStart` hook, its probes, and the other containers of its Pod. Whatever
 //! these write or set, the server may find or not.
 
-use std::borrow::Cow;
-
-use memchr::memmem;
 use serde_json::Value;
 
 use super::container::ContainerWorld;
@@ -13,20 +10,16 @@ use super::filesystem::Mounts;
 use super::images::directory_of;
 use super::invocation::{Effects, Invocation, RunMode};
 use super::pod::{Pod, WORK_OF_FIELD, WORK_OF_LOOKUP};
-use super::shell::run::clients::is_unrelated;
+use super::pod_scripts::{SEARCHED, mentions_name, said_by, says_config_set, scripts_behind, scripts_of, take_words};
+use super::reinitializer::is_reinitializer;
 use super::shell::run::names::base_name;
 use super::shell::text::Text;
-use crate::budget::Meter;
 use crate::kubernetes::{list, plain, said, text};
 use crate::workload::image::image_name;
 use crate::workload::needs::Needs;
 
-/// Bytes of a text that are searched in the time in which one is read.
-const SEARCHED: usize = 4;
 /// Variables that are looked for in scripts because they hold the path of a file.
 const MAX_VARIABLES: usize = 16;
-/// Work of a search, whatever it goes through.
-const WORK_OF_FIND: usize = 200;
 
 /// Takes from what is known of a start what others may change meanwhile.
 pub(super) fn follow_beside(world: &ContainerWorld, process: &mut Process) {
@@ -97,7 +90,8 @@ fn may_set(world: &ContainerWorld, other: &Value) -> bool {
     let said = said_by(pod, other);
     let scripts = scripts_behind(pod, &said);
     let is_of_redis = !said.is_empty() && matches!(image_name(text(other, "/image")), "redis" | "valkey" | "keydb");
-    if runs_server(&said, &scripts) || !(is_of_redis || speaks_of(&said, &scripts, "-cli")) {
+    let is_client = is_of_redis || speaks_of(&said, &scripts, "-cli");
+    if runs_server(&said, &scripts) || !is_client || is_reinitializer(pod, other) {
         return false;
     }
     let environment = Environment::read(pod, other);
@@ -122,19 +116,6 @@ fn run_sidecar(world: &ContainerWorld, mounts: &Mounts, environment: &Environmen
     let sidecar =
         ContainerWorld { mounts, environment, directory, keeps_files: false, is_init: false, images: world.images };
     sidecar.run(&Invocation::new(RunMode::Sidecar, CommandLine::read(&sidecar).words, directory))
-}
-
-fn said_by(pod: &Pod, container: &Value) -> Vec<String> {
-    take_words(pod, said(container, "/command").chain(said(container, "/args")))
-}
-
-/// The words for which there is room.
-fn take_words<'w>(pod: &Pod, words: impl Iterator<Item = Cow<'w, str>>) -> Vec<String> {
-    words.take_while(|word| pod.meter.lend(WORK_OF_FIELD + word.len())).map(Cow::into_owned).collect()
-}
-
-fn mentions_name(said: &[String], name: &str) -> bool {
-    said.iter().any(|word| word.contains(name))
 }
 
 /// Which probe or hook of a container may read a file itself: it, a script that it calls, or a variable that one of them uses names
@@ -174,54 +155,10 @@ pub(crate) fn reads_beside(world: &ContainerWorld, path: &str) -> Option<&'stati
     None
 }
 
-/// Whether a text holds `config set`, in whatever case and quotes, or a client library's call: `config_set(`, `configSet(`.
-fn says_config_set(script: &str, meter: &Meter) -> bool {
-    let text = script.as_bytes();
-    let found = memmem::find_iter(text, b"onfig").chain(memmem::find_iter(text, b"ONFIG"));
-    // Most scripts hold no such word at all.
-    found.take_while(|_| meter.work(WORK_OF_FIND)).any(|at| {
-        let rest = script.get(at + "onfig".len()..).unwrap_or_default();
-        let next = rest.trim_start_matches(|letter: char| !letter.is_ascii_alphanumeric());
-        let Some((word, setting)) = next.split_at_checked("set".len()) else { return false };
-        let is_apart = rest.starts_with([' ', '\t', '"', '\'', '_', '(']);
-        let is_set =
-            word.eq_ignore_ascii_case("set") && !setting.starts_with(|letter: char| letter.is_ascii_alphanumeric());
-        ((is_apart && is_set) || rest.starts_with("Set(")) && !is_unrelated(setting)
-    })
-}
-
 /// Whether a text gives Sentinels another quorum while they run.
 fn says_quorum_set(script: &str) -> bool {
     let said = script.to_ascii_lowercase();
     said.contains("sentinel set") && said.contains("quorum")
-}
-
-/// The scripts in the ConfigMaps of a Pod, by their names. None is looked up for this alone.
-fn scripts_of<'a>(pod: &Pod<'a>) -> impl Iterator<Item = (&'a str, &'a str)> {
-    let volumes = pod.volumes.values().take_while(|_| pod.meter.work(WORK_OF_FIELD));
-    let names = volumes.map(|volume| text(volume, "/configMap/name"));
-    let maps = names
-        .filter(|name| !name.is_empty() && pod.meter.work(WORK_OF_LOOKUP))
-        .filter_map(|name| pod.inventory.peek(pod.config_map_ref(name))?.get("data")?.as_object());
-    let files = maps.flatten().take_while(|_| pod.meter.work(WORK_OF_FIND));
-    let files = files.filter_map(|(name, script)| Some((name.as_str(), script.as_str()?)));
-    files.filter(|(name, script)| !name.ends_with(".conf") && pod.meter.work(script.len() / SEARCHED))
-}
-
-/// The scripts that words name, and those that these name in turn.
-fn scripts_behind<'a>(pod: &Pod<'a>, said: &[String]) -> Vec<(&'a str, &'a str)> {
-    let search: usize = said.iter().map(|word| WORK_OF_FIELD + word.len() / SEARCHED).sum();
-    let mut left: Vec<(&str, &str)> = scripts_of(pod).take_while(|_| pod.meter.work(search)).collect();
-    let mut behind: Vec<(&str, &str)> = left.extract_if(.., |(name, _)| mentions_name(said, name)).collect();
-    let mut read = 0;
-    while let Some((_, script)) = behind.get(read) {
-        read += 1;
-        if !pod.meter.work(left.len() * (WORK_OF_FIND + script.len() / SEARCHED)) {
-            break;
-        }
-        behind.extend(left.extract_if(.., |(name, _)| script.contains(*name)));
-    }
-    behind
 }
 
 /// Forgets the files of shared volumes that another container writes. It is followed only where its scripts name one, or a variable
@@ -240,6 +177,9 @@ fn spoil_by(other: &Value, world: &ContainerWorld, process: &mut Process) {
     let scripts = scripts_behind(pod, &said);
     let may_hold_name = speaks_of(&said, &scripts, "$") && !runs_server(&said, &scripts);
     if !may_hold_name && !shared.iter().any(|file| mentions_file(&said, &scripts, file)) {
+        return;
+    }
+    if is_reinitializer(pod, other) {
         return;
     }
     let environment = Environment::read(pod, other);
@@ -267,36 +207,4 @@ fn mounts_volume_of(pod: &Pod, container: &Value, file: &str) -> bool {
 fn mentions_file(said: &[String], scripts: &[(&str, &str)], file: &str) -> bool {
     let path = file.split_once(':').map_or(file, |(_, inner)| inner);
     speaks_of(said, scripts, base_name(path))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn config_set_is_found_as_people_write_it() {
-        for script in [
-            "redis-cli config set save ''",
-            "redis-cli CONFIG  SET x 1",
-            "call(\"config\", \"set\")",
-            "r.config_set('a', 1)",
-            "jedis.configSet(a)",
-            "c.ConfigSet(ctx, a)",
-            "$redis->config('SET', 'a', 1)",
-        ] {
-            assert!(says_config_set(script, &Meter::default()), "{script}");
-        }
-        for script in [
-            "redis-cli config get save",
-            "configset",
-            "configSettings",
-            "config_settle",
-            "reset the config",
-            "config settle",
-            "redis-cli config set notify-keyspace-events Ex",
-            "r.config_set('timeout', 0)",
-        ] {
-            assert!(!says_config_set(script, &Meter::default()), "{script}");
-        }
-    }
 }

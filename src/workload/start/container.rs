@@ -2,19 +2,18 @@
 
 use std::borrow::Cow;
 
-use serde_json::Value;
-
 use super::environment::Environment;
 use super::filesystem::{Found, Mounts};
 use super::images::Images;
 use super::invocation::{Effects, Invocation};
-use super::pod::WORK_OF_FIELD;
 use super::shell::run::content::Content;
+use super::shell::run::names::base_name;
 use super::shell::run::paths::normalise;
 use super::shell::run::world::{AtPath, Known, World};
-use super::shell::text::{Shape, Text};
+use super::shell::text::{Shape, Text, Unknown};
 use crate::budget::Meter;
-use crate::kubernetes::{json, text};
+use crate::kubernetes::{member, text};
+use crate::workload::assumption::{Assumption, names_credential};
 use crate::workload::needs::Needs;
 
 /// Folders that every image has.
@@ -35,6 +34,9 @@ const FOLDERS: [&str; 14] = [
     "/root",
 ];
 
+/// Files that hold the name of the Pod.
+const HOST_NAME_FILES: [&str; 2] = ["/proc/sys/kernel/hostname", "/etc/hostname"];
+
 /// Whether a shell, the container's runtime or the kubelet may set a variable that the manifest does not: those of Services are
 /// called `CACHE_SERVICE_HOST` and `CACHE_PORT_6379_TCP`. Webhooks of clouds and of tracing add some of their own.
 fn is_set_by_others(name: &str) -> bool {
@@ -51,6 +53,12 @@ fn is_set_by_others(name: &str) -> bool {
 /// Whether a variable is called like those that the kubelet sets for Services.
 fn is_of_service(name: &str) -> bool {
     name.contains("_SERVICE_") || name.contains("_PORT")
+}
+
+/// Returns true if the images that we know may set a variable of this name: they say only what was installed.
+fn is_of_build(name: &str) -> bool {
+    ["_VERSION", "_URL", "_SHA", "_REVISION", "_APP_NAME"].iter().any(|end| name.ends_with(end))
+        || name.starts_with("OS_")
 }
 
 /// A container before its first command.
@@ -87,12 +95,19 @@ impl ContainerWorld<'_, '_> {
         !self.is_injected() && self.images.lacks(text(self.mounts.container, "/image"), path)
     }
 
-    /// Whether somebody asks for files or variables that are put into the Pod when it is created:
-    /// `vault.hashicorp.com/agent-inject`.
     fn is_injected(&self) -> bool {
-        let annotations = json::at(self.mounts.pod.template, "/metadata/annotations").and_then(Value::as_object);
-        let mut keys = annotations.into_iter().flat_map(|annotations| annotations.keys());
-        keys.any(|key| !self.meter().work(WORK_OF_FIELD + key.len()) || key.contains("inject"))
+        self.meter().is_spent() || self.mounts.pod.is_injected()
+    }
+
+    /// Returns true if a path is a password in a mounted Secret, and this reading may assume that it is one word.
+    fn assumes_password(&self, path: &str) -> bool {
+        let volume = self.mounts.mount(path).and_then(|(_, mount, _)| self.mounts.volume(text(mount, "/name")));
+        let is_secret = volume.is_some_and(|volume| member(volume, "secret").is_some());
+        is_secret && base_name(path).contains("passw") && names_credential(path) && self.assume(Assumption::Password)
+    }
+
+    pub(super) fn assume(&self, assumption: Assumption) -> bool {
+        self.mounts.pod.assumptions.assume(assumption)
     }
 }
 
@@ -118,6 +133,14 @@ impl World for ContainerWorld<'_, '_> {
             Found::Missing => AtPath::Missing,
             Found::Folder => AtPath::Folder,
             Found::Unknown(_) if self.is_folder(&path) => AtPath::Folder,
+            Found::Unknown(needs) if HOST_NAME_FILES.contains(&&*path) => {
+                let mut line = Text::from(Unknown::new(Shape::Word, needs));
+                line.push_str("\n");
+                AtPath::File(Content::from(line))
+            }
+            Found::Unknown(needs) if self.assumes_password(&path) => {
+                AtPath::File(Content::from(Text::from(Unknown::new(Shape::Token, needs))))
+            }
             Found::Unknown(_)
                 if self.mounts.is_own_volume(&path) && self.images.is_fresh_folder(self.mounts.container, &path) =>
             {
@@ -177,6 +200,19 @@ impl World for ContainerWorld<'_, '_> {
             && !is_set_by_others(name)
             && !self.is_injected()
             && self.images.lacks_variable(text(self.mounts.container, "/image"), name)
+    }
+
+    fn assumes_unset(&self, name: &str) -> bool {
+        !self.environment.may_hold(name)
+            && !is_set_by_others(name)
+            && !is_of_build(name)
+            && self.images.is_known(self.mounts.container)
+            && !self.is_injected()
+            && self.assume(Assumption::UndeclaredVariable)
+    }
+
+    fn assumes_one_address(&self) -> bool {
+        self.assume(Assumption::Address)
     }
 
     fn shape_of_variable(&self, name: &str) -> Shape {

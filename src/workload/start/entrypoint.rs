@@ -9,6 +9,7 @@ use super::container::ContainerWorld;
 use super::environment::{MAX_WORDS_BYTES, too_long};
 use super::invocation::{Invocation, RunMode};
 use super::shell::run::files::Files;
+use super::shell::run::names::{base_name, is_server};
 use super::shell::run::shared::Shared;
 use super::shell::run::start::{Outcome, Start};
 use super::shell::run::world::World;
@@ -101,6 +102,22 @@ impl CommandLine {
         line
     }
 
+    /// Reads the words as they are written, which takes no budget. Those past a bound are unknown.
+    fn read_unexpanded(container: &Value) -> Self {
+        const MAX_WORDS: usize = 64;
+        const MAX_BYTES: usize = 512;
+        let command = list(container, "/command").len();
+        let mut words = Vec::new();
+        for word in list(container, "/command").iter().chain(list(container, "/args")) {
+            let Some(word) = word.as_str().filter(|word| word.len() <= MAX_BYTES && words.len() < MAX_WORDS) else {
+                words.extend([Text::any(Needs::Budget), Text::any(Needs::Budget)]); // One alone passes for a value.
+                break;
+            };
+            words.push(Text::from(word));
+        }
+        Self { words, command }
+    }
+
     /// Whether the image's entrypoint takes them for itself: none, options, or a configuration file.
     pub(crate) fn is_for_image(&self) -> bool {
         if self.command > 0 {
@@ -117,7 +134,10 @@ impl CommandLine {
 
 /// What a container that is at `at` runs. `files` is what earlier containers left in its volumes.
 pub(crate) fn follow_entrypoint(world: &ContainerWorld, files: Shared<Files>, at: &Pointer) -> Process {
-    let line = CommandLine::read(world);
+    let mut line = CommandLine::read(world);
+    if world.meter().is_spent() {
+        line = CommandLine::read_unexpanded(world.mounts.container);
+    }
     let has_command = line.command > 0;
     let directory = world.directory.map(str::to_owned);
     if line.is_for_image() {
@@ -131,6 +151,9 @@ pub(crate) fn follow_entrypoint(world: &ContainerWorld, files: Shared<Files>, at
         }
         return Process { argv, written, ways: vec![way], ..Process::default() };
     }
+    if world.meter().is_spent() {
+        return read_unfollowed(&line, directory);
+    }
     let has_stdin = json::at(world.mounts.container, "/stdin") == Some(&Value::Bool(true));
     let mut invocation =
         Invocation { mode: RunMode::Entrypoint, words: line.words.clone(), directory, files, has_stdin };
@@ -141,6 +164,17 @@ pub(crate) fn follow_entrypoint(world: &ContainerWorld, files: Shared<Files>, at
         outcome = world.meter().run_within_part(|| world.run(&invocation).outcome).unwrap_or(outcome);
     }
     Process { has_command, ..read_outcome(world, &line, outcome, at) }
+}
+
+/// Returns the process of a container for which no budget is left: a server only if its first word names one.
+fn read_unfollowed(line: &CommandLine, directory: Option<String>) -> Process {
+    let has_command = line.command > 0;
+    if !line.words.first().and_then(Text::known).is_some_and(|program| is_server(base_name(program))) {
+        return Process { has_command, scripted: true, unseen: Some(Needs::Budget), ..Process::default() };
+    }
+    let way = Way::of_image(&line.words, Shared::default(), directory);
+    let written = Some(Written { skipped: 0, command: line.command });
+    Process { argv: way.argv.clone(), has_command, written, ways: vec![way], ..Process::default() }
 }
 
 /// From what running the words came to.

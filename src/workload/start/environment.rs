@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::pod::{Pod, WORK_OF_FIELD};
 use super::shell::text::{Shape, Text, Unknown};
 use crate::kubernetes::{Quantity, Seen, field, json, list, member, plain, text};
+use crate::workload::assumption::{Assumption, Assumptions, is_credential};
 use crate::workload::needs::Needs;
 
 /// Bytes of one argument or variable that are followed. Linux starts no program with 128 KiB (`MAX_ARG_STRLEN`); references
@@ -19,6 +20,9 @@ const VARIABLE: usize = 160;
 /// Bytes of all arguments, and of all variables.
 pub(super) const MAX_WORDS_BYTES: usize = 256 << 10;
 
+/// The word that stands for an assumed password inside another word or a script, which have to be known whole.
+const ANY_PASSWORD: &str = "password";
+
 /// The environment of a container.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Environment {
@@ -27,13 +31,15 @@ pub(crate) struct Environment {
     hidden: Option<Needs>,
     /// Whether the kubelet adds variables for the Services of the namespace.
     has_services: bool,
+    assumptions: Assumptions,
 }
 
 impl Environment {
     /// Reads `envFrom` and `env`, the later of which wins.
     pub(crate) fn read(pod: &Pod, container: &Value) -> Self {
         let links = json::at(pod.template, "/spec/enableServiceLinks");
-        let mut environment = Self { has_services: links != Some(&Value::Bool(false)), ..Self::default() };
+        let has_services = links != Some(&Value::Bool(false));
+        let mut environment = Self { has_services, assumptions: pod.assumptions.clone(), ..Self::default() };
         for from in list(container, "/envFrom") {
             if !take_variable(pod, 0) {
                 environment.hide(pod, &Needs::Budget);
@@ -142,6 +148,13 @@ impl Environment {
     }
 
     fn reference(&self, name: &str) -> Text {
+        let is_password = match self.values.get(name) {
+            Some(value) => value.known().is_none() && value.shape() == Shape::Token,
+            None => self.hidden.is_some() && is_password(name),
+        };
+        if is_password && self.assumptions.assume(Assumption::Password) {
+            return Text::from(ANY_PASSWORD);
+        }
         if let Some(value) = self.values.get(name) {
             return value.clone();
         }
@@ -191,6 +204,14 @@ impl Environment {
         self.hidden.get_or_insert_with(|| needs.clone());
     }
 
+    /// Returns true if a variable that takes `key` of a Secret is a password, and so one word.
+    fn is_one_word(&self, name: &str, key: &Value) -> bool {
+        if is_password(name) && member(key, "optional") != Some(&Value::Bool(true)) {
+            return true;
+        }
+        is_credential(name, text(key, "/key")) && self.assumptions.assume(Assumption::Password)
+    }
+
     /// The value of an entry of `env`; nothing where it sets none.
     fn value_of(&self, pod: &Pod, container: &Value, entry: &Value) -> Option<Text> {
         if let Some(value) = member(entry, "value").filter(|value| !value.is_null()) {
@@ -214,8 +235,7 @@ impl Environment {
                 }
             };
         }
-        let secret = member(from, "secretKeyRef").filter(|key| member(key, "optional") != Some(&Value::Bool(true)));
-        if let Some(key) = secret.filter(|_| is_password(name)) {
+        if let Some(key) = member(from, "secretKeyRef").filter(|key| self.is_one_word(name, key)) {
             let needs = Needs::thing("the value of {}, which is in Secret {}").with(name).with(text(key, "/name"));
             return Some(Unknown::new(Shape::Token, needs).into());
         }

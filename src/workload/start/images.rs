@@ -17,6 +17,9 @@ pub(crate) trait Images: Sync {
     /// The directives that rules read of a configuration file in the image.
     fn directives_of_file(&self, image: &str, path: &str) -> Option<&'static str>;
 
+    /// Returns true if the image of a container brings no configuration and no variables that we don't know of.
+    fn is_known(&self, container: &Value) -> bool;
+
     /// Whether an image is known to have nothing at a path.
     fn lacks(&self, image: &str, path: &str) -> bool;
 

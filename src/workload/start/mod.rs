@@ -25,7 +25,9 @@ pub(crate) mod images;
 mod invocation;
 mod permissions;
 pub(crate) mod pod;
+mod pod_scripts;
 pub(crate) mod prepared;
+mod reinitializer;
 pub(crate) mod script_cache;
 pub(crate) mod shell;
 mod transcript;
@@ -61,6 +63,10 @@ impl<'a> Startup<'a> {
         let images = prepared.images;
         let environment = Environment::read(pod, container);
         let mounts = Mounts::of_manifest(pod, container, &environment);
+        if reinitializer::is_reinitializer(pod, container) {
+            let process = Process { scripted: true, has_command: true, ..Process::default() };
+            return Self { pod, container, at, environment, process, mounts, images };
+        }
         let world = ContainerWorld {
             mounts: &mounts,
             environment: &environment,

@@ -9,8 +9,9 @@ use super::script_cache::ScriptCache;
 use super::shell::text::Text;
 use crate::budget::Meter;
 use crate::kubernetes::{
-    Inventory, Kind, KindRole, Lookup, ObjectRef, Pointer, Recorder, Seen, is_made_from_another, list, text,
+    Inventory, Kind, KindRole, Lookup, ObjectRef, Pointer, Recorder, Seen, is_made_from_another, json, list, text,
 };
+use crate::workload::assumption::Assumptions;
 use crate::workload::needs::Needs;
 
 /// Work of looking at a field of an object.
@@ -39,6 +40,8 @@ pub(crate) struct Pod<'a> {
     pub(super) scripts: Option<&'a ScriptCache>,
     /// What reading it has taken so far.
     pub(crate) meter: Meter,
+    /// The assumptions that this reading has used, if it may use any.
+    pub(crate) assumptions: Assumptions,
     /// Long texts of objects that were read, by where they are in memory: containers share files.
     texts: RefCell<HashMap<*const u8, Text>>,
 }
@@ -69,8 +72,40 @@ impl<'a> Pod<'a> {
             inventory,
             scripts,
             meter: Meter::new(inventory.budget()),
+            assumptions: Assumptions::default(),
             texts: RefCell::default(),
         })
+    }
+
+    /// Returns the same Pod for a second reading, which may assume and has a meter of its own.
+    pub(crate) fn with_assumptions(&self) -> Self {
+        Self {
+            template_at: self.template_at.clone(),
+            volumes: self.volumes.clone(),
+            claim_templates: self.claim_templates.clone(),
+            meter: Meter::new(self.inventory.budget()),
+            assumptions: Assumptions::allowed(),
+            texts: RefCell::default(),
+            ..*self
+        }
+    }
+
+    pub(crate) fn without_cache(self) -> Self {
+        Self { scripts: None, ..self }
+    }
+
+    /// Returns true if an annotation asks for files or variables that are put into the Pod when it is created, such as
+    /// `vault.hashicorp.com/agent-inject`. The proxies of meshes bring none.
+    pub(crate) fn is_injected(&self) -> bool {
+        const MESHES: [&str; 3] = ["istio.io/", "linkerd.io/", "kuma.io/"];
+        let annotations = json::at(self.template, "/metadata/annotations").and_then(Value::as_object);
+        for key in annotations.into_iter().flat_map(|annotations| annotations.keys()) {
+            self.meter.work(WORK_OF_FIELD + key.len());
+            if key.contains("inject") && !MESHES.iter().any(|mesh| key.contains(mesh)) {
+                return true;
+            }
+        }
+        false
     }
 
     /// The containers and native sidecars, with their places. An init container with `restartPolicy: Always` is a sidecar.

@@ -127,6 +127,14 @@ impl World for Transcriber<'_> {
         self.ask("lacks_variable", name, |world, name| world.lacks_variable(name))
     }
 
+    fn assumes_unset(&self, name: &str) -> bool {
+        self.ask("assumes_unset", name, |world, name| world.assumes_unset(name))
+    }
+
+    fn assumes_one_address(&self) -> bool {
+        self.ask("assumes_one_address", "", |world, _| world.assumes_one_address())
+    }
+
     fn shape_of_variable(&self, name: &str) -> Shape {
         self.ask("shape_of_variable", name, |world, name| world.shape_of_variable(name))
     }

@@ -11,6 +11,7 @@ use super::shell::run::world::{AtPath, World};
 use super::shell::text::{Piece, Shape, Text};
 use crate::kubernetes::text;
 use crate::redis::{self, FileSeen, UnseenPart};
+use crate::workload::assumption::Assumption;
 use crate::workload::needs::Needs;
 
 /// Work of a directive of a configuration file.
@@ -174,7 +175,7 @@ impl WayFiles<'_, '_, '_> {
         match self.look(path) {
             // It is copied once more where it is joined with others.
             AtPath::File(content) if !self.world.meter().lend(2 * content.size()) => Err(Needs::Budget),
-            AtPath::File(content) => Ok(FileSeen::Text(render_content(&content)?.into_bytes())),
+            AtPath::File(content) => Ok(FileSeen::Text(render_content(&content, self.world)?.into_bytes())),
             AtPath::Missing => Ok(FileSeen::Missing),
             AtPath::Folder => Ok(FileSeen::Folder),
             AtPath::Unknown(needs) => self.read_image_file(path).ok_or(needs),
@@ -234,7 +235,7 @@ impl redis::Files for WayFiles<'_, '_, '_> {
 
 /// A file as the grammar reads it: a value that is not known reads `${…}`, and so does that of a line which may not be
 /// there. The error says what it takes where it is not certain which directives it holds.
-fn render_content(content: &Content) -> Result<String, Needs> {
+fn render_content(content: &Content, world: &ContainerWorld) -> Result<String, Needs> {
     const NEEDS: Needs = Needs::branch("writes a line");
     let mut text = String::new();
     let mut is_behind_uncertain = false;
@@ -246,7 +247,7 @@ fn render_content(content: &Content) -> Result<String, Needs> {
         }
         is_behind_uncertain = !part.is_certain;
         if part.is_certain {
-            render_part(&part.text, &mut text)?;
+            render_part(&part.text, &mut text, world)?;
             continue;
         }
         for line in part.text.lines().ok_or(NEEDS)? {
@@ -256,14 +257,15 @@ fn render_content(content: &Content) -> Result<String, Needs> {
     Ok(text)
 }
 
-fn render_part(part: &Text, text: &mut String) -> Result<(), Needs> {
+fn render_part(part: &Text, text: &mut String, world: &ContainerWorld) -> Result<(), Needs> {
     for piece in part.pieces() {
         match piece {
             Piece::Known(known) => text.push_str(known),
             Piece::Unknown(unknown) => {
                 let line = text.rsplit('\n').next().unwrap_or_default();
                 let names_directive = line.trim_start().contains([' ', '\t']);
-                if unknown.shape.may_break() || !names_directive {
+                let is_assumed = || find_assumption(line).is_some_and(|assumption| world.assume(assumption));
+                if !names_directive || (unknown.shape.may_break() && !is_assumed()) {
                     return Err(unknown.needs.clone());
                 }
                 text.push_str(&shown(&unknown.clone().into()));
@@ -271,6 +273,17 @@ fn render_part(part: &Text, text: &mut String) -> Result<(), Needs> {
         }
     }
     Ok(())
+}
+
+/// Returns the assumption by which the rest of a line that begins so holds no line break.
+fn find_assumption(line: &str) -> Option<Assumption> {
+    let mut words = line.split_whitespace();
+    let name = words.next().filter(|name| *name != "sentinel").or_else(|| words.next())?;
+    match name {
+        "requirepass" | "masterauth" | "primaryauth" | "auth-pass" | "sentinel-pass" => Some(Assumption::Password),
+        "replicaof" | "slaveof" | "bind" | "monitor" | "known-replica" | "known-sentinel" => Some(Assumption::Address),
+        _ => name.contains("announce-").then_some(Assumption::Address),
+    }
 }
 
 /// A line that may not be there: its directive is named, its value is not known. Nothing where it does more than set one.

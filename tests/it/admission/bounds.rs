@@ -114,11 +114,13 @@ fn no_overlay_is_made_where_a_hook_was_not_searched_to_its_end() {
     }
     let mut namespace = Namespace::with_only("baseline", &["maxmemory-missing"]);
     namespace.snapshot.insert_object(Arc::new(files));
-    for (bytes, is_fixed) in [(1, true), (60_000, false)] {
+    for (bytes, is_overlaid) in [(1, true), (60_000, false)] {
         let hook = json!({"preStop": {"exec": {"command": ["echo", "x".repeat(bytes)]}}});
         let set = statefulset("a").namespace("shop").args(&[]).container("lifecycle", hook);
         let set = set.command(&["sh", "-c", "set -e\nexec redis-server /conf/redis.conf"]);
         let set = set.volume("conf", "/conf", json!({"configMap": {"name": "conf"}})).build();
-        assert_eq!(!Mark::of(&namespace.apply(&set, None).0).entries.is_empty(), is_fixed, "{bytes}");
+        let entries = Mark::of(&namespace.apply(&set, None).0).entries;
+        let mut vias = entries.values().filter_map(|entry| entry.via.as_deref());
+        assert_eq!(vias.any(|via| via.starts_with("overlay:")), is_overlaid, "{bytes}");
     }
 }

@@ -77,8 +77,8 @@ fn a_config_map_of_the_users_own_is_not_called_a_value() {
 /// not checked.
 const PUBLIC: [(&str, &str, &str); 21] = [
     ("airflow", "chart airflow has no value for it", ""),
-    ("airflow-community", "", "master.resources"),
-    ("argocd-helm-ha", "", "redis.resources"),
+    ("airflow-community", "master.configmap", "master.resources"),
+    ("argocd-helm-ha", "redis.config.maxmemory", "redis.resources"),
     ("bitnami-keydb", "master.configuration", "replica.resources"),
     ("bitnami-redis-cluster", "redis.configmap", "redis.resources"),
     ("bitnami-redis-replication", "replica.configuration", "master.resources"),
@@ -86,16 +86,16 @@ const PUBLIC: [(&str, &str, &str); 21] = [
     ("bitnami-valkey-standalone", "primary.configuration", "primary.resources"),
     ("cloudpirates-redis-standalone", "extraConfig", "set resources.requests"),
     ("cloudpirates-valkey-standalone", "config.maxMemory", "set resources.requests"),
-    ("dify", "", "replica.resources"),
+    ("dify", "replica.configuration", "replica.resources"),
     ("enapter-keydb", "`[maxmemory: 384mb]` in configExtraArgs", "set resources.requests"),
     ("falcosidekick", "", "webui.redis.resources"),
     ("gitea-subchart", "valkey.configmap", "valkey.resources"),
     ("groundhog2k-redis", "redisConfig", "set resources.requests"),
     ("groundhog2k-valkey", "valkeyConfig", "set resources.requests"),
-    ("harbor-head", "", "redis.internal.resources"),
+    ("harbor-head", "has no value for it", "redis.internal.resources"),
     ("pascaliske-redis", "`[--maxmemory, 384mb]` in extraArgs", "set resources.requests"),
-    ("redis-ha", "", "redis.resources"),
-    ("superset-subchart", "", "master.resources"),
+    ("redis-ha", "redis.config.maxmemory", "redis.resources"),
+    ("superset-subchart", "master.configuration", "master.resources"),
     ("valkey-helm-standalone", "valkeyConfig", "set resources.requests"),
 ];
 

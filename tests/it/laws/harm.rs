@@ -194,7 +194,10 @@ fn nothing_is_put_behind_words_that_no_longer_reach_the_server() {
         }
         let (patched, _) = mutated(namespace, &new, Some(&stored));
         for container in patched["spec"]["template"]["spec"]["containers"].as_array().unwrap() {
-            assert_eq!(container["args"], json!([SCRIPT]), "{name}: {}", ObjectRef::of(object));
+            // An option inside the script does reach it.
+            let [script] = container["args"].as_array().unwrap().as_slice() else { panic!("{name}: {container}") };
+            let added = script.as_str().unwrap().strip_prefix(SCRIPT).unwrap();
+            assert!(added.is_empty() || added.starts_with(" --maxmemory "), "{name}: {added}");
         }
     });
 }

@@ -190,6 +190,15 @@ impl Word {
             _ => None,
         }
     }
+
+    /// Returns the whole word if it is one text without expansions, quoted or not.
+    pub(crate) fn literal(&self) -> Option<&str> {
+        let parts = if let [Part::DoubleQuoted(parts)] = self.parts.as_slice() { parts } else { &self.parts };
+        match parts.as_slice() {
+            [Part::Bare(text) | Part::Quoted(text)] => Some(text),
+            _ => None,
+        }
+    }
 }
 
 /// A part of a word.

@@ -36,6 +36,7 @@ use super::syntax::{List, Word};
 use reader::Reader;
 use std::collections::VecDeque;
 use std::fmt;
+use std::ops::Range;
 
 /// Bytes of the longest script that is read.
 const MAX_TEXT: usize = 256 * 1024;
@@ -106,6 +107,23 @@ pub(crate) fn parse_within(room: usize, script: &str, dialect: Dialect) -> Parse
     parsed
 }
 
+/// Finds the simple commands whose words `is_wanted` accepts, each up to the end of its last word. Those in substitutions
+/// and here-documents are left out. Returns `None` if the script can't be read to its end.
+pub(crate) fn find_commands(
+    script: &str,
+    dialect: Dialect,
+    is_wanted: fn(&[Word]) -> bool,
+) -> Option<Vec<Range<usize>>> {
+    let mut parser = Parser::new(script, 1, dialect, 0);
+    parser.is_wanted = Some(is_wanted);
+    while parser.line_of_commands().ok()?.is_some() {}
+    let mut found = parser.wanted;
+    // Parentheses that could be arithmetic are read twice.
+    found.sort_by_key(|command| command.start);
+    found.dedup();
+    Some(found)
+}
+
 /// Reads a script, however long its tree gets.
 #[cfg(test)]
 fn parse(script: &str, dialect: Dialect) -> Parsed {
@@ -145,6 +163,9 @@ struct Parser<'a> {
     is_in_substitution: bool,
     /// Whether bash 5.2 loses backslashes here: it writes an array inside `$(…)` down again, and wrong.
     loses_backslashes: bool,
+    /// The test and the result of [`find_commands`].
+    is_wanted: Option<fn(&[Word]) -> bool>,
+    wanted: Vec<Range<usize>>,
 }
 
 impl<'a> Parser<'a> {
@@ -162,6 +183,8 @@ impl<'a> Parser<'a> {
             has_extended_patterns: false,
             is_in_substitution: false,
             loses_backslashes: false,
+            is_wanted: None,
+            wanted: Vec::new(),
         }
     }
 

@@ -44,6 +44,7 @@ impl Parser<'_> {
     pub(super) fn simple(&mut self, line: u32) -> Result<Command> {
         self.grow(super::COMMAND)?;
         let mut simple = Simple::default();
+        let mut range = self.reader.at()..self.reader.at();
         loop {
             self.blanks();
             if let Some(redirect) = self.redirect()? {
@@ -53,6 +54,7 @@ impl Parser<'_> {
             }
             if self.is_at_word() {
                 self.word_of(&mut simple)?;
+                range.end = self.reader.at();
                 continue;
             }
             if self.reader.peek() == Some('(') {
@@ -68,6 +70,9 @@ impl Parser<'_> {
             return Err(self.unexpected());
         }
         self.mark_programs(&simple, line);
+        if !self.is_in_substitution && self.is_wanted.is_some_and(|is_wanted| is_wanted(&simple.words)) {
+            self.wanted.push(range);
+        }
         Ok(simple.into_command(line))
     }
 

@@ -45,5 +45,5 @@ mod tests;
 mod tools;
 mod words;
 pub(crate) mod world;
-mod wrappers;
+pub(crate) mod wrappers;
 mod writing;

@@ -94,8 +94,7 @@ impl Interpreter<'_> {
         }
         let value = match special(name, state, self.dialect) {
             Some(text) => return Some(Stored::One(text)),
-            // Of a variable without a default it is taken that somebody sets it, if not in this manifest.
-            None if has_default(&parameter.operation) && is_unset(name, state, self.world) => Value::Unset,
+            None if is_unset(parameter, state, self.world) => Value::Unset,
             None => state.value(name, self.world),
         };
         self.world.meter().keep(value.weight()).then_some(())?;
@@ -284,9 +283,12 @@ impl Interpreter<'_> {
     }
 }
 
-/// Whether it is certain that nobody sets a variable.
-fn is_unset(name: &str, state: &State, world: &dyn World) -> bool {
-    !state.variables.contains_key(name) && state.hidden_variables.is_none() && world.lacks_variable(name)
+/// Returns true if nobody sets a variable. Without a default the script may count on somebody outside the manifest, so that
+/// takes an assumption.
+fn is_unset(parameter: &Parameter, state: &State, world: &dyn World) -> bool {
+    let name = parameter.name.as_str();
+    let is_of_container = !state.variables.contains_key(name) && state.hidden_variables.is_none();
+    is_of_container && ((has_default(&parameter.operation) && world.lacks_variable(name)) || world.assumes_unset(name))
 }
 
 /// Whether braces say what holds where a variable is not set.

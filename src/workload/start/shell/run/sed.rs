@@ -7,11 +7,14 @@ use super::paths::{Path, absolute};
 use super::state::{State, Status};
 use super::world::AtPath;
 use crate::workload::needs::Needs;
-use crate::workload::start::shell::text::Text;
+use crate::workload::start::shell::text::{Shape, Text};
 use crate::workload::start::shell::tools::sed::{Program, SedCall};
 
 impl Interpreter<'_> {
     pub(super) fn run_sed(&mut self, call: &Call, mut state: State) -> State {
+        if let Some(password) = self.escape_password(call, &state) {
+            return self.print_and_succeed(&password, state);
+        }
         let Some(sed) = Some(call.arguments()).filter(|words| self.compile(words)).and_then(SedCall::read) else {
             // Which of its words are files is not known.
             return self.forget_words("sed", call, state);
@@ -47,6 +50,17 @@ impl Interpreter<'_> {
             }
         }
         state
+    }
+
+    /// Returns the output of `sed 's/[\/&]/\\&/g'` over a password: escaped, it is still one word.
+    fn escape_password(&mut self, call: &Call, state: &State) -> Option<Text> {
+        let words = call.known_arguments()?;
+        let (["-e", script] | [script]) = words.as_slice() else { return None };
+        if !script.starts_with("s/[") || !script.ends_with("]/\\\\&/g") {
+            return None;
+        }
+        let input = self.input(state);
+        (input.clone().without_final_newlines().shape() == Shape::Token).then_some(input)
     }
 
     fn edit_file(&mut self, (path, content): (&str, &Content), program: &Program, call: &Call, state: &mut State) {

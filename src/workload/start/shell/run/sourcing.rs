@@ -3,11 +3,11 @@
 use super::call::Call;
 use super::interpreter::Interpreter;
 use super::paths::{Path, absolute};
-use super::state::{State, Status};
+use super::state::{State, Status, Value};
 use super::world::AtPath;
 use crate::workload::needs::Needs;
 use crate::workload::start::shell::dialect::Dialect;
-use crate::workload::start::shell::text::{Shape, Text, Unknown};
+use crate::workload::start::shell::text::{Piece, Shape, Text, Unknown};
 
 impl Interpreter<'_> {
     pub(super) fn run_eval(&mut self, call: &Call, mut state: State) -> Option<State> {
@@ -16,9 +16,35 @@ impl Interpreter<'_> {
             state.status = Status::Success;
             return self.run_text(&text, state);
         }
+        if let Some((name, shape)) = self.read_indexed_assignment(call, &state) {
+            let value = Unknown::new(shape, Needs::variable(&name));
+            state.set(&name, Value::Text(value.into()), self.world);
+            return Some(State { status: Status::Success, ..state });
+        }
         self.outcome.hide(Needs::thing("the text that `eval` is given"));
         self.forget_state(&mut state, &Needs::thing("`eval` of a text that is not known"));
         Some(state)
+    }
+
+    /// Reads `eval NAME="\$PREFIX_$INDEX"`, which only assigns. The value has the shape of `PREFIX_0`.
+    fn read_indexed_assignment(&self, call: &Call, state: &State) -> Option<(String, Shape)> {
+        let ([text], None) = (call.arguments(), &call.rest) else { return None };
+        let (start, index, end) = match text.pieces() {
+            [Piece::Known(start), Piece::Unknown(index)] => (start, index, ""),
+            [Piece::Known(start), Piece::Unknown(index), Piece::Known(end)] => (start, index, end.as_str()),
+            _ => return None,
+        };
+        let (name, prefix) = start.split_once(if end == "}" { "=${" } else { "=$" })?;
+        let is_name =
+            |name: &str| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+        if !is_name(name) || !is_name(prefix) || index.shape > Shape::Field || !matches!(end, "" | "}") {
+            return None;
+        }
+        let shape = match state.value(&format!("{prefix}0"), self.world) {
+            Value::Text(first) => first.shape().max(Shape::Field),
+            _ => Shape::Any,
+        };
+        Some((name.to_owned(), shape))
     }
 
     pub(super) fn run_source(&mut self, call: &Call, mut state: State) -> Option<State> {

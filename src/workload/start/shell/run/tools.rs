@@ -11,7 +11,7 @@ use super::state::{State, Status, Value};
 use super::streams::Stream;
 use super::world::{AtPath, World};
 use crate::workload::needs::Needs;
-use crate::workload::start::shell::text::{Shape, Text, Unknown};
+use crate::workload::start::shell::text::{Piece, Shape, Text, Unknown};
 use crate::workload::start::shell::tools;
 
 /// Programs whose work on files is known.
@@ -98,6 +98,11 @@ impl Interpreter<'_> {
             "getent" if call.arguments().first().is_some_and(|table| table.known() == Some("hosts")) => {
                 self.run_host_lookup(state)
             }
+            "sleep" => {
+                let mut state = State { status: Status::Unknown, ..state };
+                self.print(2, &Text::any(Needs::answer("what `sleep` complains of")), &mut state);
+                state
+            }
             _ if is_harmless(name) => self.end_unknown(name, state),
             _ => return self.run_unknown_program(call, &Needs::thing("{}").with(name), state),
         })
@@ -174,7 +179,7 @@ impl Interpreter<'_> {
             match self.read_operand(file, &state) {
                 Some(text) => {
                     self.print(1, &text, &mut state);
-                    if text.known().is_none() {
+                    if text.unknown().is_some_and(|unknown| unknown.shape.may_break()) {
                         status = Status::Unknown;
                     }
                 }
@@ -285,6 +290,9 @@ impl Interpreter<'_> {
         if operands.is_empty() {
             input = self.input(&state);
         }
+        if let Some(line) = self.select_unknown_line(name, call, &input) {
+            return State { status: Status::Unknown, ..self.print_and_succeed(&line, state) };
+        }
         if !self.search(call.arguments(), &input) {
             return self.end_unknown(name, state);
         }
@@ -301,6 +309,19 @@ impl Interpreter<'_> {
             }
             None => self.run_opaque_filter(name, call, state),
         }
+    }
+
+    /// Returns the output of `grep -E PATTERN` over one unknown line: that line, or nothing. The pattern, which for an address
+    /// is very long, need not be compiled for that.
+    fn select_unknown_line(&self, name: &str, call: &Call, input: &Text) -> Option<Text> {
+        let ([Piece::Unknown(unknown)], "grep", Some(["-E", _])) =
+            (input.pieces(), name, call.known_arguments().as_deref())
+        else {
+            return None;
+        };
+        let is_answer = unknown.needs == Needs::thing("the output of {}").with(Needs::thing("{}").with("redis-cli"));
+        let is_one_line = unknown.shape <= Shape::Ended || (is_answer && self.world.assumes_one_address());
+        is_one_line.then(|| Unknown::new(Shape::Ended, unknown.needs.clone()).into())
     }
 
     /// A filter whose options are not known: awk and sort may write files.

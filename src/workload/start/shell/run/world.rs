@@ -52,6 +52,16 @@ pub(crate) trait World {
     /// Whether a container certainly starts without a variable.
     fn lacks_variable(&self, name: &str) -> bool;
 
+    /// Returns true if a variable that nobody declares is assumed to be unset.
+    fn assumes_unset(&self, _name: &str) -> bool {
+        false
+    }
+
+    /// Returns true if a search through the answer of a client is assumed to give one address.
+    fn assumes_one_address(&self) -> bool {
+        false
+    }
+
     /// What is certain of a variable of this name, whoever sets it.
     fn shape_of_variable(&self, name: &str) -> Shape;
 

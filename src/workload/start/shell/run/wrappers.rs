@@ -96,7 +96,7 @@ const fn wrapper(name: &'static str, with_value: &'static [&'static str], operan
 }
 
 /// Whether a program is known to start another.
-pub(super) fn is_wrapper(base: &str) -> bool {
+pub(crate) fn is_wrapper(base: &str) -> bool {
     matches!(base, "env" | "su" | "runuser" | "tini-static") || WRAPPERS.iter().any(|wrapper| wrapper.name == base)
 }
 

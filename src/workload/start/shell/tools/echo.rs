@@ -11,7 +11,11 @@ use crate::workload::start::shell::tools::unseen::{bounded, needs_of, unseen};
 /// What `echo` prints with these words behind its name.
 pub(crate) fn echo(words: &[Text], dialect: Dialect) -> Text {
     let needs = needs_of(words, &Needs::answer("which `echo` the shell has"));
-    let Some(options) = Options::read(words, dialect) else { return unseen(Shape::Any, &needs) };
+    let Some(options) = Options::read(words, dialect) else {
+        // One line is printed, or is an option and prints none.
+        let is_one_line = matches!(words, [word] if word.unknown().is_some() && word.shape() <= Shape::Line);
+        return unseen(if is_one_line { Shape::Ended } else { Shape::Any }, &needs);
+    };
     let mut output = if options.may_be_words { unseen(Shape::Line, &needs) } else { Text::default() };
     let mut joined = Text::default();
     for (index, word) in words.iter().skip(options.count).enumerate() {
@@ -100,7 +104,7 @@ fn may_be_option(word: &Text) -> bool {
         }
         is_first = false;
     }
-    word.may_begin_with('-')
+    word.may_begin_with('-') && word.shape() != Shape::Token // No password is `-n`.
 }
 
 /// Appends a text whose backslashes are read. Says whether the output ends there.
@@ -195,7 +199,7 @@ mod tests {
         let mut line = of(Shape::Word);
         line.push_str("\n");
         assert_eq!(echo(&[of(Shape::Word)], Dialect::Posix), line);
-        assert_eq!(echo(&[of(Shape::Line)], Dialect::Bash), Text::any(Needs::Budget));
+        assert_eq!(echo(&[of(Shape::Line)], Dialect::Bash), of(Shape::Ended));
         let output = echo(&["a".into(), of(Shape::Line)], Dialect::Bash);
         assert_eq!((output.known_start(), output.known_end()), ("a ", "\n"));
         let output = echo(&["a".into(), of(Shape::Line)], Dialect::Posix);

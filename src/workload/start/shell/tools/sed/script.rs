@@ -1,7 +1,7 @@
 //! Reads the script of `sed`. What GNU's and busybox's read differently, or what is not modelled, is not read.
 
 use super::command::{Address, Command, Function, Lines};
-use super::substitute::{Part, Substitution};
+use super::substitute::{Part, PlainWord, Substitution};
 use crate::workload::start::shell::text::{Shape, Text, Unknown};
 use crate::workload::start::shell::tools::regex::{Regex, Syntax};
 use crate::workload::start::shell::tools::symbols::{Symbol, symbols_of, text_of};
@@ -214,7 +214,8 @@ impl Reader<'_> {
         };
         let is_read = !lacks_group && is_counted;
         let which = which.unwrap_or(1);
-        is_read.then_some(Substitution { regex, replacement, is_global, which, prints })
+        let word = PlainWord::of(&expression).filter(|_| !ignores_case);
+        is_read.then_some(Substitution { regex, replacement, is_global, which, prints, word })
     }
 
     fn replacement(&mut self, delimiter: char) -> Option<Vec<Part>> {
@@ -265,10 +266,10 @@ impl Reader<'_> {
     }
 
     /// An unknown piece of a replacement. A word holds nothing that means something there but the delimiter: what it
-    /// holds behind that is a mistake, since a delimiter follows as well. Of a token it is taken for granted that it holds
-    /// none: `sed` would write no password that works.
+    /// holds behind that is a mistake, since a delimiter follows as well. Of any other line it is taken for granted that it
+    /// holds none: `sed` would write no password or address that works.
     fn unknown(&mut self, unknown: &Unknown, delimiter: char) -> Option<Unknown> {
-        if unknown.shape > Shape::Token {
+        if unknown.shape.may_break() {
             return None;
         }
         self.may_fail |= unknown.shape == Shape::Word && unknown.shape.may_hold(delimiter);

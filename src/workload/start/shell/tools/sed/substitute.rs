@@ -19,6 +19,29 @@ pub(super) struct Substitution {
     pub(super) which: usize,
     /// `p`
     pub(super) prints: bool,
+    pub(super) word: Option<PlainWord>,
+}
+
+/// An expression that is one word, such as a placeholder or a directive, or `.*` around one.
+#[derive(Debug, Clone)]
+pub(super) struct PlainWord {
+    word: String,
+    takes_line: bool,
+}
+
+impl PlainWord {
+    pub(super) fn of(expression: &str) -> Option<Self> {
+        const MIN_LENGTH: usize = 7;
+        let inner = expression.trim_start_matches('^').trim_end_matches('$').strip_prefix(".*");
+        let inner = inner.and_then(|inner| inner.strip_suffix(".*"));
+        let word = inner.unwrap_or(expression);
+        let is_plain = word.bytes().all(|byte| byte.is_ascii_alphabetic() || b"-_".contains(&byte));
+        (is_plain && word.len() >= MIN_LENGTH).then(|| Self { word: word.to_owned(), takes_line: inner.is_some() })
+    }
+
+    fn is_in(&self, line: &Text) -> bool {
+        line.pieces().iter().any(|piece| matches!(piece, Piece::Known(known) if known.contains(&self.word)))
+    }
 }
 
 /// A part of a replacement.
@@ -54,6 +77,14 @@ impl Substitution {
     /// What becomes of a line.
     pub(super) fn apply(&self, line: &Text, needs: &Needs) -> Substituted {
         let Some(known) = line.known() else {
+            // The unknown value of a directive, an address or a password, is taken not to spell the word.
+            match self.word.as_ref().filter(|_| line.known_start().trim_start().contains(' ')) {
+                Some(word) if !word.is_in(line) => return Substituted::Unchanged,
+                Some(word) if word.takes_line && self.replacement.is_empty() => {
+                    return Substituted::Changed(Text::default());
+                }
+                _ => {}
+            }
             return match self.regex.is_match(line) {
                 Some(false) => Substituted::Unchanged,
                 _ => self.unseen(line, needs),

@@ -1,0 +1,144 @@
+//! The facts of a model that rest on assumptions, and the model without them.
+
+use super::assumption::{AssumedFact, Assumption};
+use super::config::Config;
+use super::fact::Fact;
+use super::model::{Container, Workload};
+use super::role::Role;
+use super::topology::Topology;
+use super::unknown::{unknown_facts, unknown_facts_of};
+use super::unknown_fact::{FactName, UnknownFact};
+
+/// The name under which an assumption about the delivery of a directive is listed.
+const DELIVERY: &str = "delivery";
+
+impl Workload {
+    /// Lists the facts that rest on assumptions.
+    pub(crate) fn assumed_facts(&self) -> impl Iterator<Item = &AssumedFact> {
+        self.containers.iter().filter_map(|container| container.config.as_ref()).flat_map(|config| &config.assumed)
+    }
+
+    /// Lists each assumption with the field that rests on it, once.
+    pub(crate) fn assumptions(&self) -> Vec<(&'static str, Assumption)> {
+        let mut pairs = Vec::new();
+        for assumed in self.assumed_facts() {
+            pairs.extend(assumed.assumptions.iter().map(|assumption| (assumed.unknown.fact.field(), *assumption)));
+        }
+        pairs.extend(self.servers().flat_map(Container::delivery_assumptions).map(|found| (DELIVERY, *found)));
+        let mut listed = Vec::new();
+        for pair in pairs {
+            if !listed.contains(&pair) {
+                listed.push(pair);
+            }
+        }
+        listed
+    }
+
+    /// Returns the model with every assumed fact unknown again; `None` if nothing is assumed.
+    pub(crate) fn without_assumptions(&self) -> Option<Self> {
+        self.assumed_facts().next()?;
+        let mut proven = self.clone();
+        for container in &mut proven.containers {
+            let assumed = container.config.as_mut().map(|config| std::mem::take(&mut config.assumed));
+            for AssumedFact { unknown, .. } in assumed.unwrap_or_default() {
+                match (unknown.fact, &mut proven.sentinels) {
+                    (FactName::Topology, _) => proven.topology = Topology::Unknown,
+                    (FactName::Quorum, Some(sentinels)) => {
+                        sentinels.quorum = Fact::Unknown(unknown.needs.clone());
+                        sentinels.masters.clear();
+                    }
+                    _ => forget(container, &unknown),
+                }
+                proven.unknown.push(unknown);
+            }
+        }
+        if !proven.containers.iter().any(|container| container.role == Role::Sentinel) {
+            proven.sentinels = None;
+        }
+        Some(proven)
+    }
+
+    /// Returns `self`, which was read with `assumptions`, if it knows more than the `proven` model and contradicts it nowhere.
+    pub(super) fn filling_in(mut self, proven: &Self, assumptions: &[Assumption]) -> Option<Self> {
+        let mut knows_more = false;
+        for (container, before) in self.containers.iter_mut().zip(&proven.containers) {
+            if before.role == Role::Unknown && !container.role.is_redis() {
+                container.clone_from(before);
+                continue;
+            }
+            let is_new = before.role == Role::Unknown;
+            let (unknown, unknown_before) = (unknown_facts_of(container), unknown_facts_of(before));
+            let knows_less = !is_new && !find_missing(&unknown, &unknown_before).is_empty();
+            let is_other_role = !is_new && container.role != before.role;
+            if knows_less || is_other_role || (is_refused(container) && !is_refused(before)) {
+                return None;
+            }
+            container.record_assumed(find_missing(&with_facts_of_role(unknown_before), &unknown), assumptions);
+            let is_reached_now = container.has_delivery() && before.lacks_delivery();
+            if let Some(config) = container.config.as_mut().filter(|_| is_reached_now) {
+                config.delivery_assumptions.extend(assumptions);
+                knows_more = true;
+            }
+        }
+        self.unknown = unknown_facts(&self);
+        let mut of_workload = find_missing(&proven.unknown, &self.unknown);
+        of_workload.retain(|unknown| matches!(unknown.fact, FactName::Topology | FactName::Quorum));
+        self.containers
+            .iter_mut()
+            .find(|container| container.role.is_redis())?
+            .record_assumed(of_workload, assumptions);
+        knows_more |= self.assumed_facts().next().is_some();
+        knows_more.then_some(self)
+    }
+}
+
+impl Container {
+    /// Returns true if a server's configuration is known and has no bound, but Plimsoll has no place to write one.
+    pub(super) fn lacks_delivery(&self) -> bool {
+        let is_bound = |config: &Config| config.maxmemory.value().is_some_and(|setting| setting.value > 0);
+        let config = self.config.as_ref().filter(|config| config.unseen.is_none() && !is_bound(config));
+        self.role == Role::Server && config.is_some() && !self.has_delivery()
+    }
+
+    pub(super) fn record_assumed(&mut self, facts: Vec<UnknownFact>, assumptions: &[Assumption]) {
+        let Some(config) = &mut self.config else { return };
+        for unknown in facts {
+            config.assumed.push(AssumedFact { unknown, assumptions: assumptions.to_vec() });
+        }
+    }
+}
+
+/// Adds the facts of a server to an unknown role: nothing was known of them either.
+fn with_facts_of_role(mut unknown: Vec<UnknownFact>) -> Vec<UnknownFact> {
+    use FactName::{MaxmemoryBytes, MaxmemoryPolicy, Persistence, Storage};
+    if let Some(role) = unknown.iter().find(|unknown| unknown.fact == FactName::Role).cloned() {
+        unknown.extend(
+            [MaxmemoryBytes, MaxmemoryPolicy, Persistence, Storage].map(|fact| UnknownFact { fact, ..role.clone() }),
+        );
+    }
+    unknown
+}
+
+/// Makes one fact of a container unknown.
+fn forget(container: &mut Container, unknown: &UnknownFact) {
+    if matches!(unknown.fact, FactName::Role | FactName::Storage) {
+        container.storage = None;
+    }
+    if unknown.fact == FactName::Role {
+        container.role = Role::Unknown;
+        container.config = None;
+    }
+    if let Some(config) = &mut container.config {
+        config.forget(unknown);
+    }
+}
+
+/// Returns the facts that `others` does not have.
+fn find_missing(facts: &[UnknownFact], others: &[UnknownFact]) -> Vec<UnknownFact> {
+    facts.iter().filter(|one| others.iter().all(|other| other.fact != one.fact)).cloned().collect()
+}
+
+/// Returns true if the server would not start. An assumption that leads there is wrong.
+fn is_refused(container: &Container) -> bool {
+    container.config.iter().flat_map(|config| &config.problems).any(|problem| problem.certain)
+}

@@ -1,0 +1,103 @@
+//! Ordinary assumptions. They fill in facts that can't be proved, are always reported, and never lead to a denial.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+use super::unknown_fact::UnknownFact;
+
+/// Something that holds for nearly every Redis, and that no manifest proves.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Assumption {
+    Password,
+    Address,
+    UndeclaredVariable,
+    NewestVersion,
+    NamedNowhere,
+}
+
+impl Assumption {
+    /// Returns the words that follow "assuming that".
+    pub(crate) fn words(self) -> &'static str {
+        match self {
+            Self::Password => "a password is one word",
+            Self::Address => "an address is one word",
+            Self::UndeclaredVariable => "undeclared variables are unset",
+            Self::NewestVersion => "options are read as in the newest version",
+            Self::NamedNowhere => "no script sets a directive without naming it",
+        }
+    }
+}
+
+/// Returns `assuming that … and …`.
+pub(crate) fn describe_assumptions<'a>(assumptions: impl IntoIterator<Item = &'a Assumption>) -> String {
+    let distinct: BTreeSet<&Assumption> = assumptions.into_iter().collect();
+    let words: Vec<&str> = distinct.into_iter().map(|assumption| assumption.words()).collect();
+    format!("assuming that {}", words.join(" and "))
+}
+
+/// A fact that is known only by assumptions.
+#[derive(Debug, Clone)]
+pub(crate) struct AssumedFact {
+    /// The fact as it is without them.
+    pub(crate) unknown: UnknownFact,
+    pub(crate) assumptions: Vec<Assumption>,
+}
+
+/// The assumptions that one reading has used. The default allows none. Clones share the record.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Assumptions(Option<Rc<RefCell<BTreeSet<Assumption>>>>);
+
+impl Assumptions {
+    /// Returns a record for a reading that may assume.
+    pub(crate) fn allowed() -> Self {
+        Self(Some(Rc::default()))
+    }
+
+    /// Records an assumption. Returns false if this reading may not assume.
+    pub(crate) fn assume(&self, assumption: Assumption) -> bool {
+        let Some(used) = &self.0 else { return false };
+        used.borrow_mut().insert(assumption);
+        true
+    }
+
+    pub(crate) fn used(&self) -> Vec<Assumption> {
+        self.0.as_ref().map_or_else(Vec::new, |used| used.borrow().iter().copied().collect())
+    }
+}
+
+/// Returns true if a variable and the Secret's key that it takes suggest a credential, and neither suggests configuration.
+pub(crate) fn is_credential(variable: &str, key: &str) -> bool {
+    (names_credential(variable) || names_credential(key)) && !names_configuration(variable) && !names_configuration(key)
+}
+
+/// Returns true if the name of a variable, key or file suggests a password or another credential.
+pub(crate) fn names_credential(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    let last =
+        name.rsplit(|letter: char| !letter.is_ascii_alphabetic()).find(|word| !word.is_empty()).unwrap_or_default();
+    let ends = ["pass", "pw", "pwd", "auth", "secret", "token", "key", "user", "username"];
+    !names_configuration(&name) && (name.contains("passw") || ends.iter().any(|end| last.ends_with(end)))
+}
+
+fn names_configuration(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    let mut words = name.split(|letter: char| !letter.is_ascii_alphabetic());
+    words.any(|word| word.starts_with("conf") || matches!(word, "args" | "flags" | "opts" | "options" | "extra"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn credentials_are_told_from_configuration_by_name() {
+        for name in ["REDIS_PASSWORD", "default-password", "REQUIREPASS", "AUTH", "redis-key", "SECRET_2", "REDIS_PWD"]
+        {
+            assert!(names_credential(name), "{name}");
+        }
+        for name in ["EXTRA", "AUTH_ARGS", "PASSWORD_FLAGS", "password.conf", "k", "KEYS_LIMIT", ""] {
+            assert!(!names_credential(name), "{name}");
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! Every text that a Pod can reach: its own spec and annotations, and the ConfigMaps that it names.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use crate::budget::Meter;
+use crate::kubernetes::{Seen, json, member, plain, text};
+use crate::redis::has_placeholder;
+use crate::workload::start::pod::Pod;
+
+/// ConfigMaps that are looked up for a search.
+const MAX_CONFIG_MAPS: usize = 12;
+/// Work of one text beside its bytes.
+const WORK_OF_TEXT: usize = 200;
+
+/// Collects the texts; `None` if a ConfigMap can't be seen or they are too large.
+pub(super) fn collect_texts(pod: &Pod, meter: &Meter) -> Option<Vec<String>> {
+    let mut texts = Texts { meter, found: Vec::new(), config_maps: BTreeMap::new() };
+    texts.add_tree(member(pod.template, "spec")?);
+    // The downward API can make a file of an annotation. Those of kubectl and our own repeat the spec.
+    let annotations = json::at(pod.template, "/metadata/annotations").and_then(Value::as_object);
+    for (key, value) in annotations.into_iter().flatten() {
+        if !key.starts_with("plimsoll.dev/") && !key.starts_with("kubectl.kubernetes.io/") {
+            texts.add(value.as_str().unwrap_or_default());
+        }
+    }
+    let config_maps = std::mem::take(&mut texts.config_maps);
+    if config_maps.len() > MAX_CONFIG_MAPS || meter.is_spent() {
+        return None;
+    }
+    // All are asked for before the answer, so that one round of look-ups is enough.
+    let mut is_complete = true;
+    for (name, is_optional) in config_maps {
+        is_complete &= match pod.config_map(name) {
+            Seen::Found(config_map) => texts.add_config_map(config_map),
+            Seen::Absent => is_optional,
+            Seen::Unknown(_) => false,
+        };
+    }
+    (is_complete && !meter.is_spent()).then_some(texts.found)
+}
+
+struct Texts<'a> {
+    meter: &'a Meter,
+    found: Vec<String>,
+    /// The ConfigMaps that the spec names, and whether each is optional.
+    config_maps: BTreeMap<&'a str, bool>,
+}
+
+impl<'a> Texts<'a> {
+    fn add(&mut self, text: &str) {
+        if self.meter.work(WORK_OF_TEXT + 4 * text.len()) && self.meter.keep(text.len()) {
+            self.found.push(text.to_owned());
+        }
+    }
+
+    fn add_tree(&mut self, tree: &'a Value) {
+        match tree {
+            _ if !self.meter.work(WORK_OF_TEXT) => {}
+            Value::String(text) => self.add(text),
+            // The words of a command are one text: an option and its value belong together.
+            Value::Array(words) if words.first().is_some_and(Value::is_string) => {
+                self.add(&words.iter().map(plain).collect::<Vec<_>>().join(" "));
+            }
+            Value::Array(list) => list.iter().for_each(|value| self.add_tree(value)),
+            Value::Object(fields) => {
+                for (key, value) in fields {
+                    if matches!(key.as_str(), "configMap" | "configMapRef" | "configMapKeyRef") && value.is_object() {
+                        let is_optional = member(value, "optional") == Some(&Value::Bool(true));
+                        *self.config_maps.entry(text(value, "/name")).or_insert(true) &= is_optional;
+                    }
+                    self.add_tree(value);
+                }
+            }
+            Value::Null | Value::Bool(_) | Value::Number(_) => {}
+        }
+    }
+
+    /// Adds the keys and values of a ConfigMap. Returns false if it holds binary data, or lines that a tool fills in.
+    fn add_config_map(&mut self, config_map: &Value) -> bool {
+        for (key, value) in member(config_map, "data").and_then(Value::as_object).into_iter().flatten() {
+            self.add(key);
+            let file = value.as_str().unwrap_or_default();
+            self.add(file);
+            if self.meter.is_spent() || (key.ends_with(".conf") && file.lines().any(begins_with_placeholder)) {
+                return false;
+            }
+        }
+        member(config_map, "binaryData").and_then(Value::as_object).is_none_or(serde_json::Map::is_empty)
+    }
+}
+
+fn begins_with_placeholder(line: &str) -> bool {
+    let first = line.split_whitespace().next().unwrap_or_default();
+    first.starts_with(['<', '{']) || (!first.starts_with('#') && has_placeholder(first.as_bytes()))
+}

@@ -1,0 +1,136 @@
+//! The script of a container that is started by `sh -c '…'`, and the commands in it that start a server.
+
+use std::ops::Range;
+
+use serde_json::Value;
+
+use super::flavours::role_of_script;
+use super::role::Role;
+use super::start::base_name;
+use super::start::shell::dialect::Dialect;
+use super::start::shell::parse::find_commands;
+use super::start::shell::run::names::is_server;
+use super::start::shell::run::wrappers::is_wrapper;
+use super::start::shell::syntax::Word;
+use crate::kubernetes::list;
+
+/// Bytes of the longest script that gets options. An update parses it several times, outside the budget of a reading.
+const MAX_BYTES: usize = 16 << 10;
+/// Words before the script: a few wrappers, the shell and its options.
+const MAX_WORDS: usize = 16;
+
+/// A script in a container's `command` or `args` that starts a server.
+#[derive(Debug)]
+pub(crate) struct InlineScript<'a> {
+    /// `command` or `args`.
+    pub(crate) field: &'static str,
+    /// The script's index in that list.
+    pub(crate) index: usize,
+    pub(crate) text: &'a str,
+    /// The commands that start a server, each up to the end of its last word, in order. There is at least one.
+    pub(crate) commands: Vec<Range<usize>>,
+}
+
+impl<'a> InlineScript<'a> {
+    /// Finds the script of a container; `None` if it has none, or no command in it names the server.
+    pub(crate) fn of(container: &'a Value) -> Option<Self> {
+        let (command, args) = (list(container, "/command"), list(container, "/args"));
+        let words: Vec<&str> = command.iter().chain(args).take(MAX_WORDS).map_while(Value::as_str).collect();
+        let (position, dialect) = find_script(&words)?;
+        let text = *words.get(position).filter(|text| text.len() <= MAX_BYTES)?;
+        let commands = find_commands(text, dialect, starts_server).filter(|commands| !commands.is_empty())?;
+        let (field, index) = position.checked_sub(command.len()).map_or(("command", position), |index| ("args", index));
+        Some(Self { field, index, text, commands })
+    }
+
+    /// Lists the texts of the commands that start a server.
+    pub(crate) fn command_texts(&self) -> impl Iterator<Item = &'a str> {
+        self.commands.iter().filter_map(|command| self.text.get(command.clone()))
+    }
+}
+
+/// Finds the word that a shell runs because of `-c`.
+fn find_script(words: &[&str]) -> Option<(usize, Dialect)> {
+    let shell = words.iter().position(|word| is_shell(word))?;
+    let dialect = if base_name(words.get(shell)?) == "bash" { Dialect::Bash } else { Dialect::Posix };
+    let mut is_inline = false;
+    let mut rest = words.iter().enumerate().skip(shell + 1);
+    while let Some((position, word)) = rest.next() {
+        if !word.starts_with(['-', '+']) {
+            return is_inline.then_some((position, dialect));
+        }
+        if !word.starts_with("--") {
+            is_inline |= word.contains('c');
+            if word.ends_with('o') {
+                rest.next(); // `-o pipefail`
+            }
+        }
+    }
+    None
+}
+
+fn is_shell(word: &str) -> bool {
+    matches!(base_name(word), "sh" | "ash" | "dash" | "bash")
+}
+
+/// Returns true if a command starts a server, itself or through wrappers, and so hands further words to it.
+fn starts_server(words: &[Word]) -> bool {
+    let words: Vec<&str> = words.iter().map(|word| word.literal().unwrap_or_default()).collect();
+    let Some(position) = words.iter().position(|word| is_server_program(word)) else { return false };
+    let (before, command) = words.split_at(position);
+    let is_run = before.first().is_none_or(|first| hands_on_words(first)) && !before.iter().any(|word| is_shell(word));
+    let is_other_job = |word: &&str| matches!(*word, "--sentinel" | "--version" | "-v" | "--help" | "-h");
+    is_run && !command.iter().any(is_other_job)
+}
+
+fn is_server_program(word: &str) -> bool {
+    let name = base_name(word);
+    (is_server(name) && name.ends_with("-server")) || role_of_script(word) == Some(Role::Server)
+}
+
+fn hands_on_words(program: &str) -> bool {
+    program == "exec" || program.ends_with("entrypoint.sh") || is_wrapper(base_name(program))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn commands(script: &str) -> Vec<String> {
+        let container = json!({"command": ["tini", "--", "/bin/bash", "-eo", "pipefail", "-c"], "args": [script]});
+        let Some(found) = InlineScript::of(&container) else { return Vec::new() };
+        assert_eq!((found.field, found.index), ("args", 0));
+        found.command_texts().map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn finds_each_command_that_starts_a_server() {
+        for (script, expected) in [
+            ("F=/a.conf\nexec redis-server \"$F\" # go\n\n", &["exec redis-server \"$F\""][..]),
+            ("cd /data && gosu redis valkey-server a.conf >log 2>&1", &["gosu redis valkey-server a.conf"]),
+            ("redis-server \\\n  --save '' &\nwait", &["redis-server \\\n  --save ''"]),
+            ("if a; then redis-server a; else redis-server b; fi", &["redis-server a", "redis-server b"]),
+            ("redis-server - <<END\nport 1\nredis-server\nEND\n", &["redis-server -"]),
+            ("redis-server --version; echo é; '/bin/redis-server' x", &["'/bin/redis-server' x"]),
+        ] {
+            assert_eq!(commands(script), expected, "{script}");
+        }
+    }
+
+    #[test]
+    fn skips_commands_that_only_name_a_server() {
+        for script in [
+            "echo redis-server; pgrep redis-server",
+            "# exec redis-server",
+            "V=$(redis-server a) W=`redis-server a`",
+            "gosu redis sh -c redis-server",
+            "redis-sentinel s.conf; redis-server s.conf --sentinel",
+            "redis-server a; if",
+        ] {
+            assert!(commands(script).is_empty(), "{script}");
+        }
+        assert!(InlineScript::of(&json!({"command": ["sh", "redis-server"]})).is_none());
+    }
+}

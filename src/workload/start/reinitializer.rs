@@ -1,0 +1,42 @@
+//! A sidecar that runs the script of an init container again, such as `split-brain-fix` of the chart redis-ha.
+//!
+//! It is not followed: it writes what the init container wrote, and following it would spend the budget.
+
+use serde_json::Value;
+
+use super::pod::Pod;
+use super::pod_scripts::{said_by, says_config_set, scripts_behind};
+use super::shell::run::names::mentions_server;
+use crate::kubernetes::list;
+
+/// Returns true if a container calls an init container's script, and otherwise neither starts nor configures a server.
+pub(super) fn is_reinitializer(pod: &Pod, container: &Value) -> bool {
+    let init_containers = list(pod.template, "/spec/initContainers");
+    if init_containers.is_empty() {
+        return false;
+    }
+    let said = said_by(pod, container);
+    if said.iter().any(|word| may_configure(pod, word)) {
+        return false;
+    }
+    let scripts = scripts_behind(pod, &said);
+    if scripts.is_empty() {
+        return false;
+    }
+    let mut is_repeated = false;
+    for (name, script) in scripts {
+        let mut others = init_containers.iter().filter(|init| !std::ptr::eq(*init, container));
+        if !mentions_server(script) && others.any(|init| said_by(pod, init).iter().any(|word| word.ends_with(name))) {
+            is_repeated = true;
+        } else if may_configure(pod, script) {
+            return false;
+        }
+    }
+    // Without a server beside it, it may start one by a name that no script spells.
+    let mut containers = list(pod.template, "/spec/containers").iter();
+    is_repeated && containers.any(|other| said_by(pod, other).iter().any(|word| mentions_server(word)))
+}
+
+fn may_configure(pod: &Pod, script: &str) -> bool {
+    mentions_server(script) || script.to_ascii_lowercase().contains("maxmemory") || says_config_set(script, &pod.meter)
+}
