@@ -1,4 +1,5 @@
-//! The laws, over every release and case under `tests/fixtures` and, where it is at hand, the corpus: what is patched once
+//! The laws, over every release and case under `tests/fixtures` and, where it is at hand, the corpus and public charts:
+//! what is patched once
 //! is not patched twice, nothing that could be fixed safely is left, nothing gets worse, and an update that changes
 //! nothing relevant is let alone.
 
@@ -13,18 +14,22 @@ use plimsoll::workload::Workload;
 use serde_json::{Value, json};
 
 use crate::support::namespace::Namespace;
-use crate::support::releases::{Release, corpus_releases, own_cases, own_releases, shared_cases};
+use crate::support::releases::{
+    Release, chart_cases, corpus_releases, own_cases, own_releases, rendered_charts, shared_cases,
+};
 
 mod amounts;
 mod harm;
 mod known;
 mod sequences;
 
-/// All releases: ours, our cases, and those of the corpus.
+/// All releases: ours, our cases, and those of the corpus and of public charts.
 fn releases() -> Vec<Release> {
     let mut releases = own_releases();
     releases.extend(own_cases());
+    releases.extend(chart_cases());
     releases.extend(corpus_releases("the laws over the corpus"));
+    releases.extend(rendered_charts("the laws over public charts"));
     releases
 }
 

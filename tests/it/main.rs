@@ -6,6 +6,7 @@ mod architecture;
 mod cases;
 mod cli;
 mod cluster;
+mod deliveries;
 mod docs;
 mod images;
 mod laws;

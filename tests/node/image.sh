@@ -22,6 +22,10 @@ put() { # FILE ROOT PATH: a program and the libraries that it needs.
 for program in redis-server redis-cli; do
     put "$(readlink -f "$(command -v $program)")" "$root" "/usr/bin/$program"
 done
+ln -s redis-server "$root/usr/bin/redis-sentinel"
+# Start scripts look hosts up by `getent hosts NAME`, which busybox lacks. The node has no DNS.
+printf '#!/bin/sh\ngrep -w -m1 "$2" /etc/hosts\n' >"$root/usr/bin/getent"
+chmod 755 "$root/usr/bin/getent"
 put "$plimsoll" "$folder/own" /usr/local/bin/plimsoll
 printf 'root:x:0:0:root:/:/bin/sh\nredis:x:999:999:redis:/data:/bin/sh\n' >"$root/etc/passwd"
 cat >"$root/usr/local/bin/docker-entrypoint.sh" <<'SH'

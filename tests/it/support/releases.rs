@@ -38,6 +38,11 @@ pub(crate) fn working_setup(name: &str) -> Vec<Value> {
     documents(&fs::read_to_string(root().join(format!("tests/fixtures/harm/{name}.yaml"))).unwrap())
 }
 
+/// Lists our cases after public charts, by name.
+pub(crate) fn chart_cases() -> Vec<Release> {
+    files_in("tests/fixtures/cases/charts")
+}
+
 /// The cases beside the corpus, as far as they are manifests; none, said loudly, where they are absent.
 pub(crate) fn shared_cases(test: &str) -> Vec<Release> {
     let folder = Path::new("../shared/cases");
