@@ -38,7 +38,7 @@ fn read(pod: &Value, conf: &str) -> Workload {
 
 /// Returns maxmemory in MiB, 0 for none; `None` if it is unknown.
 fn maxmemory(pod: &Value, conf: &str) -> Option<u64> {
-    match &read(pod, conf).containers[0].config.as_ref().unwrap().maxmemory {
+    match &read(pod, conf).containers[0].config.as_ref()?.maxmemory {
         Fact::Set(setting) => Some(setting.value >> 20),
         Fact::Unset => Some(0),
         Fact::Unknown(_) => None,
