@@ -255,6 +255,12 @@ fn is_checked_at_admission(rule: &str) -> bool {
 #[test]
 fn the_same_inventory_gives_the_same_findings_at_admission_and_in_files() {
     for_each_workload("production", |name, namespace, object| {
+        let at_admission =
+            namespace.decide(Hook::Validate, &Namespace::request(&Arc::new(object.clone()), None)).judged;
+        // Admission leaves out names that the object under review does not spell.
+        let has_hidden_name = |finding: &Finding| {
+            at_admission.iter().any(|it| it.finding.is_same(finding) && it.finding.message.contains('…'))
+        };
         let told = |judged: &[Judged]| -> BTreeSet<String> {
             let told = |judged: &Judged| {
                 let finding = &judged.finding;
@@ -264,14 +270,15 @@ fn the_same_inventory_gives_the_same_findings_at_admission_and_in_files() {
                     severity.clear();
                     message.clear();
                 }
+                if has_hidden_name(finding) {
+                    message.clear();
+                }
                 format!("{} {severity} {message} {:?} {}", finding.fingerprint(), finding.at, finding.gap)
             };
             judged.iter().map(told).collect()
         };
         let mut in_files = namespace.judge(object);
         in_files.retain(|judged| is_checked_at_admission(&judged.finding.rule));
-        let at_admission =
-            namespace.decide(Hook::Validate, &Namespace::request(&Arc::new(object.clone()), None)).judged;
         assert_eq!(told(&at_admission), told(&in_files), "{name}: {}", ObjectRef::of(object));
     });
 }
