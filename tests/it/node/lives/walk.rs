@@ -117,6 +117,14 @@ struct Walk<'a> {
     before: Observed,
 }
 
+impl Drop for Walk<'_> {
+    /// Ends the Pods of the walk: the node has no room for those of all lives.
+    fn drop(&mut self) {
+        let kinds = "statefulsets,deployments,replicasets,pods";
+        drop(self.node.cluster.kubectl(&["delete", kinds, "--all", "--wait=false", "-n", self.namespace], ""));
+    }
+}
+
 impl<'a> Walk<'a> {
     fn start(node: &'a Node, namespace: &'a str) -> Self {
         let mut kubeconfig: Value =
