@@ -8,7 +8,7 @@ use super::finding::{Edit, Finding, Fix};
 use crate::kubernetes::Place;
 use crate::workload::{ChartRelease, Container, Directives, Role, Section, Workload};
 
-/// What the user of a chart is told.
+/// Advice for the user of a chart.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Advice {
     /// The values to set, in place of the fix's description.

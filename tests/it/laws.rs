@@ -1,7 +1,6 @@
 //! The laws, over every release and case under `tests/fixtures` and, where it is at hand, the corpus and public charts:
-//! what is patched once
-//! is not patched twice, nothing that could be fixed safely is left, nothing gets worse, and an update that changes
-//! nothing relevant is let alone.
+//! what is patched once is not patched twice, nothing that could be fixed safely is left, nothing gets worse, and an
+//! update that changes nothing relevant is let alone.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -35,7 +35,7 @@ fn custom_findings(policy: &Policy, workload: &Workload) -> Vec<Finding> {
     findings
 }
 
-/// What our own rules find: custom rules have no fixes, and what could not be seen neither.
+/// Runs the built-in rules, the only ones whose findings have fixes.
 pub(crate) fn builtin_findings(policy: &Policy, context: &Context, workload: &Workload) -> Vec<Finding> {
     let mut findings = mark_assumed(workload, |workload| {
         let mut findings = Vec::new();

@@ -59,7 +59,7 @@ impl Delivered<'_> {
         }
     }
 
-    /// What the user has in the environment variable besides the owned directives, or the image's command that `args` replace.
+    /// The user's part of the environment variable, or the image's command that `args` replace.
     pub(crate) fn users_word(&self, object: &Value) -> Option<Value> {
         let container = self.container_in(object)?;
         match self.place(&container) {

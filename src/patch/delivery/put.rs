@@ -14,7 +14,7 @@ use crate::workload::{Delivery, Workload};
 #[derive(Debug)]
 pub(crate) struct Put {
     pub(crate) path: Via,
-    /// What was in the environment variable before, if it was there; for `args`, the image's command that they repeat.
+    /// The earlier value of the environment variable, if any; for `args`, the image's command that they repeat.
     pub(crate) was: Option<Value>,
     /// Whether it was newly added.
     pub(crate) is_change: bool,

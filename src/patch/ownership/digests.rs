@@ -8,7 +8,7 @@ use super::resubmitted::take_out;
 use crate::kubernetes::Quantity;
 use crate::patch::container_path;
 
-/// What tells the Pod templates of a user apart.
+/// The digests that tell the Pod templates of a user apart.
 pub(super) struct Digests {
     /// The digest of the whole template, with the labels and annotations that people use to restart Pods.
     pub(super) template: String,

@@ -61,7 +61,7 @@ pub struct Entry {
     pub via: Option<String>,
     /// What we set.
     pub set: Value,
-    /// What the user had written, where we replaced it; for `args`, the image's default command, where we wrote that too.
+    /// The user's value, where we replaced it; for `args`, the image's default command, where we wrote that too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub was: Option<Value>,
     /// For a derived directive, the limit that it was derived from.

@@ -22,7 +22,7 @@ pub(crate) trait FlavourFacts: Sync {
     /// Whether a server or Sentinel of this container makes its workload one of this flavour.
     fn is_it(&self, container: &Value, process: &Process) -> bool;
 
-    /// What an image runs when it is given nothing, options, or a configuration file.
+    /// The role of an image that is given nothing, options, or a configuration file.
     fn role_of_image(&self, _image: &str) -> Option<Role> {
         None
     }

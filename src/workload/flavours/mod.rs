@@ -98,7 +98,7 @@ impl fmt::Debug for Flavour {
     }
 }
 
-/// What an image runs when it is given nothing, options, or a configuration file.
+/// The role of an image that is given nothing, options, or a configuration file.
 pub(crate) fn role_of_image(image: &str) -> Option<Role> {
     FLAVOURS.iter().find_map(|flavour| flavour.role_of_image(image))
 }
