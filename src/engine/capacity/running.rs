@@ -6,12 +6,10 @@ use serde_json::Value;
 use crate::engine::findings::derivation::derivation_for;
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::{Pointer, json, plain};
-use crate::patch::ownership::{self, PastRevision};
+use crate::patch::ownership::{self, PastRevision, REQUEST};
 use crate::patch::{self, Key, Mark};
 use crate::policy::Policy;
 use crate::rules::{Applicability, Edit, Existing, Finding, Fix, Withheld};
-
-const REQUEST: &str = "resources.requests.memory";
 
 /// A workload that runs, and an update of it.
 pub(crate) struct Running<'a> {

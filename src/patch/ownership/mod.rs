@@ -24,6 +24,7 @@ pub use self::owned::{owned_values, still_owned};
 pub(crate) use self::past_revision::PastRevision;
 pub use self::record::{Record, forget_record};
 pub use self::resubmitted::take_out_resubmitted;
+pub(crate) use self::rollout::REQUEST;
 pub use self::rollout::{ObjectStates, Rollout, roll_out};
 pub use self::takeover::extract_owned_lines;
 pub(crate) use self::template::same_template;

@@ -1,10 +1,8 @@
 //! Replaces owned requests with the user's originals.
 
 use super::mark::Key;
-use super::rollout::Rollout;
+use super::rollout::{REQUEST, Rollout};
 use crate::patch::{container_path, edit};
-
-const REQUEST: &str = "resources.requests.memory";
 
 impl Rollout {
     /// The same rollout with the user's memory requests instead of the owned ones; `None` if none was owned.

@@ -13,7 +13,7 @@ use crate::rules::maxmemory::size;
 use crate::rules::{Derivation, OwnedValues};
 use crate::workload::declared_limit;
 
-pub(super) const REQUEST: &str = "resources.requests.memory";
+pub(crate) const REQUEST: &str = "resources.requests.memory";
 pub(super) const LIMIT: &str = "resources.limits.memory";
 
 /// A rollout: the new object without owned values, to be evaluated afresh.
