@@ -1,4 +1,4 @@
-# The image of the webhook: `docker build -f deploy/Dockerfile -t plimsoll:0.1.0 .` in the project's folder.
+# The image of the webhook: `docker build -f deploy/Dockerfile -t plimsoll:0.2.0 .` in the project's folder.
 FROM rust:1.95-bookworm AS build
 WORKDIR /plimsoll
 COPY . .

@@ -58,5 +58,5 @@ hash=$(layer "$root" layer.tar)
 image redis docker.io/library/redis:7.4,docker.io/library/redis:7.4.1 \
     '"WorkingDir": "/data", "Entrypoint": ["docker-entrypoint.sh"], "Cmd": ["redis-server"]' layer.tar "$hash"
 image pause docker.io/library/pause:tests '"Entrypoint": ["/bin/sleep", "2147483647"]' layer.tar "$hash"
-image plimsoll docker.io/library/plimsoll:0.1.0 \
+image plimsoll docker.io/library/plimsoll:0.2.0 \
     '"Entrypoint": ["/usr/local/bin/plimsoll"]' own.tar "$(layer "$folder/own" own.tar)"
