@@ -7,18 +7,18 @@ use serde_json::Value;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 
-use super::compute_pool::{ComputePool, EndingBudget};
 use super::envelope::AdmissionRequest;
 use super::fallback_answer::{Fallback, TREES_PER_OBJECT, review_bytes};
+use super::limits::compute_pool::{ComputePool, EndingBudget};
+use super::limits::lookup_memory::LookupMemory;
+use super::limits::memory::{Claim, MemoryBudget, NoRoom};
+use super::limits::queue::NamespaceQueues;
 use super::lookup_handover::{LookupHandover, RequestKey};
-use super::lookup_memory::LookupMemory;
-use super::memory::{Claim, MemoryBudget, NoRoom};
 use super::metrics::Metrics;
 use super::no_verdict::{NoVerdict, Unanswered};
 use super::policy_review::{
     decide_unparsed, is_policy_object, policy_review_verdict, read_changed_policy, refuse_large_exception,
 };
-use super::queue::NamespaceQueues;
 use super::request::{Scale, has_long_name, may_concern_redis, read_request};
 use crate::engine::{Hook, Request, Resolution, Step, Verdict, WorkloadCache};
 use crate::kubernetes::{KindRole, Lookup, Lookups, Seen, Snapshot, json};

@@ -19,9 +19,9 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
-use super::connections::Connection;
 use super::lent_body::{LentBody, discard_body};
-use super::open_requests::{Charge, OpenRequests};
+use super::limits::connections::Connection;
+use super::limits::open_requests::{Charge, OpenRequests};
 
 /// How far a server is with its shutdown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 use serde_json::value::RawValue;
 
 use super::envelope::{self, AdmissionRequest};
-use super::memory::MemoryBudget;
+use super::limits::memory::MemoryBudget;
 use super::no_verdict::NoVerdict;
 use super::outline::{is_deletion, leaves_pods_alone};
 use super::policy_review::is_policy_object;

@@ -20,10 +20,10 @@ use tokio_rustls::server::TlsStream;
 
 use super::config::Limits;
 use super::connection_service::{ConnectionService, Phase};
-use super::connections::{Connection, Connections};
+use super::limits::connections::{Connection, Connections};
+use super::limits::open_requests::OpenRequests;
+use super::limits::slow_lane::SlowLane;
 use super::metrics::Metrics;
-use super::open_requests::OpenRequests;
-use super::slow_lane::SlowLane;
 
 /// HTTP/2 streams of one connection.
 const MAX_STREAMS: u32 = 250;

@@ -1,40 +1,32 @@
 //! The webhook: HTTP, TLS, the review envelope, limits and live look-ups. Decides nothing.
 
-mod bodies;
 mod call;
-mod callers;
 #[cfg(test)]
 mod captured_tests;
 mod certificate_reload;
 mod certificates;
-mod compute_pool;
 mod config;
 mod connection_service;
-mod connections;
 mod deadline;
 pub mod envelope;
 mod envelope_error;
 mod fallback_answer;
 mod findings;
 mod lent_body;
+mod limits;
 mod listener;
 mod lookup_handover;
-mod lookup_memory;
-mod memory;
 mod metrics;
 mod no_verdict;
-mod open_requests;
 mod outcome;
 mod outline;
 mod policy_review;
-mod queue;
 mod readiness;
 mod refusal;
 mod request;
 mod review;
 mod router;
 mod server;
-mod slow_lane;
 mod start_error;
 mod tls;
 mod tls_error;

@@ -11,11 +11,11 @@ use jiff::Timestamp;
 use tokio::time::Instant;
 
 use super::call::{Call, Resources};
-use super::compute_pool::EndingBudget;
 use super::config::Limits;
 use super::envelope::{self, AdmissionRequest};
 use super::envelope_error::EnvelopeError;
 use super::findings::RuleActions;
+use super::limits::compute_pool::EndingBudget;
 use super::metrics::{Metrics, ReviewCount, hook_name};
 use super::no_verdict::{NoVerdict, Unanswered};
 use super::outcome::Outcome;

@@ -12,11 +12,11 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use tokio::time::Instant;
 
-use super::bodies::Bodies;
-use super::callers::Callers;
 use super::config::Limits;
-use super::connections::Connection;
 use super::deadline::read_budget;
+use super::limits::bodies::Bodies;
+use super::limits::callers::Callers;
+use super::limits::connections::Connection;
 use super::metrics::{METRICS_CONTENT_TYPE, Metrics};
 use super::readiness::Readiness;
 use super::refusal::Refusal;

@@ -13,7 +13,7 @@ use super::certificate_reload::CertificateReload;
 use super::certificates::{ServingCertificate, trust_clients};
 use super::config::{Config, Limits};
 use super::connection_service::Phase;
-use super::connections::Connections;
+use super::limits::connections::Connections;
 use super::listener::Listener;
 use super::metrics::Metrics;
 use super::review::Reviewer;

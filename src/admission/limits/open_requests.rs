@@ -137,7 +137,7 @@ mod tests {
     use futures_util::FutureExt as _;
 
     use super::*;
-    use crate::admission::connections::Connections;
+    use crate::admission::limits::connections::Connections;
 
     #[tokio::test]
     async fn who_reads_no_answers_loses_his_connection() {

@@ -13,7 +13,7 @@ const FREE: usize = 64 << 10;
 const MAX: usize = 16 << 20;
 
 /// The objects that were found for a review by their names.
-pub(super) struct LookupMemory<'a> {
+pub(crate) struct LookupMemory<'a> {
     memory: &'a MemoryBudget,
     namespace: &'a str,
     bytes: usize,
@@ -22,12 +22,12 @@ pub(super) struct LookupMemory<'a> {
 }
 
 impl<'a> LookupMemory<'a> {
-    pub(super) fn new(memory: &'a MemoryBudget, namespace: &'a str) -> Self {
+    pub(crate) fn new(memory: &'a MemoryBudget, namespace: &'a str) -> Self {
         Self { memory, namespace, bytes: 0, claims: Vec::new() }
     }
 
     /// Keeps what was found; without room for it, it is as good as not seen.
-    pub(super) fn keep(&mut self, seen: Seen<Vec<Arc<Value>>>) -> Seen<Vec<Arc<Value>>> {
+    pub(crate) fn keep(&mut self, seen: Seen<Vec<Arc<Value>>>) -> Seen<Vec<Arc<Value>>> {
         let Seen::Found(objects) = &seen else { return seen };
         let room = MAX - self.bytes;
         let left = objects.iter().try_fold(room, |left, object| json::left_after(object, left));

@@ -37,7 +37,7 @@ mod tests {
     use futures_util::FutureExt as _;
 
     use super::*;
-    use crate::admission::connections::Connections;
+    use crate::admission::limits::connections::Connections;
 
     #[tokio::test]
     async fn only_new_and_refused_connections_wait_for_a_turn() {

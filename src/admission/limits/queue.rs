@@ -12,7 +12,7 @@ const MAX_OF_REVIEW: usize = 64;
 
 /// The places of all namespaces.
 #[derive(Debug)]
-pub(super) struct NamespaceQueues(FairSemaphore);
+pub(crate) struct NamespaceQueues(FairSemaphore);
 
 impl Default for NamespaceQueues {
     fn default() -> Self {
@@ -23,7 +23,7 @@ impl Default for NamespaceQueues {
 impl NamespaceQueues {
     /// Takes places for a review with a body of so many bytes. Returns `None` if the namespace has as many as are left:
     /// one alone gets half of all, two a third each, and some are always left for the next.
-    pub(super) fn enter(&self, namespace: &str, bytes: usize) -> Option<FairPermit> {
+    pub(crate) fn enter(&self, namespace: &str, bytes: usize) -> Option<FairPermit> {
         if self.0.is_crowded_by(namespace) {
             return None;
         }

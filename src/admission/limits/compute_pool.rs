@@ -12,7 +12,7 @@ use tokio::time::{Instant, timeout_at};
 use crate::budget::Budget;
 use crate::cluster::FairSemaphore;
 
-use super::no_verdict::{NoVerdict, Spent, Unanswered};
+use crate::admission::no_verdict::{NoVerdict, Spent, Unanswered};
 
 /// Computations of one namespace at once, however many processors there are: each thread takes memory.
 const MAX_OF_NAMESPACE: usize = 4;
@@ -28,11 +28,11 @@ const AMPLE: Duration = Duration::from_millis(500);
 /// What the readings of one call may take. It ends with the call: what is still computed for one that was answered, or that
 /// nobody waits for any more, is soon given up.
 #[derive(Debug, Default)]
-pub(super) struct EndingBudget(Budget);
+pub(crate) struct EndingBudget(Budget);
 
 impl EndingBudget {
     /// The same budget for an inventory.
-    pub(super) fn share(&self) -> Budget {
+    pub(crate) fn share(&self) -> Budget {
         self.0.clone()
     }
 }

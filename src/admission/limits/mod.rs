@@ -1,0 +1,11 @@
+//! Flood control: the bounds on connections, bodies, memory and processors, so that no sender can starve the others.
+
+pub(super) mod bodies;
+pub(super) mod callers;
+pub(super) mod compute_pool;
+pub(super) mod connections;
+pub(super) mod lookup_memory;
+pub(super) mod memory;
+pub(super) mod open_requests;
+pub(super) mod queue;
+pub(super) mod slow_lane;
