@@ -14,10 +14,9 @@ use super::inline_script::InlineScript;
 use super::model::{Container, Delivery};
 use super::overlay::overlay;
 use super::start::Startup;
-use super::start::base_name;
 use super::start::entrypoint::Process;
-use super::start::shell::run::start::{After, SEVERAL_SERVERS};
 use crate::kubernetes::{list, text, words};
+use crate::shell::{After, SEVERAL_SERVERS, base_name};
 
 impl Container {
     /// How this directive reaches the server: as any other does, but where the start script gives it on the command line,

@@ -5,12 +5,11 @@ use serde_json::Value;
 
 use super::flavours;
 use super::image::image_name;
-use super::needs::Needs;
 use super::role::Role;
-use super::start::base_name;
 use super::start::entrypoint::Process;
-use super::start::shell::run::names::{is_server, mentions_server};
 use crate::kubernetes::{list, said, text};
+use crate::needs::Needs;
+use crate::shell::{base_name, is_server, mentions_server};
 
 /// Images that speak of Redis and are none.
 const OTHER_IMAGES: [&str; 8] =

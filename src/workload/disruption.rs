@@ -5,9 +5,9 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::fact::Fact;
-use super::needs::Needs;
 use super::start::pod::Pod;
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen, json, selects};
+use crate::needs::Needs;
 
 /// The version that ended with Kubernetes 1.25 (kubernetes.io, "Deprecated API Migration Guide").
 const FORMER: &str = "policy/v1beta1";

@@ -2,9 +2,9 @@
 //! LimitRange. They change without a rollout, so what held at one is known only to who wrote it down.
 
 use super::model::{Container, Workload};
-use super::needs::Needs;
 use super::unknown::unknown_facts;
 use crate::kubernetes::{Lookup, Quantity};
+use crate::needs::Needs;
 
 /// The names of the recorded directives.
 const DIRECTIVES: [&str; 2] = ["maxmemory", "maxmemory-policy"];

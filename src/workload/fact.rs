@@ -1,7 +1,7 @@
 //! What is known of one field of the model: it is set, certainly unset, or hidden from us.
 
-use super::needs::Needs;
 use crate::kubernetes::Place;
+use crate::needs::Needs;
 
 /// A field of the model that may be hidden from us. Every rule has to say what it does in all three cases.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -6,13 +6,8 @@ use serde_json::Value;
 
 use super::flavours::role_of_script;
 use super::role::Role;
-use super::start::base_name;
-use super::start::shell::dialect::Dialect;
-use super::start::shell::parse::find_commands;
-use super::start::shell::run::names::is_server;
-use super::start::shell::run::wrappers::is_wrapper;
-use super::start::shell::syntax::Word;
 use crate::kubernetes::list;
+use crate::shell::{Dialect, Word, base_name, find_commands, is_server, is_wrapper};
 
 /// Bytes of the longest script that gets options. An update parses it several times, outside the budget of a reading.
 const MAX_BYTES: usize = 16 << 10;

@@ -4,11 +4,11 @@ use super::fact::Fact;
 use super::flavours::Flavour;
 use super::live::LiveServer;
 use super::model::{Container, Workload};
-use super::needs::Needs;
 use super::resources::PodMemory;
 use super::topology::Topology;
 use super::unknown_fact::{FactName, UnknownFact};
 use crate::kubernetes::{ObjectRef, Pointer};
+use crate::needs::Needs;
 
 /// The kind of a server that nobody knows more of than its address.
 const LONE_SERVER: &str = "Server";

@@ -7,7 +7,6 @@ use super::config::Config;
 use super::fact::Fact;
 use super::flavours::Flavour;
 use super::live::LiveServer;
-use super::needs::Needs;
 use super::network::GoverningService;
 use super::probes::Probes;
 use super::resources::{Memory, PodMemory};
@@ -16,6 +15,7 @@ use super::storage::Storage;
 use super::topology::{Sentinels, Strategy, Topology};
 use super::unknown_fact::UnknownFact;
 use crate::kubernetes::{Lookup, ObjectRef, Place, Pointer};
+use crate::needs::Needs;
 
 /// One workload that runs Redis servers or Sentinels.
 #[derive(Debug, Clone)]

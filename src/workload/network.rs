@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use super::fact::Fact;
 use super::long_names::shorten_name;
-use super::needs::Needs;
 use crate::kubernetes::{Inventory, ObjectRef, Seen, json, list, member, text};
+use crate::needs::Needs;
 
 /// How many of the ports that prevent a headless Service are kept. One is enough to prevent it.
 const MAX_PORTS: usize = 16;

@@ -10,11 +10,8 @@ use super::model::Overlay;
 use super::start::Startup;
 use super::start::concurrent_writers::reads_beside;
 use super::start::filesystem::Mounts;
-use super::start::shell::dialect::Dialect;
-use super::start::shell::run::searching::ANY_FILE;
-use super::start::shell::text::Text;
-use super::start::shell::tools::pattern::{Fragment, Pattern};
 use crate::kubernetes::{Seen, field, list, text};
+use crate::shell::{ANY_FILE, Dialect, Fragment, Pattern, Text};
 
 /// The annotation of the Pod template that holds the file that is read last.
 pub const OVERLAY_ANNOTATION: &str = "plimsoll.dev/maxmemory-conf";

@@ -4,9 +4,9 @@ use serde_json::Value;
 
 use super::probe_timeout::{InnerTimeout, MAX_BYTES, Token, find_duration, has_loop, is_ping_script, read_tokens};
 use super::probes::Probes;
-use super::start::base_name;
 use super::start::filesystem::{Found, Mounts};
 use crate::kubernetes::{Pointer, json, member, words};
+use crate::shell::base_name;
 
 /// Scripts that are read for one probe, with those that they call.
 const MAX_SCRIPTS: usize = 8;

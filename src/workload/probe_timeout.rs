@@ -1,8 +1,8 @@
 //! The time limit that a probe's own command carries, also inside a script for a shell: `timeout 1 redis-cli ping`, or
 //! the one argument of Bitnami's scripts, `/health/ping_readiness_local.sh 1`.
 
-use super::start::base_name;
 use crate::kubernetes::Pointer;
+use crate::shell::base_name;
 
 /// What separates the commands of a script.
 const OPERATORS: &str = ";|&(){}`\n";

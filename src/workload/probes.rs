@@ -3,8 +3,8 @@
 use serde_json::Value;
 
 use super::probe_timeout::{Inner, InnerTimeout, find_inner_timeout};
-use super::start::base_name;
 use crate::kubernetes::{Pointer, json, member, words};
+use crate::shell::base_name;
 
 /// The probes of a container.
 #[derive(Debug, Clone, Default)]

@@ -14,7 +14,6 @@ use super::flavours::{Flavour, Flavours};
 use super::long_names::has_long_name;
 use super::mesh::add_mesh_timeouts;
 use super::model::{Container, Delivery, Workload};
-use super::needs::Needs;
 use super::network::read_governing_service;
 use super::operators;
 use super::placeholder::is_to_be_filled_in;
@@ -34,6 +33,7 @@ use super::topology::{Sentinels, Strategy, Topology};
 use super::unknown::unknown_facts;
 use super::unknown_fact::FactName;
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Recorder, Seen, json, plain, text};
+use crate::needs::Needs;
 
 /// Containers that are read of an object: no Pod of that size ever ran.
 const MAX_CONTAINERS: usize = 256;

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::needs::Needs;
 use super::placeholder::is_to_be_filled_in;
 use crate::kubernetes::{ObjectRef, Place, Pointer, Quantity, json, list, plain, text};
+use crate::needs::Needs;
 
 /// Memory request and limit of a container as declared, and the limit of its Pod.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -1,13 +1,13 @@
 //! What the model could not see.
 
 use super::model::{Container, Delivery, Workload};
-use super::needs::Needs;
 use super::resources::Wrong;
 use super::role::Role;
 use super::storage::Storage;
 use super::topology::Topology;
 use super::unknown_fact::{FactName, UnknownFact};
 use crate::kubernetes::Pointer;
+use crate::needs::Needs;
 
 /// The facts that could not be seen, each once.
 pub(crate) fn unknown_facts(workload: &Workload) -> Vec<UnknownFact> {

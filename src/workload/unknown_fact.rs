@@ -2,8 +2,8 @@
 
 use serde::{Serialize, Serializer};
 
-use super::needs::Needs;
 use crate::kubernetes::Pointer;
+use crate::needs::Needs;
 
 /// A fact that could not be seen.
 #[derive(Debug, Clone, PartialEq, Eq)]

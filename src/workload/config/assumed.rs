@@ -2,9 +2,9 @@
 
 use super::Config;
 use crate::kubernetes::Place;
+use crate::needs::Needs;
 use crate::redis::Bytes;
 use crate::workload::fact::{Fact, Setting};
-use crate::workload::needs::Needs;
 use crate::workload::unknown_fact::{FactName, UnknownFact};
 
 impl Config {

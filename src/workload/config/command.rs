@@ -1,10 +1,11 @@
 //! The command line of a server or Sentinel: its own words, or those of its image.
 
+use crate::needs::Needs;
+use crate::shell::base_name;
 use crate::workload::flavours;
-use crate::workload::needs::Needs;
+use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::Written;
 use crate::workload::start::way::WayFiles;
-use crate::workload::start::{Startup, base_name};
 
 /// The arguments behind the program.
 pub(crate) struct Command {

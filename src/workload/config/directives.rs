@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use super::load::{LoadedWay, distinguish_ways};
+use crate::needs::Needs;
 use crate::redis::{self, Origin, Stage};
 use crate::workload::fact::{Fact, Setting};
-use crate::workload::needs::Needs;
 
 /// What was loaded, kept for whoever asks for one directive.
 #[derive(Debug, Clone)]

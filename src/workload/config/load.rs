@@ -5,10 +5,10 @@ use std::sync::Arc;
 use super::command::Command;
 use super::places::Places;
 use crate::kubernetes::text;
+use crate::needs::Needs;
 use crate::redis::{self, Loaded, Server};
-use crate::workload::needs::Needs;
+use crate::shell::{After, SEVERAL_SERVERS};
 use crate::workload::start::Startup;
-use crate::workload::start::shell::run::start::{After, SEVERAL_SERVERS};
 use crate::workload::start::way::{Way, WayFiles};
 
 /// What one way to start comes to.

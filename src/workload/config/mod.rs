@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use self::directives::Directives;
 use super::assumption::{AssumedFact, Assumption};
 use super::fact::{Fact, Setting};
-use super::needs::Needs;
 use crate::kubernetes::Place;
+use crate::needs::Needs;
 
 mod assumed;
 mod command;

@@ -5,14 +5,14 @@ use super::directives::Directives;
 use super::load::{LoadedWay, distinguish_ways};
 use super::{Config, ConfigProblem, Persistence};
 use crate::kubernetes::Place;
+use crate::needs::Needs;
 use crate::redis::{self, Loaded};
+use crate::shell::After;
 use crate::workload::assumption::Assumption;
 use crate::workload::fact::{Fact, Setting};
 use crate::workload::flags::is_scripted;
 use crate::workload::flavours;
-use crate::workload::needs::Needs;
 use crate::workload::start::Startup;
-use crate::workload::start::shell::run::start::After;
 use crate::workload::start::way::Way;
 
 /// What was read, and what later steps need of it.

@@ -4,9 +4,9 @@ use serde_json::Value;
 
 use crate::budget::Meter;
 use crate::kubernetes::{list, member, text};
+use crate::shell::base_name;
 use crate::workload::assumption::is_credential;
 use crate::workload::flavours::Flavours;
-use crate::workload::start::base_name;
 use crate::workload::start::images::Images;
 use crate::workload::start::pod::Pod;
 

@@ -9,13 +9,12 @@ use super::facts::FlavourFacts;
 use super::variable::FlagsVariable;
 use super::{bitnami_library, bitnami_start};
 use crate::kubernetes::{Inventory, Seen, json, text};
+use crate::shell::{Known, Shape, Text};
 use crate::workload::image::{image_name, tag_numbers};
 use crate::workload::role::Role;
 use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::Process;
 use crate::workload::start::filesystem::Found;
-use crate::workload::start::shell::run::world::Known;
-use crate::workload::start::shell::text::{Shape, Text};
 use crate::workload::start::way::WayFiles;
 use crate::workload::topology::Topology;
 

@@ -4,10 +4,8 @@
 //! `libfile.sh`) and `rootfs/opt/bitnami/scripts` of redis, redis-cluster, redis-sentinel and valkey. The functions are
 //! alike in the images of Redis 6.2 to 8.2 and Valkey 7.2 to 9.0.
 
-use crate::workload::needs::Needs;
-use crate::workload::start::base_name;
-use crate::workload::start::shell::run::world::Known;
-use crate::workload::start::shell::text::{Shape, Text, Unknown};
+use crate::needs::Needs;
+use crate::shell::{Known, Shape, Text, Unknown, base_name};
 
 /// The folder of the scripts.
 const FOLDER: &str = "/opt/bitnami/scripts/";

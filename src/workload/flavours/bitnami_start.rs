@@ -9,12 +9,11 @@ use super::bitnami_library::is_yes;
 use super::variable::read_variable;
 use crate::kubernetes::{list, text};
 use crate::redis::is_official_image;
+use crate::shell::{AtPath, Known, Text, base_name};
 use crate::workload::image::image_name;
+use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::Process;
-use crate::workload::start::shell::run::world::{AtPath, Known};
-use crate::workload::start::shell::text::Text;
 use crate::workload::start::way::{WayFiles, shown};
-use crate::workload::start::{Startup, base_name};
 
 /// The script that an image of Bitnami's runs when it is given nothing. Its folder says what it starts.
 const START_SCRIPT: &str = "/run.sh";

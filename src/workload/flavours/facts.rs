@@ -3,11 +3,10 @@
 use serde_json::Value;
 
 use super::variable::FlagsVariable;
+use crate::shell::{Known, Shape, Text};
 use crate::workload::role::Role;
 use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::Process;
-use crate::workload::start::shell::run::world::Known;
-use crate::workload::start::shell::text::{Shape, Text};
 use crate::workload::start::way::WayFiles;
 use crate::workload::topology::Topology;
 

@@ -30,12 +30,11 @@ use super::role::Role;
 use super::start::Startup;
 use super::start::entrypoint::Process;
 use super::start::images::Images;
-use super::start::shell::run::world::Known;
-use super::start::shell::text::{Shape, Text};
 use super::start::way::WayFiles;
 use super::topology::Topology;
 use crate::kubernetes::{list, text};
 use crate::redis::is_official_image;
+use crate::shell::{Known, Shape, Text};
 
 /// All flavours. The last one takes what no other does.
 const FLAVOURS: [&dyn FlavourFacts; 5] =

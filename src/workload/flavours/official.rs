@@ -9,12 +9,11 @@ use super::facts::FlavourFacts;
 use super::variable::FlagsVariable;
 use crate::kubernetes::{list, said, text};
 use crate::redis::is_official_image;
+use crate::shell::{Known, Text, base_name};
 use crate::workload::image::{image_name, tag_numbers};
 use crate::workload::role::Role;
+use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::Process;
-use crate::workload::start::shell::run::world::Known;
-use crate::workload::start::shell::text::Text;
-use crate::workload::start::{Startup, base_name};
 
 /// The flavour.
 pub(crate) struct Official;

@@ -7,13 +7,12 @@ use super::variable::FlagsVariable;
 use super::{harbor, sclorg, stack};
 use crate::kubernetes::text;
 use crate::redis::is_official_image;
+use crate::shell::{Known, Text, base_name};
 use crate::workload::image::image_name;
 use crate::workload::role::Role;
+use crate::workload::start::Startup;
 use crate::workload::start::entrypoint::Process;
-use crate::workload::start::shell::run::world::Known;
-use crate::workload::start::shell::text::Text;
 use crate::workload::start::way::WayFiles;
-use crate::workload::start::{Startup, base_name};
 use crate::workload::topology::Topology;
 
 /// The flavour.

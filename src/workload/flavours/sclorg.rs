@@ -5,9 +5,9 @@
 //!
 //! Source: sclorg/redis-container and sclorg/valkey-container: the Dockerfiles, `run-redis` and `run-valkey`.
 
+use crate::shell::{Known, base_name};
 use crate::workload::image::image_name;
-use crate::workload::start::shell::run::world::Known;
-use crate::workload::start::{Startup, base_name};
+use crate::workload::start::Startup;
 
 /// The start scripts, which are the default commands.
 pub(super) const START_SCRIPTS: [&str; 2] = ["run-redis", "run-valkey"];

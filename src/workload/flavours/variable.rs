@@ -1,9 +1,8 @@
 //! The environment variables that an image's scripts read, as those find them.
 
-use crate::workload::needs::Needs;
+use crate::needs::Needs;
+use crate::shell::{AtPath, Piece, Shape, Text, World};
 use crate::workload::start::Startup;
-use crate::workload::start::shell::run::world::{AtPath, World};
-use crate::workload::start::shell::text::{Piece, Shape, Text};
 use crate::workload::start::way::{WayFiles, shown};
 
 /// A variable whose words an image's entrypoint appends to the command line.
@@ -99,7 +98,7 @@ fn split(text: &Text, is_one_line: bool) -> (Vec<String>, Option<Needs>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::workload::start::shell::text::Unknown;
+    use crate::shell::Unknown;
 
     fn with_secret(shape: Shape, before: &str, behind: &str) -> Text {
         let mut text = Text::from(before);

@@ -8,15 +8,13 @@ use super::entrypoint::{CommandLine, Process};
 use super::environment::Environment;
 use super::filesystem::Mounts;
 use super::images::directory_of;
-use super::invocation::{Effects, Invocation, RunMode};
 use super::pod::{Pod, WORK_OF_FIELD, WORK_OF_LOOKUP};
 use super::pod_scripts::{SEARCHED, mentions_name, said_by, says_config_set, scripts_behind, scripts_of, take_words};
 use super::reinitializer::is_reinitializer;
-use super::shell::run::names::base_name;
-use super::shell::text::Text;
 use crate::kubernetes::{list, plain, said, text};
+use crate::needs::Needs;
+use crate::shell::{Effects, Invocation, RunMode, Text, base_name};
 use crate::workload::image::image_name;
-use crate::workload::needs::Needs;
 
 /// Variables that are looked for in scripts because they hold the path of a file.
 const MAX_VARIABLES: usize = 16;

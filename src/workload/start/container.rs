@@ -5,16 +5,11 @@ use std::borrow::Cow;
 use super::environment::Environment;
 use super::filesystem::{Found, Mounts};
 use super::images::Images;
-use super::invocation::{Effects, Invocation};
-use super::shell::run::content::Content;
-use super::shell::run::names::base_name;
-use super::shell::run::paths::normalise;
-use super::shell::run::world::{AtPath, Known, World};
-use super::shell::text::{Shape, Text, Unknown};
 use crate::budget::Meter;
 use crate::kubernetes::{member, text};
+use crate::needs::Needs;
+use crate::shell::{AtPath, Content, Effects, Invocation, Known, Shape, Text, Unknown, World, base_name, normalise};
 use crate::workload::assumption::{Assumption, names_credential};
-use crate::workload::needs::Needs;
 
 /// Folders that every image has.
 const FOLDERS: [&str; 14] = [

@@ -7,16 +7,10 @@ use serde_json::Value;
 
 use super::container::ContainerWorld;
 use super::environment::{MAX_WORDS_BYTES, too_long};
-use super::invocation::{Invocation, RunMode};
-use super::shell::run::files::Files;
-use super::shell::run::names::{base_name, is_server};
-use super::shell::run::shared::Shared;
-use super::shell::run::start::{Outcome, Start};
-use super::shell::run::world::World;
-use super::shell::text::Text;
 use super::way::{Way, WayFiles};
 use crate::kubernetes::{ObjectRef, Place, Pointer, json, list, text};
-use crate::workload::needs::Needs;
+use crate::needs::Needs;
+use crate::shell::{Files, Invocation, Outcome, RunMode, Shared, Start, Text, World, base_name, is_server};
 use crate::workload::start::filesystem::{Found, Mounts};
 
 /// Work and memory of a word of a command line beside its characters, up to the directive that it is.

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::pod::{Pod, WORK_OF_FIELD};
-use super::shell::text::{Shape, Text, Unknown};
 use crate::kubernetes::{Quantity, Seen, field, json, list, member, plain, text};
+use crate::needs::Needs;
+use crate::shell::{Shape, Text, Unknown};
 use crate::workload::assumption::{Assumption, Assumptions, is_credential};
-use crate::workload::needs::Needs;
 
 /// Bytes of one argument or variable that are followed. Linux starts no program with 128 KiB (`MAX_ARG_STRLEN`); references
 /// that repeat each other make as much of a few bytes.

@@ -8,10 +8,10 @@ use serde_json::Value;
 
 use super::environment::Environment;
 use super::pod::{Pod, WORK_OF_FIELD, WORK_OF_LOOKUP};
-use super::shell::run::paths::normalise;
 use super::user::User;
 use crate::kubernetes::{ObjectRef, Place, Pointer, Seen, field, json, list, member, text};
-use crate::workload::needs::Needs;
+use crate::needs::Needs;
+use crate::shell::normalise;
 
 /// A file that was found.
 #[derive(Debug, Clone)]

@@ -2,9 +2,8 @@
 
 use serde_json::Value;
 
-use super::shell::run::world::Known;
-use super::shell::text::{Shape, Text};
 use crate::kubernetes::text;
+use crate::shell::{Known, Shape, Text};
 
 /// What is known of images and of the scripts in them.
 pub(crate) trait Images: Sync {

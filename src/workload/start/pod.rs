@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, HashMap};
 use serde_json::Value;
 
 use super::script_cache::ScriptCache;
-use super::shell::text::Text;
 use crate::budget::Meter;
 use crate::kubernetes::{
     Inventory, Kind, KindRole, Lookup, ObjectRef, Pointer, Recorder, Seen, is_made_from_another, json, list, text,
 };
+use crate::needs::Needs;
+use crate::shell::Text;
 use crate::workload::assumption::Assumptions;
-use crate::workload::needs::Needs;
 
 /// Work of looking at a field of an object.
 pub(super) const WORK_OF_FIELD: usize = 32;

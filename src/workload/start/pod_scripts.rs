@@ -6,9 +6,9 @@ use memchr::memmem;
 use serde_json::Value;
 
 use super::pod::{Pod, WORK_OF_FIELD, WORK_OF_LOOKUP};
-use super::shell::run::clients::is_unrelated;
 use crate::budget::Meter;
 use crate::kubernetes::{said, text};
+use crate::shell::is_unrelated;
 
 /// Bytes of a text that are searched in the time in which one is read.
 pub(super) const SEARCHED: usize = 4;

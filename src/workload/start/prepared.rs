@@ -5,11 +5,9 @@ use super::entrypoint::CommandLine;
 use super::environment::Environment;
 use super::filesystem::Mounts;
 use super::images::{Images, directory_of};
-use super::invocation::{Invocation, RunMode};
 use super::pod::Pod;
-use super::shell::run::files::Files;
-use super::shell::run::shared::Shared;
 use crate::kubernetes::{list, text};
+use crate::shell::{Files, Invocation, RunMode, Shared};
 
 /// More init containers than this are not followed.
 const MAX_INIT_CONTAINERS: usize = 16;

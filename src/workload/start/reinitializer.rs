@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use super::pod::Pod;
 use super::pod_scripts::{said_by, says_config_set, scripts_behind};
-use super::shell::run::names::mentions_server;
 use crate::kubernetes::list;
+use crate::shell::mentions_server;
 
 /// Returns true if a container calls an init container's script, and otherwise neither starts nor configures a server.
 pub(super) fn is_reinitializer(pod: &Pod, container: &Value) -> bool {

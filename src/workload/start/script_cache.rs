@@ -7,10 +7,9 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::invocation::{Effects, Invocation};
-use super::shell::run::world::World;
 use super::transcript::{Transcriber, Transcript};
 use crate::budget::{Cost, estimate_bytes};
+use crate::shell::{Effects, Invocation, World};
 
 /// Bytes of all runs together, and of one.
 const MAX_BYTES: usize = 3 << 20;

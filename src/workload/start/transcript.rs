@@ -4,9 +4,8 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hash;
 
-use super::shell::run::world::{AtPath, Known, World};
-use super::shell::text::{Shape, Text};
 use crate::budget::{Meter, estimate_bytes};
+use crate::shell::{AtPath, Known, Shape, Text, World};
 
 /// Bytes after which nothing more is recorded.
 const MAX_BYTES: usize = 192 << 10;

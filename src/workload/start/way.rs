@@ -3,16 +3,11 @@
 use std::sync::Arc;
 
 use super::container::ContainerWorld;
-use super::shell::run::content::Content;
-use super::shell::run::files::Files;
-use super::shell::run::shared::Shared;
-use super::shell::run::start::{After, Start};
-use super::shell::run::world::{AtPath, World};
-use super::shell::text::{Piece, Shape, Text};
 use crate::kubernetes::text;
+use crate::needs::Needs;
 use crate::redis::{self, FileSeen, UnseenPart};
+use crate::shell::{After, AtPath, Content, Files, Piece, Shape, Shared, Start, Text, World};
 use crate::workload::assumption::Assumption;
-use crate::workload::needs::Needs;
 
 /// Work of a directive of a configuration file.
 const WORK_OF_DIRECTIVE: usize = 800;

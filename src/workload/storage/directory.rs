@@ -2,15 +2,15 @@
 //! into the configuration; of any other image it is unknown.
 
 use crate::kubernetes::text;
+use crate::needs::Needs;
 use crate::redis::has_placeholder;
+use crate::shell::normalise;
 use crate::workload::config::load::distinguish_ways;
 use crate::workload::config::read::Read;
 use crate::workload::fact::Fact;
 use crate::workload::flavours;
 use crate::workload::image::image_name;
-use crate::workload::needs::Needs;
 use crate::workload::start::Startup;
-use crate::workload::start::shell::run::paths::normalise;
 
 /// Reads the data directory of one server; `read` is what that reads at start.
 pub(super) fn read_directory(start: &Startup, read: &Read) -> Fact<String> {

@@ -1,8 +1,8 @@
 //! Where a server writes its data set: the directory, the volume that it is in, and the claim behind that.
 
 use super::fact::Fact;
-use super::needs::Needs;
 use crate::kubernetes::Pointer;
+use crate::needs::Needs;
 
 mod claim;
 mod directory;

@@ -7,11 +7,11 @@ use super::obstacle::find_obstacle;
 use super::volumes::Volumes;
 use super::{Storage, Volume, VolumeSource};
 use crate::kubernetes::{Pointer, list, text};
+use crate::needs::Needs;
 use crate::workload::config::Persistence;
 use crate::workload::config::read::Read;
 use crate::workload::fact::Fact;
 use crate::workload::model::Workload;
-use crate::workload::needs::Needs;
 use crate::workload::start::Startup;
 
 /// The storage of one server container; `read` is what the server reads at start.

@@ -7,8 +7,8 @@ use serde_json::Value;
 use super::claim::Claim;
 use super::{Volume, VolumeSource};
 use crate::kubernetes::{Inventory, ObjectRef, Pointer, Seen, json, list, text};
+use crate::needs::Needs;
 use crate::workload::fact::Fact;
-use crate::workload::needs::Needs;
 use crate::workload::start::Startup;
 
 /// Live claims of a set are looked for up to this many Pods.

@@ -1,12 +1,12 @@
 //! The topology of a container and of its workload, from the configuration, the image and the environment.
 
 use super::{Sentinels, Topology, WatchedMaster};
+use crate::needs::Needs;
 use crate::redis::{Applied, has_placeholder};
 use crate::workload::config::load::{LoadedWay, distinguish_ways};
 use crate::workload::config::read::Read;
 use crate::workload::fact::{Fact, Setting};
 use crate::workload::flavours;
-use crate::workload::needs::Needs;
 use crate::workload::start::Startup;
 
 /// What one server container says of the topology; `read` is what it reads.

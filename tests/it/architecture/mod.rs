@@ -10,13 +10,15 @@ use std::path::Path;
 use self::source::{SourceFile, read_all};
 
 /// A room, and the rooms that it may import.
-const MAY_IMPORT: [(&str, &[&str]); 19] = [
+const MAY_IMPORT: [(&str, &[&str]); 21] = [
     ("budget", &[]),
     ("redis", &[]),
     ("kubernetes", &["budget"]),
     ("yaml", &[]),
     ("cel", &[]),
-    ("workload", &["redis", "kubernetes", "budget"]),
+    ("needs", &["kubernetes", "budget"]),
+    ("shell", &["needs", "budget"]),
+    ("workload", &["shell", "needs", "redis", "kubernetes", "budget"]),
     ("rules", &["workload", "redis", "kubernetes"]),
     ("patch", &["rules", "workload", "redis", "kubernetes"]),
     ("policy", &["rules", "workload", "kubernetes", "yaml", "cel"]),
@@ -53,8 +55,20 @@ const MAY_IMPORT: [(&str, &[&str]); 19] = [
 ];
 
 /// The rooms that compute: no I/O, no clock, no threads.
-const CORE: [&str; 10] =
-    ["budget", "redis", "kubernetes", "yaml", "cel", "workload", "rules", "patch", "policy", "engine"];
+const CORE: [&str; 12] = [
+    "budget",
+    "redis",
+    "kubernetes",
+    "yaml",
+    "cel",
+    "needs",
+    "shell",
+    "workload",
+    "rules",
+    "patch",
+    "policy",
+    "engine",
+];
 
 /// What would be I/O or concurrency in a room that has none.
 const IO: [&str; 10] = [
@@ -140,6 +154,8 @@ fn no_room_offers_what_another_room_holds() {
         let foreign: Vec<String> = offered
             .filter(|used| used.path.get(1).is_some_and(|other| other != room))
             .map(|used| used.path.join("::"))
+            // Released as `workload::Needs` and `workload::Name`.
+            .filter(|path| !(module == "workload" && path.starts_with("crate::needs::")))
             .collect();
         assert!(foreign.is_empty(), "{module} offers {foreign:?}");
     }

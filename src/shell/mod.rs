@@ -1,0 +1,29 @@
+//! The shell interpreter: runs a container's scripts over texts of which some pieces are unknown.
+//!
+//! [`Invocation::run_in`] is the entry. It learns of files and variables through a [`World`] and knows nothing of Pods.
+
+mod dialect;
+mod invocation;
+mod join;
+mod parse;
+mod run;
+mod syntax;
+mod text;
+mod tools;
+
+pub(crate) use self::dialect::Dialect;
+pub(crate) use self::invocation::{Effects, Invocation, RunMode};
+pub(crate) use self::parse::find_commands;
+pub(crate) use self::run::clients::is_unrelated;
+pub(crate) use self::run::content::Content;
+pub(crate) use self::run::files::Files;
+pub(crate) use self::run::names::{base_name, is_server, mentions_server};
+pub(crate) use self::run::paths::normalise;
+pub(crate) use self::run::searching::ANY_FILE;
+pub(crate) use self::run::shared::Shared;
+pub(crate) use self::run::start::{After, Outcome, SEVERAL_SERVERS, Start};
+pub(crate) use self::run::world::{AtPath, Known, World};
+pub(crate) use self::run::wrappers::is_wrapper;
+pub(crate) use self::syntax::Word;
+pub(crate) use self::text::{Piece, Shape, Text, Unknown};
+pub(crate) use self::tools::pattern::{Fragment, Pattern};

@@ -1,0 +1,100 @@
+//! `eval` and `.`: a text that is run as a part of the script.
+
+use super::call::Call;
+use super::interpreter::Interpreter;
+use super::paths::{Path, absolute};
+use super::state::{State, Status, Value};
+use super::world::AtPath;
+use crate::needs::Needs;
+use crate::shell::dialect::Dialect;
+use crate::shell::text::{Piece, Shape, Text, Unknown};
+
+impl Interpreter<'_> {
+    pub(super) fn run_eval(&mut self, call: &Call, mut state: State) -> Option<State> {
+        if let Some(words) = call.known_arguments() {
+            let text = words.join(" ");
+            state.status = Status::Success;
+            return self.run_text(&text, state);
+        }
+        if let Some((name, shape)) = self.read_indexed_assignment(call, &state) {
+            let value = Unknown::new(shape, Needs::variable(&name));
+            state.set(&name, Value::Text(value.into()), self.world);
+            return Some(State { status: Status::Success, ..state });
+        }
+        self.outcome.hide(Needs::thing("the text that `eval` is given"));
+        self.forget_state(&mut state, &Needs::thing("`eval` of a text that is not known"));
+        Some(state)
+    }
+
+    /// Reads `eval NAME="\$PREFIX_$INDEX"`, which only assigns. The value has the shape of `PREFIX_0`.
+    fn read_indexed_assignment(&self, call: &Call, state: &State) -> Option<(String, Shape)> {
+        let ([text], None) = (call.arguments(), &call.rest) else { return None };
+        let (start, index, end) = match text.pieces() {
+            [Piece::Known(start), Piece::Unknown(index)] => (start, index, ""),
+            [Piece::Known(start), Piece::Unknown(index), Piece::Known(end)] => (start, index, end.as_str()),
+            _ => return None,
+        };
+        let (name, prefix) = start.split_once(if end == "}" { "=${" } else { "=$" })?;
+        let is_name =
+            |name: &str| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+        if !is_name(name) || !is_name(prefix) || index.shape > Shape::Field || !matches!(end, "" | "}") {
+            return None;
+        }
+        let shape = match state.value(&format!("{prefix}0"), self.world) {
+            Value::Text(first) => first.shape().max(Shape::Field),
+            _ => Shape::Any,
+        };
+        Some((name.to_owned(), shape))
+    }
+
+    pub(super) fn run_source(&mut self, call: &Call, mut state: State) -> Option<State> {
+        let Some(text) = call.words.get(1) else { return Some(State { status: Status::Failure, ..state }) };
+        if let Some(known) = text.known().and_then(|path| self.world.known_command(path, &[])) {
+            return self.run_known(&known, call.clone(), state);
+        }
+        let path = match text.known() {
+            // A name without a slash is looked for on the PATH first.
+            Some(name) if !name.contains('/') => Path::Unknown(Needs::thing("the script {}").with(name)),
+            _ => absolute(text, &state),
+        };
+        let seen = match &path {
+            Path::Known(path) => self.look(path, &state),
+            Path::Unknown(needs) => AtPath::Unknown(needs.clone()),
+        };
+        if let (Path::Known(path), AtPath::Unknown(needs)) = (&path, &seen) {
+            self.note_unread(path, needs);
+        }
+        let content = match seen {
+            AtPath::File(content) => content.text(),
+            AtPath::Missing if self.dialect == Dialect::Posix => {
+                return self.exit(State { status: Status::Failure, ..state });
+            }
+            AtPath::Missing => return Some(State { status: Status::Failure, ..state }),
+            AtPath::Folder | AtPath::Unknown(_) => None,
+        };
+        let Some(script) = content.as_ref().and_then(Text::known) else {
+            let shown = text.known().unwrap_or("a script").to_owned();
+            self.forget_state(&mut state, &Needs::thing("the script {}, which is sourced").with(&shown));
+            self.outcome.programs.push(shown);
+            return Some(state);
+        };
+        let before = state.parameters.clone();
+        let has_words = call.words.len() > 2 || call.rest.is_some();
+        if has_words && self.dialect == Dialect::Bash {
+            state.parameters.list = call.words.iter().skip(2).cloned().collect();
+            state.parameters.rest.clone_from(&call.rest);
+        } else if has_words {
+            // dash keeps the words that the script itself was given.
+            state.parameters.list.clear();
+            state.parameters.rest = Some(Unknown::new(Shape::Any, Needs::thing("the words of a sourced script")));
+        }
+        self.frames.push(super::interpreter::Frame::Function(None));
+        let end = self.run_text(script, state);
+        let Some(super::interpreter::Frame::Function(returned)) = self.frames.pop() else { return end };
+        let mut end = self.join(end, returned)?;
+        if has_words {
+            end.parameters = before;
+        }
+        Some(end)
+    }
+}

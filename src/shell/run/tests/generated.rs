@@ -1,0 +1,193 @@
+//! Scripts made up at random, run by real shells beside the interpreter: what is believed of a start is what happened.
+
+use std::cell::Cell;
+use std::fs::Permissions;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
+use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use proptest::prelude::*;
+use proptest::test_runner::{Config, RngSeed, TestRunner};
+use wait_timeout::ChildExt as _;
+
+use super::SmallWorld;
+use super::allowed::{allows_text, allows_words};
+use super::generate::script;
+use crate::shell::run::start::Start;
+use crate::shell::run::world::AtPath;
+
+/// Writes its words down and ends the whole script, so that the files stay as it found them. The last line is there once all
+/// was written. Of several at once one counts.
+const SERVER: &str =
+    "#!/bin/sh\nset -C\nfor word; do printf '%s\\0' \"$word\"; done > @/out || exit 0\necho > @/done\nkill -KILL 0\n";
+
+/// The files that scripts write.
+const FILES: [&str; 2] = ["a.conf", "b.conf"];
+
+/// What a variable may be that nobody knows.
+const VALUES: [Option<&str>; 7] = [None, Some(""), Some("1"), Some("a b"), Some("--port"), Some("-n"), Some("x*\ny")];
+
+/// Who runs the scripts where the tests run as root, who may write everywhere: the user and the group `nobody`.
+const NOBODY: u32 = 65534;
+
+const SIGKILL: i32 = 9;
+
+/// What a script may take: a server starts within a few milliseconds.
+const MAX_TIME: Duration = Duration::from_millis(100);
+
+/// What a server was started with: its words, and the content of `FILES` then.
+struct Started {
+    words: Vec<String>,
+    files: [Option<String>; FILES.len()],
+}
+
+/// Runs a script in a shell: what it started first, if anything.
+fn start(shell: &[&str], script: &str, root: &Path, values: (Option<&str>, Option<&str>)) -> Option<Started> {
+    for name in ["out", "done"] {
+        let _ = std::fs::remove_file(root.join(name));
+    }
+    let _ = std::fs::remove_dir_all(root.join("none"));
+    let data = root.join("data");
+    let _ = std::fs::remove_dir_all(&data);
+    std::fs::create_dir(&data).unwrap();
+    std::fs::write(data.join("b.conf"), "b 1\nport 2\n").unwrap();
+    // Some go on for ever, and fill files. A group of its own is what the server ends, and what runs beside it.
+    let [program, arguments @ ..] = shell else { return None };
+    let mut command = Command::new(program);
+    command.args(arguments).arg("-c").arg(format!("ulimit -f 200\n{script}"));
+    command.process_group(0).current_dir(&data).env_clear();
+    command.env("PATH", format!("{}:/usr/bin:/bin", root.join("bin").display()));
+    command.env("LC_ALL", "C.UTF-8").env("PORT", "6380").env("HOSTNAME", "pod-0");
+    for (name, value) in [("X", values.0), ("Y", values.1)] {
+        command.envs(value.map(|value| (name, value)));
+    }
+    if root.metadata().unwrap().uid() == NOBODY {
+        for path in [&data, &data.join("b.conf")] {
+            chown(path, Some(NOBODY), Some(NOBODY)).unwrap();
+        }
+        command.uid(NOBODY).gid(NOBODY);
+    }
+    let mut child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+    let end = child.wait_timeout(MAX_TIME).unwrap();
+    // What goes on in the background would write into the folder of the next script. A server has killed all of it.
+    if end.and_then(|end| end.signal()) != Some(SIGKILL) {
+        let group = format!("-{}", child.id());
+        Command::new("kill").args(["-KILL", "--", &group]).stderr(Stdio::null()).status().unwrap();
+    }
+    if end.is_none() {
+        child.wait().unwrap();
+    }
+    std::fs::metadata(root.join("done")).ok()?;
+    let out = std::fs::read_to_string(root.join("out")).ok()?;
+    let words = out.split_terminator('\0').map(str::to_owned).collect();
+    let files = FILES.map(|name| std::fs::read_to_string(data.join(name)).ok());
+    // A file at its limit is one of a loop without end, which the limit broke.
+    let is_broken = files.iter().flatten().any(|text| text.len() > 90_000);
+    (!is_broken).then_some(Started { words, files })
+}
+
+/// A folder with what a script finds.
+fn make_folder() -> tempfile::TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    let root = folder.path();
+    for name in ["bin", "cfg"] {
+        std::fs::create_dir(root.join(name)).unwrap();
+    }
+    let world = SmallWorld::at("");
+    for (path, text) in &world.files {
+        std::fs::write(root.join(path.trim_start_matches('/')), text).unwrap();
+    }
+    let server = root.join("bin/redis-server");
+    std::fs::write(&server, SERVER.replace('@', &root.display().to_string())).unwrap();
+    std::fs::set_permissions(&server, Permissions::from_mode(0o755)).unwrap();
+    std::fs::set_permissions(root.join("cfg"), Permissions::from_mode(0o555)).unwrap();
+    if root.metadata().unwrap().uid() == 0 {
+        chown(root, Some(NOBODY), Some(NOBODY)).unwrap();
+    }
+    folder
+}
+
+/// Whether the files that were found are what this start is believed to find.
+fn allows_files(world: &SmallWorld, start: &Start, started: &Started) -> bool {
+    for (name, found) in FILES.iter().zip(&started.files) {
+        let path = format!("{}/data/{name}", world.root);
+        let is_allowed = match (start.files.look(&path, world), found) {
+            (AtPath::File(content), Some(text)) => allows_text(&content, text),
+            (AtPath::File(_), None) => false,
+            (AtPath::Missing, found) => found.is_none(),
+            (AtPath::Folder | AtPath::Unknown(_), _) => true,
+        };
+        if !is_allowed {
+            return false;
+        }
+    }
+    true
+}
+
+/// Whether one of the starts that are believed possible is the one that happened; nothing where the script is not followed.
+fn is_believed(world: &SmallWorld, shell: &str, script: &str, started: &Started) -> Option<bool> {
+    let mut words = vec!["redis-server".to_owned()];
+    words.extend(started.words.iter().cloned());
+    let mut is_believed = true;
+    for outcome in [world.run(shell, script), world.run_apart(shell, script)] {
+        if !outcome.hidden.is_empty() {
+            return None;
+        }
+        let is_it = |start: &Start| allows_words(start, &words) && allows_files(world, start, started);
+        is_believed &= outcome.starts.iter().any(is_it);
+    }
+    Some(is_believed)
+}
+
+/// Holds that scripts of one dialect are believed right, as these shells run them.
+fn hold(is_bash: bool, shell: &str, shells: &'static [&[&str]]) {
+    let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse().ok());
+    let config = Config {
+        cases: number("PROPTEST_CASES").map_or(300, |cases: u64| u32::try_from(cases).unwrap()),
+        rng_seed: RngSeed::Fixed(number("PROPTEST_RNG_SEED").unwrap_or(11)),
+        failure_persistence: None,
+        max_shrink_iters: 400,
+        ..Config::default()
+    };
+    let folder = make_folder();
+    let root = folder.path().display().to_string();
+    let (followed, all) = (Cell::new(0), Cell::new(0));
+    let values = || prop::sample::select(VALUES.as_slice());
+    let mut present = Vec::new();
+    for shell in shells {
+        match Command::new(shell[0]).arg("--help").stdin(Stdio::null()).output() {
+            Ok(_) => present.push(*shell),
+            Err(_) => eprintln!("LEFT OUT: {} is absent", shell[0]),
+        }
+    }
+    let tries = (script(is_bash), prop::sample::select(present), values(), values());
+    let done = TestRunner::new(config).run(&tries, |(script, real, x, y)| {
+        let script = script.replace("@/", &format!("{root}/"));
+        let Some(started) = start(real, &script, folder.path(), (x, y)) else { return Ok(()) };
+        all.set(all.get() + 1);
+        if let Some(is_believed) = is_believed(&SmallWorld::at(&root), shell, &script, &started) {
+            followed.set(followed.get() + 1);
+            let (words, files) = (&started.words, &started.files);
+            prop_assert!(is_believed, "{real:?}, X={x:?}, Y={y:?}: {words:?} with {files:?} after\n{script}");
+        }
+        Ok(())
+    });
+    std::fs::set_permissions(folder.path().join("cfg"), Permissions::from_mode(0o755)).unwrap();
+    if let Err(error) = done {
+        panic!("{error}");
+    }
+    println!("{shell}: {} scripts started a server, {} of them were followed", all.get(), followed.get());
+    assert!(followed.get() * 10 > all.get() * 8, "{} of {} are followed", followed.get(), all.get());
+}
+
+#[test]
+fn scripts_of_sh_are_believed_right() {
+    hold(false, "sh", &[&["dash"], &["busybox", "ash"], &["bash", "--posix"]]);
+}
+
+#[test]
+fn scripts_of_bash_are_believed_right() {
+    hold(true, "bash", &[&["bash"]]);
+}

@@ -1,0 +1,382 @@
+//! Scripts run over a small container, and what is believed of the server that they start.
+
+use crate::needs::Needs;
+use std::collections::BTreeMap;
+
+use crate::budget::Meter;
+use crate::shell::run::call::Call;
+use crate::shell::run::content::Content;
+use crate::shell::run::interpreter::Interpreter;
+use crate::shell::run::shared::Shared;
+use crate::shell::run::start::{After, Outcome};
+use crate::shell::run::state::State;
+use crate::shell::run::world::{AtPath, Known, World};
+use crate::shell::text::{Piece, Shape, Text, Unknown};
+
+mod allowed;
+mod generate;
+mod generated;
+
+/// A container with a read-only folder `/cfg`, a folder `/data` whose content is not known, and variables.
+#[derive(Default)]
+struct SmallWorld {
+    /// The prefix of these folders, so that a real shell can run the same script.
+    root: String,
+    files: BTreeMap<String, String>,
+    variables: BTreeMap<String, String>,
+    meter: Meter,
+}
+
+impl World for SmallWorld {
+    fn meter(&self) -> &Meter {
+        &self.meter
+    }
+
+    fn look(&self, path: &str) -> AtPath {
+        let inner = path.strip_prefix(&self.root).unwrap_or(path);
+        match self.files.get(inner) {
+            Some(text) => AtPath::File(Content::of_object(path, text.as_str().into())),
+            None if inner.starts_with("/cfg/") || inner.starts_with("/none") => AtPath::Missing,
+            None if ["/", "/cfg", "/data", "/tmp"].contains(&inner) => AtPath::Folder,
+            None => AtPath::Unknown(Needs::thing("{} of the image").with(path)),
+        }
+    }
+
+    fn list(&self, folder: &str) -> Option<Vec<String>> {
+        let inner = folder.strip_prefix(&self.root).unwrap_or(folder);
+        let mut names = Vec::new();
+        for path in self.files.keys() {
+            names.extend(path.strip_prefix("/cfg/").map(str::to_owned));
+        }
+        (inner == "/cfg").then_some(names)
+    }
+
+    fn is_given(&self, path: &str) -> bool {
+        path.strip_prefix(&self.root).unwrap_or(path).starts_with("/cfg")
+    }
+
+    fn is_writable(&self, path: &str) -> Option<bool> {
+        let inner = path.strip_prefix(&self.root).unwrap_or(path);
+        (!inner.starts_with("/image")).then_some(!self.is_given(path))
+    }
+
+    fn is_executable(&self, path: &str) -> bool {
+        !path.ends_with("plain.sh")
+    }
+
+    fn locate(&self, path: &str) -> String {
+        path.to_owned()
+    }
+
+    fn look_at_location(&self, location: &str) -> AtPath {
+        self.look(location)
+    }
+
+    fn variable(&self, name: &str) -> Text {
+        let shape = if name == "HOSTNAME" { Shape::Word } else { Shape::Any };
+        let unknown = || Unknown::new(shape, Needs::variable(name)).into();
+        self.variables.get(name).map_or_else(unknown, |value| Text::from(value.as_str()))
+    }
+
+    fn lacks_variable(&self, name: &str) -> bool {
+        name == "NONE"
+    }
+
+    fn shape_of_variable(&self, name: &str) -> Shape {
+        if name.ends_with("_HOST") { Shape::Word } else { Shape::Any }
+    }
+
+    fn known_command(&self, name: &str, _arguments: &[Text]) -> Option<Known> {
+        (name == "replace_in_file").then_some(Known::ReplacesInFile)
+    }
+}
+
+impl SmallWorld {
+    fn at(root: &str) -> Self {
+        let mut world = Self { root: root.to_owned(), ..Self::default() };
+        world.files.insert("/cfg/redis.conf".to_owned(), "maxmemory 1gb\nport 6379\n".to_owned());
+        world.files.insert("/cfg/words.sh".to_owned(), "W=words\nf() { echo f $1; }\n".to_owned());
+        world.variables.insert("PORT".to_owned(), "6380".to_owned());
+        world
+    }
+
+    fn run(&self, shell: &str, script: &str) -> Outcome {
+        self.run_in(Interpreter::new(self), shell, script)
+    }
+
+    /// The same with the paths of its branches apart.
+    fn run_apart(&self, shell: &str, script: &str) -> Outcome {
+        self.run_in(Interpreter::apart(self), shell, script)
+    }
+
+    fn run_in(&self, mut runner: Interpreter, shell: &str, script: &str) -> Outcome {
+        let words = [shell, "-c", script].map(Text::from).to_vec();
+        let state = State::new(Some(format!("{}/data", self.root)), Shared::default());
+        let end = runner.run_container(Call::program(words), state);
+        runner.into_outcome(end)
+    }
+}
+
+fn run(shell: &str, script: &str) -> Outcome {
+    SmallWorld::at("").run(shell, script)
+}
+
+/// A text with `<Shape>` for what is not known.
+fn shown(text: &Text) -> String {
+    let mut shown = String::new();
+    for piece in text.pieces() {
+        match piece {
+            Piece::Known(known) => shown.push_str(known),
+            Piece::Unknown(unknown) => shown.extend(["<", &format!("{:?}", unknown.shape), ">"]),
+        }
+    }
+    shown
+}
+
+/// The words of each start, and what is hidden.
+#[track_caller]
+fn starts(shell: &str, script: &str, expected: &[&str]) {
+    assert_eq!(started(&run(shell, script)), expected, "{script}");
+}
+
+fn started(outcome: &Outcome) -> Vec<String> {
+    let mut found: Vec<String> = Vec::new();
+    for start in &outcome.starts {
+        let mut words: Vec<String> = start.words.iter().map(shown).collect();
+        words.extend(start.rest.as_ref().map(|_| "…".to_owned()));
+        found.push(words.join(" "));
+    }
+    found.extend(outcome.hidden.iter().map(|needs| format!("?{needs}")));
+    found
+}
+
+/// What the server that a script starts finds in a file; `(…)` around what may not be there.
+#[track_caller]
+fn finds(shell: &str, script: &str, path: &str, expected: &str) {
+    let outcome = run(shell, &format!("{script}\nexec redis-server {path}"));
+    let [start] = outcome.starts.as_slice() else { panic!("{:?}", outcome.starts) };
+    let found = match start.files.look(path, &SmallWorld::default()) {
+        AtPath::File(content) => {
+            let part = |part: &super::content::Part| {
+                if part.is_certain { shown(&part.text) } else { format!("({})", shown(&part.text)) }
+            };
+            content.parts().iter().map(part).collect()
+        }
+        AtPath::Missing => "missing".to_owned(),
+        AtPath::Folder => "folder".to_owned(),
+        AtPath::Unknown(needs) => format!("?{needs}"),
+    };
+    assert_eq!(found, expected, "{script}");
+}
+
+#[test]
+fn a_straight_script_is_known() {
+    starts("sh", "exec redis-server /cfg/redis.conf --port $PORT", &["redis-server /cfg/redis.conf --port 6380"]);
+    starts("sh", "A=x; A=$A.y; f() { exec redis-server \"$1\" $A; }; f \"a b\"", &["redis-server a b x.y"]);
+    starts("bash", "A=(--port 1); A+=(--bind \"*\"); redis-server \"${A[@]}\"", &["redis-server --port 1 --bind *"]);
+}
+
+#[test]
+fn branches_are_joined() {
+    starts(
+        "sh",
+        "if [ \"$X\" = 1 ]; then P=1; else P=2; fi; exec redis-server --port $P",
+        &["redis-server --port <Word>"],
+    );
+    starts("sh", "[ \"$X\" ] && exec redis-server a\nexec redis-server b", &["redis-server a", "redis-server b"]);
+    finds(
+        "sh",
+        "cp /cfg/redis.conf /data/r.conf; [ \"$X\" ] && echo 'appendonly yes' >> /data/r.conf",
+        "/data/r.conf",
+        "maxmemory 1gb\nport 6379(\nappendonly yes)\n",
+    );
+}
+
+#[test]
+fn paths_that_are_kept_apart_are_known_each() {
+    let apart = |script: &str| started(&SmallWorld::at("").run_apart("sh", script));
+    let both = ["redis-server --port 1 --appendonly yes", "redis-server --port 1"];
+    for branch in [
+        "if [ $X = 1 ]; then E='--appendonly yes'; fi",
+        "[ $X = 1 ] && E='--appendonly yes'",
+        "case $X in 1) E='--appendonly yes' ;; esac",
+        "if [ $X ]; then if [ $Y ]; then E='--appendonly yes'; else echo none; fi; fi",
+        "{ [ $X ] || [ $Y ]; } && E='--appendonly yes'",
+    ] {
+        assert_eq!(apart(&format!("E=; {branch}; exec redis-server --port 1 $E")), both, "{branch}");
+    }
+    assert_eq!(apart("[ $X ] && A=1; exec redis-server a"), ["redis-server a"], "the same start counts once");
+    let many = "for i in 1 2 3 4 5 6; do [ $X ] && A=$A$i; done; exec redis-server $A";
+    assert_eq!(apart(many), ["redis-server …"], "rounds are joined");
+    let many = "[ $X ] && A=1; [ $X ] && B=1; [ $X ] && C=1; [ $X ] && D='1 2'; exec redis-server a $D";
+    assert_eq!(apart(many), ["redis-server a …"], "beyond a bound they are joined");
+}
+
+#[test]
+fn behind_any_number_of_words_each_may_be_the_next() {
+    starts("sh", "set -- $X 'b c'; exec redis-server --port \"$1\"", &["redis-server --port <Line>"]);
+    starts("sh", "f() { A=$1; }; f $X 1 'b c'; exec redis-server --port \"$A\"", &["redis-server --port <Line>"]);
+    starts("sh", "set -- 'b c' $X; set -- a \"$@\"; exec redis-server \"$2\" \"$3\"", &["redis-server b c <Field>"]);
+}
+
+#[test]
+fn a_subshell_that_loses_its_redirections_is_not_followed() {
+    let script = "{ (echo a) > /data/a; } >> /data/b; exec redis-server /data/a";
+    let hidden = "?to know where `sh` sends the output of `{ (…) > FILE; } > FILE`";
+    starts("sh", script, &["redis-server /data/a", hidden]);
+    starts("bash", script, &["redis-server /data/a"]);
+    starts("sh", "{ (echo a) > /data/a; :; } >> /data/b; exec redis-server /data/a", &["redis-server /data/a"]);
+}
+
+#[test]
+fn busybox_goes_on_behind_a_compound_command_that_can_not_be_redirected() {
+    let script = "set -e; while read V; do :; done < /none/x; exec redis-server a";
+    starts("sh", script, &["redis-server a"]);
+    starts("bash", script, &[]);
+    starts("sh", "set -e; cat < /none/x; exec redis-server a", &[]);
+}
+
+#[test]
+fn a_failure_that_was_let_pass_ends_no_script() {
+    for shell in ["sh", "bash"] {
+        for passes in ["if true; then false && true; fi", "case a in a) false && true; esac", "{ false && true; }"] {
+            starts(shell, &format!("set -e; {passes}; exec redis-server a"), &["redis-server a"]);
+        }
+        for ends in ["if true; then false; fi", "(false && true)", "f() { false && true; }; f"] {
+            starts(shell, &format!("set -e; {ends}; exec redis-server a"), &[]);
+        }
+    }
+}
+
+#[test]
+fn a_folder_may_not_be_copied() {
+    starts("sh", "mv /data/ /data/a; exec redis-server $?", &["redis-server <Word>"]);
+    starts("sh", "set -e; cp -r /cfg /tmp/a; exec redis-server a", &["redis-server a"]);
+}
+
+#[test]
+fn a_library_replaces_lines() {
+    let script = "f() { local value=\"$2\"; value=\"${value//\\\\/\\\\\\\\}\"; value=\"${value//&/\\\\&}\"; replace_in_file /data/r.conf \"^#*\\s*$1 .*\" \"$1 $value\" false; }\nM_HOST=$(cat /x)\ncp /cfg/redis.conf /data/r.conf\nf port \"a \"$M_HOST\" 2\"";
+    finds("bash", script, "/data/r.conf", "maxmemory 1gb\nport a <Word> 2\n");
+}
+
+#[test]
+fn what_runs_at_the_same_time_spoils_files() {
+    finds(
+        "sh",
+        "(sleep 1; echo port 1 >> /data/r.conf) & cp /cfg/redis.conf /data/r.conf",
+        "/data/r.conf",
+        "?a command that runs at the same time",
+    );
+    finds(
+        "sh",
+        "trap 'rm /data/r.conf' TERM; cp /cfg/redis.conf /data/r.conf",
+        "/data/r.conf",
+        "maxmemory 1gb\nport 6379\n",
+    );
+    finds("sh", "ln -s /data/a /data/b; cp /cfg/redis.conf /data/r.conf", "/data/r.conf", "?a link");
+    let outcome = run("sh", "redis-server /data/r.conf & cp /cfg/redis.conf /data/r.conf; wait");
+    let seen = outcome.starts[0].files.look("/data/r.conf", &SmallWorld::default());
+    assert!(matches!(seen, AtPath::Unknown(_)), "{seen:?}");
+}
+
+#[test]
+fn another_process_keeps_its_variables_to_itself() {
+    starts("sh", "A=1; env A=2 true; nice cd /; exec redis-server --port $A r.conf", &["redis-server --port 1 r.conf"]);
+    starts(
+        "bash",
+        "set -e; sh -c 'false; true'; printf -v P '%s' 1; exec redis-server --port $P",
+        &["redis-server --port 1"],
+    );
+    starts("sh", "redis-server --version; exec redis-server -v x", &[]);
+}
+
+#[test]
+fn the_first_command_of_a_round_or_an_arm_sees_the_status_before() {
+    starts("sh", "false; for V in a; do exec redis-server $?; done", &["redis-server <Word>"]);
+    starts("sh", "false; case a in a) exec redis-server $?; esac", &["redis-server <Word>"]);
+    starts("bash", "false; for V in a$(true); do exec redis-server $?; done", &["redis-server 0"]);
+    starts("bash", "false; case $(true) in *) exec redis-server $?; esac", &["redis-server 0"]);
+    starts("bash", "for V in $(echo a b); do true | grep x; done; exec redis-server $?", &["redis-server <Word>"]);
+    for nothing in ["for V in; do :; done", "case a in b) :;; esac", "case a in a) ;; esac"] {
+        starts("sh", &format!("false; {nothing}; exec redis-server $?"), &["redis-server 0"]);
+    }
+}
+
+#[test]
+fn what_a_program_sees_of_the_environment() {
+    starts("sh", "env -u PORT sh -c 'exec redis-server --port ${PORT:-1}'", &["redis-server --port 1"]);
+    starts(
+        "sh",
+        "f() { exec redis-server a; }; . /data/unseen; f; exec redis-server b",
+        &["redis-server b", "?the body of function f"],
+    );
+    starts("sh", "set -- a ${Y-'r s'}; exec redis-server \"$2\"", &["redis-server <Any>"]);
+    starts("sh", "set -- a ${Y-r}; exec redis-server \"$2\"", &["redis-server <Field>"]);
+    starts("bash", "export -n PORT; sh -c 'exec redis-server --port ${PORT:-1}'", &["redis-server --port 1"]);
+    starts("sh", "env -i sh -c 'exec redis-server --port ${PORT:-1}'", &["redis-server --port …"]);
+    starts("sh", "A=1; A=2 :; exec redis-server --port \"$A\"", &["redis-server --port <Any>"]);
+    starts("sh", "sh -s -- --port 1 <<E\nexec redis-server \"\\$@\"\nE", &["redis-server --port 1"]);
+}
+
+#[test]
+fn a_server_that_does_not_start_is_followed_by_another() {
+    starts("sh", "redis-server a || exec redis-server b", &["redis-server a", "redis-server b"]);
+    starts("sh", "redis-server a; exec redis-server b", &["redis-server a", "redis-server b"]);
+    let outcome = run("sh", "redis-server a; sleep 1");
+    assert_eq!(outcome.starts[0].after, After::GoesOn);
+    starts("sh", "while :; do redis-server a; sleep 1; done", &["redis-server a"]);
+    starts("sh", "redis-server --check-system; exec redis-server b", &["redis-server b"]);
+}
+
+#[test]
+fn options_of_a_shell_that_change_words_leave_them_unknown() {
+    starts("bash", "shopt -s nullglob; exec redis-server /cfg/*.none", &["redis-server …"]);
+    starts("bash", "shopt -s lastpipe; exec redis-server a", &["redis-server a", "?to know what `shopt` changes"]);
+    starts("sh", "alias s=redis-server; exec redis-server a", &["redis-server a", "?to know what an alias expands to"]);
+    finds("sh", "echo a > /data/r; set -C; echo b > /data/r", "/data/r", "?the text of /data/r after `set -C`");
+}
+
+#[test]
+fn what_can_not_be_written_is_as_it_was() {
+    starts("sh", "echo a > /none/r || exec redis-server b; exec redis-server a", &["redis-server b"]);
+    starts("sh", ": > /none/r; exec redis-server a", &[]);
+    starts("bash", ": > /none/r; exec redis-server a", &["redis-server a"]);
+    starts("bash", "exec > /none/r; exec redis-server a", &["redis-server a"]);
+    starts("sh", "mkdir -p /none/a/b; echo a > /none/a/r && exec redis-server a", &["redis-server a"]);
+    finds("sh", "echo a > /image/r", "/image/r", "?to know whether /image/r can be written");
+    starts("sh", "rm -f /data/ && exec redis-server b; exec redis-server a", &["redis-server a"]);
+    starts("sh", "rm -rf /data; echo a > /data/r || exec redis-server b; exec redis-server a", &["redis-server a"]);
+    starts("sh", "echo a | tee /data/ /data/r && exec redis-server b; exec redis-server a", &["redis-server a"]);
+    finds("sh", "echo a | tee /data/ /data/r", "/data/r", "a\n");
+    finds("sh", "echo a > /data/r; rm /data; echo b | tee /data", "/data/r", "a\n");
+    starts("sh", "rm -r /data/sub; cp /cfg/redis.conf /data/sub/r || exec redis-server b", &["redis-server b"]);
+    // What a program that is not known may have made.
+    finds("sh", "make-it; echo a > /none/x", "/none/x", "?to know whether /none/x can be written");
+    finds("sh", "mkdir -p /data/sub; make-it; echo a > /data/sub/x", "/data/sub/x", "a\n");
+    starts("sh", "make-it; A=a; cd /none || A=b; exec redis-server $A", &["redis-server <Word>"]);
+    starts("sh", "make-it; A=a; { A=b; } > /none/x; exec redis-server $A", &["redis-server <Word>"]);
+}
+
+#[test]
+fn set_e_ends_the_script_whether_its_paths_are_joined_or_apart() {
+    let world = SmallWorld::at("");
+    let script = "[ \"$A\" = a ] && B=b\nset -e\nfalse\nexec redis-server";
+    for outcome in [world.run("sh", script), world.run_apart("sh", script)] {
+        assert!(outcome.starts.is_empty(), "{:?}", outcome.starts);
+    }
+}
+
+#[test]
+fn what_a_function_hides_comes_back_on_each_path() {
+    let world = SmallWorld::at("");
+    let outcome = world.run_apart("bash", "A=x; f() { [ $X ] && A=y; local A=1; }; f; exec redis-server \"$A\"");
+    assert_eq!(started(&outcome), ["redis-server <Word>"]);
+}
+
+/// dash runs the lines above it, and bash behaves otherwise where it is called `sh`.
+#[test]
+fn an_array_does_not_make_bash_of_sh() {
+    starts("sh", "A=1; A+=2; exec redis-server \"$A\"\nL=(a)", &["redis-server <Any>"]);
+    starts("sh", "L=(a); A='b c'; echo > /data/$A && exec redis-server \"${L[@]}\"", &["redis-server a"]);
+}

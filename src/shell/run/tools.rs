@@ -1,0 +1,349 @@
+//! Programs that read and write files: what they leave behind.
+
+use super::call::Call;
+use super::clients::{SENDERS, starts_client};
+use super::content::Content;
+use super::interpreter::Interpreter;
+use super::names::{is_harmless, shape_of_line};
+use super::paths::{Path, absolute};
+use super::searching::ANY_FILE;
+use super::state::{State, Status, Value};
+use super::streams::Stream;
+use super::world::{AtPath, World};
+use crate::needs::Needs;
+use crate::shell::text::{Piece, Shape, Text, Unknown};
+use crate::shell::tools;
+
+/// Programs whose work on files is known.
+const TOOLS: [&str; 22] = [
+    "cat", "envsubst", "cp", "mv", "ln", "install", "rm", "touch", "truncate", "tee", "mkdir", "sed", "grep", "egrep",
+    "fgrep", "tail", "head", "awk", "gawk", "openssl", "test", "find",
+];
+
+/// Programs that read their input to its end, whatever their options.
+const READ_ALL: [&str; 7] = ["cat", "cut", "envsubst", "sort", "tee", "tr", "wc"];
+
+/// Whether a file that a word names is certainly there; `-` is the standard input.
+fn is_there(word: &Text, state: &State, world: &dyn World) -> bool {
+    word.known() == Some("-")
+        || matches!(absolute(word, state), Path::Known(path) if matches!(state.files.look(&path, world), AtPath::File(_)))
+}
+
+/// Whether a word of `find` makes it neither run nor write anything.
+fn finds_only(word: &str) -> bool {
+    !["-exec", "-ok", "-delete", "-fprint", "-fls"].iter().any(|action| word.starts_with(action))
+}
+
+/// Whether the work of a program is known.
+pub(super) fn is_tool(base: &str) -> bool {
+    TOOLS.contains(&base) || tools::filters::is_filter(base)
+}
+
+impl Interpreter<'_> {
+    pub(super) fn run_tool(&mut self, name: &str, call: &Call, state: State) -> Option<State> {
+        if self.may_refuse_options(call, &state) {
+            return self.run_or_fail(state, |runner, state| runner.run_known_tool(name, call, state));
+        }
+        self.run_known_tool(name, call, state)
+    }
+
+    fn run_known_tool(&mut self, name: &str, call: &Call, state: State) -> Option<State> {
+        self.reads_input = false;
+        let mut end = self.run_tool_alone(name, call, state)?;
+        if std::mem::take(&mut self.reads_input)
+            && let Some(Stream::Input(_)) = end.streams.open.get(&0)
+        {
+            // The next command reads on where this one stopped.
+            let rest = if READ_ALL.contains(&name) {
+                Stream::Input(Text::default())
+            } else {
+                Stream::Unknown(Needs::answer("what `{}` leaves of its input").with(name))
+            };
+            end.streams.open.insert(0, rest);
+        }
+        Some(end)
+    }
+
+    fn run_tool_alone(&mut self, name: &str, call: &Call, state: State) -> Option<State> {
+        self.note_operands(name, call, &state);
+        if let Some(shape) = shape_of_line(name, call.arguments()).filter(|_| call.rest.is_none()) {
+            let text = Text::from(Unknown::new(shape, Needs::answer("what `{}` prints").with(name)));
+            let status = if shape == Shape::Word { Status::Success } else { Status::Unknown };
+            return Some(State { status, ..self.print_line(&text, state) });
+        }
+        if call.rest.is_some() && is_tool(name) && name != "echo" {
+            return Some(self.run_tool_on_unknown(name, call, state));
+        }
+        Some(match name {
+            "cat" => self.run_cat(call, state),
+            "cp" | "mv" | "install" => self.run_copy(name, call, state),
+            "ln" => self.run_link(call, state),
+            "rm" => self.run_remove(call, state),
+            "touch" => self.run_touch(call, state),
+            "tee" => self.run_tee(call, state),
+            "mkdir" => self.run_make_folder(call, state),
+            "truncate" => self.run_on_files("truncate", call, state),
+            "sed" => self.run_sed(call, state),
+            "openssl" if call.known_arguments().is_some_and(|words| !words.contains(&"-out")) => {
+                let text = Text::from(Unknown::new(Shape::Line, Needs::answer("what openssl prints")));
+                self.print_line(&text, state)
+            }
+            "find" if call.known_arguments().is_some_and(|words| words.into_iter().all(finds_only)) => {
+                self.end_unknown(name, state)
+            }
+            "envsubst" => self.run_envsubst(call, state),
+            _ if tools::filters::is_filter(name) => self.run_filter(name, call, state),
+            _ if SENDERS.contains(&name) => self.run_sender(name, call, state),
+            "xargs" if starts_client(call) => self.run_sender(name, call, state),
+            "getent" if call.arguments().first().is_some_and(|table| table.known() == Some("hosts")) => {
+                self.run_host_lookup(state)
+            }
+            "sleep" => {
+                let mut state = State { status: Status::Unknown, ..state };
+                self.print(2, &Text::any(Needs::answer("what `sleep` complains of")), &mut state);
+                state
+            }
+            _ if is_harmless(name) => self.end_unknown(name, state),
+            _ => return self.run_unknown_program(call, &Needs::thing("{}").with(name), state),
+        })
+    }
+
+    /// `getent hosts NAME` prints a line for each address, or nothing. A name is taken to have one: a server refuses a file with
+    /// two addresses where it expects one.
+    fn run_host_lookup(&mut self, mut state: State) -> State {
+        let needs = Needs::answer("which address a host has");
+        self.print(2, &Text::any(needs.clone()), &mut state);
+        self.print(1, &Unknown::new(Shape::Ended, needs).into(), &mut state);
+        State { status: Status::Unknown, ..state }
+    }
+
+    fn print_line(&mut self, text: &Text, state: State) -> State {
+        let mut line = text.clone();
+        line.push_str("\n");
+        self.print_and_succeed(&line, state)
+    }
+
+    /// A tool of whose words some are not known may write any file.
+    fn run_tool_on_unknown(&mut self, name: &str, call: &Call, mut state: State) -> State {
+        self.outcome.searched.insert(ANY_FILE.to_owned());
+        let only_reads = matches!(
+            name,
+            "cat" | "grep" | "egrep" | "fgrep" | "head" | "tail" | "cut" | "tr" | "wc" | "openssl" | "test"
+        ) || (tools::filters::is_filter(name) && !matches!(name, "awk" | "gawk" | "sort"));
+        if !only_reads {
+            let needs = call.rest.clone().map_or_else(|| Needs::thing("{}").with(name), |rest| rest.needs);
+            state.files.forget_all(&needs);
+            self.note_any();
+        }
+        self.end_unknown(name, state)
+    }
+
+    /// The text of a file that a word names; `-` is the standard input.
+    pub(super) fn read_operand(&mut self, word: &Text, state: &State) -> Option<Text> {
+        if word.known() == Some("-") {
+            return Some(self.input(state));
+        }
+        match absolute(word, state) {
+            // Some refuse that, some go on for ever, some copy what was there.
+            Path::Known(path) if state.streams.get(1) == super::streams::Stream::File(path.clone()) => {
+                Some(Text::any(Needs::thing("the text of {} while it is written").with(path)))
+            }
+            Path::Known(path) => match self.search_file(&path, state) {
+                AtPath::File(content) => Some(content.text_or_unknown(&path)),
+                AtPath::Missing | AtPath::Folder => None,
+                AtPath::Unknown(needs) => Some(Text::any(needs)),
+            },
+            Path::Unknown(needs) => {
+                self.outcome.searched.insert(ANY_FILE.to_owned());
+                Some(Text::any(needs))
+            }
+        }
+    }
+
+    fn run_cat(&mut self, call: &Call, state: State) -> State {
+        let files: Vec<Text> = call.arguments().iter().filter(|word| word.known() != Some("--")).cloned().collect();
+        if files.iter().any(|word| word.known_start().len() > 1 && word.known_start().starts_with('-')) {
+            return self.end_unknown("cat", state);
+        }
+        // `cat FILE > OTHER` keeps what the file came from.
+        let mut status = Status::Success;
+        let mut state = state;
+        if files.is_empty() {
+            let input = self.input(&state);
+            return self.print_and_succeed(&input, state);
+        }
+        for file in &files {
+            if self.copy_whole(file, &mut state) {
+                continue;
+            }
+            match self.read_operand(file, &state) {
+                Some(text) => {
+                    self.print(1, &text, &mut state);
+                    if text.unknown().is_some_and(|unknown| unknown.shape.may_break()) {
+                        status = Status::Unknown;
+                    }
+                }
+                None => status = Status::Failure,
+            }
+        }
+        State { status, ..state }
+    }
+
+    /// Copies a whole file into an empty one that the output goes to, so that its origin is known.
+    fn copy_whole(&mut self, file: &Text, state: &mut State) -> bool {
+        let super::streams::Stream::File(target) = state.streams.get(1) else { return false };
+        let Path::Known(source) = absolute(file, state) else { return false };
+        let (AtPath::File(content), AtPath::File(there)) =
+            (self.look(&source, state), state.files.look(&target, self.world))
+        else {
+            return false;
+        };
+        if there != Content::default() || source == target {
+            return false;
+        }
+        self.put(&target, content, state);
+        true
+    }
+
+    /// Forgets every file that the words name, and everything below named folders.
+    pub(super) fn forget_words(&mut self, name: &str, call: &Call, mut state: State) -> State {
+        for word in call.arguments() {
+            let path = absolute(word, &state);
+            if let Path::Known(path) = &path {
+                state.files.forget_below(path, &Needs::thing("{}").with(name), self.world);
+                self.note_any();
+            }
+            self.forget_file(&path, &Needs::thing("{}").with(name), &mut state);
+        }
+        State { status: Status::Unknown, ..state }
+    }
+
+    /// A program that changes the files which its words name, and no others.
+    pub(super) fn run_on_files(&mut self, name: &str, call: &Call, mut state: State) -> State {
+        for word in call.arguments() {
+            if !word.known_start().starts_with('-') {
+                let path = absolute(word, &state);
+                self.forget_file(&path, &Needs::thing("{}").with(name), &mut state);
+            }
+        }
+        self.end_unknown(name, state)
+    }
+
+    fn run_tee(&mut self, call: &Call, mut state: State) -> State {
+        let is_append = call.arguments().iter().any(|word| matches!(word.known(), Some("-a" | "--append")));
+        let input = self.input(&state);
+        let mut status = Status::Success;
+        for word in call.arguments() {
+            if word.known_start().starts_with('-') {
+                continue;
+            }
+            let path = absolute(word, &state);
+            let opens = self.opens_for_writing(&path, &state);
+            // One that can't be written is enough, and the others are written all the same.
+            if opens != Some(true) && status != Status::Failure {
+                status = Status::of(opens);
+            }
+            match path {
+                _ if opens == Some(false) => {}
+                Path::Known(path) if path.starts_with("/dev/") => {}
+                Path::Known(path) if is_append => self.append(&path, &input, &mut state),
+                Path::Known(path) => self.write(&path, Content::from(input.clone()), &mut state),
+                path @ Path::Unknown(_) => self.forget_file(&path, &Needs::thing("`tee`"), &mut state),
+            }
+        }
+        State { status, ..self.print_and_succeed(&input, state) }
+    }
+
+    fn run_envsubst(&mut self, call: &Call, state: State) -> State {
+        let input = self.input(&state);
+        if !self.read_through([&input]) {
+            return self.end_unknown("envsubst", state);
+        }
+        let done = tools::filters::envsubst(call.arguments(), &input, &|name| self.exported_value(name, &state));
+        let end = self.print_and_succeed(&done.output, state);
+        State { status: Status::of(done.status), ..end }
+    }
+
+    /// The value of a variable as a program sees it.
+    fn exported_value(&self, name: &str, state: &State) -> Option<Text> {
+        match (state.variables.get(name), state.value(name, self.world)) {
+            (Some(variable), _) if !variable.is_exported => None,
+            (_, Value::Text(text)) => Some(text),
+            (_, Value::Unset) => None,
+            (_, Value::Array(_) | Value::AnyArray(_)) => Some(Text::any(Needs::thing("an array"))),
+        }
+    }
+
+    fn run_filter(&mut self, name: &str, call: &Call, state: State) -> State {
+        let operands = tools::filters::operands(name, call.arguments());
+        let Some(operands) = operands else { return self.run_opaque_filter(name, call, state) };
+        let mut input = Text::default();
+        let mut may_be_missing = false;
+        for at in &operands {
+            let Some(word) = call.arguments().get(*at).cloned() else { continue };
+            match self.read_operand(&word, &state) {
+                Some(text) => drop(self.extend(&mut input, &text)),
+                None => return self.end_unknown(name, state),
+            }
+            may_be_missing |= !is_there(&word, &state, self.world);
+        }
+        if operands.is_empty() {
+            input = self.input(&state);
+        }
+        if let Some(line) = self.select_unknown_line(name, call, &input) {
+            return State { status: Status::Unknown, ..self.print_and_succeed(&line, state) };
+        }
+        if !self.search(call.arguments(), &input) {
+            return self.end_unknown(name, state);
+        }
+        match tools::filters::run(name, call.arguments(), &input) {
+            // Of a file that is not there it prints nothing, and fails.
+            Some(filtered) if may_be_missing => {
+                let output = filtered.output.join(&Text::default(), &Needs::answer("what `{}` prints").with(name));
+                let end = self.print_and_succeed(&output, state);
+                State { status: Status::Unknown, ..end }
+            }
+            Some(filtered) => {
+                let end = self.print_and_succeed(&filtered.output, state);
+                State { status: Status::of(filtered.status), ..end }
+            }
+            None => self.run_opaque_filter(name, call, state),
+        }
+    }
+
+    /// Returns the output of `grep -E PATTERN` over one unknown line: that line, or nothing. The pattern, which for an address
+    /// is very long, need not be compiled for that.
+    fn select_unknown_line(&self, name: &str, call: &Call, input: &Text) -> Option<Text> {
+        let ([Piece::Unknown(unknown)], "grep", Some(["-E", _])) =
+            (input.pieces(), name, call.known_arguments().as_deref())
+        else {
+            return None;
+        };
+        let is_answer = unknown.needs == Needs::thing("the output of {}").with(Needs::thing("{}").with("redis-cli"));
+        let is_one_line = unknown.shape <= Shape::Ended || (is_answer && self.world.assumes_one_address());
+        is_one_line.then(|| Unknown::new(Shape::Ended, unknown.needs.clone()).into())
+    }
+
+    /// A filter whose options are not known: awk and sort may write files.
+    fn run_opaque_filter(&mut self, name: &str, call: &Call, mut state: State) -> State {
+        let may_write = match name {
+            "awk" | "gawk" | "mawk" => !call.known_arguments().is_some_and(|words| {
+                words
+                    .iter()
+                    .all(|word| !word.contains(['>', '|']) && !word.contains("system") && !word.starts_with("-i"))
+            }),
+            "sort" => call.arguments().iter().any(|word| word.known().is_none_or(|word| word.starts_with("-o"))),
+            _ => false,
+        };
+        if may_write {
+            let needs = call
+                .arguments()
+                .iter()
+                .find(|word| word.known().is_none())
+                .map_or_else(|| Needs::thing("{}").with(name), Text::needs);
+            state.files.forget_all(&needs);
+            self.note_any();
+        }
+        self.end_unknown(name, state)
+    }
+}
