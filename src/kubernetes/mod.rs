@@ -40,6 +40,6 @@ pub(crate) use self::printable::{is_unprintable, printable, printable_lines};
 pub use self::quantity::Quantity;
 pub(crate) use self::recorder::{Recorder, Recording};
 pub(crate) use self::redis_words::may_concern_redis;
-pub(crate) use self::selector::selects;
+pub(crate) use self::selector::{Operator, selects};
 pub use self::snapshot::Snapshot;
 pub(crate) use self::tree_size::tree_bytes;

@@ -1,8 +1,36 @@
 //! Label selectors, as the API server reads them.
 
+use schemars::JsonSchema;
+use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use super::fields::{list, text};
+
+/// What has to hold of a label.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+pub(crate) enum Operator {
+    /// It has one of the values.
+    In,
+    /// It has none of the values, or is not there.
+    NotIn,
+    /// It is there.
+    Exists,
+    /// It is not there.
+    DoesNotExist,
+}
+
+impl Operator {
+    /// Returns true if a label meets the requirement; `value` is `None` for a label that is not set.
+    pub(crate) fn holds(self, value: Option<&str>, values: &[impl PartialEq<str>]) -> bool {
+        let is_listed = value.is_some_and(|value| values.iter().any(|listed| listed == value));
+        match self {
+            Self::In => is_listed,
+            Self::NotIn => !is_listed,
+            Self::Exists => value.is_some(),
+            Self::DoesNotExist => value.is_none(),
+        }
+    }
+}
 
 /// Whether a selector takes labels. An empty one takes all, none takes nothing.
 pub(crate) fn selects(selector: Option<&Value>, labels: Option<&Map<String, Value>>) -> bool {
@@ -15,14 +43,8 @@ pub(crate) fn selects(selector: Option<&Value>, labels: Option<&Map<String, Valu
     }
     list(selector, "/matchExpressions").iter().all(|expression| {
         let value = value_of(text(expression, "/key"));
-        let is_listed = list(expression, "/values").iter().any(|listed| listed.as_str() == value && value.is_some());
-        match text(expression, "/operator") {
-            "In" => is_listed,
-            "NotIn" => !is_listed,
-            "Exists" => value.is_some(),
-            "DoesNotExist" => value.is_none(),
-            _ => false,
-        }
+        Operator::deserialize(&expression["operator"])
+            .is_ok_and(|operator| operator.holds(value, list(expression, "/values")))
     })
 }
 

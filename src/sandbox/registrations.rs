@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::conditions::{CompiledCondition, MatchVariables};
 use super::error::SandboxError;
 use crate::cel::EvalError;
-use crate::kubernetes::{Kind, ObjectRef};
+use crate::kubernetes::{Kind, ObjectRef, Operator};
 use crate::manifests::{Document, Manifests};
 use crate::policy::Labels;
 
@@ -70,14 +70,6 @@ struct Requirement {
     operator: Operator,
     #[serde(default)]
     values: Vec<String>,
-}
-
-#[derive(Clone, Copy, Deserialize)]
-enum Operator {
-    In,
-    NotIn,
-    Exists,
-    DoesNotExist,
 }
 
 #[derive(Deserialize)]
@@ -215,14 +207,7 @@ fn lists(list: &[String], wanted: &str) -> bool {
 
 impl Requirement {
     fn is_met(&self, labels: &Labels) -> bool {
-        let value = labels.get(&self.key);
-        let is_named = value.is_some_and(|value| self.values.contains(value));
-        match self.operator {
-            Operator::In => is_named,
-            Operator::NotIn => !is_named,
-            Operator::Exists => value.is_some(),
-            Operator::DoesNotExist => value.is_none(),
-        }
+        self.operator.holds(labels.get(&self.key).map(String::as_str), &self.values)
     }
 
     /// Why the webhooks are not called for a namespace.

@@ -5,7 +5,7 @@ use std::fmt;
 use serde_json::Value;
 
 use super::pods::{Class, Pods};
-use crate::kubernetes::json;
+use crate::kubernetes::{Operator, json};
 
 /// The scopes of a quota; none counts all Pods.
 #[derive(Debug, Default)]
@@ -28,14 +28,6 @@ enum Scope {
     NotBestEffort,
     CrossNamespacePodAffinity,
     PriorityClass(Operator, Vec<String>),
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Operator {
-    In,
-    NotIn,
-    Exists,
-    DoesNotExist,
 }
 
 impl Scopes {
@@ -67,14 +59,7 @@ impl Scopes {
                     Class::Named(class) => Some(class),
                     Class::None | Class::Unwritten => None,
                 };
-                let is_named = class.is_some_and(|class| values.iter().any(|value| value == class));
-                match operator {
-                    Operator::In => is_named,
-                    // As of labels: what has none is not in the list.
-                    Operator::NotIn => !is_named,
-                    Operator::Exists => class.is_some(),
-                    Operator::DoesNotExist => class.is_none(),
-                }
+                operator.holds(class, values)
             }
         })
     }

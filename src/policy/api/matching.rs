@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde::de::{Deserializer, Error as _};
 use serde_json::{Value, json};
 
-use crate::kubernetes::{is_label, json};
+use crate::kubernetes::{Operator, is_label, json};
 use crate::workload::{Flavour, Topology, Workload};
 use crate::yaml::{Diagnostic, Path};
 
@@ -101,19 +101,6 @@ pub(crate) struct Expression {
     values: Vec<String>,
 }
 
-/// What has to hold of a label.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
-enum Operator {
-    /// It has one of the values.
-    In,
-    /// It has none of the values, or is not there.
-    NotIn,
-    /// It is there.
-    Exists,
-    /// It is not there.
-    DoesNotExist,
-}
-
 /// Who made a manifest, by the name of its flavour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct RawFlavour(Flavour);
@@ -179,7 +166,10 @@ impl Selector {
 
     fn matches(&self, labels: &Labels) -> bool {
         self.match_labels.iter().all(|(key, value)| labels.get(key) == Some(value))
-            && self.match_expressions.iter().all(|one| one.matches(labels))
+            && self
+                .match_expressions
+                .iter()
+                .all(|one| one.operator.holds(labels.get(&one.key).map(String::as_str), &one.values))
     }
 
     fn check(&self, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
@@ -197,19 +187,6 @@ impl Selector {
             } else if !wants_values && !expression.values.is_empty() {
                 diagnostics.push(Diagnostic::new(at, "Exists and DoesNotExist take no values".to_owned()));
             }
-        }
-    }
-}
-
-impl Expression {
-    fn matches(&self, labels: &Labels) -> bool {
-        let value = labels.get(&self.key);
-        let listed = || value.is_some_and(|value| self.values.contains(value));
-        match self.operator {
-            Operator::In => listed(),
-            Operator::NotIn => !listed(),
-            Operator::Exists => value.is_some(),
-            Operator::DoesNotExist => value.is_none(),
         }
     }
 }
