@@ -8,6 +8,7 @@ pub(crate) mod exception;
 mod exception_state;
 mod exception_warnings;
 mod profiles;
+mod ruleset;
 mod set;
 
 pub use self::action::{Action, Mode};
@@ -21,4 +22,5 @@ pub(crate) use self::custom_rules::Facts;
 pub use self::exception::Exception;
 pub(crate) use self::exception_state::exception_findings;
 pub use self::profiles::PROFILE_NAMES;
+pub(crate) use self::ruleset::Ruleset;
 pub use self::set::{InactiveError, Policies, Refused, Reviewed};

@@ -12,6 +12,7 @@ use super::api::load::{self, Policy};
 use super::api::matching::{Labels, Target, labels_of};
 use super::api::schema::{EXCEPTION, OnBudget, OnError, POLICY};
 use super::exception::Exception;
+use super::ruleset::Ruleset;
 use crate::kubernetes::{Inventory, ObjectRef, text};
 use crate::rules::{self, Finding};
 use crate::workload::{ImageAliases, Surroundings, Workload};
@@ -68,7 +69,12 @@ impl Policies {
     /// # Errors
     /// When there is no profile of that name; the text lists them.
     pub fn profile(name: &str) -> Result<Self, Diagnostics> {
-        Ok(Self::over(load::profile(name)?))
+        Self::pinned_profile(name, None)
+    }
+
+    /// Loads a shipped profile, pinned to a ruleset if one is given.
+    pub(crate) fn pinned_profile(name: &str, ruleset: Option<Ruleset>) -> Result<Self, Diagnostics> {
+        Ok(Self::over(load::profile(name, ruleset)?))
     }
 
     /// Policies and exceptions from files: each is a name to quote and its text (YAML, several documents allowed). Where
@@ -82,7 +88,7 @@ impl Policies {
     }
 
     pub(crate) fn of_files(policies: Vec<Policy>, exceptions: Vec<Exception>) -> Result<Self, Diagnostics> {
-        Ok(Self::over(load::profile("baseline")?).with(policies, exceptions))
+        Ok(Self::over(load::profile("baseline", None)?).with(policies, exceptions))
     }
 
     /// These policies' fallback and caps with other policies and exceptions: objects of a cluster. What can't be used

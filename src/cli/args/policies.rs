@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::text_file::{self, POLICIES};
 use crate::cli::failure::Failure;
-use crate::policy::{self, Policies};
+use crate::policy::{self, Policies, Ruleset};
 
 /// Which policies hold. The flag wins over its environment variable.
 #[derive(Debug, Args, Serialize)]
@@ -24,6 +24,12 @@ pub(crate) struct PolicyArgs {
     /// Several may also be given at once, separated by commas. Where none of them matches a workload, baseline holds.
     #[arg(long, env = "PLIMSOLL_POLICY", value_name = "FILE", value_delimiter = ',', conflicts_with = "profile")]
     policy: Vec<PathBuf>,
+    /// The version whose rules the profile enforces, such as 0.2; newer rules only audit.
+    ///
+    /// Without it, rules that came after 0.1 warn at most. A RedisPolicy names its own in `spec.ruleset`.
+    #[arg(long, env = "PLIMSOLL_RULESET", value_name = "VERSION", conflicts_with = "policy")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ruleset: Option<Ruleset>,
     /// The most that any policy may do.
     #[arg(long, env = "PLIMSOLL_MODE", value_name = "MODE", value_enum, default_value_t = Mode::Enforce)]
     mode: Mode,
@@ -61,8 +67,11 @@ impl PolicyArgs {
     /// How to call them, such as `profile baseline`.
     pub(crate) fn name(&self) -> String {
         let files: Vec<String> = self.policy.iter().map(|path| path.display().to_string()).collect();
-        let name =
+        let mut name =
             if files.is_empty() { format!("profile {}", self.profile) } else { format!("policy {}", files.join(", ")) };
+        if let Some(ruleset) = self.ruleset {
+            name = format!("{name}, ruleset {ruleset}");
+        }
         match self.mode {
             Mode::Enforce => name,
             mode => format!("{name}, mode {}", mode.name()),
@@ -72,7 +81,7 @@ impl PolicyArgs {
     /// Reads and checks them.
     pub(crate) fn load(&self) -> Result<Policies, Failure> {
         let policies = if self.policy.is_empty() {
-            Policies::profile(&self.profile)
+            Policies::pinned_profile(&self.profile, self.ruleset)
         } else {
             let files: Vec<(String, String)> =
                 self.policy.iter().map(|path| text_file::read(path, POLICIES)).collect::<Result<_, _>>()?;

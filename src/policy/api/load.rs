@@ -16,6 +16,7 @@ use crate::kubernetes::ObjectRef;
 use crate::policy::action::{Action, Mode};
 use crate::policy::custom_rules::{self, CustomRule};
 use crate::policy::profiles::{PROFILE_NAMES, PROFILES};
+use crate::policy::ruleset::Ruleset;
 use crate::rules::{self, Check, Derivation, Door, RuleInfo, Severity};
 use crate::yaml::{self, Diagnostic, Diagnostics, Path, hint};
 
@@ -114,13 +115,19 @@ impl Policy {
         })
     }
 
-    /// Rules that came after `version` only audit.
-    fn audit_newer_than(&mut self, version: (u16, u16)) {
-        for setting in self.rules.values_mut().filter(|setting| setting.info.since > version) {
-            let responses = std::iter::once(&mut setting.response).chain(setting.severities.values_mut());
-            for response in responses {
-                response.action = response.action.min(Action::Audit);
-                response.otherwise = response.otherwise.min(Action::Audit);
+    /// Caps the rules that the policy's author can't have known, so that an upgrade never starts to deny or patch.
+    fn cap_new_rules(&mut self, ruleset: Option<Ruleset>, named: &[String]) {
+        for setting in self.rules.values_mut() {
+            let cap = match ruleset {
+                Some(Ruleset(version)) if setting.info.since > version => Action::Audit,
+                None if setting.info.since > Ruleset::FIRST.0 && !named.iter().any(|id| id == setting.info.id) => {
+                    Action::Warn
+                }
+                _ => continue,
+            };
+            for response in std::iter::once(&mut setting.response).chain(setting.severities.values_mut()) {
+                response.action = response.action.min(cap);
+                response.otherwise = response.otherwise.min(cap);
             }
         }
     }
@@ -145,8 +152,15 @@ impl Policy {
     }
 }
 
-/// A shipped profile.
-pub(crate) fn profile(name: &str) -> Result<Policy, Diagnostics> {
+/// Loads a shipped profile, pinned to a ruleset if one is given.
+pub(crate) fn profile(name: &str, ruleset: Option<Ruleset>) -> Result<Policy, Diagnostics> {
+    let mut policy = uncapped_profile(name)?;
+    policy.cap_new_rules(ruleset, &[]);
+    Ok(policy)
+}
+
+/// Loads a shipped profile with the full action of every rule.
+fn uncapped_profile(name: &str) -> Result<Policy, Diagnostics> {
     let text = PROFILES.iter().find(|(profile, _)| *profile == name).map(|(_, text)| *text);
     let Some(text) = text else {
         let what = format!("`{name}` does not exist; write one of {}", PROFILE_NAMES.join(", "));
@@ -190,9 +204,11 @@ pub(crate) fn policy(object: &Value) -> Result<Policy, Vec<Diagnostic>> {
 fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>) -> Option<Policy> {
     let spec: RawSpec = read(object, &POLICY_SPEC, diagnostics)?;
     let at = Path::root("spec");
+    let is_profile = base.is_some();
+    let named: Vec<String> = spec.rules.iter().map(|(id, _)| id.clone()).collect();
     let base = match (base, spec.extends) {
         (Some(base), None) => base,
-        (_, extends) => match profile(extends.unwrap_or(Profile::Baseline).name()) {
+        (_, extends) => match uncapped_profile(extends.unwrap_or(Profile::Baseline).name()) {
             Ok(profile) => profile,
             Err(error) => {
                 diagnostics.push(Diagnostic::new(at.key("extends"), error.to_string()));
@@ -229,11 +245,10 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
         }
     }
     policy.custom = custom_rules::load(&policy.name, &spec.custom_rules, &at.key("customRules"), diagnostics);
-    if let Some(written) = spec.ruleset {
-        match parse_ruleset(&written) {
-            Some(version) => policy.audit_newer_than(version),
-            None => diagnostics.push(Diagnostic::new(at.key("ruleset"), "write a version as 0.1".to_owned())),
-        }
+    match spec.ruleset.as_deref().map(str::parse).transpose() {
+        Ok(_) if is_profile => {}
+        Ok(ruleset) => policy.cap_new_rules(ruleset, &named),
+        Err(error) => diagnostics.push(Diagnostic::new(at.key("ruleset"), format!("{error}"))),
     }
     Some(policy)
 }
@@ -257,13 +272,6 @@ fn build_derivation(raw: &RawMaxmemory, base: Derivation) -> Derivation {
         },
         existing: raw.existing.unwrap_or(base.existing),
     }
-}
-
-/// Major and minor of a version such as `0.1`.
-fn parse_ruleset(text: &str) -> Option<(u16, u16)> {
-    let (major, minor) = text.split_once('.')?;
-    let number = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit()).then(|| text.parse().ok()).flatten();
-    Some((number(major)?, number(minor)?))
 }
 
 /// What the name of each service account begins with.

@@ -49,7 +49,7 @@ pub(crate) struct RawSpec {
     /// How maxmemory is derived from the memory limit.
     pub(crate) maxmemory: RawMaxmemory,
     /// The version of Plimsoll, such as 0.1, whose rules this policy was written for: newer rules only audit, so that an
-    /// upgrade never starts to deny. Unset: all rules that the running version has.
+    /// upgrade never starts to deny. Unset: rules after 0.1 warn at most, unless `rules` names them.
     #[schemars(length(max = 32), extend("x-kubernetes-validations" = [
         {"rule": r"self.matches('^[0-9]{1,4}[.][0-9]{1,4}$')", "message": "write a version as 0.1"}
     ]))]

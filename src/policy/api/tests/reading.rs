@@ -11,7 +11,7 @@ use crate::rules::{self, Door, Doors, Severity};
 #[test]
 fn profiles_know_every_rule() {
     for name in PROFILE_NAMES {
-        let policy = profile(name).unwrap();
+        let policy = profile(name, None).unwrap();
         assert_eq!(policy.rules.len(), rules::entries().count(), "{name}");
     }
 }
@@ -92,8 +92,23 @@ fn rules_newer_than_the_ruleset_only_audit() {
 }
 
 #[test]
+fn a_new_rule_denies_only_if_the_policy_names_it_or_its_ruleset() {
+    let new: Vec<_> = crate::rules::all().into_iter().filter(|info| info.since > (0, 1)).collect();
+    let strongest = |policy: &Policy| {
+        let actions = new.iter().map(|info| policy.action(info.id, info.severity));
+        actions.map(|(action, otherwise)| action.max(otherwise)).max().unwrap()
+    };
+    assert_eq!(strongest(&profile("production", None).unwrap()), Action::Warn);
+    assert_eq!(strongest(&one("  extends: production")), Action::Warn);
+    let named = "  extends: production\n  rules: {cpu-request-low: deny}";
+    assert_eq!(strongest(&one(named)), Action::Deny);
+    assert_eq!(strongest(&one(&format!("{named}\n  ruleset: \"0.1\""))), Action::Audit);
+    assert_eq!(strongest(&profile("production", "0.1".parse().ok()).unwrap()), Action::Audit);
+}
+
+#[test]
 fn a_rule_is_active_only_at_its_doors() {
-    let policy = profile("baseline").unwrap();
+    let policy = profile("baseline", None).unwrap();
     for door in [Door::Admission, Door::Files, Door::Cluster] {
         assert!(policy.active_at(door).all(|setting| setting.info.doors.include(door)), "{door:?}");
     }

@@ -1,0 +1,43 @@
+//! The version of Plimsoll whose rules a policy was written for.
+
+use std::fmt;
+use std::str::FromStr;
+
+/// Major and minor of a version.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Ruleset(pub(crate) (u16, u16));
+
+impl Ruleset {
+    /// The rules of the first release, which a policy without a ruleset enforces.
+    pub(crate) const FIRST: Self = Self((0, 1));
+}
+
+/// A ruleset that is not written as a version.
+#[derive(Debug, thiserror::Error)]
+#[error("write a version as 0.1")]
+pub(crate) struct BadRuleset;
+
+impl FromStr for Ruleset {
+    type Err = BadRuleset;
+
+    fn from_str(text: &str) -> Result<Self, BadRuleset> {
+        let (major, minor) = text.split_once('.').ok_or(BadRuleset)?;
+        Ok(Self((parse_number(major).ok_or(BadRuleset)?, parse_number(minor).ok_or(BadRuleset)?)))
+    }
+}
+
+fn parse_number(text: &str) -> Option<u16> {
+    text.parse().ok().filter(|_| text.len() <= 4 && text.bytes().all(|byte| byte.is_ascii_digit()))
+}
+
+impl fmt::Display for Ruleset {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}.{}", self.0.0, self.0.1)
+    }
+}
+
+impl serde::Serialize for Ruleset {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
