@@ -22,10 +22,12 @@ spec:
     maxmemory-above-ratio: warn
     maxmemory-fixed-while-limit-changes: {action: mutate, otherwise: warn}
     config-not-accepted: deny
+    cpu-request-low: audit
     probe-timeout-short: {action: mutate, otherwise: warn}
     probe-delay-short: {action: mutate, otherwise: warn}
     governing-service-missing: warn
     governing-service-not-headless: {action: warn, severities: {high: {action: mutate, otherwise: warn}}}
+    network-policy-missing: audit
     too-few-sentinels: warn
     quorum-not-majority: {action: warn, severities: {high: deny}}
     pdb-missing: audit

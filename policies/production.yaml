@@ -17,8 +17,10 @@ spec:
     maxmemory-missing: {action: mutate, otherwise: deny}
     maxmemory-policy-missing: warn
     maxmemory-above-ratio: deny
+    cpu-request-low: warn
     governing-service-missing: deny
     governing-service-not-headless: {action: warn, severities: {high: {action: mutate, otherwise: deny}}}
+    network-policy-missing: {action: warn, params: {required: true}}
     too-few-sentinels: deny
     pdb-missing: warn
     servers-share-claim: deny

@@ -56,8 +56,7 @@ pub(crate) async fn scan(reader: &ClusterReader, scope: &AuditScope) -> Result<S
         requests.extend(kind.requests);
         match kind.kept {
             Ok(found) => kept.extend(found),
-            // Policies may not be installed; then there are none.
-            Err(ReadError::NotFound) if kind.kind.role == KindRole::Policy => {}
+            Err(ReadError::NotFound) if kind.kind.is_optional() => {}
             Err(error) => unread.push((kind.kind, error)),
         }
     }

@@ -85,9 +85,10 @@ static KINDS: &[Kind] = &[
     Kind::new("apps/v1", "ControllerRevision", "controllerrevisions", KindRole::Revision),
     Kind { short: "cm", ..Kind::new("v1", "ConfigMap", "configmaps", KindRole::Configuration) },
     Kind::LIMIT_RANGE,
-    Kind { short: "svc", ..Kind::new("v1", "Service", "services", KindRole::Neighbour) },
+    Kind::SERVICE,
     Kind { short: "pvc", ..Kind::new("v1", "PersistentVolumeClaim", "persistentvolumeclaims", KindRole::Neighbour) },
     Kind::POD_DISRUPTION_BUDGET,
+    Kind::NETWORK_POLICY,
     Kind { short: "ns", namespaced: false, ..Kind::new("v1", "Namespace", "namespaces", KindRole::Surroundings) },
     Kind::RESOURCE_QUOTA,
     Kind::PRIORITY_CLASS,
@@ -106,6 +107,18 @@ impl Kind {
         listed: true,
         ..Self::new("policy/v1", "PodDisruptionBudget", "poddisruptionbudgets", KindRole::Neighbour)
     };
+
+    pub(crate) const SERVICE: Self =
+        Self { short: "svc", ..Self::new("v1", "Service", "services", KindRole::Neighbour) };
+
+    pub(crate) const NETWORK_POLICY: Self = Self {
+        short: "netpol",
+        listed: true,
+        ..Self::new("networking.k8s.io/v1", "NetworkPolicy", "networkpolicies", KindRole::Neighbour)
+    };
+
+    /// Not a kind of the API server: its list holds the workloads of any kind that may run Redis. Files and audits answer it.
+    pub(crate) const REDIS_CANDIDATES: Self = Self::new("", "", "Redis workloads", KindRole::Surroundings);
 
     /// `ResourceQuota`, which bounds what the Pods of a namespace ask for together.
     pub const RESOURCE_QUOTA: Self = Self {
@@ -202,6 +215,13 @@ impl Kind {
     #[must_use]
     pub fn group(&self) -> &'static str {
         self.api_version.split_once('/').map_or("", |(group, _)| group)
+    }
+
+    /// Returns true if a CustomResourceDefinition brings the kind. Where that is not installed, its lists are empty.
+    pub(crate) fn is_optional(&self) -> bool {
+        let group = self.group();
+        group.contains('.')
+            && !["networking.k8s.io", "node.k8s.io", "scheduling.k8s.io", "storage.k8s.io"].contains(&group)
     }
 
     /// Whether it is of this group, in any version.

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::json;
-use super::kinds::Kind;
+use super::kinds::{Kind, KindRole};
 use super::object::ObjectRef;
 
 /// Something that has to be seen.
@@ -18,6 +18,21 @@ pub enum Lookup {
 }
 
 impl Lookup {
+    /// The namespace of a list over all namespaces. Files and audits answer it.
+    pub(crate) const ALL_NAMESPACES: &str = "*";
+
+    /// Returns the lists that an object of this name belongs to.
+    pub(crate) fn lists_with(name: &ObjectRef) -> Vec<Self> {
+        let Some(kind) = Kind::of(name) else { return Vec::new() };
+        let mut lists = vec![Self::All(kind, name.namespace.clone())];
+        if kind.template.is_some() {
+            lists.push(Self::All(&Kind::REDIS_CANDIDATES, name.namespace.clone()));
+        } else if kind.role == KindRole::Neighbour {
+            lists.push(Self::All(kind, Self::ALL_NAMESPACES.to_owned()));
+        }
+        lists
+    }
+
     /// About how much memory it takes with what is said of its answer, in bytes.
     pub(crate) fn size(&self) -> usize {
         let name = if let Self::Object(object) = self { object.name.len() } else { 0 };

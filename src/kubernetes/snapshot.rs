@@ -33,8 +33,7 @@ impl Snapshot {
         let mut seen: HashMap<Lookup, Seen<Vec<Arc<Value>>>> = HashMap::new();
         for object in objects {
             let name = ObjectRef::of(object);
-            if let Some(kind) = Kind::of(&name) {
-                let list = Lookup::All(kind, name.namespace.clone());
+            for list in Lookup::lists_with(&name) {
                 if let Seen::Found(listed) = seen.entry(list).or_insert_with(|| Seen::Found(Vec::new())) {
                     listed.push(Arc::clone(object));
                 }

@@ -64,7 +64,7 @@ impl ManifestSet {
                 None => drop(by_kind.insert(document.name.kind.clone(), vec![index])),
             }
         }
-        let lists = Kind::all().iter().map(|kind| (kind, OnceLock::new())).collect();
+        let lists = Kind::all().iter().chain([&Kind::REDIS_CANDIDATES]).map(|kind| (kind, OnceLock::new())).collect();
         Self { diagnostics, unjudged, repeats, objects, absent, documents, by_name, by_kind, unseen: None, lists }
     }
 
@@ -149,6 +149,9 @@ impl ManifestSet {
     }
 
     fn read_all(&self, kind: &'static Kind) -> Snapshot {
+        if *kind == Kind::REDIS_CANDIDATES {
+            return Snapshot::complete(self.candidates().map(Document::value));
+        }
         let documents = self.documents.iter().filter(|document| Kind::of(&document.name) == Some(kind));
         Snapshot::complete(documents.map(Document::value))
     }
@@ -185,7 +188,7 @@ fn choose(name: &ObjectRef, object: &Value, text: &[u8]) -> Keep {
         KindRole::Workload | KindRole::Controller if may_be_redis(object, text) => Keep::Value,
         // By their labels Namespaces decide which policy holds, and a default PriorityClass which quotas count a Pod.
         KindRole::Surroundings | KindRole::Policy => Keep::Value,
-        KindRole::Configuration | KindRole::Neighbour if kind.listed => Keep::Value,
+        KindRole::Configuration | KindRole::Neighbour if kind.listed || *kind == Kind::SERVICE => Keep::Value,
         // A workload that is not Redis is not needed further; the others count if a workload names them.
         KindRole::Workload | KindRole::Controller | KindRole::Configuration | KindRole::Neighbour => Keep::Name,
         KindRole::Revision => Keep::Nothing,

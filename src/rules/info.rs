@@ -12,7 +12,7 @@ use super::profile::{AUDIT, Profiles};
 pub struct RuleInfo {
     /// The id, in kebab-case; it names what is wrong.
     pub id: &'static str,
-    /// The rule's folder: `memory`, `probes`, `network`, `topology`, `storage` or `live`.
+    /// The rule's folder, such as `memory` or `network`.
     pub group: &'static str,
     /// The highest severity of its findings.
     pub severity: Severity,

@@ -2,10 +2,13 @@
 //! all that other rooms have to know of it ([`RuleInfo`]).
 //!
 //! To add a rule: write its file in the folder of its group; there add `mod x;` and one line to `RULES`. Rules see the
-//! model and nothing else; they don't know policies, doors or the network.
+//! model and the `Scene` around it; they don't know policies, doors or the network.
 
 mod chart_fix;
+mod clients;
+mod configuration;
 mod context;
+mod cpu;
 mod directive;
 mod existing_data;
 mod finding;
@@ -15,6 +18,7 @@ mod live;
 mod live_check;
 pub(crate) mod maxmemory;
 mod memory;
+mod monitoring;
 mod network;
 mod notice;
 mod parameters;
@@ -22,6 +26,8 @@ mod probes;
 mod profile;
 mod registry;
 mod rule_id;
+mod scene;
+mod security;
 mod sentinel_set;
 mod storage;
 #[cfg(test)]
@@ -47,11 +53,23 @@ pub use self::notice::{
 pub use self::profile::{ProfileAction, ProfileSetting, Profiles};
 pub use self::registry::{Check, Described, Entry, ParamError, Rule};
 pub use self::rule_id::RuleId;
+pub(crate) use self::scene::Scene;
 pub use self::withheld::{ADOPT, Withheld};
 
 /// The rules of each group. The order is that of every table we print.
-const GROUPS: [&[Entry]; 6] =
-    [memory::RULES, probes::RULES, network::RULES, topology::RULES, storage::RULES, live::RULES];
+const GROUPS: &[&[Entry]] = &[
+    memory::RULES,
+    cpu::RULES,
+    probes::RULES,
+    network::RULES,
+    topology::RULES,
+    storage::RULES,
+    configuration::RULES,
+    security::RULES,
+    monitoring::RULES,
+    clients::RULES,
+    live::RULES,
+];
 
 /// All rules, by group.
 pub fn entries() -> impl Iterator<Item = &'static Entry> {

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, de};
 
+use super::scene::Millicores;
 use crate::kubernetes::Quantity;
 
 /// An amount of memory in a rule's parameters, written as a quantity such as `512Mi`.
@@ -38,5 +39,29 @@ impl JsonSchema for QuantityParam {
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         json_schema!({"type": "string", "description": "An amount of memory, such as 512Mi."})
+    }
+}
+
+/// An amount of CPU in a rule's parameters, written as a quantity such as `250m`.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct CpuParam(pub(crate) Millicores);
+
+impl<'de> Deserialize<'de> for CpuParam {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let text = String::deserialize(deserializer)?;
+        match Millicores::parse(&text) {
+            Some(amount) if amount.0 > 0 => Ok(Self(amount)),
+            _ => Err(de::Error::custom(format!("`{text}` is not an amount of CPU; write it as `250m`"))),
+        }
+    }
+}
+
+impl JsonSchema for CpuParam {
+    fn schema_name() -> Cow<'static, str> {
+        "Cpu".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        json_schema!({"type": "string", "description": "An amount of CPU, such as 250m."})
     }
 }

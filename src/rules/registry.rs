@@ -8,6 +8,7 @@ use super::chart_fix::{Advice, ChartFix, InValues};
 use super::context::Context;
 use super::finding::{Finding, Identity};
 use super::info::RuleInfo;
+use super::scene::Scene;
 use crate::kubernetes::{ObjectRef, Place};
 use crate::workload::Workload;
 
@@ -35,17 +36,54 @@ pub trait Rule: Described + Default + DeserializeOwned + JsonSchema + std::fmt::
     /// The same on an object that no workload names.
     #[must_use]
     fn finding_on(object: &ObjectRef, subject: &str, at: Place, message: String) -> Finding {
-        let identity = Identity { rule: Self::INFO.id.into(), workload: object.clone(), subject: subject.to_owned() };
-        Finding::new(identity, Self::INFO.severity, at, message)
+        new_finding(&Self::INFO, object, subject, at, message)
     }
+}
+
+/// A rule that reads more than the model: fields of the Pod, or the objects around it.
+pub(crate) trait SceneRule:
+    Described + Default + DeserializeOwned + JsonSchema + std::fmt::Debug + Send + Sync + 'static
+{
+    /// Adds the findings on the scene's workload. Unknown facts and unknown lists give none.
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>);
+
+    /// Returns a finding of this rule, with the rule's severity.
+    fn finding(workload: &Workload, subject: &str, at: Place, message: String) -> Finding {
+        new_finding(&Self::INFO, &workload.object, subject, at, message)
+    }
+}
+
+fn new_finding(info: &RuleInfo, object: &ObjectRef, subject: &str, at: Place, message: String) -> Finding {
+    let identity = Identity { rule: info.id.into(), workload: object.clone(), subject: subject.to_owned() };
+    Finding::new(identity, info.severity, at, message)
 }
 
 /// A rule with its parameters set.
 pub trait Check: std::fmt::Debug + Send + Sync {
-    /// See [`Rule::check`].
+    /// See [`Rule::check`]. Rules that read more than the model find nothing here; [`judge`](crate::engine::judge) runs all.
     fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload);
     /// See [`Rule::check_unnamed`].
     fn check_unnamed(&self, findings: &mut Vec<Finding>, object: &Value);
+
+    /// Adds the findings on a workload in its surroundings.
+    #[doc(hidden)]
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        self.check(scene.context(), findings, scene.workload());
+    }
+}
+
+/// A [`SceneRule`] as a [`Check`].
+#[derive(Debug)]
+pub(super) struct SceneCheck<R>(pub(super) R);
+
+impl<R: SceneRule> Check for SceneCheck<R> {
+    fn check(&self, _: &Context, _: &mut Vec<Finding>, _: &Workload) {}
+
+    fn check_unnamed(&self, _: &mut Vec<Finding>, _: &Value) {}
+
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        self.0.check(scene, findings);
+    }
 }
 
 impl<R: Rule> Check for R {
@@ -82,6 +120,11 @@ impl Entry {
         Self { info: &R::INFO, build: build::<R>, schema: R::json_schema, in_values: None }
     }
 
+    /// Returns the line of a rule that reads a [`Scene`].
+    pub(crate) const fn with_scene<R: SceneRule>() -> Self {
+        Self { info: &R::INFO, build: build_with_scene::<R>, schema: R::json_schema, in_values: None }
+    }
+
     /// Adds the function that puts the rule's fix into the values of a chart.
     pub(crate) const fn with_values(self, in_values: InValues) -> Self {
         Self { in_values: Some(in_values), ..self }
@@ -108,12 +151,17 @@ impl Entry {
 }
 
 fn build<R: Rule>(params: Option<&Value>) -> Result<Box<dyn Check>, ParamError> {
+    Ok(Box::new(read_params::<R>(params)?))
+}
+
+fn build_with_scene<R: SceneRule>(params: Option<&Value>) -> Result<Box<dyn Check>, ParamError> {
+    Ok(Box::new(SceneCheck(read_params::<R>(params)?)))
+}
+
+fn read_params<R: Default + DeserializeOwned>(params: Option<&Value>) -> Result<R, ParamError> {
     match params {
-        None => Ok(Box::new(R::default())),
-        Some(params) => match R::deserialize(params) {
-            Ok(rule) => Ok(Box::new(rule)),
-            Err(error) => Err(ParamError(error.to_string())),
-        },
+        None => Ok(R::default()),
+        Some(params) => R::deserialize(params).map_err(|error| ParamError(error.to_string())),
     }
 }
 

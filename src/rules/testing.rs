@@ -8,8 +8,9 @@ use super::context::{Context, Lifecycle};
 use super::finding::{Applicability, Finding};
 use super::info::Door;
 use super::maxmemory::derivation::Derivation;
-use super::registry::Rule;
-use crate::kubernetes::{Lookup, ObjectRef, Quantity, Seen, Snapshot, plain};
+use super::registry::{Check, Described, SceneCheck, SceneRule};
+use super::scene::Scene;
+use crate::kubernetes::{Inventory, ObjectRef, Quantity, Snapshot, plain};
 use crate::patch;
 use crate::workload::{Answers, Fields, LiveServer, Workload};
 
@@ -30,45 +31,48 @@ impl Fixture {
             documents.push(json!({}));
         }
         let objects: Vec<Arc<Value>> = documents.into_iter().map(|document| Arc::new(whole(document))).collect();
-        let mut inventory = Snapshot::new();
-        for object in &objects {
-            inventory.insert_object(Arc::clone(object));
-        }
-        // What the fixture does not hold is not there.
-        for object in &objects {
-            for reference in Workload::read(object, &inventory).map_or(Vec::new(), |workload| workload.references) {
-                if !inventory.holds(&reference) {
-                    let seen = match &reference {
-                        Lookup::All(kind, _) => {
-                            let all = objects.iter().filter(|object| object["kind"] == kind.name);
-                            Seen::Found(all.map(Arc::clone).collect())
-                        }
-                        _ => Seen::Absent,
-                    };
-                    inventory.insert(reference, seen);
-                }
-            }
-        }
-        Self { objects, live, inventory }
+        Self { inventory: Snapshot::complete(&objects), objects, live }
     }
 
-    /// What a rule finds on all workloads of the fixture. Two fragments are one container before and after an update.
-    pub(crate) fn findings(&self, rule: &dyn super::registry::Check) -> Vec<Finding> {
-        let mut workloads: Vec<Workload> =
-            self.objects.iter().filter_map(|object| Workload::read(object, &self.inventory)).collect();
-        for workload in &mut workloads {
-            workload.live.clone_from(&self.live);
+    /// Runs a rule on all workloads of the fixture, as files; as a cluster if it holds a Namespace. Two fragments are one
+    /// container before and after an update at admission.
+    pub(crate) fn findings(&self, rule: &dyn Check) -> Vec<Finding> {
+        self.findings_among(rule, &self.inventory)
+    }
+
+    /// Runs a rule whose parameters are set.
+    pub(crate) fn findings_of(&self, rule: impl SceneRule) -> Vec<Finding> {
+        self.findings(&SceneCheck(rule))
+    }
+
+    /// Runs a rule that makes its look-ups in `inventory`.
+    pub(crate) fn findings_among(&self, rule: &dyn Check, inventory: &dyn Inventory) -> Vec<Finding> {
+        let mut workloads = Vec::new();
+        for object in &self.objects {
+            if let Some(mut workload) = Workload::read(object, &self.inventory) {
+                workload.live.clone_from(&self.live);
+                workloads.push((workload, object));
+            }
         }
-        let update = workloads.len() == 2 && workloads[0].object == workloads[1].object;
+        let is_update = workloads.len() == 2 && workloads[0].0.object == workloads[1].0.object;
+        let (door, lifecycle) = match self.objects.iter().any(|object| object["kind"] == "Namespace") {
+            _ if is_update => (Door::Admission, Lifecycle::MayHoldData),
+            true => (Door::Cluster, Lifecycle::MayHoldData),
+            false => (Door::Files, Lifecycle::Creating),
+        };
         let mut findings = Vec::new();
-        for (index, workload) in workloads.iter().enumerate() {
-            let old = (update && index == 1).then(|| &workloads[0]);
-            let lifecycle = if update { Lifecycle::MayHoldData } else { Lifecycle::Creating };
-            let context = Context::new(Door::Admission, lifecycle, Derivation::default()).old(old);
-            rule.check(&context, &mut findings, workload);
+        for (index, (workload, object)) in workloads.iter().enumerate() {
+            let old = (is_update && index == 1).then(|| &workloads[0].0);
+            let context = Context::new(door, lifecycle, Derivation::default()).old(old);
+            rule.check_scene(&Scene::new(&context, workload, object, inventory), &mut findings);
         }
         findings
     }
+}
+
+/// Adds a Namespace, so that the objects are judged as all that a cluster holds.
+pub(crate) fn in_cluster(objects: &str) -> String {
+    format!("{objects}\n---\n{{apiVersion: v1, kind: Namespace, metadata: {{name: shop}}}}")
 }
 
 /// What a server says, as the pages of the rules write it: `{live: cache-0, limit: 1Gi, info: {…}, config: {…}}`.
@@ -101,7 +105,9 @@ fn whole(document: Value) -> Value {
     }
     let mut container = json!({"name": "redis", "image": "redis:7.4"});
     container.as_object_mut().unwrap().extend(document.as_object().unwrap().clone());
-    json!({
+    // `pod` and `set` are merged into the specs of the Pod and of the StatefulSet.
+    let [pod, set] = ["pod", "set"].map(|key| container.as_object_mut().unwrap().shift_remove(key));
+    let mut object = json!({
         "apiVersion": "apps/v1",
         "kind": "StatefulSet",
         "metadata": {"name": "cache", "namespace": "shop"},
@@ -111,15 +117,18 @@ fn whole(document: Value) -> Value {
             "selector": {"matchLabels": {"app": "cache"}},
             "template": {"metadata": {"labels": {"app": "cache"}}, "spec": {"containers": [container]}},
         },
-    })
+    });
+    json_patch::merge(&mut object["spec"]["template"]["spec"], &pod.unwrap_or(json!({})));
+    json_patch::merge(&mut object["spec"], &set.unwrap_or(json!({})));
+    object
 }
 
-fn findings<R: Rule>(fragment: &str) -> Vec<Finding> {
-    Fixture::new(fragment).findings(&R::default())
+fn findings<R: Described>(fragment: &str) -> Vec<Finding> {
+    Fixture::new(fragment).findings(&*super::entry(R::INFO.id).unwrap().build(None).unwrap())
 }
 
 #[track_caller]
-fn only<R: Rule>(fragment: &str) -> Finding {
+fn only<R: Described>(fragment: &str) -> Finding {
     let mut findings = findings::<R>(fragment);
     assert_eq!(findings.len(), 1, "one finding of {} in {fragment}: {findings:#?}", R::INFO.id);
     findings.remove(0)
@@ -127,21 +136,21 @@ fn only<R: Rule>(fragment: &str) -> Finding {
 
 /// The rule is silent.
 #[track_caller]
-pub(crate) fn passes<R: Rule>(fragment: &str) {
+pub(crate) fn passes<R: Described>(fragment: &str) {
     let findings = findings::<R>(fragment);
     assert!(findings.is_empty(), "{fragment}: {findings:#?}");
 }
 
 /// The rule has one finding with these words in its message.
 #[track_caller]
-pub(crate) fn finds<R: Rule>(fragment: &str, words: &str) {
+pub(crate) fn finds<R: Described>(fragment: &str, words: &str) {
     let finding = only::<R>(fragment);
     assert!(finding.message.contains(words), "{:?} is not in {:?}", words, finding.message);
 }
 
 /// The rule has one finding that a human must fix.
 #[track_caller]
-pub(crate) fn shows<R: Rule>(fragment: &str) {
+pub(crate) fn shows<R: Described>(fragment: &str) {
     let finding = only::<R>(fragment);
     let trust = finding.fix.map(|fix| fix.applicability);
     assert_eq!(trust, Some(Applicability::Display), "{fragment}");
@@ -149,7 +158,7 @@ pub(crate) fn shows<R: Rule>(fragment: &str) {
 
 /// The rule has one finding, whose fix is Safe, leads to `fixed`, and leaves nothing to find or to fix.
 #[track_caller]
-pub(crate) fn fixes<R: Rule>(fragment: &str, fixed: &str) {
+pub(crate) fn fixes<R: Described>(fragment: &str, fixed: &str) {
     let finding = only::<R>(fragment);
     assert_eq!(finding.fix.as_ref().map(|fix| fix.applicability), Some(Applicability::Safe), "{finding:#?}");
     let fixture = Fixture::new(fragment);
@@ -165,7 +174,7 @@ pub(crate) fn fixes<R: Rule>(fragment: &str, fixed: &str) {
 
 /// The one finding has a fix that says this.
 #[track_caller]
-pub(crate) fn advises<R: Rule>(fragment: &str, words: &str) {
+pub(crate) fn advises<R: Described>(fragment: &str, words: &str) {
     let description = only::<R>(fragment).fix.unwrap().description;
     assert!(description.contains(words), "{description}");
 }

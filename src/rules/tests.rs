@@ -8,6 +8,7 @@ use super::finding::Applicability;
 use super::info::{FixSafety, Stage};
 use super::testing::Fixture;
 use super::{all, entries};
+use crate::kubernetes::{KindRole, Recorder};
 
 const SECTIONS: [&str; 7] =
     ["What it checks", "Why it matters", "Fails", "Fixed", "Parameters", "Fix safety", "Sources"];
@@ -133,6 +134,19 @@ fn failing_examples_fail_and_fixed_ones_are_silent() {
         assert!(may_be(entry.info.fix, trust), "{}: {trust:?}", entry.info.id);
         let fixed = Fixture::new(&text(example(entry.info.page, "Fixed"))).findings(&*rule);
         assert!(fixed.is_empty(), "{} fixed: {fixed:#?}", entry.info.id);
+    }
+}
+
+#[test]
+fn a_rule_lists_only_the_kinds_that_it_declares() {
+    for entry in entries() {
+        let fixture = Fixture::new(&text(example(entry.info.page, "Fails")));
+        let recorder = Recorder::new(&fixture.inventory);
+        fixture.findings_among(&*entry.build(None).unwrap(), &recorder);
+        for lookup in recorder.references() {
+            let kind = lookup.kind().filter(|kind| kind.role == KindRole::Neighbour && kind.listed);
+            assert!(kind.is_none_or(|kind| entry.info.needs.contains(&kind.name)), "{}: {lookup:?}", entry.info.id);
+        }
     }
 }
 

@@ -67,10 +67,8 @@ impl LastLook {
 impl Changes {
     fn add(&mut self, name: &ObjectRef) {
         self.grounds.insert(hash_ground(&Lookup::Object(name.clone())));
-        if let Some(kind) = Kind::of(name) {
-            self.grounds.insert(hash_ground(&Lookup::All(kind, name.namespace.clone())));
-            self.has_policies |= kind.role == KindRole::Policy;
-        }
+        self.grounds.extend(Lookup::lists_with(name).iter().map(hash_ground));
+        self.has_policies |= Kind::of(name).is_some_and(|kind| kind.role == KindRole::Policy);
     }
 
     /// Whether they concern what rests on this.

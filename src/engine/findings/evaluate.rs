@@ -8,12 +8,13 @@ use super::delivery::adapt_fix_to_delivery;
 use crate::engine::message::describe_unseen;
 use crate::kubernetes::{Place, text};
 use crate::policy::{Action, Facts, Policy};
-use crate::rules::{Applicability, Context, Door, Edit, Finding, Identity, Severity, UNKNOWN_FACT};
+use crate::rules::{Applicability, Door, Edit, Finding, Identity, Scene, Severity, UNKNOWN_FACT};
 use crate::workload::{Needs, Workload};
 
 /// Everything wrong with a workload, and what could not be seen, most severe first.
-pub(crate) fn evaluate(policy: &Policy, context: &Context, workload: &Workload) -> Vec<Finding> {
-    let mut findings: Vec<Finding> = builtin_findings(policy, context, workload)
+pub(crate) fn evaluate(policy: &Policy, scene: &Scene) -> Vec<Finding> {
+    let (context, workload) = (scene.context(), scene.workload());
+    let mut findings: Vec<Finding> = builtin_findings(policy, scene)
         .into_iter()
         .map(|finding| adapt_fix_to_delivery(policy, context, finding))
         .collect();
@@ -36,11 +37,13 @@ fn custom_findings(policy: &Policy, workload: &Workload) -> Vec<Finding> {
 }
 
 /// Runs the built-in rules, the only ones whose findings have fixes.
-pub(crate) fn builtin_findings(policy: &Policy, context: &Context, workload: &Workload) -> Vec<Finding> {
+pub(crate) fn builtin_findings(policy: &Policy, scene: &Scene) -> Vec<Finding> {
+    let workload = scene.workload();
     let mut findings = mark_assumed(workload, |workload| {
+        let scene = scene.with_model(workload);
         let mut findings = Vec::new();
-        for setting in policy.active_at(context.door) {
-            setting.check.check(context, &mut findings, workload);
+        for setting in policy.active_at(scene.context().door) {
+            setting.check.check_scene(&scene, &mut findings);
         }
         findings
     });

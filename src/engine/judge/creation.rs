@@ -11,8 +11,8 @@ use crate::engine::request::review::Review;
 use crate::engine::validate::validate;
 use crate::engine::verdict::{Hook, Judged, Operation, Request, Verdict};
 use crate::kubernetes::json;
-use crate::policy::{Action, Policies, Policy};
-use crate::rules::{self, Finding, Lifecycle, Strongest};
+use crate::policy::{Action, Policies, Policy, Ruleset};
+use crate::rules::{self, Finding, Lifecycle, RuleInfo, Strongest};
 use crate::workload::{Surroundings, Workload};
 
 /// The verdicts of both hooks.
@@ -60,11 +60,17 @@ impl Creation {
         }
         let action =
             if finding.needs.is_some() { Action::Audit } else { policy.action(&finding.rule, finding.severity).0 };
-        let is_checked = rules::entry(&finding.rule).is_none_or(|entry| entry.info.doors.admission > Strongest::Never);
+        let is_checked = rules::entry(&finding.rule).is_none_or(|entry| is_gone_only_if_fixed(entry.info));
         // What is gone was fixed, if only by what fixed something else: a limit that is derived gives a maxmemory.
         let is_fixed = is_checked && action > Action::Off && finding.needs.is_none() && !self.mutated.patch.is_empty();
         if is_fixed { Action::Mutate } else { action.min(Action::Audit) }
     }
+}
+
+/// Returns true if admission has every finding of the rule that files have. Rules after 0.1 may also speak of objects that
+/// admission does not look up.
+fn is_gone_only_if_fixed(rule: &RuleInfo) -> bool {
+    rule.doors.admission > Strongest::Never && (rule.since == Ruleset::FIRST.0 || rule.fix.is_ever_safe())
 }
 
 fn action_in(judged: &[Judged], finding: &Finding) -> Option<Action> {

@@ -22,7 +22,7 @@ use super::verdict::{Judged, ObjectPatch};
 use crate::kubernetes::{Inventory, ObjectRef, json};
 use crate::patch::{self, ownership};
 use crate::policy::{Action, Exception, Policies, Target};
-use crate::rules::{Applicability, Context, Door, Edit, Finding, Fix, Lifecycle};
+use crate::rules::{Applicability, Context, Door, Edit, Finding, Fix, Lifecycle, Scene};
 use crate::workload::{ModelCache, Surroundings, Workload};
 
 /// Judges a workload that nobody is applying: a manifest as its CREATE would be, an object that a cluster has stored
@@ -43,7 +43,7 @@ pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory
         .data_holder(data)
         .old(Some(workload).filter(|_| is_stored))
         .service_is_new(!is_stored);
-    let mut findings = evaluate(policy, &context, workload);
+    let mut findings = evaluate(policy, &Scene::new(&context, workload, object, inventory));
     if findings.is_empty() {
         return Vec::new();
     }

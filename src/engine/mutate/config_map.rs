@@ -17,7 +17,7 @@ use crate::kubernetes::{Layered, ObjectRef, Pointer, json};
 use crate::patch::{self, Line, Mark};
 use crate::policy::{Action, Mode, Policies, Policy, Target};
 use crate::rules::maxmemory::size;
-use crate::rules::{self, Context, Derived, Door, Edit, Lifecycle, OwnedValues};
+use crate::rules::{self, Context, Derived, Door, Edit, Lifecycle, OwnedValues, Scene};
 use crate::workload::{Container, Workload};
 
 /// The directive that is written.
@@ -73,7 +73,7 @@ pub(crate) fn choose_policy<'a>(policies: &'a Policies, review: &Review) -> &'a 
 fn wanted_lines(policy: &Policy, review: &Review, earlier: &Earlier, object: &Value) -> Vec<Line> {
     let Some((maxmemory, workload)) = maxmemory_line(policy, review, earlier, object) else { return Vec::new() };
     let before = &earlier.lines;
-    let mut beside = policy_lines(policy, &workload, &maxmemory.key);
+    let mut beside = policy_lines(policy, review, &workload, &maxmemory.key);
     if earlier.are_kept && !before.is_empty() {
         beside.clone_from(before);
         beside.retain(|line| line.name != MAXMEMORY && is_unset(&workload, &line.name));
@@ -94,10 +94,13 @@ fn is_unset(workload: &Workload, directive: &str) -> bool {
 }
 
 /// What the policy gives to a server together with a maxmemory.
-fn policy_lines(policy: &Policy, workload: &Workload, key: &str) -> Vec<Line> {
+fn policy_lines(policy: &Policy, review: &Review, workload: &Workload, key: &str) -> Vec<Line> {
+    let Some(related) = review.related.first() else { return Vec::new() };
     let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation);
     let mut lines = Vec::new();
-    for finding in builtin_findings(policy, &context, workload) {
+    for finding in
+        builtin_findings(policy, &Scene::new(&context, workload, &related.object, review.surroundings.inventory))
+    {
         let reported_with = rules::entry(&finding.rule).and_then(|entry| entry.info.reported_with);
         let is_fixed = policy.action(&finding.rule, finding.severity).0 == Action::Mutate;
         if reported_with != Some(size::MAXMEMORY) || !is_fixed {

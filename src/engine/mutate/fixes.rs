@@ -16,7 +16,7 @@ use crate::kubernetes::ObjectRef;
 use crate::patch::ownership::Rollout;
 use crate::patch::{self, Evaluation, Fixed};
 use crate::policy::Action;
-use crate::rules::{Context, Edit, Finding};
+use crate::rules::{Context, Edit, Finding, Scene};
 use crate::workload::{Surroundings, Workload};
 
 /// The fixes of one policy.
@@ -54,7 +54,8 @@ impl<'a> Fixes<'a> {
                 model = model.take().and_then(|model| model_after_fixes(model, fixed, object, self.surroundings));
             }
             let Some(workload) = model.clone() else { return Evaluation::default() };
-            let mut findings = builtin_findings(policy, self.context, &workload);
+            let mut findings =
+                builtin_findings(policy, &Scene::new(self.context, &workload, object, self.surroundings.inventory));
             if let Some((running, bounds)) = self.before {
                 running.withhold(&mut findings, object);
                 bounds.adjust_fixes(&mut findings, &workload);

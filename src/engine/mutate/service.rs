@@ -9,7 +9,7 @@ use crate::engine::verdict::Verdict;
 use crate::kubernetes::ObjectRef;
 use crate::patch;
 use crate::policy::{Mode, Policies, Policy, Target};
-use crate::rules::{Applicability, Context, Door, Finding, Lifecycle};
+use crate::rules::{Applicability, Context, Door, Finding, Lifecycle, Scene};
 
 pub(crate) fn patch_service(policies: &Policies, review: &Review) -> Verdict {
     let request = review.request;
@@ -39,7 +39,7 @@ fn governing_findings<'a>(
     let policy = policies.of(&Target::workload(workload, object));
     let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation).service_is_new(true);
     let own = ObjectRef::of(&review.request.object);
-    let findings = builtin_findings(policy, &context, workload);
+    let findings = builtin_findings(policy, &Scene::new(&context, workload, object, review.surroundings.inventory));
     findings.into_iter().filter(|finding| finding.at.object == own).map(|finding| (policy, finding)).collect()
 }
 

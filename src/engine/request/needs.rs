@@ -65,6 +65,12 @@ impl LookupNeeds {
         needs
     }
 
+    /// Returns the lists of neighbours that the active rules declare.
+    pub(crate) fn lists(&self, namespace: &str) -> impl Iterator<Item = Lookup> {
+        let neighbours = Kind::all().iter().filter(|kind| kind.listed && kind.role == KindRole::Neighbour);
+        neighbours.filter(|kind| self.kinds.contains(&kind.name)).map(|kind| Lookup::All(kind, namespace.to_owned()))
+    }
+
     /// Whether a look-up that the model names is needed: the configuration always is, since it says what runs.
     pub(crate) fn include(&self, lookup: &Lookup) -> bool {
         lookup.kind().is_none_or(|kind| self.include_kind(kind))

@@ -212,6 +212,7 @@ impl<'a> Review<'a> {
         for model in [Some(new), old].into_iter().flatten() {
             wanted.extend(model.references.iter().filter(|lookup| needs.include(lookup)).cloned());
         }
+        wanted.extend(needs.lists(&self.request.target.namespace));
         if self.kind == RequestKind::Workload {
             wanted.extend(past_lookups(self.request, self.surroundings.inventory, &needs));
         }

@@ -16,7 +16,7 @@ use crate::engine::verdict::Judged;
 use crate::kubernetes::{Kind, Layered, Lookup, Seen, Snapshot};
 use crate::patch::ownership;
 use crate::policy::{Action, Policies, Target};
-use crate::rules::{Context, Door, Finding};
+use crate::rules::{Context, Door, Finding, Scene};
 use crate::workload::Workload;
 
 /// Turns the denials that depend on other objects into warnings, and returns the warning that says so.
@@ -94,7 +94,7 @@ fn find_denials(
     let context = Context::new(Door::Admission, review.lifecycle, derivation_for(policy, object))
         .owned(ownership::owned_values(object))
         .old(review.old.as_deref());
-    let mut findings = evaluate(policy, &context, variant);
+    let mut findings = evaluate(policy, &Scene::new(&context, variant, object, &hide_objects(review)));
     findings.retain(|finding| action_without_fix(policy, finding) == Action::Deny);
     findings
 }

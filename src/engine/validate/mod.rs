@@ -37,7 +37,7 @@ use super::request::review::Review;
 use super::verdict::{Hook, Judged, Verdict};
 use crate::patch::ownership;
 use crate::policy::{Action, Exception, Policies, Policy, Target};
-use crate::rules::{Context, Door, Finding};
+use crate::rules::{Context, Door, Finding, Scene};
 use crate::workload::Workload;
 
 pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
@@ -151,7 +151,7 @@ fn workload_findings<'a>(policies: &'a Policies, review: &Review) -> Findings<'a
     let stored = stored.filter(|(stored, _)| !review.is_dry_run && !ownership::same_template(stored, &request.object));
     let at_rollout = stored.and_then(|(stored, old)| model_at_last_rollout(stored, old));
     let context = read_context(review, policy, &request.object, at_rollout.as_ref().or(review.old.as_deref()));
-    let mut now = evaluate(policy, &context, new);
+    let mut now = evaluate(policy, &Scene::new(&context, new, &request.object, review.surroundings.inventory));
     let excused = explain_kept_requests(policy, review, &mut now);
     if review.kind == RequestKind::Workload {
         let capacity =
@@ -176,8 +176,12 @@ fn find_before(policy: &Policy, review: &Review, now: &[Finding]) -> Before {
     if now.is_empty() || review.past.is_forgeable {
         return Before::default();
     }
-    let find =
-        |object: &Value, workload: &Workload| evaluate(policy, &read_context(review, policy, object, None), workload);
+    let find = |object: &Value, workload: &Workload| {
+        evaluate(
+            policy,
+            &Scene::new(&read_context(review, policy, object, None), workload, object, review.surroundings.inventory),
+        )
+    };
     let mut old = Workload::clone(old);
     old.fill_unknown(new);
     let mut before = Before { found: find(stored, &old), ..Before::default() };

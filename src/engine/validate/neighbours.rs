@@ -14,13 +14,14 @@ use crate::engine::verdict::Operation;
 use crate::kubernetes::{Layered, ObjectRef};
 use crate::patch::ownership;
 use crate::policy::{Policies, Target};
-use crate::rules::{Context, Door, Lifecycle};
+use crate::rules::{Context, Door, Lifecycle, Scene};
 use crate::workload::{Container, Workload};
 
 /// The findings on the workloads around a ConfigMap, Service or claim, with it as it will be and as it was.
 pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) -> Findings<'a> {
     let before = before_request(review);
     let before = review.surroundings.with(&before);
+    let after = Layered::with(review.surroundings.inventory, Arc::clone(&review.request.object));
     let mut findings = Findings::default();
     if review.related.is_empty() && review.past.object.is_none() {
         let policy = policies.of(&Target::namespace(&review.request.target.namespace));
@@ -33,12 +34,12 @@ pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) ->
             .owned(ownership::owned_values(object))
             .old(Some(workload))
             .service_is_new(review.request.operation == Operation::Create);
-        let mut seen = evaluate(policy, &context, workload);
+        let mut seen = evaluate(policy, &Scene::new(&context, workload, object, &after));
         seen.retain(|finding| finding.needs.is_none());
         ChartWording::new(&context, workload, object).rewrite(&mut seen);
         findings.now.extend(seen.into_iter().map(|finding| (policy, finding)));
         if let Some(workload) = before.read_workload(object) {
-            findings.before.found.extend(evaluate(policy, &context, &workload));
+            findings.before.found.extend(evaluate(policy, &Scene::new(&context, &workload, object, before.inventory)));
         }
     }
     findings

@@ -1,7 +1,8 @@
-//! Rules on Services: how the servers of a set are found by name.
+//! Rules on Services and NetworkPolicies: how servers are found, and who may reach them.
 
 pub(crate) mod governing_service_missing;
 pub(crate) mod governing_service_not_headless;
+mod network_policy_missing;
 
 use super::registry::Entry;
 
@@ -9,4 +10,5 @@ use super::registry::Entry;
 pub(crate) const RULES: &[Entry] = &[
     Entry::new::<governing_service_missing::GoverningServiceMissing>(),
     Entry::new::<governing_service_not_headless::GoverningServiceNotHeadless>(),
+    Entry::with_scene::<network_policy_missing::NetworkPolicyMissing>(),
 ];

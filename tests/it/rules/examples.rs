@@ -37,6 +37,9 @@ fn whole(document: Value) -> Value {
     let container = set["spec"]["template"]["spec"]["containers"][0].as_object_mut().unwrap();
     container.remove("resources");
     container.extend(document.as_object().unwrap().clone());
+    let [pod, spec] = ["pod", "set"].map(|key| container.shift_remove(key).unwrap_or(json!({})));
+    json_patch::merge(&mut set["spec"]["template"]["spec"], &pod);
+    json_patch::merge(&mut set["spec"], &spec);
     set
 }
 

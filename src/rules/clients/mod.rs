@@ -1,0 +1,8 @@
+//! Rules on the workloads that connect to a Redis.
+
+use super::registry::Entry;
+
+/// The rules of this group, in the order of every table that we print.
+#[rustfmt::skip]
+pub(crate) const RULES: &[Entry] = &[
+];

@@ -1,0 +1,135 @@
+//! A Redis server that requests little CPU, or none.
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::gap::share;
+use crate::rules::info::{FixSafety, Stage};
+use crate::rules::parameters::CpuParam;
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Millicores, Scene};
+
+/// The parameters, as a `RedisPolicy` writes them.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct CpuRequestLow {
+    /// The lowest CPU request that passes (default 250m).
+    minimum: CpuParam,
+}
+
+impl Default for CpuRequestLow {
+    fn default() -> Self {
+        Self { minimum: CpuParam(Millicores(250)) }
+    }
+}
+
+rule! {
+    /// A server requests too little CPU
+    ///
+    /// ## What it checks
+    /// Each Redis server requests at least `minimum` of CPU. A limit without a request counts as the request, and so does
+    /// the default of a LimitRange. Sentinels and sidecars are not checked.
+    ///
+    /// ## Why it matters
+    /// On a busy node a container gets CPU in proportion to its request. Redis runs all commands on one thread, so every
+    /// client waits while that thread does.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// resources: {requests: {cpu: 50m}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// resources: {requests: {cpu: 250m}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// `minimum`: the lowest request that passes, as a quantity (default `250m`).
+    ///
+    /// ## Fix safety
+    /// Unsafe: a higher request counts against quotas, and the Pod may no longer fit its node. If the CPU limit is below
+    /// the minimum, a human must choose both.
+    ///
+    /// ## Sources
+    /// The guide, statement 16. Kubernetes, "Resource Management for Pods and Containers".
+    CpuRequestLow = RuleInfo {
+        id: "cpu-request-low",
+        group: "cpu",
+        severity: Severity::Low,
+        fix: FixSafety::Unsafe,
+        profiles: Profiles::all(AUDIT).production(WARN),
+        stage: Some(Stage::Request),
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for CpuRequestLow {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let (workload, CpuParam(minimum)) = (scene.workload(), self.minimum);
+        for server in workload.servers() {
+            let Some(cpu) = scene.cpu(server) else { continue };
+            let request = cpu.request.unwrap_or(Millicores(0));
+            if request >= minimum {
+                continue;
+            }
+            let fault = match request {
+                Millicores(0) => "has no CPU request".to_owned(),
+                _ => format!("requests {request} of CPU, less than {minimum}"),
+            };
+            let message = format!("container {} {fault}: on a busy node its clients wait", server.name);
+            let at = server.at.join("resources/requests/cpu");
+            let fix = match cpu.limit {
+                Some(limit) if limit < minimum => {
+                    Fix::display(&format!("request {minimum} of CPU, and raise or remove the CPU limit of {limit}"))
+                }
+                _ => Fix::unsafe_(&format!("request {minimum} of CPU")).replace(at.clone(), minimum.to_string()),
+            };
+            let finding = Self::finding(workload, &server.name, workload.place(at), message);
+            findings.push(finding.gap(share(minimum.0 - request.0, minimum.0)).fix(fix));
+        }
+    }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    Some(chart.point_to(&format!("{}.requests.cpu", chart.keys.resources)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::CpuRequestLow;
+    use crate::rules::testing::{advises, finds, passes, shows};
+
+    #[test]
+    fn the_request_is_compared_as_a_quantity() {
+        finds::<CpuRequestLow>("{}", "has no CPU request");
+        finds::<CpuRequestLow>("resources: {requests: {cpu: 0.1}}", "requests 100m of CPU, less than 250m");
+        advises::<CpuRequestLow>("resources: {requests: {cpu: 249m}}", "request 250m");
+        passes::<CpuRequestLow>("resources: {requests: {cpu: '0.25'}}");
+        passes::<CpuRequestLow>("resources: {requests: {cpu: '${CPU}'}}");
+    }
+
+    #[test]
+    fn a_lone_limit_is_the_request() {
+        passes::<CpuRequestLow>("resources: {limits: {cpu: 1}}");
+        shows::<CpuRequestLow>("resources: {limits: {cpu: 150m}}");
+    }
+
+    #[test]
+    fn defaults_of_the_namespace_and_requests_of_the_pod_count() {
+        let range = "{}\n---\n{apiVersion: v1, kind: LimitRange, metadata: {name: a, namespace: shop}, \
+                     spec: {limits: [{type: Container, defaultRequest: {cpu: 500m}}]}}";
+        passes::<CpuRequestLow>(range);
+        finds::<CpuRequestLow>(&range.replace("500m", "10m"), "requests 10m");
+        passes::<CpuRequestLow>("pod: {resources: {requests: {cpu: 1}}}");
+    }
+
+    #[test]
+    fn sentinels_are_not_checked() {
+        passes::<CpuRequestLow>("command: [redis-sentinel, /etc/sentinel.conf]");
+    }
+}

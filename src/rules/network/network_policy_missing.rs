@@ -1,0 +1,150 @@
+//! Redis Pods that every Pod of the cluster may connect to.
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::kubernetes::{ObjectRef, Place, Pointer, list};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+
+/// The parameters, as a `RedisPolicy` writes them.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct NetworkPolicyMissing {
+    /// Whether files must include the NetworkPolicy too (default false).
+    required: bool,
+}
+
+rule! {
+    /// No NetworkPolicy limits who may connect
+    ///
+    /// ## What it checks
+    /// A NetworkPolicy for ingress selects the Pods, and none of its rules opens a Redis port to everybody (`ports`
+    /// without `from`). Files that hold no NetworkPolicy for the namespace pass unless `required` is set: it may be
+    /// deployed by other means.
+    ///
+    /// ## Why it matters
+    /// By default every Pod of the cluster can reach every other. One compromised Pod anywhere can then guess the password
+    /// at full speed, or attack the server itself.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// ports: [{containerPort: 6379}]
+    /// ---
+    /// apiVersion: networking.k8s.io/v1
+    /// kind: NetworkPolicy
+    /// metadata: {name: cache, namespace: shop}
+    /// spec:
+    ///   podSelector: {matchLabels: {app: cache}}
+    ///   ingress: [{ports: [{port: 6379}]}]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// ports: [{containerPort: 6379}]
+    /// ---
+    /// apiVersion: networking.k8s.io/v1
+    /// kind: NetworkPolicy
+    /// metadata: {name: cache, namespace: shop}
+    /// spec:
+    ///   podSelector: {matchLabels: {app: cache}}
+    ///   ingress: [{ports: [{port: 6379}], from: [{podSelector: {matchLabels: {app: shop}}}]}]
+    /// ```
+    ///
+    /// ## Parameters
+    /// `required`: report files without any NetworkPolicy too (default false; true in `production`).
+    ///
+    /// ## Fix safety
+    /// A human must choose: only you know the clients, and a policy that forgets one cuts it off. Policies of a network
+    /// plugin's own kinds are not read; turn the rule off if you use those.
+    ///
+    /// ## Sources
+    /// Kubernetes, "Network Policies". Redis, "Security".
+    NetworkPolicyMissing = RuleInfo {
+        id: "network-policy-missing",
+        group: "network",
+        severity: Severity::Low,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN.params(&[("required", "true")])),
+        doors: Doors::FILES_AND_CLUSTER,
+        needs: &["NetworkPolicy"],
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for NetworkPolicyMissing {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let Some(policies) = scene.ingress_policies() else { return };
+        if policies.is_empty() && (self.required || scene.is_whole_cluster() || scene.has_network_policies()) {
+            let message = "no NetworkPolicy selects its Pods: every Pod of the cluster may connect".to_owned();
+            let fix = Fix::display("create a NetworkPolicy that admits only its clients, its peers and monitoring");
+            let place = workload.place(scene.pod_pointer("metadata/labels"));
+            findings.push(Self::finding(workload, "ingress", place, message).fix(fix));
+        } else if let Some((place, port)) = find_open_port(scene, &policies) {
+            let message = format!("NetworkPolicy {} opens port {port} to everybody", place.object.name);
+            let fix = Fix::display("add `from` to the ingress rule, with its clients and peers");
+            findings.push(Self::finding(workload, "ingress", place, message).fix(fix));
+        }
+    }
+}
+
+/// Returns the first ingress rule without `from` that covers a Redis port, with that port.
+fn find_open_port(scene: &Scene, policies: &[&Value]) -> Option<(Place, u16)> {
+    for policy in policies {
+        for (index, rule) in list(policy, "/spec/ingress").iter().enumerate() {
+            if list(rule, "/from").is_empty()
+                && let Some(port) = scene.redis_ports().into_iter().find(|port| scene.covers_port(rule, *port))
+            {
+                return Some((Place::new(ObjectRef::of(policy), Pointer::new("/spec/ingress").key(index)), port));
+            }
+        }
+    }
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::NetworkPolicyMissing;
+    use crate::rules::testing::{Fixture, finds, in_cluster, passes};
+
+    fn with_policy(container: &str, spec: &str) -> String {
+        format!(
+            "{container}\n---\n{{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, \
+             metadata: {{name: a, namespace: shop}}, spec: {spec}}}"
+        )
+    }
+
+    #[test]
+    fn files_prove_no_absence_unless_a_policy_is_required() {
+        passes::<NetworkPolicyMissing>("{}");
+        finds::<NetworkPolicyMissing>(&in_cluster("{}"), "no NetworkPolicy selects");
+        assert_eq!(Fixture::new("{}").findings_of(NetworkPolicyMissing { required: true }).len(), 1);
+    }
+
+    #[test]
+    fn only_a_policy_for_ingress_that_selects_the_pods_counts() {
+        passes::<NetworkPolicyMissing>(&with_policy("{}", "{podSelector: {}}"));
+        passes::<NetworkPolicyMissing>(&with_policy("{}", "{policyTypes: [Ingress]}"));
+        for spec in ["{podSelector: {matchLabels: {app: other}}}", "{podSelector: {}, policyTypes: [Egress]}"] {
+            finds::<NetworkPolicyMissing>(&with_policy("{}", spec), "no NetworkPolicy selects");
+        }
+    }
+
+    #[test]
+    fn a_rule_without_from_counts_only_on_a_redis_port() {
+        let named = "ports: [{name: redis, containerPort: 6379}]";
+        for rule in ["{}", "{ports: [{port: redis}]}", "{ports: [{port: 6000, endPort: 7000}]}"] {
+            finds::<NetworkPolicyMissing>(&with_policy(named, &format!("{{ingress: [{rule}]}}")), "port 6379");
+        }
+        for rule in ["{ports: [{port: 9121}]}", "{ports: [{port: 6379, protocol: UDP}]}", "{from: [{podSelector: {}}]}"]
+        {
+            passes::<NetworkPolicyMissing>(&with_policy(named, &format!("{{ingress: [{rule}]}}")));
+        }
+        passes::<NetworkPolicyMissing>(&with_policy("args: [--port, 7000]", "{ingress: [{ports: [{port: 6379}]}]}"));
+    }
+}

@@ -1,0 +1,82 @@
+//! CPU requests and limits, with the defaults that the API server and LimitRanges fill in.
+
+use std::fmt;
+
+use serde_json::Value;
+
+use super::lists::Scene;
+use crate::kubernetes::{Kind, Lookup, Quantity, Seen, json, list, plain, text};
+use crate::workload::Container;
+
+/// An amount of CPU in thousandths of a core.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Millicores(pub(crate) u64);
+
+impl Millicores {
+    /// Reads a quantity such as `250m` or `0.5`.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        Quantity::parse(text).ok()?.times(1000).bytes().map(Self)
+    }
+}
+
+impl fmt::Display for Millicores {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0 {
+            amount if amount % 1000 == 0 => write!(formatter, "{}", amount / 1000),
+            amount => write!(formatter, "{amount}m"),
+        }
+    }
+}
+
+/// The CPU that a container gets in its Pod.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Cpu {
+    pub(crate) request: Option<Millicores>,
+    pub(crate) limit: Option<Millicores>,
+}
+
+impl Scene<'_> {
+    /// Returns a container's CPU; `None` if an amount is not a quantity, or depends on LimitRanges that are unknown.
+    pub(crate) fn cpu(&self, container: &Container) -> Option<Cpu> {
+        let own = read_resources(self.container(container))?;
+        let pod = read_resources(self.pod_spec())?;
+        // A lone limit is copied to the request before any LimitRange applies.
+        let mut cpu = Cpu { request: own.request.or(own.limit), limit: own.limit };
+        if cpu.limit.is_none() {
+            let lookup = Lookup::All(&Kind::LIMIT_RANGE, self.workload().object.namespace.clone());
+            match self.inventory().look(&lookup) {
+                Seen::Found(ranges) => ranges.iter().for_each(|range| add_defaults(&mut cpu, range)),
+                Seen::Unknown(_) if cpu.request.is_none() => return None,
+                Seen::Absent | Seen::Unknown(_) => {}
+            }
+        }
+        Some(Cpu { request: cpu.request.or(pod.request).or(pod.limit), limit: cpu.limit.or(pod.limit) })
+    }
+}
+
+/// Reads `resources` of a container or a Pod.
+fn read_resources(holder: &Value) -> Option<Cpu> {
+    let mut cpu = Cpu::default();
+    for (pointer, amount) in [("/resources/requests/cpu", &mut cpu.request), ("/resources/limits/cpu", &mut cpu.limit)]
+    {
+        if let Some(written) = json::at(holder, pointer).filter(|written| !written.is_null()) {
+            *amount = Some(Millicores::parse(&plain(written))?);
+        }
+    }
+    // A limit of 0 is no limit.
+    cpu.limit = cpu.limit.filter(|limit| limit.0 > 0);
+    Some(cpu)
+}
+
+/// Fills in a LimitRange's defaults, which fall back as the API server's defaulting has it.
+fn add_defaults(cpu: &mut Cpu, range: &Value) {
+    for item in list(range, "/spec/limits").iter().filter(|item| text(item, "/type") == "Container") {
+        let limit = amount_at(item, "/default/cpu").or(amount_at(item, "/max/cpu"));
+        cpu.limit = cpu.limit.or(limit);
+        cpu.request = cpu.request.or(amount_at(item, "/defaultRequest/cpu")).or(limit).or(amount_at(item, "/min/cpu"));
+    }
+}
+
+fn amount_at(item: &Value, pointer: &str) -> Option<Millicores> {
+    Millicores::parse(&plain(json::at(item, pointer)?))
+}

@@ -1,0 +1,89 @@
+//! The `Scene` itself, and the lists of objects that all readers build on.
+
+use std::cell::OnceCell;
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen};
+use crate::rules::context::Context;
+use crate::rules::info::Door;
+use crate::workload::Workload;
+
+/// One workload with its surroundings. The type is public for [`Check`](crate::rules::Check), but has no public path.
+pub struct Scene<'a> {
+    context: &'a Context<'a>,
+    workload: &'a Workload,
+    object: &'a Value,
+    inventory: &'a dyn Inventory,
+    pub(super) services: OnceCell<Vec<&'a Value>>,
+}
+
+impl<'a> Scene<'a> {
+    /// Creates the scene of `workload`, which was read from `object`.
+    pub(crate) fn new(
+        context: &'a Context<'a>,
+        workload: &'a Workload,
+        object: &'a Value,
+        inventory: &'a dyn Inventory,
+    ) -> Self {
+        Self { context, workload, object, inventory, services: OnceCell::new() }
+    }
+
+    /// Returns the same scene with another model of the workload.
+    pub(crate) fn with_model<'b>(&'b self, workload: &'b Workload) -> Scene<'b> {
+        Scene::new(self.context, workload, self.object, self.inventory)
+    }
+
+    pub(crate) fn context(&self) -> &'a Context<'a> {
+        self.context
+    }
+
+    pub(crate) fn workload(&self) -> &'a Workload {
+        self.workload
+    }
+
+    pub(crate) fn object(&self) -> &'a Value {
+        self.object
+    }
+
+    pub(crate) fn inventory(&self) -> &'a dyn Inventory {
+        self.inventory
+    }
+
+    /// Lists the objects of a kind in the workload's namespace; `None` if the list is unknown.
+    ///
+    /// The rule names the kind in [`RuleInfo::needs`](crate::rules::RuleInfo::needs). A kind that is not installed is empty.
+    pub(crate) fn list(&self, kind: &'static Kind) -> Option<&'a [Arc<Value>]> {
+        self.list_in(kind, &self.workload.object.namespace)
+    }
+
+    /// Lists the objects of a kind in all namespaces; `None` if only some were read, and at admission.
+    pub(crate) fn list_everywhere(&self, kind: &'static Kind) -> Option<&'a [Arc<Value>]> {
+        self.list_in(kind, Lookup::ALL_NAMESPACES).filter(|_| self.context.door != Door::Admission)
+    }
+
+    /// Returns the workloads of the namespace that may run Redis, this one included. Admission has none.
+    pub(crate) fn workloads_at_hand(&self) -> &'a [Arc<Value>] {
+        self.list(&Kind::REDIS_CANDIDATES).unwrap_or_default()
+    }
+
+    /// Returns true if the lists come from a cluster or its dump, so that an object missing from them does not exist.
+    /// Files prove no absence: the object may be deployed by other means.
+    pub(crate) fn is_whole_cluster(&self) -> bool {
+        let namespace = ObjectRef::new("v1", "Namespace", "", &self.workload.object.namespace);
+        self.context.door == Door::Cluster && self.inventory.object(&namespace) != Seen::Absent
+    }
+
+    fn list_in(&self, kind: &'static Kind, namespace: &str) -> Option<&'a [Arc<Value>]> {
+        // `check` simulates admission over all files, and must not know more than the webhook would.
+        if self.context.door == Door::Admission && !(kind.listed && kind.role == KindRole::Neighbour) {
+            return None;
+        }
+        match self.inventory.look(&Lookup::All(kind, namespace.to_owned())) {
+            Seen::Found(objects) => Some(objects),
+            Seen::Absent => Some(&[]),
+            Seen::Unknown(_) => None,
+        }
+    }
+}

@@ -1,0 +1,32 @@
+//! Fields of the Pod template, as they are written.
+
+use serde_json::{Map, Value};
+
+use super::lists::Scene;
+use crate::kubernetes::{Pointer, json};
+use crate::workload::Container;
+
+impl<'a> Scene<'a> {
+    /// Returns the Pod template's `spec`, or null.
+    pub(crate) fn pod_spec(&self) -> &'a Value {
+        self.in_template("/spec").unwrap_or(&Value::Null)
+    }
+
+    pub(crate) fn pod_labels(&self) -> Option<&'a Map<String, Value>> {
+        self.in_template("/metadata/labels")?.as_object()
+    }
+
+    /// Returns the pointer to a field of the Pod template, such as `spec/affinity`.
+    pub(crate) fn pod_pointer(&self, path: &str) -> Pointer {
+        self.workload().template.join(path)
+    }
+
+    /// Returns a container as it is written, or null.
+    pub(crate) fn container(&self, container: &Container) -> &'a Value {
+        container.at.find(self.object()).unwrap_or(&Value::Null)
+    }
+
+    fn in_template(&self, pointer: &str) -> Option<&'a Value> {
+        json::at(self.workload().template.find(self.object())?, pointer)
+    }
+}
