@@ -99,7 +99,7 @@ fn main() -> io::Result<()> {
     let mut output = io::stdout().lock();
     writeln!(
         output,
-        "| create | clients | hook | p50 ms | p99 ms | API server CPU ms | hook CPU ms | look-ups | p50 to empty |"
+        "| create | clients | hook | p50 ms | p99 ms | API server CPU ms | hook CPU ms | look-ups | p50 to replaying |"
     )?;
     writeln!(output, "|---|---|---|---|---|---|---|---|---|")?;
     // An argument that no script reads, and that still makes each command line a new one.
@@ -156,7 +156,8 @@ fn measure(load: &Load, object: &Value, clients: usize, count: usize) -> [Cost; 
 
 fn write_rows(output: &mut impl Write, name: &str, costs: &[Cost; 4]) -> io::Result<()> {
     let millis = |duration: Duration| duration.as_secs_f64() * 1e3;
-    let empty = millis(costs[1].percentile(50));
+    let [_, _, replaying, _] = costs;
+    let replaying = millis(replaying.percentile(50));
     for (hook, cost) in Hook::ALL.into_iter().zip(costs) {
         let median = millis(cost.percentile(50));
         writeln!(
@@ -167,7 +168,7 @@ fn write_rows(output: &mut impl Write, name: &str, costs: &[Cost; 4]) -> io::Res
             millis(cost.api_server / cost.creates()),
             millis(cost.hook / cost.creates()),
             f64::from(cost.look_ups) / f64::from(cost.creates()),
-            median / empty,
+            median / replaying,
         )?;
     }
     output.flush()
