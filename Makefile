@@ -25,7 +25,7 @@ bless-cluster: control-plane debian-packages
 bench:
 	cargo bench --bench review --bench policies
 
-# What the worst objects of a tenant cost: docs/security.md.
+# What the worst objects of a tenant cost: docs/performance.md.
 bench-hostile:
 	cargo bench --bench hostile
 

@@ -14,7 +14,7 @@ pub struct RuleInfo {
     pub id: &'static str,
     /// The rule's folder, such as `memory` or `network`.
     pub group: &'static str,
-    /// The highest severity of its findings.
+    /// The usual severity of its findings; a rule may grade single findings higher or lower.
     pub severity: Severity,
     /// One line: what is wrong.
     pub summary: &'static str,

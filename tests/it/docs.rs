@@ -204,16 +204,79 @@ fn the_dump_of_the_audit_page_holds_every_kind_that_is_judged() {
     }
 }
 
-/// Links to files of the project lead somewhere.
+/// The anchors that GitHub gives to the headings of a page.
+fn anchors(page: &Path) -> Vec<String> {
+    let text = fs::read_to_string(page).unwrap();
+    let mut anchors = Vec::new();
+    for heading in text.lines().filter(|line| line.starts_with('#')) {
+        let mut anchor = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
+        anchor.retain(|letter| letter.is_alphanumeric() || matches!(letter, '-' | '_'));
+        anchors.push(anchor);
+    }
+    anchors
+}
+
+/// Links within the project lead to a file, and to a heading in it.
 #[test]
 fn links_lead_somewhere() {
+    let mut broken = Vec::new();
     for page in ["", "deploy", "certs", "docs", "docs/rules"].iter().flat_map(|folder| markdown(&root().join(folder))) {
         let text = fs::read_to_string(&page).unwrap();
-        for link in text.split("](").skip(1).filter_map(|rest| rest.split(')').next()) {
-            let file = link.split('#').next().unwrap();
-            if !link.contains("://") && !file.is_empty() {
-                assert!(page.with_file_name(file).exists(), "{}: {link}", page.display());
+        let links = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
+        for link in links.filter(|link| !link.contains("://")) {
+            let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
+            let target = if file.is_empty() { page.clone() } else { page.with_file_name(file) };
+            if !target.exists() || !(anchor.is_empty() || anchors(&target).iter().any(|found| found == anchor)) {
+                broken.push(format!("{}: {link}", page.display()));
             }
+        }
+    }
+    assert!(broken.is_empty(), "{broken:#?}");
+}
+
+#[test]
+fn the_readme_lists_all_pages() {
+    let readme = fs::read_to_string(root().join("README.md")).unwrap();
+    for page in markdown(&root().join("docs")) {
+        let link = format!("]({}) |", page.strip_prefix(root()).unwrap().display());
+        assert!(readme.contains(&link), "the table of pages in README.md lacks {}", page.display());
+    }
+}
+
+/// The value in a note of `--help`, such as `[default: 5]`.
+fn help_note<'a>(option: &'a str, start: &str) -> &'a str {
+    option.split_once(start).and_then(|(_, rest)| rest.split([']', '=']).next()).unwrap_or_default()
+}
+
+#[test]
+fn the_serve_page_has_the_flags_variables_and_defaults_of_the_help() {
+    let help = crate::support::command::plimsoll(&["serve", "--help"]).out;
+    let mut options = Vec::new();
+    for option in help.split("\n      --").skip(1) {
+        let flag = option.split_whitespace().next().unwrap();
+        options.push([flag, help_note(option, "[env: "), help_note(option, "[default: ")]);
+    }
+    let page = fs::read_to_string(root().join("docs/serve.md")).unwrap();
+    let mut rows = Vec::new();
+    for row in page.lines().filter_map(|line| line.strip_prefix("| `--")) {
+        if let [flag, variable, default, _meaning, ""] = row.split('|').collect::<Vec<_>>()[..] {
+            rows.push([flag, variable, default].map(|cell| cell.trim_matches([' ', '`'])));
+        }
+    }
+    assert!(options.len() >= 14, "{help}");
+    assert_eq!(rows, options);
+}
+
+#[test]
+fn the_ignore_annotation_of_the_page_suppresses_its_rules() {
+    let example = blocks().into_iter().find(|block| block.page == "docs/annotations.md").unwrap().text;
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("sessions.yaml");
+    for (manifest, is_reported) in [(example.replace("plimsoll.dev/ignore", "note"), true), (example, false)] {
+        fs::write(&file, manifest).unwrap();
+        let found = output(&format!("plimsoll check {}", file.display()));
+        for rule in ["maxmemory-missing", "maxmemory-policy-missing"] {
+            assert_eq!(found.contains(rule), is_reported, "{rule}: {found}");
         }
     }
 }

@@ -72,7 +72,7 @@ fn restart(step: &Step, with: &Outcome, without: &Outcome) -> String {
     }
     match (with.started, without.started) {
         (0, 0) => "no".to_owned(),
-        (0, _) => "no, but without Plimsoll".to_owned(),
+        (0, _) => "no; without Plimsoll it restarts".to_owned(),
         (with, without) if with > without => {
             let why = step.restart.as_ref().map(|why| format!(": {why}"));
             format!("**because of Plimsoll**{}", why.unwrap_or_default())
