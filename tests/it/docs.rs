@@ -275,8 +275,9 @@ fn the_ignore_annotation_of_the_page_suppresses_its_rules() {
     for (manifest, is_reported) in [(example.replace("plimsoll.dev/ignore", "note"), true), (example, false)] {
         fs::write(&file, manifest).unwrap();
         let found = output(&format!("plimsoll check {}", file.display()));
+        let (reported, suppressed) = found.split_once("\nSuppressed\n").unwrap_or((&found, ""));
         for rule in ["maxmemory-missing", "maxmemory-policy-missing"] {
-            assert_eq!(found.contains(rule), is_reported, "{rule}: {found}");
+            assert_eq!((reported.contains(rule), suppressed.contains(rule)), (is_reported, !is_reported), "{found}");
         }
     }
 }
