@@ -2,9 +2,9 @@
 FROM rust:1.95-bookworm AS build
 WORKDIR /plimsoll
 COPY . .
-RUN cargo build --release --locked
+RUN cargo build --profile dist --locked
 
 FROM debian:bookworm-slim
-COPY --from=build /plimsoll/target/release/plimsoll /usr/local/bin/plimsoll
+COPY --from=build /plimsoll/target/dist/plimsoll /usr/local/bin/plimsoll
 USER 65532:65532
 ENTRYPOINT ["/usr/local/bin/plimsoll"]
