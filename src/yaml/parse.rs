@@ -172,7 +172,8 @@ mod tests {
         "( {2})?(- )?(K|a|b|'K'): (V|V|'V'|\"V\"|\\[V, K\\]|\\{K: V\\}|[|>]-?\n    V|&a V|\\*a|!!str V|V # c|)\n";
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(20_000))]
+        // `make test-all` asks for more with `PROPTEST_CASES`.
+        #![proptest_config(ProptestConfig::with_cases(3_000))]
 
         #[test]
         fn a_simple_document_is_read_as_any_other(

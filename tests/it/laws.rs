@@ -1,17 +1,19 @@
-//! The laws, over every release and case under `tests/fixtures` and, where it is at hand, the corpus and public charts:
+//! The laws, over every release and case under `tests/fixtures` and, in `make test-all`, the corpus and public charts:
 //! what is patched once is not patched twice, nothing that could be fixed safely is left, nothing gets worse, and an
 //! update that changes nothing relevant is let alone.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
 
 use plimsoll::engine::{Hook, Judged, Verdict};
-use plimsoll::kubernetes::{Lookup, ObjectRef, Seen};
+use plimsoll::kubernetes::{Lookup, ObjectRef, Seen, Snapshot};
 use plimsoll::policy::{Action, Policies};
 use plimsoll::rules::{self, Applicability, Door, Finding};
 use plimsoll::workload::Workload;
 use serde_json::{Value, json};
 
+use crate::support::left_out::is_test_all;
 use crate::support::namespace::Namespace;
 use crate::support::releases::{
     Release, chart_cases, corpus_releases, own_cases, own_releases, rendered_charts, shared_cases,
@@ -22,13 +24,15 @@ mod harm;
 mod known;
 mod sequences;
 
-/// All releases: ours, our cases, and those of the corpus and of public charts.
+/// Our releases and cases; in `make test-all` also the corpus and the public charts, which take ten times as long.
 fn releases() -> Vec<Release> {
     let mut releases = own_releases();
     releases.extend(own_cases());
     releases.extend(chart_cases());
-    releases.extend(corpus_releases("the laws over the corpus"));
-    releases.extend(rendered_charts("the laws over public charts"));
+    if is_test_all() {
+        releases.extend(corpus_releases("the laws over the corpus"));
+        releases.extend(rendered_charts("the laws over public charts"));
+    }
     releases
 }
 
@@ -37,23 +41,22 @@ fn for_each_workload(profile: &str, test: impl FnMut(&str, &mut Namespace, &Valu
     for_each_workload_of(&releases(), profile, test);
 }
 
-/// Likewise for each workload of releases and all cases, those beside the corpus included.
+/// Likewise for each workload of releases and all cases, in `make test-all` those beside the corpus too.
 pub(crate) fn for_each_workload_and_case(profile: &str, test: impl FnMut(&str, &mut Namespace, &Value)) {
     let mut releases = releases();
-    releases.extend(shared_cases("the laws over the cases beside the corpus"));
+    if is_test_all() {
+        releases.extend(shared_cases("the laws over the cases beside the corpus"));
+    }
     for_each_workload_of(&releases, profile, test);
 }
 
 fn for_each_workload_of(releases: &[Release], profile: &str, mut test: impl FnMut(&str, &mut Namespace, &Value)) {
     for release in releases {
-        let objects = release.objects();
         let name = release.path.display().to_string();
+        let installed = install(release, profile);
         let mut namespace = Namespace::with_all_rules(profile);
-        for object in &objects {
-            let (_, verdict) = namespace.apply(object, None);
-            drop(verdict);
-        }
-        for object in &objects {
+        namespace.snapshot = installed.snapshot.clone();
+        for object in &installed.objects {
             if Workload::read(object, &namespace.snapshot).is_none() {
                 continue;
             }
@@ -62,6 +65,29 @@ fn for_each_workload_of(releases: &[Release], profile: &str, mut test: impl FnMu
             test(&name, &mut namespace, object);
         }
     }
+}
+
+/// The objects of a release, and a namespace's content after they were applied.
+struct Installed {
+    objects: Vec<Value>,
+    snapshot: Snapshot,
+}
+
+/// Applies a release under a profile, once for all laws.
+fn install(release: &Release, profile: &str) -> Arc<Installed> {
+    static INSTALLED: Mutex<BTreeMap<(PathBuf, String), Arc<Installed>>> = Mutex::new(BTreeMap::new());
+    let key = (release.path.clone(), profile.to_owned());
+    if let Some(installed) = INSTALLED.lock().unwrap().get(&key) {
+        return Arc::clone(installed);
+    }
+    let objects = release.objects();
+    let mut namespace = Namespace::with_all_rules(profile);
+    for object in &objects {
+        namespace.apply(object, None);
+    }
+    let installed = Arc::new(Installed { objects, snapshot: namespace.snapshot });
+    INSTALLED.lock().unwrap().insert(key, Arc::clone(&installed));
+    installed
 }
 
 /// Whether an operator made it: then nothing of it is changed, and nothing denied.

@@ -10,7 +10,7 @@ use crate::redis::line::Quotes;
 use crate::redis::versions::{Directive, Releases, directives, releases};
 
 /// The answers of all servers, by name.
-const ANSWERS: [(&str, &str); 16] = [
+const ANSWERS: [(&str, &str); 17] = [
     ("redis-6.2.5", include_str!("../../../tests/data/servers/redis-6.2.5.json")),
     ("redis-6.2.7", include_str!("../../../tests/data/servers/redis-6.2.7.json")),
     ("redis-6.2.14", include_str!("../../../tests/data/servers/redis-6.2.14.json")),
@@ -18,6 +18,7 @@ const ANSWERS: [(&str, &str); 16] = [
     ("redis-7.0.4", include_str!("../../../tests/data/servers/redis-7.0.4.json")),
     ("redis-7.0.15", include_str!("../../../tests/data/servers/redis-7.0.15.json")),
     ("redis-7.2.4", include_str!("../../../tests/data/servers/redis-7.2.4.json")),
+    ("redis-7.4.0", include_str!("../../../tests/data/servers/redis-7.4.0.json")),
     ("redis-7.4.1", include_str!("../../../tests/data/servers/redis-7.4.1.json")),
     ("redis-8.0.2", include_str!("../../../tests/data/servers/redis-8.0.2.json")),
     ("redis-8.2.3", include_str!("../../../tests/data/servers/redis-8.2.3.json")),

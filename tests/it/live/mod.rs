@@ -12,13 +12,16 @@ use std::path::PathBuf;
 
 use serde_json::Value;
 
-use crate::servers::live::servers_at_hand;
 use crate::support::command::{Answer, conforms, plimsoll};
+use crate::support::left_out::left_out;
 
 /// The installed server; nothing, said loudly, where there is none.
 fn installed(test: &str) -> Option<PathBuf> {
-    let (_, server) = servers_at_hand(test).into_iter().find(|(_, path)| path.components().count() == 1)?;
-    Some(server)
+    let server = crate::servers::live::installed().map(|(_, path)| path);
+    if server.is_none() {
+        left_out(test, "no redis-server is installed");
+    }
+    server
 }
 
 /// Audits servers that belong to no workload.

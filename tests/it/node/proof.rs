@@ -10,7 +10,7 @@ use std::process::{Child, Stdio};
 use serde_json::Value;
 
 use super::guard::{EVICTING, guarded};
-use super::{Node, PATIENCE, shared};
+use super::{Node, PATIENCE, shared, shared_in_every_run};
 use crate::support::control_plane::{Ran, wait_until};
 
 const CACHE: &str = include_str!("../../fixtures/node/cache.yaml");
@@ -118,7 +118,9 @@ fn without_plimsoll_a_full_redis_is_killed_and_comes_back_empty() {
 
 #[test]
 fn through_plimsoll_a_full_redis_refuses_writes_and_keeps_its_data() {
-    let Some(node) = shared("through_plimsoll_a_full_redis_refuses_writes_and_keeps_its_data") else { return };
+    let Some(node) = shared_in_every_run("through_plimsoll_a_full_redis_refuses_writes_and_keeps_its_data") else {
+        return;
+    };
     let namespace = guarded(node, "proof-noeviction");
     start(node, &namespace, CACHE);
     let stored = &node.cluster.get("statefulset", &namespace, "cache")["spec"]["template"]["spec"]["containers"][0];

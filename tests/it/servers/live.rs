@@ -10,24 +10,19 @@ use std::process::{Command, Stdio};
 use serde_json::Value;
 
 use crate::support::command::root;
+use crate::support::control_plane::programs::pinned;
 use crate::support::left_out::left_out;
 
 const TEST: &str = "the tables against real servers";
 
 /// The servers that `make servers` fetches, and the one that is installed; what is missing is left out loudly.
 pub(crate) fn servers_at_hand(test: &str) -> Vec<(String, PathBuf)> {
-    let wheels = fs::read_to_string(root().join("tests/servers/wheels.txt")).unwrap();
-    let cache = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
-    let cache = cache.or_else(|| std::env::var_os("HOME").map(|home| Path::new(&home).join(".cache")));
-    let folder = cache.unwrap_or_default().join("plimsoll/servers");
     let mut servers = Vec::new();
-    for line in wheels.lines().filter(|line| !line.starts_with('#')) {
-        let name = line.split(' ').next().unwrap();
-        let path = folder.join(name);
-        if path.exists() {
-            servers.push((name.to_owned(), path));
-        } else {
-            left_out(test, &format!("{name} is not in {} (make servers)", folder.display()));
+    for (name, folder) in pinned(&["redis-", "valkey-"]) {
+        let program = if name.starts_with("valkey-") { "valkey-server" } else { "redis-server" };
+        match folder {
+            Some(folder) => servers.push((name.to_owned(), folder.join(program))),
+            None => left_out(test, &format!("{name} is absent; run `make servers`")),
         }
     }
     match installed() {
@@ -38,7 +33,7 @@ pub(crate) fn servers_at_hand(test: &str) -> Vec<(String, PathBuf)> {
 }
 
 /// The `redis-server` of this machine, by its version.
-fn installed() -> Option<(String, PathBuf)> {
+pub(crate) fn installed() -> Option<(String, PathBuf)> {
     let output = Command::new("redis-server").arg("--version").output().ok()?;
     let text = String::from_utf8(output.stdout).ok()?;
     let version = text.split("v=").nth(1)?.split(' ').next()?;

@@ -1,11 +1,12 @@
 //! A namespace in memory: what an API server with our two webhooks would store, without one.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, LazyLock};
 
 use plimsoll::engine::{self, Hook, Judged, Operation, Request, Resolution, Step, Verdict, WorkloadCache};
 use plimsoll::kubernetes::{Inventory as _, Lookup, ObjectRef, Seen, Snapshot};
 use plimsoll::patch::MARK_ANNOTATION;
-use plimsoll::policy::Policies;
+use plimsoll::policy::{PROFILE_NAMES, Policies};
 use plimsoll::workload::Workload;
 use serde_json::{Map, Value};
 
@@ -63,7 +64,10 @@ pub(crate) fn first_lookups(policies: &Policies, hook: Hook, request: Request, s
 
 impl Namespace {
     pub(crate) fn with_all_rules(profile: &str) -> Self {
-        Self::under(Policies::profile(profile).unwrap())
+        // Read once: the laws make thousands of namespaces.
+        static PROFILES: LazyLock<BTreeMap<&str, Policies>> =
+            LazyLock::new(|| PROFILE_NAMES.map(|name| (name, Policies::profile(name).unwrap())).into());
+        Self::under(PROFILES[profile].clone())
     }
 
     /// A namespace under a profile of which only these rules are on.

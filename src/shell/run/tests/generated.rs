@@ -145,7 +145,7 @@ fn is_believed(world: &SmallWorld, shell: &str, script: &str, started: &Started)
 fn hold(is_bash: bool, shell: &str, shells: &'static [&[&str]]) {
     let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse().ok());
     let config = Config {
-        cases: number("PROPTEST_CASES").map_or(300, |cases: u64| u32::try_from(cases).unwrap()),
+        cases: number("PROPTEST_CASES").map_or(120, |cases: u64| u32::try_from(cases).unwrap()),
         rng_seed: RngSeed::Fixed(number("PROPTEST_RNG_SEED").unwrap_or(11)),
         failure_persistence: None,
         max_shrink_iters: 400,

@@ -4,7 +4,7 @@
 //! and passes. Every server is ended by its own process id, and with the test process, however that ends.
 
 mod identity;
-mod programs;
+pub(crate) mod programs;
 mod server;
 
 use std::ffi::OsStr;

@@ -5,6 +5,7 @@ use std::fs;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::LazyLock;
 
 use sha2::{Digest, Sha256};
 
@@ -44,15 +45,30 @@ pub(crate) fn run(command: &mut Command, stdin: &str) -> Ran {
     }
 }
 
-/// A program of the control plane: from `KUBEBUILDER_ASSETS`, else from the cache of tests/control-plane/build.sh.
+/// Finds a program that tests/programs/install.sh installs: of the control plane, Helm or Prometheus.
+/// `KUBEBUILDER_ASSETS` comes first, then the ready-built Kubernetes, then the one built from Go modules.
 pub(crate) fn tool(name: &str) -> Result<PathBuf, String> {
-    let assets = std::env::var_os("KUBEBUILDER_ASSETS").map(PathBuf::from);
-    let cache = cache_folder();
-    let candidates = assets.iter().chain(cache.iter()).map(|folder| folder.join(name));
-    candidates
-        .into_iter()
-        .find(|path| path.is_file())
-        .ok_or_else(|| format!("{name} is absent; run `make control-plane` (needs Go) or set KUBEBUILDER_ASSETS"))
+    static FOLDERS: LazyLock<Vec<PathBuf>> = LazyLock::new(|| {
+        let assets = std::env::var_os("KUBEBUILDER_ASSETS").filter(|path| !path.is_empty()).map(PathBuf::from);
+        let ready_built = pinned(&["kubernetes-"]).into_iter().next().and_then(|(_, folder)| folder);
+        let prometheus = completed(cache().join("debian/prometheus")).map(|folder| folder.join("usr/bin"));
+        [assets, ready_built, built_from_go(), prometheus].into_iter().flatten().collect()
+    });
+    let found = FOLDERS.iter().map(|folder| folder.join(name)).find(|path| path.is_file());
+    found.ok_or_else(|| format!("{name} is absent; run `make programs`"))
+}
+
+/// Lists the names in tests/programs/pinned.txt with one of these prefixes, each with the folder of its programs if it is
+/// installed.
+pub(crate) fn pinned(prefixes: &[&str]) -> Vec<(&'static str, Option<PathBuf>)> {
+    let mut found = Vec::new();
+    for line in include_str!("../../../programs/pinned.txt").lines() {
+        let name = line.split(' ').next().unwrap_or_default();
+        if prefixes.iter().any(|prefix| name.starts_with(prefix)) {
+            found.push((name, completed(cache().join("conda").join(name)).map(|folder| folder.join("bin"))));
+        }
+    }
+    found
 }
 
 /// Whether Pods, revisions and the like come to be: `KUBEBUILDER_ASSETS` need not hold the controllers.
@@ -60,8 +76,8 @@ pub(crate) fn has_controllers() -> bool {
     tool("kube-controller-manager").is_ok()
 }
 
-/// The finished cache folder; its name is the hash that build.sh computes.
-fn cache_folder() -> Option<PathBuf> {
+/// The folder that tests/control-plane/build.sh filled; its name is the hash that the script computes.
+fn built_from_go() -> Option<PathBuf> {
     let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/control-plane");
     let mut hash = Sha256::new();
     for file in ["go.sum", "helm/go.sum", "helm4/go.sum", "build.sh"] {
@@ -71,10 +87,19 @@ fn cache_folder() -> Option<PathBuf> {
     for byte in hash.finalize().iter().take(8) {
         write!(key, "{byte:02x}").ok()?;
     }
+    completed(cache().join("control-plane").join(key))
+}
+
+/// The project's folder in the user's cache.
+fn cache() -> PathBuf {
     let base = match std::env::var_os("XDG_CACHE_HOME").filter(|path| !path.is_empty()) {
         Some(path) => PathBuf::from(path),
-        None => PathBuf::from(std::env::var_os("HOME")?).join(".cache"),
+        None => PathBuf::from(std::env::var_os("HOME").unwrap_or_default()).join(".cache"),
     };
-    let folder = base.join("plimsoll/control-plane").join(key);
+    base.join("plimsoll")
+}
+
+/// The folder, or `None` if its installation has not finished.
+fn completed(folder: PathBuf) -> Option<PathBuf> {
     folder.join("complete").is_file().then_some(folder)
 }

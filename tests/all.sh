@@ -1,0 +1,59 @@
+#!/usr/bin/env bash
+# The stages of `make test-all`: all.sh [STAGE...] runs all of them, or those that are named. A stage that fails does not stop
+# the others.
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit
+if [ -z "${PLIMSOLL_LEFT_OUT:-}" ]; then
+    PLIMSOLL_LEFT_OUT=$(mktemp) || exit
+    export PLIMSOLL_LEFT_OUT
+    trap 'rm -f "$PLIMSOLL_LEFT_OUT"' EXIT
+fi
+
+# Runs the tests against the API server, and the proof on the node, with another Kubernetes.
+on_kubernetes() {
+    local folder
+    folder=$(KUBEBUILDER_ASSETS='' tests/programs/install.sh "$1") || return
+    [ -n "$folder" ] || return 0
+    KUBEBUILDER_ASSETS=$folder cargo test --test it -- cluster:: node::proof::through_plimsoll_a_full_redis
+}
+
+stage() {
+    local folder
+    case $1 in
+        newest)
+            # Without Go, this stage runs on the Kubernetes of `make test`.
+            folder=$(tests/programs/install.sh kubernetes-newest) || return
+            KUBEBUILDER_ASSETS=${folder:-${KUBEBUILDER_ASSETS:-}} PLIMSOLL_TEST_ALL=1 cargo test --no-fail-fast
+            ;;
+        pinned) on_kubernetes kubernetes ;;
+        oldest) on_kubernetes kubernetes-oldest ;;
+        oracles)
+            PROPTEST_CASES=50000 cargo test --lib yaml::parse:: &&
+                PROPTEST_CASES=1000 ORACLE_CASES=480 cargo test --lib shell::
+            ;;
+        fuzz)
+            if command -v c++ >/dev/null; then
+                fuzz/run.sh 60
+            else
+                echo "LEFT OUT: fuzzing: it needs a C++ compiler" >>"$PLIMSOLL_LEFT_OUT"
+            fi
+            ;;
+        *)
+            echo "all.sh: unknown stage '$1'; the stages are ${stages[*]}" >&2
+            return 2
+            ;;
+    esac
+}
+
+stages=(newest pinned oldest oracles fuzz)
+[ $# -gt 0 ] || set -- "${stages[@]}"
+failed=()
+for name in "$@"; do
+    echo "== test-all: $name" >&2
+    stage "$name" || failed+=("$name")
+done
+tests/left-out.sh
+if [ ${#failed[@]} -gt 0 ]; then
+    echo "FAILED; run again with: tests/all.sh ${failed[*]}" >&2
+    exit 1
+fi
