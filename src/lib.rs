@@ -44,6 +44,7 @@ pub mod kubernetes;
 mod live;
 mod manifests;
 mod needs;
+mod operators;
 pub mod patch;
 pub mod policy;
 pub mod redis;

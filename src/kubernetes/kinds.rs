@@ -46,6 +46,7 @@ pub enum KindRole {
 }
 
 const POD_TEMPLATE: Option<&str> = Some("/spec/template");
+const OPSTREE: &str = "redis.redis.opstreelabs.in/v1beta2";
 
 /// All kinds that we know.
 static KINDS: &[Kind] = &[
@@ -82,6 +83,15 @@ static KINDS: &[Kind] = &[
         scales: true,
         ..Kind::new("v1", "ReplicationController", "replicationcontrollers", KindRole::Controller)
     },
+    Kind::new(OPSTREE, "Redis", "redis", KindRole::Workload),
+    Kind::new(OPSTREE, "RedisReplication", "redisreplications", KindRole::Workload),
+    Kind::new(OPSTREE, "RedisSentinel", "redissentinels", KindRole::Workload),
+    Kind::new(OPSTREE, "RedisCluster", "redisclusters", KindRole::Workload),
+    Kind {
+        short: "rf",
+        ..Kind::new("databases.spotahome.com/v1", "RedisFailover", "redisfailovers", KindRole::Workload)
+    },
+    Kind::new("valkey.io/v1alpha1", "ValkeyCluster", "valkeyclusters", KindRole::Workload),
     Kind::new("apps/v1", "ControllerRevision", "controllerrevisions", KindRole::Revision),
     Kind { short: "cm", ..Kind::new("v1", "ConfigMap", "configmaps", KindRole::Configuration) },
     Kind::LIMIT_RANGE,
@@ -211,6 +221,11 @@ impl Kind {
         Self::workloads().find(is_called)
     }
 
+    /// True for the resource of a Redis operator: a workload without a Pod template, which `operators` expands.
+    pub(crate) fn is_operator_resource(&self) -> bool {
+        self.role == KindRole::Workload && self.template.is_none()
+    }
+
     /// Its group: empty for the core group.
     #[must_use]
     pub fn group(&self) -> &'static str {
@@ -254,7 +269,7 @@ mod tests {
 
     #[test]
     fn workloads_are_the_kinds_that_are_read() {
-        for kind in Kind::all() {
+        for kind in Kind::all().iter().filter(|kind| !kind.is_operator_resource()) {
             let spec = json!({"containers": [{"name": "redis", "image": "redis:7.4"}]});
             let spec = if kind.name == "Pod" { spec } else { json!({"template": {"spec": spec}}) };
             let object = json!({

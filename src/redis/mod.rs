@@ -8,6 +8,7 @@ mod acl;
 mod args;
 mod budget;
 mod commands;
+mod config_set;
 mod effective;
 mod glob;
 mod image;
@@ -30,6 +31,7 @@ mod value_error;
 mod versions;
 mod word;
 
+pub(crate) use self::config_set::{SetAnswer, config_set};
 pub use self::image::is_official_image;
 pub use self::line::{Unbalanced, split_line};
 pub use self::load::load;

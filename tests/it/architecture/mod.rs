@@ -10,7 +10,7 @@ use std::path::Path;
 use self::source::{SourceFile, read_all};
 
 /// A room, and the rooms that it may import.
-const MAY_IMPORT: [(&str, &[&str]); 21] = [
+const MAY_IMPORT: [(&str, &[&str]); 22] = [
     ("budget", &[]),
     ("redis", &[]),
     ("kubernetes", &["budget"]),
@@ -19,15 +19,16 @@ const MAY_IMPORT: [(&str, &[&str]); 21] = [
     ("needs", &["kubernetes", "budget"]),
     ("shell", &["needs", "budget"]),
     ("workload", &["shell", "needs", "redis", "kubernetes", "budget"]),
-    ("rules", &["workload", "redis", "kubernetes"]),
+    ("operators", &["workload", "redis", "kubernetes", "budget"]),
+    ("rules", &["operators", "workload", "redis", "kubernetes"]),
     ("patch", &["rules", "workload", "redis", "kubernetes"]),
     ("policy", &["rules", "workload", "kubernetes", "yaml", "cel"]),
-    ("engine", &["policy", "patch", "rules", "workload", "kubernetes"]),
+    ("engine", &["operators", "policy", "patch", "rules", "workload", "kubernetes"]),
     ("report", &["impact", "engine", "policy", "patch", "rules", "workload", "redis", "kubernetes", "yaml"]),
-    ("manifests", &["engine", "policy", "patch", "workload", "kubernetes", "yaml"]),
+    ("manifests", &["operators", "engine", "policy", "patch", "workload", "kubernetes", "yaml"]),
     ("cluster", &["policy", "kubernetes"]),
     ("admission", &["engine", "policy", "cluster", "kubernetes", "budget"]),
-    ("audit", &["report", "engine", "policy", "rules", "manifests", "cluster", "workload", "kubernetes"]),
+    ("audit", &["operators", "report", "engine", "policy", "rules", "manifests", "cluster", "workload", "kubernetes"]),
     ("live", &["cluster", "workload", "redis", "kubernetes"]),
     ("sandbox", &["engine", "policy", "manifests", "kubernetes", "cel", "admission", "cluster"]),
     ("impact", &["engine", "policy", "manifests", "kubernetes", "cel"]),
@@ -55,7 +56,8 @@ const MAY_IMPORT: [(&str, &[&str]); 21] = [
 ];
 
 /// The rooms that compute: no I/O, no clock, no threads.
-const CORE: [&str; 12] = [
+const CORE: [&str; 13] = [
+    "operators",
     "budget",
     "redis",
     "kubernetes",

@@ -1,0 +1,128 @@
+//! One workload that an operator makes of a resource.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::field_map::FieldMap;
+use super::made::MadeInventory;
+use crate::kubernetes::{Inventory, ObjectRef, Place, Pointer};
+use crate::workload::{FactName, Needs, Role, Surroundings, Topology, Workload};
+
+/// The server or Sentinel of every component.
+pub(crate) const CONTAINER: &str = "/spec/template/spec/containers/0";
+
+/// One workload that an operator makes.
+#[derive(Debug, Clone)]
+pub(crate) struct Component {
+    /// The name that the operator gives it.
+    pub(crate) name: String,
+    /// [`Role::Server`] or [`Role::Sentinel`].
+    pub(crate) role: Role,
+    /// The resource that it is made from.
+    pub(crate) resource: ObjectRef,
+    /// The StatefulSet or Deployment. It has the resource's labels, annotations and uid, and no owner. What the operator
+    /// sets on running servers stands in the `args` of [`CONTAINER`], so it wins as it does there.
+    pub(crate) object: Arc<Value>,
+    /// The names of further workloads that differ from this one in name only: the other nodes of a ValkeyCluster.
+    pub(crate) twins: Vec<String>,
+    /// The ConfigMaps, Services, claims and PodDisruptionBudgets that the operator makes with it.
+    pub(super) made: Vec<Arc<Value>>,
+    pub(super) fields: FieldMap,
+    /// The block of the resource that describes it.
+    pub(super) home: Pointer,
+    pub(super) facts: Facts,
+}
+
+/// Facts of a component that its object cannot express.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Facts {
+    /// True if the governing Service is never made, and nothing depends on it.
+    pub(super) lacks_governing_service: bool,
+    /// The workload whose Sentinels watch its servers.
+    pub(super) watched_by: Option<ObjectRef>,
+    /// What the operator sets on servers whose command is a script: name, value and field.
+    pub(super) set_later: Vec<(String, String, Pointer)>,
+    /// Why directives in `args` have placeholders.
+    pub(super) open: Option<Needs>,
+}
+
+impl Component {
+    /// Lays the objects that the operator makes over `below`. [`Component::object`] is read and judged with this inventory.
+    pub(crate) fn inventory<'a>(&self, below: &'a dyn Inventory) -> MadeInventory<'a> {
+        MadeInventory::new(below, &self.made)
+    }
+
+    /// Reads the model; `None` if the resource's own command starts no Redis.
+    pub(crate) fn read(&self, surroundings: Surroundings) -> Option<Workload> {
+        let inventory = self.inventory(surroundings.inventory);
+        let mut workload = Arc::unwrap_or_clone(surroundings.with(&inventory).read_workload(&self.object)?);
+        self.refine(&mut workload);
+        Some(workload)
+    }
+
+    /// Adds to a model of [`Component::object`] what the object cannot express.
+    pub(crate) fn refine(&self, workload: &mut Workload) {
+        if self.facts.lacks_governing_service {
+            workload.governing = None;
+        }
+        if let Some(sentinels) = &self.facts.watched_by {
+            workload.watched_by = Some(sentinels.clone());
+            workload.topology = Topology::Sentinel;
+        }
+        let Some(config) = workload.containers.first_mut().and_then(|server| server.config.as_mut()) else { return };
+        for (name, value, field) in &self.facts.set_later {
+            config.assume(name, Some(value), &Place::new(self.resource.clone(), field.clone()));
+            workload.unknown.retain(|unknown| Some(unknown.fact) != fact_of(name));
+        }
+        let Some(needs) = &self.facts.open else { return };
+        for name in ["maxmemory", "maxmemory-policy"] {
+            let open = workload.unknown.iter_mut().filter(|unknown| Some(unknown.fact) == fact_of(name));
+            for unknown in open.filter(|unknown| unknown.needs == Needs::directive(name)) {
+                unknown.needs = needs.clone();
+            }
+        }
+    }
+
+    /// The field of the resource that a place in [`Component::object`] is a copy of, whether or not it is set. `None` if
+    /// the operator decides the place, or derives it.
+    pub(crate) fn field_of(&self, at: &Pointer) -> Option<Pointer> {
+        self.fields.copied_from(at)
+    }
+
+    /// Translates a place in the component, or in an object made with it, to the nearest field of the resource. A place in
+    /// one of the user's own objects stays.
+    pub(crate) fn locate(&self, place: &Place) -> Place {
+        let is_own = place.object == ObjectRef::of(&self.object);
+        if !is_own && !self.makes(&place.object) {
+            return place.clone();
+        }
+        let field = self.fields.origin((!is_own).then_some(&place.object), place);
+        // A line counts in a text that was copied whole, such as an inline script.
+        let is_copy = is_own && self.field_of(&place.at).is_some();
+        Place {
+            object: self.resource.clone(),
+            at: field.unwrap_or_else(|| self.home.clone()),
+            line: place.line.filter(|_| is_copy),
+            column: place.column.filter(|_| is_copy),
+        }
+    }
+
+    /// The subject of a finding on the resource. Two components keep distinct identities by it.
+    pub(crate) fn subject(&self, subject: &str) -> String {
+        format!("{}/{subject}", self.name)
+    }
+
+    /// True if the operator makes this object together with the workload.
+    pub(crate) fn makes(&self, object: &ObjectRef) -> bool {
+        self.made.iter().any(|made| ObjectRef::of(made) == *object)
+    }
+}
+
+fn fact_of(directive: &str) -> Option<FactName> {
+    match directive {
+        "maxmemory" => Some(FactName::MaxmemoryBytes),
+        "maxmemory-policy" => Some(FactName::MaxmemoryPolicy),
+        _ => None,
+    }
+}

@@ -1,0 +1,26 @@
+//! Operators' resources, translated into the workloads that the operator makes of them.
+//!
+//! [`expand`] is the entry. A [`Component`] is an ordinary StatefulSet or Deployment that starts with everything which the
+//! operator later sets on the running servers, so the model and the rules read it unchanged. Its places map back to the
+//! resource's fields. No rule lives here.
+//!
+//! `docs/operators.md` lists the facts, and the versions that they were taken from.
+
+mod adapter;
+mod component;
+mod draft;
+mod expansion;
+mod field_map;
+mod live_config;
+mod made;
+mod opstree;
+mod resource;
+mod spotahome;
+mod table;
+mod valkey;
+
+pub(crate) use self::component::{CONTAINER, Component};
+pub(crate) use self::expansion::{Expansion, Note, NoteKind, OperatorName};
+pub(crate) use self::field_map::field_name;
+pub(crate) use self::made::MadeInventory;
+pub(crate) use self::table::{expand, resource_of};

@@ -1,0 +1,170 @@
+//! The configuration of OpsTree's servers. From weakest to strongest: the percentage, the additional file, `dynamicConfig`.
+
+use serde_json::{Value, json};
+
+use super::set::{CLAIM, Set};
+use crate::kubernetes::{Quantity, Seen, field, list, plain, text};
+use crate::operators::component::CONTAINER;
+use crate::operators::draft::{Draft, Line, POD};
+use crate::operators::expansion::Note;
+use crate::operators::live_config::{self, LiveLine, MAX_LINES};
+use crate::operators::resource::Resource;
+
+pub(super) const PERCENT: &str = "/spec/redisConfig/maxMemoryPercentOfLimit";
+pub(super) const GATE: &str = "GenerateConfigInInitContainer";
+const DYNAMIC: &str = "/spec/redisConfig/dynamicConfig";
+const MOUNTS: &str = "/spec/storage/volumeMount/mountPath";
+const VOLUMES: &str = "/spec/storage/volumeMount/volume";
+const FOLDER: &str = "/etc/redis/external.conf.d";
+const FILE: &str = "redis-additional.conf";
+
+/// The operator's feature gate [`GATE`], which the resource does not show.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Gate {
+    On,
+    Off,
+}
+
+impl Gate {
+    /// Reads the gate from the first of these children that can be seen.
+    pub(super) fn of_children(resource: &Resource, sets: &[Set]) -> Option<Self> {
+        let child = sets.iter().find_map(|set| resource.child(&set.name))?;
+        let mut init = list(child, "/spec/template/spec/initContainers").iter();
+        Some(if init.any(|container| text(container, "/name") == "init-config") { Self::On } else { Self::Off })
+    }
+
+    /// True if the gate may change what a server of this resource reads.
+    pub(super) fn matters(resource: &Resource) -> bool {
+        resource.has(PERCENT) || find_own_mount(resource).is_some()
+    }
+}
+
+/// Adds the server's command, files and data volume.
+pub(super) fn configure(draft: &mut Draft, set: &Set, gate: Gate, notes: &mut Vec<Note>) {
+    let resource = draft.resource;
+    draft.set(&format!("{CONTAINER}/command"), json!(["redis-server", "/operator/redis.conf"]));
+    draft.derive(&format!("{CONTAINER}/command"), "/spec/redisConfig");
+    let mut lines = vec![Line::fixed("protected-mode no"), Line::fixed("tcp-keepalive 60"), Line::fixed("dir /data")];
+    match set.setup {
+        "cluster" => lines.extend(["cluster-enabled yes", "cluster-require-full-coverage no"].map(Line::fixed)),
+        // The operator chooses the master later.
+        "replication" => lines.push(Line::fixed(format!("replicaof {}-0 6379", set.name))),
+        _ => {}
+    }
+    if is_persistent(resource, set) {
+        let saves = ["save 900 1", "save 300 10", "save 60 10000", "appendonly yes"];
+        lines.extend(saves.map(|line| Line::from_field(line, CLAIM)));
+        let at = draft.push("/spec/volumeClaimTemplates", json!({}));
+        draft.copy(&at, CLAIM);
+        draft.set(&format!("{at}/metadata/name"), set.name.as_str());
+        draft.mount(&set.name, "/data", "/spec/storage");
+    }
+    if let Some(bytes) = share_of_limit(draft).filter(|_| gate == Gate::On) {
+        lines.push(Line::from_field(format!("maxmemory {bytes}"), PERCENT));
+    }
+    lines.extend(include_additional_file(draft, set, notes));
+    draft.append(&format!("{POD}/volumes"), VOLUMES);
+    draft.append(&format!("{CONTAINER}/volumeMounts"), MOUNTS);
+    // With the gate on, an init container looks for the file, and it lacks the user's mounts.
+    if let Some(index) = find_own_mount(resource).filter(|_| gate == Gate::Off) {
+        lines.push(Line::from_field(format!("include {FOLDER}/{FILE}"), &format!("{MOUNTS}/{index}")));
+    }
+    draft.mount_file(&format!("{}-operator-config", set.name), ("/operator", "redis.conf"), &lines);
+    let secret = "/spec/kubernetesConfig/redisSecret";
+    if resource.has(secret) {
+        let (name, key) = (resource.text(&format!("{secret}/name")), resource.text(&format!("{secret}/key")));
+        draft.require_password((name, key), secret);
+    }
+    apply_dynamic_config(draft, notes);
+}
+
+fn is_persistent(resource: &Resource, set: &Set) -> bool {
+    resource.has(&format!("{CLAIM}/spec")) && (set.setup != "cluster" || resource.is_true("/spec/persistenceEnabled"))
+}
+
+/// The maxmemory that the percentage gives; `None` without a percentage or a limit.
+pub(super) fn share_of_limit(draft: &Draft) -> Option<u64> {
+    let percent = draft.resource.number(PERCENT).filter(|percent| *percent > 0)?;
+    let limit = Quantity::parse(&plain(draft.get(&format!("{CONTAINER}/resources/limits/memory"))?)).ok()?.bytes()?;
+    u64::try_from(u128::from(limit) * u128::from(percent) / 100).ok().filter(|bytes| *bytes > 0)
+}
+
+/// Mounts the ConfigMap that `additionalRedisConfig` names, and returns the line that includes its file.
+fn include_additional_file(draft: &mut Draft, set: &Set, notes: &mut Vec<Note>) -> Option<Line> {
+    let resource = draft.resource;
+    let at = format!("{}/redisConfig/additionalRedisConfig", set.block);
+    let name = Some(resource.text(&at)).filter(|name| !name.is_empty())?;
+    let volume = json!({"name": "external-config", "configMap": {"name": name}});
+    draft.push_from(&format!("{POD}/volumes"), volume, &at);
+    draft.mount("external-config", FOLDER, &at);
+    let file = additional_file(resource);
+    let key = file.strip_prefix(FOLDER).and_then(|key| key.strip_prefix('/'));
+    if let (Some(key), Seen::Found(found)) = (key, resource.inventory.config_map(&resource.name.namespace, name))
+        && !has_key(found, key)
+    {
+        let why = format!("has no effect: ConfigMap {name} has no key {key}, and the server reads no other");
+        notes.push(Note::ignored(&at, &why, &format!("rename the key in ConfigMap {name} to {key}")));
+        return None;
+    }
+    Some(Line::from_field(format!("include {file}"), &at))
+}
+
+/// The path of the additional file, which a variable can change.
+fn additional_file(resource: &Resource) -> String {
+    let variable = resource.list("/spec/env").iter().rfind(|entry| text(entry, "/name") == "EXTERNAL_CONFIG_FILE");
+    let path = variable.map(|entry| text(entry, "/value"));
+    let path = path.filter(|path| path.starts_with('/') && !path.contains(char::is_whitespace));
+    path.map_or_else(|| format!("{FOLDER}/{FILE}"), str::to_owned)
+}
+
+fn has_key(config_map: &Value, key: &str) -> bool {
+    field(config_map, "/data", key).or_else(|| field(config_map, "/binaryData", key)).is_some()
+}
+
+/// The index of the user's own mount that may show the additional file.
+fn find_own_mount(resource: &Resource) -> Option<usize> {
+    resource.list(MOUNTS).iter().position(|mount| {
+        let path = text(mount, "/mountPath").trim_end_matches('/');
+        let volume = resource.list(VOLUMES).iter().find(|volume| text(volume, "/name") == text(mount, "/name"));
+        match path.strip_prefix(FOLDER) {
+            Some("") => volume.is_some_and(|volume| may_show_file(resource, volume)),
+            Some(file) => file.strip_prefix('/') == Some(FILE),
+            None => false,
+        }
+    })
+}
+
+fn may_show_file(resource: &Resource, volume: &Value) -> bool {
+    for source in ["downwardAPI", "configMap", "secret"] {
+        let items = list(volume, &format!("/{source}/items"));
+        if !items.is_empty() {
+            return items.iter().any(|item| text(item, "/path") == FILE);
+        }
+    }
+    match text(volume, "/configMap/name") {
+        "" => volume.get("secret").or_else(|| volume.get("projected")).is_some(),
+        name => {
+            resource.inventory.config_map(&resource.name.namespace, name).found().is_none_or(|it| has_key(it, FILE))
+        }
+    }
+}
+
+fn apply_dynamic_config(draft: &mut Draft, notes: &mut Vec<Note>) {
+    let mut lines = Vec::new();
+    for (index, item) in draft.resource.list(DYNAMIC).iter().take(MAX_LINES).enumerate() {
+        let (line, field) = (plain(item), format!("{DYNAMIC}/{index}"));
+        if let Some((name, value)) = line.split_once(' ') {
+            lines.push(LiveLine { name: name.to_owned(), value: value.to_owned(), field });
+        } else {
+            let why = "has no effect: the operator skips a line without a space";
+            notes.push(Note::ignored(&field, why, "write the directive, a space and its value"));
+        }
+    }
+    if let Some(refusal) = live_config::apply(draft, &lines) {
+        let why = format!("has no effect, nor has any later line: CONFIG SET refuses it ({})", refusal.reason);
+        let advice =
+            "correct or remove the line; a directive that only a start can set belongs in additionalRedisConfig";
+        let subject = "spec.redisConfig.dynamicConfig/refused".to_owned();
+        notes.push(Note { subject, ..Note::ignored(&refusal.field, &why, advice) });
+    }
+}

@@ -1,0 +1,64 @@
+//! Fields that OpsTree's definitions accept and its operator never reads.
+
+use super::config::{GATE, Gate, PERCENT};
+use super::set::CLAIM;
+use crate::kubernetes::plain;
+use crate::operators::expansion::Note;
+use crate::operators::resource::Resource;
+
+/// Finds the dead fields of a `RedisCluster`.
+pub(super) fn in_cluster(resource: &Resource) -> Vec<Note> {
+    const WHY: &str = "has no effect in a RedisCluster";
+    let mut dead = vec![
+        ("/spec/resources".to_owned(), "move it to spec.kubernetesConfig.resources"),
+        (
+            "/spec/redisConfig/additionalRedisConfig".to_owned(),
+            "move it to spec.redisLeader.redisConfig and spec.redisFollower.redisConfig",
+        ),
+    ];
+    for role in ["redisLeader", "redisFollower"] {
+        for key in ["maxMemoryPercentOfLimit", "dynamicConfig"] {
+            dead.push((
+                format!("/spec/{role}/redisConfig/{key}"),
+                "move it to spec.redisConfig, which serves both roles",
+            ));
+        }
+    }
+    let set = dead.iter().filter(|(field, _)| resource.has(field));
+    let mut notes: Vec<Note> = set.map(|(field, advice)| Note::ignored(field, WHY, advice)).collect();
+    if resource.has(&format!("{CLAIM}/spec")) && !resource.is_true("/spec/persistenceEnabled") {
+        let why = "has no effect without spec.persistenceEnabled: the data is on no volume";
+        notes.push(Note::ignored(CLAIM, why, "set spec.persistenceEnabled to true"));
+    }
+    notes
+}
+
+/// Checks the percentage. `has_limit` is true if any server has a memory limit in the resource.
+pub(super) fn percentage(resource: &Resource, gate: Option<Gate>, has_limit: bool) -> Option<Note> {
+    const ADVICE: &str = "set maxmemory in spec.redisConfig.dynamicConfig, or in the file of additionalRedisConfig";
+    resource.number(PERCENT)?;
+    if !has_limit {
+        let why = "has no effect without a memory limit in the resource";
+        return Some(Note::ignored(PERCENT, why, "set a memory limit, and run the operator with its feature gate"));
+    }
+    match gate {
+        Some(Gate::On) => None,
+        Some(Gate::Off) => {
+            Some(Note::ignored(PERCENT, &format!("has no effect: the operator runs without its gate {GATE}"), ADVICE))
+        }
+        None => {
+            let why = format!("has no effect unless the operator runs with its gate {GATE}, which is off by default");
+            Some(Note { is_certain: false, ..Note::ignored(PERCENT, &why, ADVICE) })
+        }
+    }
+}
+
+/// Checks the quorum of the Sentinels inside a `RedisReplication`.
+pub(super) fn embedded_quorum(resource: &Resource, real: u64) -> Option<Note> {
+    const QUORUM: &str = "/spec/sentinel/quorum";
+    let given = plain(resource.get(QUORUM)?).parse::<u64>().ok()?;
+    // The definition fills in 2, so in a stored resource that value says nothing of its writer.
+    let is_default = given == 2 && resource.has("/metadata/uid");
+    let why = format!("has no effect: the operator uses size/2+1, which is {real}");
+    (given != real && !is_default).then(|| Note::ignored(QUORUM, &why, "remove the field"))
+}

@@ -1,0 +1,8 @@
+//! OpsTree's redis-operator (5dd04e1, just after v0.26.0): `Redis`, `RedisReplication`, `RedisCluster`, `RedisSentinel`.
+
+mod config;
+mod ignored;
+mod read;
+mod set;
+
+pub(super) use self::read::OpsTree;

@@ -1,0 +1,160 @@
+//! Expands OpsTree's four kinds into their StatefulSets.
+
+use serde_json::json;
+
+use super::config::{self, GATE, Gate, PERCENT};
+use super::ignored;
+use super::set::Set;
+use crate::kubernetes::{ObjectRef, plain};
+use crate::operators::adapter::Adapter;
+use crate::operators::component::{CONTAINER, Component};
+use crate::operators::draft::{Draft, Line, POD};
+use crate::operators::expansion::{Expansion, Note, OperatorName};
+use crate::operators::resource::Resource;
+use crate::workload::{Fact, Needs, Role, Setting};
+
+const SIZE: &str = "/spec/clusterSize";
+const EMBEDDED: &str = "/spec/sentinel";
+
+pub(in crate::operators) struct OpsTree;
+
+impl Adapter for OpsTree {
+    fn group(&self) -> &'static str {
+        "redis.redis.opstreelabs.in"
+    }
+
+    fn expand(&self, resource: &Resource) -> Expansion {
+        if resource.name.kind == "RedisSentinel" {
+            return Expansion::new(OperatorName::OpsTree, vec![sentinels(resource)], Vec::new());
+        }
+        let sets = server_sets(resource);
+        let mut notes = if resource.name.kind == "RedisCluster" { ignored::in_cluster(resource) } else { Vec::new() };
+        // Children are looked up only where the gate matters.
+        let gate = if Gate::matters(resource) { Gate::of_children(resource, &sets) } else { Some(Gate::Off) };
+        let sentinels = embedded_sentinels(resource, &mut notes);
+        let mut components = Vec::new();
+        let mut has_limit = false;
+        for set in &sets {
+            let mut draft = servers(resource, set, gate.unwrap_or(Gate::Off), &mut notes);
+            has_limit |= draft.get(&format!("{CONTAINER}/resources/limits/memory")).is_some();
+            if gate.is_none() {
+                leave_open(&mut draft, set);
+            }
+            draft.facts.watched_by = sentinels.as_ref().map(|sentinels| ObjectRef::of(&sentinels.object));
+            components.push(draft.finish());
+        }
+        components.extend(sentinels);
+        notes.extend(ignored::percentage(resource, gate, has_limit));
+        // Both roles of a cluster read one `dynamicConfig`.
+        notes.sort_by(|one, other| one.subject.cmp(&other.subject));
+        notes.dedup_by(|one, other| one.subject == other.subject);
+        Expansion::new(OperatorName::OpsTree, components, notes)
+    }
+}
+
+fn server_sets(resource: &Resource) -> Vec<Set> {
+    let name = &resource.name.name;
+    let single = |setup, size| vec![Set { name: name.clone(), setup, role: setup, block: "/spec", size }];
+    match resource.name.kind.as_str() {
+        "RedisCluster" => vec![
+            cluster_role(resource, "leader", "/spec/redisLeader"),
+            cluster_role(resource, "follower", "/spec/redisFollower"),
+        ],
+        "RedisReplication" => single("replication", (Some(SIZE.to_owned()), 1)),
+        _ => single("standalone", (None, 1)),
+    }
+}
+
+fn cluster_role(resource: &Resource, role: &'static str, block: &'static str) -> Set {
+    let own = format!("{block}/replicas");
+    let size = if resource.get(&own).is_some() { own } else { SIZE.to_owned() };
+    Set { name: format!("{}-{role}", resource.name.name), setup: "cluster", role, block, size: (Some(size), 3) }
+}
+
+fn servers<'a>(resource: &'a Resource<'a>, set: &Set, gate: Gate, notes: &mut Vec<Note>) -> Draft<'a> {
+    let mut draft = set.start(resource, Role::Server);
+    set.add_shared(&mut draft);
+    // A role's block replaces the shared one whole.
+    let own = format!("{}/resources", set.block);
+    if set.setup == "cluster" && resource.get(&own).is_some() {
+        draft.copy(&format!("{CONTAINER}/resources"), &own);
+    }
+    config::configure(&mut draft, set, gate, notes);
+    draft
+}
+
+/// Makes unknown the directives that the gate would change.
+fn leave_open(draft: &mut Draft, set: &Set) {
+    let resource = draft.resource;
+    let [off, on] = [Gate::Off, Gate::On].map(|gate| {
+        let workload = servers(resource, set, gate, &mut Vec::new()).finish().read(resource.inventory.into());
+        workload.and_then(|workload| workload.containers.into_iter().next()?.config)
+    });
+    let (Some(off), Some(on)) = (off, on) else { return };
+    for name in ["maxmemory", "maxmemory-policy"] {
+        let (off, on) = (off.directive(name), on.directive(name));
+        let value = |fact: &Fact<Setting<String>>| fact.value().map(|setting| setting.value.clone());
+        if off.is_known() && value(&off) != value(&on) {
+            let field = if on.is_unset() { "/spec/storage/volumeMount" } else { PERCENT };
+            draft.push_from(&format!("{CONTAINER}/args"), format!("--{name}"), field);
+            draft.push_from(&format!("{CONTAINER}/args"), "${DEPENDS_ON_GATE}", field);
+            draft.facts.open = Some(Needs::answer("whether the operator runs with its gate {}").with(GATE));
+        }
+    }
+}
+
+/// The Sentinels of a `RedisSentinel`.
+fn sentinels(resource: &Resource) -> Component {
+    const CONFIG: &str = "/spec/redisSentinelConfig";
+    let name = format!("{}-sentinel", resource.name.name);
+    let set = Set { name, setup: "sentinel", role: "sentinel", block: "/spec", size: (Some(SIZE.to_owned()), 3) };
+    let mut draft = set.start(resource, Role::Sentinel);
+    set.add_shared(&mut draft);
+    let field = format!("{CONFIG}/quorum");
+    let quorum = resource.get(&field).map_or(Some(2), |quorum| plain(quorum).parse().ok());
+    let replication = resource.text_or("/spec/redisSentinelConfig/redisReplicationName", &resource.name.name);
+    monitor(&mut draft, replication, CONFIG, quorum.map(|quorum| (quorum, field.as_str())));
+    draft.finish()
+}
+
+/// The Sentinels inside a `RedisReplication`. They have no probes and no budget.
+fn embedded_sentinels(resource: &Resource, notes: &mut Vec<Note>) -> Option<Component> {
+    const EMBEDDED_SIZE: &str = "/spec/sentinel/size";
+    if resource.name.kind != "RedisReplication" || resource.get(EMBEDDED_SIZE)?.as_i64().is_some_and(|size| size <= 0) {
+        return None;
+    }
+    let name = format!("{}-s", resource.name.name);
+    let size = (Some(EMBEDDED_SIZE.to_owned()), 0);
+    let set = Set { name, setup: "sentinel", role: "sentinel", block: EMBEDDED, size };
+    let mut draft = set.start(resource, Role::Sentinel);
+    draft.govern(&format!("{}-hl", set.name));
+    draft.set(&format!("{CONTAINER}/name"), "sentinel");
+    draft.copy_each(CONTAINER, EMBEDDED, &["image", "resources"]);
+    draft.copy_each(POD, EMBEDDED, &["priorityClassName", "serviceAccountName"]);
+    draft.copy(&format!("{POD}/securityContext"), "/spec/sentinel/podSecurityContext");
+    let quorum = resource.number(EMBEDDED_SIZE).map(|size| size / 2 + 1);
+    notes.extend(quorum.and_then(|quorum| ignored::embedded_quorum(resource, quorum)));
+    monitor(&mut draft, &resource.name.name, EMBEDDED, quorum.map(|quorum| (quorum, EMBEDDED_SIZE)));
+    Some(draft.finish())
+}
+
+/// Has the Sentinels watch the master of a replication. Without a quorum, the model leaves it unknown.
+fn monitor(draft: &mut Draft, replication: &str, block: &str, quorum: Option<(u64, &str)>) {
+    let mut lines = Vec::new();
+    if let Some((quorum, field)) = quorum {
+        let host = replication.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
+        lines.push(Line::from_field(format!("sentinel monitor mymaster {host}-master 6379 {quorum}"), field));
+        for (directive, key, default) in [
+            ("down-after-milliseconds", "downAfterMilliseconds", 5000_u32),
+            ("failover-timeout", "failoverTimeout", 10_000),
+            ("parallel-syncs", "parallelSyncs", 1),
+        ] {
+            let field = format!("{block}/{key}");
+            let value = draft.resource.get(&field).and_then(|value| plain(value).parse().ok()).unwrap_or(default);
+            lines.push(Line::from_field(format!("sentinel {directive} mymaster {value}"), &field));
+        }
+    }
+    draft.set(&format!("{CONTAINER}/command"), json!(["redis-sentinel", "/operator/sentinel.conf"]));
+    let config_map = format!("{}-operator-config", draft.name());
+    draft.mount_file(&config_map, ("/operator", "sentinel.conf"), &lines);
+}

@@ -1,0 +1,119 @@
+//! The parts that all of OpsTree's StatefulSets have in common.
+
+use serde_json::{Value, json};
+
+use crate::kubernetes::{json, said};
+use crate::operators::component::CONTAINER;
+use crate::operators::draft::{Draft, POD, ping_probe};
+use crate::operators::resource::Resource;
+use crate::workload::Role;
+
+pub(super) const KUBERNETES_CONFIG: &str = "/spec/kubernetesConfig";
+pub(super) const CLAIM: &str = "/spec/storage/volumeClaimTemplate";
+
+const HANDLERS: [&str; 4] = ["exec", "httpGet", "tcpSocket", "grpc"];
+const SCHEDULING: [&str; 5] =
+    ["affinity", "tolerations", "nodeSelector", "topologySpreadConstraints", "terminationGracePeriodSeconds"];
+
+/// One StatefulSet of a resource.
+pub(super) struct Set {
+    pub(super) name: String,
+    /// The label `redis_setup_type`.
+    pub(super) setup: &'static str,
+    /// The label `role`.
+    pub(super) role: &'static str,
+    /// The block that holds its probes, budget and scheduling: `/spec`, or a role of a cluster.
+    pub(super) block: &'static str,
+    /// The field that gives the number of Pods, and the number if it is unset.
+    pub(super) size: (Option<String>, u64),
+}
+
+impl Set {
+    /// Starts the StatefulSet with its name, size, labels and scheduling.
+    pub(super) fn start<'a>(&self, resource: &'a Resource<'a>, role: Role) -> Draft<'a> {
+        let mut draft = Draft::new(resource, ("StatefulSet", &self.name), role, self.block);
+        draft.set("/spec/replicas", self.size.1);
+        if let Some(field) = &self.size.0 {
+            draft.copy("/spec/replicas", field);
+        }
+        draft.select(&json!({"app": self.name, "redis_setup_type": self.setup, "role": self.role}));
+        draft.set(&format!("{CONTAINER}/name"), self.name.as_str());
+        draft.copy(&format!("{CONTAINER}/securityContext"), &format!("{}/securityContext", self.block));
+        draft.copy_each(POD, self.block, &SCHEDULING);
+        draft
+    }
+
+    /// Adds what the resource's top level says. The Sentinels inside a `RedisReplication` get none of it.
+    pub(super) fn add_shared(&self, draft: &mut Draft) {
+        let resource = draft.resource;
+        draft.govern(&format!("{}-headless", self.name));
+        draft.copy_each(CONTAINER, KUBERNETES_CONFIG, &["image", "resources"]);
+        draft.copy_each("/spec", KUBERNETES_CONFIG, &["updateStrategy", "persistentVolumeClaimRetentionPolicy"]);
+        draft.copy("/spec/podManagementPolicy", "/spec/podManagementPolicy");
+        draft.copy_each(POD, "/spec", &["priorityClassName", "serviceAccountName", "hostNetwork"]);
+        draft.copy(&format!("{POD}/securityContext"), "/spec/podSecurityContext");
+        draft.append(&format!("{CONTAINER}/env"), "/spec/env");
+        copy_annotations(draft);
+        for probe in ["livenessProbe", "readinessProbe"] {
+            add_probe(draft, &format!("{CONTAINER}/{probe}"), &format!("{}/{probe}", self.block));
+        }
+        if resource.is_true("/spec/redisExporter/enabled") {
+            let at = draft.push(&format!("{POD}/containers"), json!({"name": "redis-exporter"}));
+            draft.map(&at, "/spec/redisExporter");
+            draft.copy_each(&at, "/spec/redisExporter", &["image", "resources", "env"]);
+        }
+        for index in 0..resource.list("/spec/sidecars").len() {
+            let (at, field) = (draft.push(&format!("{POD}/containers"), json!({})), format!("/spec/sidecars/{index}"));
+            draft.map(&at, &field);
+            draft.copy_each(&at, &field, &["name", "image", "resources", "env", "command", "securityContext"]);
+            draft.copy(&format!("{at}/volumeMounts"), &format!("{field}/mountPath"));
+        }
+        self.add_budget(draft);
+    }
+
+    fn add_budget(&self, draft: &mut Draft) {
+        let (resource, pdb) = (draft.resource, format!("{}/pdb", self.block));
+        if self.setup == "standalone" || !resource.is_true(&format!("{pdb}/enabled")) {
+            return;
+        }
+        let given = ["maxUnavailable", "minAvailable"]
+            .into_iter()
+            .find_map(|key| Some(json!({key: resource.get(&format!("{pdb}/{key}"))?})));
+        let majority = resource.number("/spec/clusterSize").unwrap_or(self.size.1) / 2 + 1;
+        let name = format!("{}-{}", resource.name.name, self.role);
+        draft.protect(&name, given.unwrap_or_else(|| json!({"minAvailable": majority})), &pdb);
+    }
+}
+
+/// The operator copies the resource's annotations into the Pod template, except those in `ignoreAnnotations`.
+fn copy_annotations(draft: &mut Draft) {
+    const AT: &str = "/spec/template/metadata/annotations";
+    let resource = draft.resource;
+    let Some(mut annotations) = resource.get("/metadata/annotations").and_then(Value::as_object).cloned() else {
+        return;
+    };
+    annotations.shift_remove("kubectl.kubernetes.io/last-applied-configuration");
+    for key in said(resource.object, "/spec/kubernetesConfig/ignoreAnnotations") {
+        annotations.shift_remove(&*key);
+    }
+    draft.map(AT, "/metadata/annotations");
+    if !annotations.is_empty() {
+        draft.set(AT, annotations);
+    }
+}
+
+/// Timings alone suffice: the operator adds its handler.
+fn add_probe(draft: &mut Draft, at: &str, field: &str) {
+    let mut probe = ping_probe(&[]);
+    if let Some(given) = draft.resource.get(field).and_then(Value::as_object) {
+        if HANDLERS.iter().any(|handler| json::get(given, handler).is_some_and(Value::is_object)) {
+            probe = Value::Object(given.clone());
+        } else if let Some(probe) = probe.as_object_mut() {
+            probe.extend(
+                given.iter().filter(|(_, value)| !value.is_null()).map(|(key, value)| (key.clone(), value.clone())),
+            );
+        }
+    }
+    draft.map(at, field);
+    draft.set(at, probe);
+}

@@ -1,0 +1,42 @@
+//! Freshworks' ceiling for a maxmemory in `customConfig`.
+
+use crate::kubernetes::{Quantity, field, plain};
+use crate::operators::expansion::Note;
+use crate::operators::live_config::LiveLine;
+use crate::operators::resource::Resource;
+use crate::redis::Bytes;
+
+/// The label by which Freshworks' operator picks its resources.
+const GROUP_LABEL: &str = "redis-failover.freshworks.com/operator-group";
+const RESERVED: &str = "/spec/redis/reservedPodMemoryPercent";
+const DEFAULT_RESERVED: u64 = 10;
+
+/// True if the resource has a label or a field that only Freshworks' operator knows.
+pub(super) fn is_freshworks(resource: &Resource) -> bool {
+    field(resource.object, "/metadata/labels", GROUP_LABEL).is_some()
+        || [RESERVED, "/spec/engine", "/spec/sentinel/disableMyMaster"].iter().any(|field| resource.has(field))
+}
+
+/// Returns a note if this line sets a maxmemory above the ceiling: the memory request, else the limit, less the reserve.
+pub(super) fn check(resource: &Resource, line: &LiveLine) -> Option<Note> {
+    if line.name != "maxmemory" {
+        return None;
+    }
+    let maxmemory = Bytes::parse(line.value.as_bytes()).ok()?;
+    let (source, memory) = [("request", "requests"), ("limit", "limits")]
+        .into_iter()
+        .find_map(|(source, key)| Some((source, resource.get(&format!("/spec/redis/resources/{key}/memory"))?)))?;
+    let memory = Quantity::parse(&plain(memory)).ok()?.bytes().filter(|bytes| *bytes > 0)?;
+    let reserved = resource.number(RESERVED).filter(|percent| *percent > 0).unwrap_or(DEFAULT_RESERVED);
+    let percent = 100_u64.saturating_sub(reserved);
+    if u128::from(maxmemory.0) * 100 <= u128::from(memory) * u128::from(percent) {
+        return None;
+    }
+    let why = format!(
+        "sets maxmemory {maxmemory}, above {percent}% of the memory {source} {}: Freshworks' operator makes no \
+         workloads of a new resource, and skips the line on running Pods",
+        Quantity::of_bytes(memory)
+    );
+    let advice = format!("raise spec.redis.resources.{source}s.memory, or lower the maxmemory");
+    Some(Note { subject: "maxmemory-ceiling".to_owned(), ..Note::refused(&line.field, &why, &advice) })
+}

@@ -1,0 +1,6 @@
+//! Spotahome's redis-operator (632aa3d) and its fork by Freshworks (7bf309b): `RedisFailover`.
+
+mod ceiling;
+mod read;
+
+pub(super) use self::read::Spotahome;

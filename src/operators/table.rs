@@ -1,0 +1,34 @@
+//! The table of operators, and the two questions that go through it.
+
+use serde_json::Value;
+
+use super::adapter::Adapter;
+use super::expansion::Expansion;
+use super::opstree::OpsTree;
+use super::resource::Resource;
+use super::spotahome::Spotahome;
+use super::valkey::Valkey;
+use crate::kubernetes::{Inventory, Kind, ObjectRef, Recorder};
+
+const ADAPTERS: [&dyn Adapter; 3] = [&OpsTree, &Spotahome, &Valkey];
+
+/// Expands an operator's resource; `None` for any other object.
+///
+/// What `inventory` does not hold is unknown. [`Expansion::references`] lists what was asked for.
+pub(crate) fn expand(object: &Value, inventory: &dyn Inventory) -> Option<Expansion> {
+    let name = ObjectRef::of(object);
+    Kind::of(&name).filter(|kind| kind.is_operator_resource())?;
+    let adapter = ADAPTERS.iter().find(|adapter| adapter.group() == name.group())?;
+    let recorder = Recorder::new(inventory);
+    let mut expansion = adapter.expand(&Resource { name, object, inventory: &recorder });
+    expansion.references = recorder.references();
+    Some(expansion)
+}
+
+/// Returns the resource that a child was made from, in the version that the table of kinds has; `None` if no operator of
+/// this table made it. An owner reference is anybody's to write, so this excuses nothing at admission.
+pub(crate) fn resource_of(child: &Value) -> Option<ObjectRef> {
+    let owner = ADAPTERS.iter().find_map(|adapter| adapter.resource_of(child))?;
+    let kind = Kind::of(&owner).filter(|kind| kind.is_operator_resource())?;
+    Some(ObjectRef { api_version: kind.api_version.to_owned(), ..owner })
+}

@@ -1,0 +1,5 @@
+//! The Valkey project's valkey-operator (c33988f): `ValkeyCluster`.
+
+mod read;
+
+pub(super) use self::read::Valkey;

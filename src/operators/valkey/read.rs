@@ -1,0 +1,189 @@
+//! Expands a `ValkeyCluster`. Its nodes differ in name only, so the first stands for all.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use crate::kubernetes::{ObjectRef, Pointer, controller, field, plain, text};
+use crate::operators::adapter::Adapter;
+use crate::operators::component::CONTAINER;
+use crate::operators::draft::{Draft, Line, POD, metadata, ping_probe};
+use crate::operators::expansion::{Expansion, Note, OperatorName};
+use crate::operators::resource::Resource;
+use crate::workload::Role;
+
+const CLUSTER_LABEL: &str = "valkey.io/cluster";
+/// Nodes that are named. A cluster is not meant to have more.
+const MAX_NODES: usize = 1000;
+
+/// The operator's own directives. They end the file, and so win.
+const OWN_DIRECTIVES: [(&str, &str); 8] = [
+    ("aclfile", "/config/users/users.acl"),
+    ("cluster-allow-replica-migration", "no"),
+    ("cluster-config-file", "/data/nodes.conf"),
+    ("cluster-enabled", "yes"),
+    ("cluster-node-timeout", "2000"),
+    ("cluster-replica-validity-factor", "0"),
+    ("dir", "/data"),
+    ("protected-mode", "no"),
+];
+
+pub(in crate::operators) struct Valkey;
+
+impl Adapter for Valkey {
+    fn group(&self) -> &'static str {
+        "valkey.io"
+    }
+
+    fn expand(&self, resource: &Resource) -> Expansion {
+        let shards = resource.number("/spec/shards").unwrap_or(1).max(1);
+        let replicas = resource.number("/spec/replicas").unwrap_or(0);
+        let cluster = format!("valkey-{}", resource.name.name);
+        let nodes = (0..shards).flat_map(|shard| (0..=replicas).map(move |node| (shard, node)));
+        let twins = nodes.take(MAX_NODES).skip(1).map(|(shard, node)| format!("{cluster}-{shard}-{node}")).collect();
+        let mut notes = Vec::new();
+        let mut component = first_node(resource, &cluster, &mut notes).finish();
+        component.twins = twins;
+        Expansion::new(OperatorName::Valkey, vec![component], notes)
+    }
+
+    /// A workload's owner is a `ValkeyNode`, and its label names the cluster.
+    fn resource_of(&self, child: &Value) -> Option<ObjectRef> {
+        let owner = controller(child).filter(|owner| owner.group() == self.group())?;
+        if owner.kind != "ValkeyNode" {
+            return Some(owner);
+        }
+        let name = field(child, "/metadata/labels", CLUSTER_LABEL)?.to_owned();
+        Some(ObjectRef { kind: "ValkeyCluster".to_owned(), name, ..owner })
+    }
+}
+
+fn first_node<'a>(resource: &'a Resource<'a>, cluster: &str, notes: &mut Vec<Note>) -> Draft<'a> {
+    let name = format!("{cluster}-0-0");
+    let kind = if resource.text("/spec/workloadType") == "Deployment" { "Deployment" } else { "StatefulSet" };
+    let mut draft = Draft::new(resource, (kind, &name), Role::Server, "/spec");
+    draft.set("/spec/replicas", 1);
+    draft
+        .select(&json!({CLUSTER_LABEL: resource.name.name, "valkey.io/shard-index": "0", "valkey.io/node-index": "0"}));
+    if kind == "Deployment" {
+        draft.set("/spec/strategy/type", "Recreate");
+    } else {
+        draft.govern(&name);
+        draft.facts.lacks_governing_service = true;
+    }
+    let probe = |timeout, failures| {
+        ping_probe(&[
+            ("initialDelaySeconds", 5),
+            ("timeoutSeconds", timeout),
+            ("periodSeconds", 5),
+            ("failureThreshold", failures),
+        ])
+    };
+    let server = json!({
+        "name": "server", "image": resource.text_or("/spec/image", "valkey/valkey:9.0.0"),
+        "command": ["valkey-server", "/config/valkey.conf"],
+        "livenessProbe": probe(5, 5), "readinessProbe": probe(2, 5), "startupProbe": probe(5, 20),
+    });
+    draft.set(CONTAINER, server);
+    draft.map(&format!("{CONTAINER}/image"), "/spec/image");
+    draft.copy(&format!("{CONTAINER}/resources"), "/spec/resources");
+    draft.copy(&format!("{POD}/securityContext"), "/spec/podSecurityContext");
+    draft.copy_each(POD, "/spec", &["terminationGracePeriodSeconds", "imagePullSecrets"]);
+    let scheduling = ["affinity", "tolerations", "nodeSelector", "topologySpreadConstraints", "priorityClassName"];
+    draft.copy_each(POD, "/spec/scheduling", &scheduling);
+    draft.mount_file(cluster, ("/config", "valkey.conf"), &config_file(resource, notes));
+    add_storage(&mut draft);
+    if resource.get("/spec/exporter").is_none() || resource.is_true("/spec/exporter/enabled") {
+        let exporter = json!({"name": "metrics-exporter", "image": "oliver006/redis_exporter:v1.80.0"});
+        let at = draft.push(&format!("{POD}/containers"), exporter);
+        draft.derive(&at, "/spec/exporter");
+        draft.copy_each(&at, "/spec/exporter", &["image", "resources", "args", "securityContext"]);
+    }
+    merge_containers(&mut draft);
+    if resource.text("/spec/podDisruptionBudget/mode") != "Disabled" {
+        let selector = json!({"matchLabels": {CLUSTER_LABEL: resource.name.name}});
+        draft.protect(cluster, json!({"maxUnavailable": 1, "selector": selector}), "/spec/podDisruptionBudget");
+    }
+    draft
+}
+
+/// The user's directives in the order of their names, then the operator's.
+fn config_file(resource: &Resource, notes: &mut Vec<Note>) -> Vec<Line> {
+    let config = resource.get("/spec/config").and_then(Value::as_object);
+    let sorted: BTreeMap<&String, &Value> = config.into_iter().flatten().collect();
+    let mut lines = Vec::new();
+    for (name, value) in sorted {
+        let (at, value) = (Pointer::new("/spec/config").key(name), plain(value));
+        if let Some((_, own)) = OWN_DIRECTIVES.iter().find(|(own_name, own)| own_name == name && *own != value) {
+            let why = format!("has no effect: the operator sets it to {own} after it");
+            notes.push(Note::ignored(at.as_str(), &why, "remove the entry"));
+        }
+        lines.push(Line::from_field(format!("{name} {value}"), at.as_str()));
+    }
+    lines.extend(OWN_DIRECTIVES.map(|(name, value)| Line::fixed(format!("{name} {value}"))));
+    lines
+}
+
+fn add_storage(draft: &mut Draft) {
+    const PERSISTENCE: &str = "/spec/persistence";
+    let resource = draft.resource;
+    draft.mount("data", "/data", PERSISTENCE);
+    if resource.get(PERSISTENCE).is_none() {
+        draft.push_from(&format!("{POD}/volumes"), json!({"name": "data", "emptyDir": {}}), PERSISTENCE);
+        return;
+    }
+    let name = format!("{}-data", draft.name());
+    let volume = json!({"name": "data", "persistentVolumeClaim": {"claimName": name}});
+    draft.push_from(&format!("{POD}/volumes"), volume, PERSISTENCE);
+    let mut claim = json!({
+        "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata(resource, &name),
+        "spec": {
+            "accessModes": ["ReadWriteOnce"], "storageClassName": resource.get("/spec/persistence/storageClassName"),
+            "resources": {"requests": {"storage": resource.get("/spec/persistence/size")}},
+        },
+    });
+    // A claim that exists may hold data, which its age and phase tell.
+    if let Some(stored) = resource.inventory.object(&ObjectRef::of(&claim)).found()
+        && let Some(claim) = claim.as_object_mut()
+    {
+        claim.extend(
+            ["metadata", "status"].into_iter().filter_map(|key| Some((key.to_owned(), stored.get(key)?.clone()))),
+        );
+    }
+    draft.make(claim, "/spec/persistence/size");
+}
+
+/// An entry of `containers` is merged over the operator's container of its name; any other is added.
+fn merge_containers(draft: &mut Draft) {
+    let containers = format!("{POD}/containers");
+    let own: Vec<String> =
+        (0..2).filter_map(|index| draft.get(&format!("{containers}/{index}/name")).map(plain)).collect();
+    for (index, entry) in draft.resource.list("/spec/containers").iter().enumerate() {
+        let field = Pointer::new("/spec/containers").key(index);
+        let Some(position) = own.iter().position(|name| name == text(entry, "/name")) else {
+            let at = draft.push(&containers, entry.clone());
+            draft.map(&at, field.as_str());
+            continue;
+        };
+        let at = Pointer::new(&containers).key(position);
+        for probe in ["livenessProbe", "readinessProbe", "startupProbe"] {
+            draft.map(at.key(probe).as_str(), field.key(probe).as_str());
+        }
+        merge(draft, &at, &field, entry);
+    }
+}
+
+/// Merges maps key by key. Lists that Kubernetes merges by a key are appended; other values replace.
+fn merge(draft: &mut Draft, at: &Pointer, field: &Pointer, patch: &Value) {
+    for (key, value) in patch.as_object().into_iter().flatten() {
+        let (at, field) = (at.key(key), field.key(key));
+        match value {
+            Value::Object(_) => merge(draft, &at, &field, value),
+            Value::Array(_) if ["env", "volumeMounts", "ports"].contains(&key.as_str()) => {
+                draft.append(at.as_str(), field.as_str());
+            }
+            Value::Null => {}
+            _ => draft.copy(at.as_str(), field.as_str()),
+        }
+    }
+}

@@ -1,0 +1,127 @@
+//! What a running server answers to `CONFIG SET`.
+//!
+//! The names that cannot be set are those that Redis 7.0.15 refuses.
+
+use super::accept::TargetServer;
+use super::refused::has_placeholder;
+use super::server::Server;
+use super::versions::{Product, Release, directive_name, usual_kind};
+
+/// Directives that only a start can set, by their names in Redis 7.0.
+const IMMUTABLE: [&str; 31] = [
+    "aclfile",
+    "always-show-logo",
+    "aof_rewrite_cpulist",
+    "appenddirname",
+    "appendfilename",
+    "bgsave_cpulist",
+    "bio_cpulist",
+    "cluster-config-file",
+    "cluster-enabled",
+    "cluster-port",
+    "daemonize",
+    "databases",
+    "disable-thp",
+    "enable-debug-command",
+    "enable-module-command",
+    "enable-protected-configs",
+    "io-threads",
+    "io-threads-do-reads",
+    "logfile",
+    "pidfile",
+    "rdbchecksum",
+    "replicaof",
+    "server_cpulist",
+    "set-proc-title",
+    "supervised",
+    "syslog-enabled",
+    "syslog-facility",
+    "syslog-ident",
+    "tcp-backlog",
+    "unixsocket",
+    "unixsocketperm",
+];
+
+/// Lines of redis.conf that are not settings.
+const NOT_SETTINGS: [&str; 5] = ["include", "loadmodule", "rename-command", "sentinel", "user"];
+
+/// Directives that version 7.0 and later protect by default.
+const PROTECTED: [&str; 2] = ["dbfilename", "dir"];
+
+/// The answer to one `CONFIG SET`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum SetAnswer {
+    /// The server takes it. Holds the value's words, as redis.conf has them.
+    Accepted(Vec<String>),
+    /// Every version that the server may be refuses it. The reason quotes neither name nor value.
+    Refused(&'static str),
+    /// The answer depends on the version, or on a module.
+    Unsure,
+}
+
+/// Predicts the answer to `CONFIG SET name value`.
+pub(crate) fn config_set(server: &Server, name: &str, value: &str) -> SetAnswer {
+    let name = name.to_ascii_lowercase();
+    let usual_name = directive_name(&name);
+    if usual_name == "io-threads" && server.releases.any(|release| release.product == Product::Valkey) {
+        return SetAnswer::Unsure;
+    }
+    if IMMUTABLE.contains(&usual_name) || NOT_SETTINGS.contains(&usual_name) {
+        return SetAnswer::Refused("it can be set only at start");
+    }
+    if PROTECTED.contains(&usual_name) && !server.releases.any(is_before_7) {
+        return SetAnswer::Refused("it is protected since Redis 7.0");
+    }
+    let is_multi = usual_kind(&name).is_some_and(super::kind::ValueKind::is_multi);
+    let words: Vec<String> = if is_multi && !value.trim().is_empty() {
+        value.split_whitespace().map(str::to_owned).collect()
+    } else {
+        vec![value.to_owned()]
+    };
+    if usual_name == "save" && words.iter().any(|word| word.starts_with(['"', '\''])) {
+        return SetAnswer::Refused("CONFIG SET takes quotes as part of the value");
+    }
+    let asked = TargetServer { server, among: server.releases, is_sentinel: false };
+    let answer = asked.ask(&name, words.iter().map(|word| word.clone().into_bytes()).collect());
+    match answer.refused {
+        None => SetAnswer::Accepted(words),
+        Some(_) if usual_kind(&name).is_some() && has_placeholder(value.as_bytes()) => SetAnswer::Accepted(words),
+        Some(refused) if !refused.certain || has_placeholder(name.as_bytes()) => SetAnswer::Unsure,
+        Some(refused) if refused.kind == super::loaded::ProblemKind::UnknownDirective => {
+            SetAnswer::Refused("this version has no such directive")
+        }
+        Some(_) => SetAnswer::Refused("the directive does not take this value"),
+    }
+}
+
+fn is_before_7(release: &Release) -> bool {
+    release.first < [7, 0, 0]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn answers_as_redis_does() {
+        let ask = |image: &str, name: &str, value: &str| config_set(&Server::of_image(image), name, value);
+        let accepted = |words: &[&str]| SetAnswer::Accepted(words.iter().map(|word| (*word).to_owned()).collect());
+        assert_eq!(ask("redis:7.0.15", "MaxMemory", "1gb"), accepted(&["1gb"]));
+        assert_eq!(ask("redis:7.0.15", "save", "900 1 300 10"), accepted(&["900", "1", "300", "10"]));
+        assert_eq!(ask("redis:7.0.15", "save", ""), accepted(&[""]));
+        assert_eq!(ask("redis:6.2.6", "dir", "/data"), accepted(&["/data"]));
+        for (name, value) in [
+            ("databases", "4"),
+            ("slaveof", "a 6379"),
+            ("rename-command", "KEYS x"),
+            ("dir", "/data"),
+            ("maxmemory", "1Gi"),
+            ("maxmemory", "1 gb"),
+            ("save", "\"\""),
+            ("max-memory", "1gb"),
+        ] {
+            assert!(matches!(ask("redis:7.0.15", name, value), SetAnswer::Refused(_)), "{name} {value}");
+        }
+        assert_eq!(ask("valkey/valkey:9.0.0", "io-threads", "4"), SetAnswer::Unsure);
+    }
+}
