@@ -19,6 +19,7 @@ mod loaded;
 mod memory;
 #[cfg(test)]
 mod oracle;
+mod passwords;
 mod redacted;
 mod refused;
 mod sentinel;
@@ -39,6 +40,7 @@ pub use self::loaded::{
     Applied, FileSeen, Files, Loaded, Mode, Origin, Persistence, Problem, ProblemKind, Stage, Start, Unseen, UnseenPart,
 };
 pub use self::memory::{BadSize, Bytes};
+pub(crate) use self::passwords::{Anonymous, Password, anonymous_rights, read_acl_file};
 pub use self::redacted::{Redacted, may_hold_secret};
 pub use self::refused::has_placeholder;
 pub use self::sentinel::Monitor;

@@ -70,6 +70,24 @@ impl Fixture {
     }
 }
 
+/// Mounts a ConfigMap with one file at `/conf` into a fragment in block style.
+pub(crate) fn with_file(fragment: &str, name: &str, text: &str) -> String {
+    let metadata = json!({"name": "conf", "namespace": "shop"});
+    let config_map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {name: text}});
+    format!(
+        "{fragment}\nvolumeMounts: [{{name: conf, mountPath: /conf}}]\n\
+         pod: {{volumes: [{{name: conf, configMap: {{name: conf}}}}]}}\n---\n{config_map}"
+    )
+}
+
+/// Adds a Service that selects the Pods of a fragment, unless `spec` has another selector.
+pub(crate) fn with_service(objects: &str, name: &str, spec: &str) -> String {
+    let mut spec: Value = serde_saphyr::from_str(spec).unwrap();
+    spec.as_object_mut().unwrap().entry("selector").or_insert(json!({"app": "cache"}));
+    let metadata = json!({"name": name, "namespace": "shop"});
+    format!("{objects}\n---\n{}", json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec}))
+}
+
 /// Adds a Namespace, so that the objects are judged as all that a cluster holds.
 pub(crate) fn in_cluster(objects: &str) -> String {
     format!("{objects}\n---\n{{apiVersion: v1, kind: Namespace, metadata: {{name: shop}}}}")

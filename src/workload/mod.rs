@@ -52,6 +52,7 @@ mod view;
 pub(crate) use self::assumption::describe_assumptions;
 pub(crate) use self::charts::{ChartRelease, Directives, Section};
 pub(crate) use self::config::LastWord;
+pub(crate) use self::config::load::LoadedWay;
 pub use self::config::{Config, ConfigProblem, Persistence};
 pub use self::external_settings::ExternalSetting;
 pub use self::fact::{Fact, Setting};

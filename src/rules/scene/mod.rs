@@ -2,12 +2,22 @@
 //!
 //! A fact that the model lacks gets a small reader here, one file a topic. Readers run only when a rule asks.
 
+mod auth;
+mod auth_variables;
 mod cpu;
 mod lists;
+mod mounts;
 mod network_policies;
 mod pod;
 mod ports;
 mod services;
+mod variables;
+mod ways;
 
+pub(crate) use self::auth::{Answer, Auth, Port};
 pub(crate) use self::cpu::Millicores;
 pub(crate) use self::lists::Scene;
+pub(crate) use self::mounts::{MountedFile, mount_at};
+pub(crate) use self::services::{is_external, is_headless, is_internal_balancer, service_selects};
+pub(crate) use self::variables::Variable;
+pub(crate) use self::ways::{Way, Written};

@@ -3,7 +3,11 @@
 use serde_json::{Map, Value};
 
 use super::lists::Scene;
-use crate::kubernetes::{Kind, json};
+use crate::kubernetes::{Kind, json, list, text};
+
+/// The labels by which a Service selects one Pod of a StatefulSet. Its controller adds them.
+const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
+const POD_INDEX: &str = "apps.kubernetes.io/pod-index";
 
 impl<'a> Scene<'a> {
     /// Returns the Services that are known to select the Pods. At admission that is the governing Service at most.
@@ -21,6 +25,47 @@ impl<'a> Scene<'a> {
         })
     }
 
+    /// Lists the Services that select one Pod of a StatefulSet by its name or index.
+    pub(crate) fn single_pod_services(&self) -> impl Iterator<Item = &'a Value> {
+        let listed = self.list(&Kind::SERVICE).filter(|_| self.workload().governing.is_some()).unwrap_or_default();
+        listed.iter().map(|service| &**service).filter(|service| self.selects_single_pod(service))
+    }
+
+    /// Returns true if a Service selects one Pod of this StatefulSet by its name or index.
+    pub(crate) fn selects_single_pod(&self, service: &Value) -> bool {
+        let Some(selector) = json::at(service, "/spec/selector").and_then(Value::as_object) else { return false };
+        let mut names_pod = false;
+        for (key, value) in selector {
+            let fits = match key.as_str() {
+                POD_NAME => {
+                    let set = value.as_str().and_then(|pod| pod.rsplit_once('-'));
+                    set.is_some_and(|(set, _)| set == self.workload().object.name)
+                }
+                POD_INDEX => true,
+                _ => self.pod_labels().and_then(|labels| json::get(labels, key)) == Some(value),
+            };
+            if !fits {
+                return false;
+            }
+            names_pod |= matches!(key.as_str(), POD_NAME | POD_INDEX);
+        }
+        names_pod
+    }
+
+    /// Returns the port of the Pods that an entry of a Service's `ports` leads to; `None` for an unknown name and for UDP.
+    pub(crate) fn target_port(&self, entry: &Value) -> Option<u16> {
+        let number = match &entry["targetPort"] {
+            Value::String(name) if !name.is_empty() => self.port_named(name),
+            target => target.as_u64().filter(|number| *number != 0).or_else(|| entry["port"].as_u64()),
+        };
+        u16::try_from(number?).ok().filter(|_| matches!(text(entry, "/protocol"), "" | "TCP"))
+    }
+
+    /// Returns true if a port of a Service leads to this port of the Pods.
+    pub(crate) fn leads_to(&self, service: &Value, port: u16) -> bool {
+        list(service, "/spec/ports").iter().any(|entry| self.target_port(entry) == Some(port))
+    }
+
     /// Returns the Service that a StatefulSet names in `serviceName`.
     pub(crate) fn governing_service(&self) -> Option<&'a Value> {
         let service = self.workload().governing.as_ref()?.service.value()?;
@@ -33,4 +78,24 @@ pub(crate) fn service_selects(service: &Value, labels: Option<&Map<String, Value
     let selector = json::at(service, "/spec/selector").and_then(Value::as_object);
     let (Some(selector), Some(labels)) = (selector, labels) else { return false };
     !selector.is_empty() && selector.iter().all(|(key, value)| json::get(labels, key) == Some(value))
+}
+
+pub(crate) fn is_headless(service: &Value) -> bool {
+    text(service, "/spec/clusterIP") == "None"
+}
+
+/// Returns true if a Service has an address outside the cluster.
+pub(crate) fn is_external(service: &Value) -> bool {
+    matches!(text(service, "/spec/type"), "LoadBalancer" | "NodePort") || !list(service, "/spec/externalIPs").is_empty()
+}
+
+/// Returns true if an annotation asks the cloud for a load balancer in the private network.
+pub(crate) fn is_internal_balancer(service: &Value) -> bool {
+    let annotations = json::at(service, "/metadata/annotations").and_then(Value::as_object);
+    let is_internal = annotations.into_iter().flatten().any(|(key, value)| {
+        let value = value.as_str().unwrap_or_default();
+        let is_switch = key.contains("internal") && !key.contains("external-dns");
+        (is_switch && value != "false") || value.eq_ignore_ascii_case("internal") || value == "intranet"
+    });
+    is_internal && text(service, "/spec/type") == "LoadBalancer"
 }

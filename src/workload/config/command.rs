@@ -16,6 +16,8 @@ pub(crate) struct Command {
     pub(crate) hidden: Option<Needs>,
     /// Whether the image's entrypoint makes the configuration file.
     pub(crate) is_made: bool,
+    /// Whether the image, not the manifest, gives the first words.
+    pub(crate) is_of_image: bool,
 }
 
 impl Command {
@@ -30,6 +32,7 @@ impl Command {
             written: skip_words(process.written, programs),
             hidden: None,
             is_made: false,
+            is_of_image: false,
         };
         // What the image's script is given comes behind what it says itself.
         let mut given: Vec<String> = Vec::new();
@@ -41,6 +44,7 @@ impl Command {
             command.written = None;
         }
         if !is_program && command.words.is_empty() {
+            command.is_of_image = true;
             command.words = flavours::own_words(start, files, sentinel);
             command.is_made = command.words.first().is_none_or(|first| first.starts_with("--"));
         }

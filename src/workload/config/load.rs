@@ -24,6 +24,8 @@ pub(crate) struct LoadedWay {
     pub(crate) after: After,
     /// Whether the image's entrypoint makes the configuration file.
     pub(crate) is_made: bool,
+    /// Whether the image, not the manifest, gives the first words.
+    pub(crate) is_of_image: bool,
     /// Whether an option after its words begins a line of its own, at least in the newest version that the image may hold.
     pub(crate) takes_options: bool,
 }
@@ -32,7 +34,7 @@ impl LoadedWay {
     pub(crate) fn read(start: &Startup, way: &Way, sentinel: bool) -> Self {
         let world = start.world();
         let files = WayFiles { world: &world, way };
-        let Command { mut words, written, hidden, is_made } = Command::read(start, &files, sentinel);
+        let Command { mut words, written, hidden, is_made, is_of_image } = Command::read(start, &files, sentinel);
         let hidden = hidden.or_else(|| way.hidden.clone());
         if hidden.is_some() && words.last().is_some_and(|last| last.starts_with("--") && last != "--sentinel") {
             words.pop(); // Its value may be the first of the words that are not known.
@@ -58,7 +60,17 @@ impl LoadedWay {
         let unread = loaded.unseen.first().map(|unseen| files.needs(unseen));
         let takes_options = loaded.takes_options || server.newest_takes_more(&args);
         let (loaded, places) = (Arc::new(loaded), Arc::new(places));
-        Self { loaded, places, hidden, unread, after: way.after, is_made, takes_options }
+        Self { loaded, places, hidden, unread, after: way.after, is_made, is_of_image, takes_options }
+    }
+
+    /// Returns true if the server is the container's own process: no shell is left behind it.
+    pub(crate) fn is_main_process(&self) -> bool {
+        self.after == After::Nothing
+    }
+
+    /// Returns true if a script runs the server in the foreground, and not as a condition.
+    pub(crate) fn is_awaited(&self) -> bool {
+        self.after == After::Ends
     }
 
     /// What could not be read of it, if anything.

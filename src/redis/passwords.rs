@@ -1,0 +1,124 @@
+//! Facts about passwords that can be told without showing one.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use super::line::split_line;
+use super::loaded::{Applied, Origin};
+use super::refused::has_placeholder;
+use super::word::Word;
+
+/// The form of a password in a directive.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Password {
+    /// The empty word, which means no password.
+    Empty,
+    /// Written out.
+    Literal,
+    /// A text with a placeholder in it; never empty.
+    Template,
+    /// Nothing but a variable, whose value may be empty.
+    Variable,
+}
+
+/// The rights of a client that does not log in.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Anonymous {
+    /// It may use keys.
+    Admitted,
+    /// It gets `NOAUTH`.
+    Refused,
+    /// It may run only some commands, or a rule has a placeholder.
+    Unclear,
+}
+
+impl Applied {
+    /// Returns the form of the password that the line gives; `None` if it gives none, or only a hash.
+    pub(crate) fn password(&self) -> Option<Password> {
+        Some(match self.password_bytes()? {
+            b"" => Password::Empty,
+            bytes if bytes.starts_with(b"${") && bytes.ends_with(b"}") => Password::Variable,
+            bytes if has_placeholder(bytes) => Password::Template,
+            _ => Password::Literal,
+        })
+    }
+
+    /// Returns true if the line gives this password.
+    pub(crate) fn has_password(&self, password: &str) -> bool {
+        self.password_bytes() == Some(password.as_bytes())
+    }
+
+    /// Returns true if this is a `sentinel` line with this second word.
+    pub(crate) fn is_sentinel(&self, directive: &str) -> bool {
+        self.name == "sentinel" && self.words.first().is_some_and(|word| is_word(word, directive))
+    }
+
+    fn password_bytes(&self) -> Option<&[u8]> {
+        match &*self.name {
+            "requirepass" | "masterauth" => self.words.first().map(Word::bytes),
+            "user" => self.words.iter().skip(1).find_map(|rule| rule.bytes().strip_prefix(b">")),
+            _ if self.is_sentinel("auth-pass") || self.is_sentinel("sentinel-pass") => {
+                self.words.last().map(Word::bytes)
+            }
+            _ => None,
+        }
+    }
+}
+
+/// Reads an ACL file as `user` lines.
+pub(crate) fn read_acl_file(path: &str, text: &str) -> Vec<Applied> {
+    let path: Arc<str> = path.into();
+    let mut users = Vec::new();
+    for (line, text) in (1..).zip(text.lines()) {
+        let mut words = split_line(text.as_bytes()).unwrap_or_default().into_iter();
+        if words.next().is_some_and(|keyword| keyword == b"user") {
+            let words = words.map(|word| Word::new(word, true)).collect();
+            let origin = Origin::File { path: Arc::clone(&path), line };
+            users.push(Applied { name: Cow::Borrowed("user"), words, origin });
+        }
+    }
+    users
+}
+
+/// Applies the rules of the user `default`; `None` if no line declares it. A declared user starts switched off.
+pub(crate) fn anonymous_rights<'a>(users: impl Iterator<Item = &'a Applied>) -> Option<Anonymous> {
+    let mut rights = None;
+    for user in users {
+        let Some((name, rules)) = user.words.split_first() else { continue };
+        if has_placeholder(name.bytes()) {
+            return Some(Anonymous::Unclear);
+        }
+        if name.bytes() == b"default" {
+            rights = Some(apply_rules(rules));
+        }
+    }
+    rights
+}
+
+fn apply_rules(rules: &[Word]) -> Anonymous {
+    let [mut is_on, mut has_no_password, mut has_keys, mut has_commands] = [false; 4];
+    for rule in rules {
+        match rule.bytes().to_ascii_lowercase().as_slice() {
+            b"on" => is_on = true,
+            b"off" => is_on = false,
+            b"nopass" => has_no_password = true,
+            b"resetpass" | [b'>' | b'#', ..] => has_no_password = false,
+            b"allkeys" | [b'~' | b'%', ..] => has_keys = true,
+            b"resetkeys" => has_keys = false,
+            b"allcommands" | b"+@all" | b"+@read" | b"+@write" => has_commands = true,
+            b"nocommands" | b"-@all" => has_commands = false,
+            b"reset" => [is_on, has_no_password, has_keys, has_commands] = [false; 4],
+            _ if has_placeholder(rule.bytes()) => return Anonymous::Unclear,
+            _ => {}
+        }
+    }
+    match (is_on && has_no_password, has_keys && has_commands) {
+        (false, _) => Anonymous::Refused,
+        (true, true) => Anonymous::Admitted,
+        (true, false) => Anonymous::Unclear,
+    }
+}
+
+fn is_word(word: &Word, text: &str) -> bool {
+    word.bytes().eq_ignore_ascii_case(text.as_bytes())
+}

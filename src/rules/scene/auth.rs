@@ -1,0 +1,279 @@
+//! How a client reaches a server or Sentinel: its ports, its password and TLS.
+
+use serde_json::Value;
+
+use super::auth_variables::ImageVariables;
+use super::lists::Scene;
+use super::ways::{Way, Written};
+use crate::redis::{Anonymous, Applied, Password, anonymous_rights, read_acl_file};
+use crate::workload::{Container, Role};
+
+/// An answer that may be unknown.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Answer {
+    Yes,
+    No,
+    Unknown,
+}
+
+/// A port that a server may listen on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Port {
+    Open(u16),
+    Closed,
+    Unknown,
+}
+
+impl Port {
+    pub(crate) fn number(self) -> Option<u16> {
+        match self {
+            Self::Open(number) => Some(number),
+            Self::Closed | Self::Unknown => None,
+        }
+    }
+
+    pub(super) fn parse(text: &str) -> Self {
+        match text.parse() {
+            Ok(0) => Self::Closed,
+            Ok(number) => Self::Open(number),
+            Err(_) => Self::Unknown,
+        }
+    }
+}
+
+/// The ports and credentials of a server or Sentinel.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Auth {
+    /// Whether a client that does not log in gets `NOAUTH`, by `requirepass` or by an ACL.
+    pub(crate) password: Answer,
+    /// Whether it has a password for its master: `masterauth`, or a Sentinel's `auth-pass`.
+    pub(crate) master_auth: Answer,
+    /// Whether it has a TLS port.
+    pub(crate) tls: Answer,
+    /// Whether its TLS port demands a certificate from clients.
+    pub(crate) client_certificates: Answer,
+    /// The port without TLS.
+    pub(crate) port: Port,
+    pub(crate) tls_port: Port,
+}
+
+impl Auth {
+    pub(super) const UNKNOWN: Self = Self {
+        password: Answer::Unknown,
+        master_auth: Answer::Unknown,
+        tls: Answer::Unknown,
+        client_certificates: Answer::Unknown,
+        port: Port::Unknown,
+        tls_port: Port::Unknown,
+    };
+
+    /// Lists the ports that are known to be open.
+    pub(crate) fn ports(self) -> impl Iterator<Item = u16> {
+        [self.port, self.tls_port].into_iter().filter_map(Port::number)
+    }
+
+    /// Keeps the answers that both share.
+    fn shared_with(self, other: Self) -> Self {
+        Self {
+            password: same_or(self.password, other.password, Answer::Unknown),
+            master_auth: same_or(self.master_auth, other.master_auth, Answer::Unknown),
+            tls: same_or(self.tls, other.tls, Answer::Unknown),
+            client_certificates: same_or(self.client_certificates, other.client_certificates, Answer::Unknown),
+            port: same_or(self.port, other.port, Port::Unknown),
+            tls_port: same_or(self.tls_port, other.tls_port, Port::Unknown),
+        }
+    }
+}
+
+fn same_or<T: PartialEq>(one: T, other: T, unknown: T) -> T {
+    if one == other { one } else { unknown }
+}
+
+impl<'a> Scene<'a> {
+    /// Returns the answers that all ways to start a server or Sentinel share.
+    pub(crate) fn auth(&self, redis: &Container) -> Auth {
+        Way::all(redis).map(|way| self.auth_of_way(redis, way)).reduce(Auth::shared_with).unwrap_or(Auth::UNKNOWN)
+    }
+
+    /// Returns the answers for one way to start.
+    pub(crate) fn auth_of_way(&self, redis: &Container, way: Way) -> Auth {
+        let container = self.container(redis);
+        let is_sentinel = redis.role == Role::Sentinel;
+        let tls_port = read_port(way.value("tls-port"), Port::Closed);
+        let tls = match tls_port {
+            Port::Open(_) => Answer::Yes,
+            Port::Closed => Answer::No,
+            Port::Unknown => Answer::Unknown,
+        };
+        let written = Auth {
+            password: self.wants_password(container, way),
+            master_auth: if is_sentinel { self.has_auth_pass(way) } else { self.has_password(way, "masterauth") },
+            tls,
+            client_certificates: demands_certificates(tls, way.value("tls-auth-clients")),
+            port: read_port(way.value("port"), Port::Open(if is_sentinel { 26379 } else { 6379 })),
+            tls_port,
+        };
+        if way.is_scripted_by_image(container) { ImageVariables::of(self, redis, way).apply(written) } else { written }
+    }
+
+    /// Reads the ACL file of a way as `user` lines; `None` if it has none, or if the text is unknown.
+    pub(crate) fn acl_file(&self, container: &'a Value, way: Way) -> Option<Vec<Applied>> {
+        let Written::Text(path) = way.value("aclfile") else { return None };
+        let file = self.mounted_files(container).into_iter().rfind(|file| file.path == path)?;
+        Some(read_acl_file(path, file.text()?))
+    }
+
+    fn wants_password(&self, container: &'a Value, way: Way) -> Answer {
+        let rights = match way.value("aclfile") {
+            // An ACL file replaces the user `default` even if it does not declare it: `requirepass` is lost then.
+            Written::Text(path) if !path.is_empty() => match self.acl_file(container, way) {
+                Some(users) => anonymous_rights(users.iter()).or(Some(Anonymous::Admitted)),
+                None => Some(Anonymous::Unclear),
+            },
+            Written::Open(_) => Some(Anonymous::Unclear),
+            Written::Text(_) | Written::Unset | Written::Unknown => way.lines("user").and_then(anonymous_rights),
+        };
+        match rights {
+            Some(Anonymous::Refused) => Answer::Yes,
+            Some(Anonymous::Admitted) => Answer::No,
+            Some(Anonymous::Unclear) => Answer::Unknown,
+            None => match self.has_password(way, "requirepass") {
+                Answer::No if way.lines("user").is_none() => Answer::Unknown,
+                answer => answer,
+            },
+        }
+    }
+
+    fn has_password(&self, way: Way, name: &str) -> Answer {
+        way.lines(name).map_or(Answer::Unknown, |lines| self.gives_password(lines.last()))
+    }
+
+    fn has_auth_pass(&self, way: Way) -> Answer {
+        let Some(mut lines) = way.lines("sentinel") else { return Answer::Unknown };
+        self.gives_password(lines.find(|line| line.is_sentinel("auth-pass")))
+    }
+
+    fn gives_password(&self, line: Option<&Applied>) -> Answer {
+        match line.and_then(Applied::password) {
+            None | Some(Password::Empty) => Answer::No,
+            Some(Password::Literal | Password::Template) => Answer::Yes,
+            Some(Password::Variable) if self.takes_secrets() => Answer::Yes,
+            Some(Password::Variable) => Answer::Unknown,
+        }
+    }
+}
+
+fn read_port(written: Written, default: Port) -> Port {
+    match written {
+        Written::Unset => default,
+        Written::Text(text) => Port::parse(text),
+        Written::Open(_) | Written::Unknown => Port::Unknown,
+    }
+}
+
+/// `tls-auth-clients` is `yes` by default.
+pub(super) fn demands_certificates(tls: Answer, written: Written) -> Answer {
+    match (tls, written) {
+        (Answer::No, _) => Answer::No,
+        (Answer::Unknown, _) | (_, Written::Open(_) | Written::Unknown) => Answer::Unknown,
+        (Answer::Yes, written) if written == Written::Unset || written.is("yes") => Answer::Yes,
+        (Answer::Yes, _) => Answer::No,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Answer::{No, Unknown, Yes};
+    use super::{Auth, Port};
+    use crate::rules::context::{Context, Lifecycle};
+    use crate::rules::info::Door;
+    use crate::rules::maxmemory::derivation::Derivation;
+    use crate::rules::scene::Scene;
+    use crate::rules::testing::{Fixture, with_file};
+    use crate::workload::Workload;
+
+    const SECRET: &str = "env: [{name: REDIS_PASSWORD, valueFrom: {secretKeyRef: {name: a, key: b}}}]";
+
+    fn auth(objects: &str) -> Auth {
+        let fixture = Fixture::new(objects);
+        let workload = Workload::read(&fixture.objects[0], &fixture.inventory).unwrap();
+        let context = Context::new(Door::Files, Lifecycle::Creating, Derivation::default());
+        Scene::new(&context, &workload, &fixture.objects[0], &fixture.inventory).auth(&workload.containers[0])
+    }
+
+    #[test]
+    fn a_password_comes_from_arguments_scripts_and_secrets() {
+        for (container, password) in [
+            ("{}".to_owned(), No),
+            (SECRET.to_owned(), No),
+            ("args: [--requirepass, '']".to_owned(), No),
+            ("args: [--requirepass, x]".to_owned(), Yes),
+            (format!("args: [--requirepass, $(REDIS_PASSWORD)]\n{SECRET}"), Yes),
+            (format!("command: [sh, -c, 'exec redis-server --requirepass \"$REDIS_PASSWORD\"']\n{SECRET}"), Yes),
+            ("command: [sh, -c, 'exec redis-server --requirepass \"$(cat /data/p)\"']".to_owned(), Unknown),
+            ("args: [/etc/unknown.conf]".to_owned(), Unknown),
+            ("image: example.com/redis:7.4.1".to_owned(), Unknown),
+            ("{image: 'example.com/redis:7.4.1', args: [--hz, '10']}".to_owned(), No),
+            (format!("image: example.com/redis:7.4.1\nargs: [--hz, '10']\n{SECRET}"), Unknown),
+        ] {
+            assert_eq!(auth(&container).password, password, "{container}");
+        }
+    }
+
+    /// Redis 7.0, 8.8 and Valkey 9.1 answer so.
+    #[test]
+    fn the_default_user_wins_over_requirepass() {
+        for (lines, password) in [
+            ("requirepass x\nuser default on nopass ~* +@all", No),
+            ("user default on >x ~* +@all", Yes),
+            ("user default off\nuser app on >x ~* +@all", Yes),
+            ("user default nopass ~* +@all", Yes),
+            ("user app on >x ~* +@all", No),
+            ("user default on nopass -@all +ping", Unknown),
+        ] {
+            assert_eq!(auth(&with_file("args: [/conf/redis.conf]", "redis.conf", lines)).password, password, "{lines}");
+        }
+        let args = "args: [--requirepass, x, --aclfile, /conf/users.acl]";
+        assert_eq!(auth(&with_file(args, "users.acl", "user app on >x ~* +@all")).password, No);
+        assert_eq!(auth(&with_file(args, "users.acl", "user default off")).password, Yes);
+        assert_eq!(auth(args).password, Unknown);
+    }
+
+    #[test]
+    fn ways_that_differ_give_no_answer() {
+        let script = "[ \"$(hostname)\" = a-0 ] && exec redis-server --requirepass x; \
+                      exec redis-server --requirepass x --masterauth x";
+        let auth = auth(&format!("command: [sh, -c, '{script}']"));
+        assert_eq!((auth.password, auth.master_auth), (Yes, Unknown));
+    }
+
+    #[test]
+    fn a_sentinel_has_its_own_port_and_password() {
+        let start = "command: [redis-sentinel, /conf/s.conf]";
+        let auth = auth(&with_file(start, "s.conf", "sentinel monitor m 10.0.0.1 6379 2\nsentinel auth-pass m x"));
+        assert_eq!((auth.port, auth.password, auth.master_auth), (Port::Open(26379), No, Yes));
+    }
+
+    #[test]
+    fn tls_demands_certificates_by_default() {
+        let tls = auth("args: [--port, '0', --tls-port, '6380']");
+        assert_eq!((tls.port, tls.tls_port, tls.client_certificates), (Port::Closed, Port::Open(6380), Yes));
+        assert_eq!(auth("args: [--tls-port, '6380', --tls-auth-clients, optional]").client_certificates, No);
+        assert_eq!(auth("{}").tls, No);
+    }
+
+    #[test]
+    fn bitnamis_image_reads_variables() {
+        let bitnami = |env: &str| auth(&format!("image: bitnami/redis:7.4.1\n{env}"));
+        assert_eq!(bitnami("env: [{name: ALLOW_EMPTY_PASSWORD, value: 'yes'}]").password, No);
+        assert_eq!(bitnami(SECRET).password, Yes);
+        assert_eq!(bitnami("env: [{name: REDIS_PASSWORD_FILE, value: /run/p}]").password, Yes);
+        assert_eq!(bitnami("envFrom: [{secretRef: {name: a}}]").password, Unknown);
+        let replica = "{name: REDIS_REPLICATION_MODE, value: replica}, {name: REDIS_PASSWORD, value: x}";
+        assert_eq!(bitnami(&format!("env: [{replica}]")).master_auth, No);
+        assert_eq!(bitnami(&format!("env: [{replica}, {{name: REDIS_MASTER_PASSWORD, value: x}}]")).master_auth, Yes);
+        let tls = bitnami("env: [{name: REDIS_TLS_ENABLED, value: 'yes'}]");
+        assert_eq!((tls.port, tls.tls_port), (Port::Closed, Port::Open(6379)));
+        assert_eq!(bitnami("env: [{name: REDIS_PORT_NUMBER, value: '7000'}]").port, Port::Open(7000));
+    }
+}

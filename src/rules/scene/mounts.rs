@@ -1,0 +1,100 @@
+//! The files that ConfigMaps and Secrets put into a container, before any script has run.
+
+use serde_json::Value;
+
+use super::lists::Scene;
+use crate::kubernetes::{Lookup, ObjectRef, Place, Pointer, field, json, list, text};
+use crate::rules::info::Door;
+
+/// A file from a ConfigMap or a Secret.
+pub(crate) struct MountedFile<'a> {
+    pub(crate) path: String,
+    /// The index of its mount in `volumeMounts`.
+    pub(crate) mount: usize,
+    /// The ConfigMap and the key; `None` for a Secret, and for a ConfigMap that is unknown.
+    source: Option<(&'a Value, &'a str)>,
+}
+
+impl<'a> MountedFile<'a> {
+    pub(crate) fn name(&self) -> &str {
+        self.path.rsplit('/').next().unwrap_or_default()
+    }
+
+    pub(crate) fn text(&self) -> Option<&'a str> {
+        let (config_map, key) = self.source?;
+        field(config_map, "/data", key)
+    }
+
+    /// Returns the place of its text.
+    pub(crate) fn place(&self) -> Option<Place> {
+        let (config_map, key) = self.source?;
+        Some(Place::new(ObjectRef::of(config_map), Pointer::new("/data").key(key)))
+    }
+}
+
+impl<'a> Scene<'a> {
+    /// Returns a ConfigMap of the namespace. Admission has only those that the start reads.
+    pub(crate) fn config_map(&self, name: &str) -> Option<&'a Value> {
+        if name.is_empty() {
+            return None;
+        }
+        let lookup = Lookup::Object(ObjectRef::new("v1", "ConfigMap", &self.workload().object.namespace, name));
+        if self.context().door == Door::Admission && !self.workload().references.contains(&lookup) {
+            return None;
+        }
+        self.inventory().first(&lookup).found()
+    }
+
+    /// Lists the mounted files whose paths are known: by the keys of a ConfigMap, by `items` or by `subPath`.
+    pub(crate) fn mounted_files(&self, container: &'a Value) -> Vec<MountedFile<'a>> {
+        let mut files = Vec::new();
+        for (index, mount) in list(container, "/volumeMounts").iter().enumerate() {
+            let Some(volume) = self.volume_of(mount).filter(|_| text(mount, "/subPathExpr").is_empty()) else {
+                continue;
+            };
+            for holder in list(volume, "/projected/sources").iter().chain([volume]) {
+                self.add_files(&mut files, holder, (index, mount));
+            }
+        }
+        files
+    }
+
+    /// Returns the entry of `volumes` that a mount names.
+    pub(crate) fn volume_of(&self, mount: &Value) -> Option<&'a Value> {
+        list(self.pod_spec(), "/volumes").iter().find(|volume| text(volume, "/name") == text(mount, "/name"))
+    }
+
+    /// Adds the files of a volume, or of one source of a projected volume.
+    fn add_files(&self, files: &mut Vec<MountedFile<'a>>, holder: &'a Value, (index, mount): (usize, &'a Value)) {
+        let config_map = self.config_map(text(holder, "/configMap/name"));
+        let Some(source) = json::at(holder, "/configMap").or_else(|| json::at(holder, "/secret")) else { return };
+        let (folder, sub_path) = (text(mount, "/mountPath").trim_end_matches('/'), text(mount, "/subPath"));
+        let items = list(source, "/items").iter();
+        let mut keys: Vec<(&str, &str)> = items.map(|item| (text(item, "/key"), text(item, "/path"))).collect();
+        if keys.is_empty() {
+            match config_map.and_then(|map| json::at(map, "/data")?.as_object()) {
+                Some(data) => keys.extend(data.keys().map(|key| (key.as_str(), key.as_str()))),
+                None if sub_path.is_empty() => {}
+                None => keys.push((sub_path, sub_path)),
+            }
+        }
+        for (key, inner) in keys {
+            let path = match inner.strip_prefix(sub_path) {
+                Some(_) if sub_path.is_empty() => format!("{folder}/{inner}"),
+                Some(rest) if rest.is_empty() || rest.starts_with('/') => format!("{folder}{rest}"),
+                _ => continue,
+            };
+            files.push(MountedFile { path, mount: index, source: config_map.map(|map| (map, key)) });
+        }
+    }
+}
+
+/// Returns the mount that holds a path, with its index: the one with the longest `mountPath`.
+pub(crate) fn mount_at<'a>(container: &'a Value, path: &str) -> Option<(usize, &'a Value)> {
+    let mounts = list(container, "/volumeMounts").iter().enumerate();
+    let holding = mounts.filter(|(_, mount)| {
+        let folder = text(mount, "/mountPath").trim_end_matches('/');
+        !folder.is_empty() && path.strip_prefix(folder).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    });
+    holding.max_by_key(|(_, mount)| text(mount, "/mountPath").trim_end_matches('/').len())
+}

@@ -1,0 +1,87 @@
+//! The environment variables that a manifest gives a container.
+
+use serde_json::Value;
+
+use super::lists::Scene;
+use crate::kubernetes::{field, json, list, text};
+
+/// The value of one variable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Variable<'a> {
+    /// Not given, or empty.
+    Unset,
+    Text(&'a str),
+    /// A key of a Secret that has to exist.
+    Secret,
+    /// A field of the Pod, such as `status.podIP`.
+    Field(&'a str),
+    Unknown,
+}
+
+impl<'a> Variable<'a> {
+    fn of_text(text: &'a str) -> Self {
+        if text.is_empty() { Self::Unset } else { Self::Text(text) }
+    }
+}
+
+impl<'a> Scene<'a> {
+    /// Returns a variable of a container as it is written: `env` wins over `envFrom`, and a later entry over an earlier one.
+    pub(crate) fn variable(&self, container: &'a Value, name: &str) -> Variable<'a> {
+        if let Some(entry) = list(container, "/env").iter().rfind(|entry| text(entry, "/name") == name) {
+            return self.read_entry(entry);
+        }
+        for source in list(container, "/envFrom").iter().rev() {
+            let Some(key) = name.strip_prefix(text(source, "/prefix")) else { continue };
+            let Some(config_map) = self.config_map(text(source, "/configMapRef/name")) else {
+                return Variable::Unknown;
+            };
+            if let Some(value) = field(config_map, "/data", key) {
+                return Variable::of_text(value);
+            }
+        }
+        Variable::Unset
+    }
+
+    /// Returns true if the Pod takes anything from a Secret that has to exist.
+    pub(crate) fn takes_secrets(&self) -> bool {
+        for container in self.all_containers() {
+            let keys = list(container, "/env").iter().map(|entry| json::at(entry, "/valueFrom/secretKeyRef"));
+            let whole = list(container, "/envFrom").iter().map(|source| json::at(source, "/secretRef"));
+            if keys.chain(whole).any(is_required) {
+                return true;
+            }
+        }
+        list(self.pod_spec(), "/volumes").iter().any(|volume| {
+            let mut sources = list(volume, "/projected/sources").iter().chain([volume]);
+            sources.any(|source| is_required(json::at(source, "/secret")))
+        })
+    }
+
+    /// Lists the containers and init containers as they are written.
+    pub(crate) fn all_containers(&self) -> impl Iterator<Item = &'a Value> + use<'a> {
+        list(self.pod_spec(), "/containers").iter().chain(list(self.pod_spec(), "/initContainers"))
+    }
+
+    fn read_entry(&self, entry: &'a Value) -> Variable<'a> {
+        let Some(from) = json::at(entry, "/valueFrom").filter(|from| !from.is_null()) else {
+            return match json::at(entry, "/value") {
+                None | Some(Value::Null) => Variable::Unset,
+                Some(Value::String(value)) if !value.contains("$(") => Variable::of_text(value),
+                Some(_) => Variable::Unknown,
+            };
+        };
+        if is_required(json::at(from, "/secretKeyRef")) {
+            return Variable::Secret;
+        }
+        if let Some(path) = json::at(from, "/fieldRef/fieldPath").and_then(Value::as_str) {
+            return Variable::Field(path);
+        }
+        let config_map = self.config_map(text(from, "/configMapKeyRef/name"));
+        let value = config_map.and_then(|map| field(map, "/data", text(from, "/configMapKeyRef/key")));
+        value.map_or(Variable::Unknown, Variable::of_text)
+    }
+}
+
+fn is_required(reference: Option<&Value>) -> bool {
+    reference.is_some_and(|reference| reference.is_object() && reference["optional"] != true)
+}
