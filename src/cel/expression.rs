@@ -12,7 +12,7 @@ use super::checker::{Checker, Use, set_where};
 use super::compile_error::{CompileError, TextPosition};
 use super::eval_error::EvalError;
 use super::language::Language;
-use super::rewrite::rewrite_has;
+use super::rewrite::{rewrite_has, rewrite_keys};
 use super::syntax::explain_syntax_error;
 use super::types::Type;
 
@@ -32,6 +32,8 @@ pub(crate) struct Expression {
     pub(crate) cost: u64,
     /// The names under which the model may say that it could not see what this reads.
     facts: BTreeSet<&'static str>,
+    /// The keys that it reads of maps.
+    pub(crate) keys: BTreeSet<String>,
     /// What is certainly not null where it is false.
     set_where_false: BTreeSet<String>,
 }
@@ -75,6 +77,7 @@ impl Expression {
         let parsed = language.parser().parse_with_source_info(text);
         let (mut node, source) =
             parsed.map_err(|errors| explain_syntax_error(text, &errors, language.schema.example))?;
+        rewrite_keys(&mut node, language.schema.fields);
         let set = condition.map(|condition| condition.set_where_false.clone()).unwrap_or_default();
         let mut checker = Checker::new(language, used_for);
         let checked = checker.check(&node, set).map_err(|error| CompileError {
@@ -93,7 +96,7 @@ impl Expression {
         }
         let set_where_false = set_where(&node, false);
         rewrite_has(&mut node);
-        let expression = Self { node, cost: checked.cost, facts: checker.facts, set_where_false };
+        let expression = Self { node, cost: checked.cost, facts: checker.facts, keys: checker.keys, set_where_false };
         expression.try_on_samples(language, condition)?;
         Ok(expression)
     }

@@ -1,7 +1,26 @@
-//! `has(…)` in the form in which it runs.
+//! Rewrites keys of maps and `has(…)` into the forms in which they are checked and run.
 
 use cel::IdedExpr;
 use cel::common::ast::{CallExpr, Expr, LiteralValue, SelectExpr, operators};
+
+use super::schema::{Field, FieldType};
+
+/// Rewrites `map['key']` to `map.key` and `'key' in map` to `has(map.key)`, so that keys are checked for null as fields are.
+pub(crate) fn rewrite_keys(node: &mut IdedExpr, fields: &[Field]) {
+    for part in parts_of(node) {
+        rewrite_keys(part, fields);
+    }
+    let Expr::Call(CallExpr { func_name, args, .. }) = &node.expr else { return };
+    let (map, key, test) = match (func_name.as_str(), args.as_slice()) {
+        (operators::INDEX, [map, key]) => (map, key, false),
+        (operators::IN, [key, map]) => (map, key, true),
+        _ => return,
+    };
+    let (Expr::Select(selected), Expr::Literal(LiteralValue::String(key))) = (&map.expr, &key.expr) else { return };
+    if fields.iter().any(|field| field.name == selected.field && matches!(field.kind, FieldType::Map(_))) {
+        node.expr = Expr::Select(SelectExpr { operand: Box::new(map.clone()), field: key.inner().to_owned(), test });
+    }
+}
 
 /// `has(a.b.c)` as it runs: `a.b != null && a.b.c != null`, since the model says null where nothing is set.
 pub(crate) fn rewrite_has(node: &mut IdedExpr) {
@@ -11,24 +30,26 @@ pub(crate) fn rewrite_has(node: &mut IdedExpr) {
             let select = node.clone();
             node.expr = asked(&select).expr;
         }
-        Expr::Select(SelectExpr { operand, .. }) => rewrite_has(operand),
-        Expr::Call(call) => {
-            call.target.iter_mut().map(|target| &mut **target).chain(&mut call.args).for_each(rewrite_has);
-        }
-        Expr::List(list) => list.elements.iter_mut().for_each(rewrite_has),
+        _ => parts_of(node).into_iter().for_each(rewrite_has),
+    }
+}
+
+fn parts_of(node: &mut IdedExpr) -> Vec<&mut IdedExpr> {
+    match &mut node.expr {
+        Expr::Select(SelectExpr { operand, .. }) => vec![operand],
+        Expr::Call(call) => call.target.iter_mut().map(|target| &mut **target).chain(&mut call.args).collect(),
+        Expr::List(list) => list.elements.iter_mut().collect(),
         Expr::Comprehension(loops) => {
-            for part in [
+            vec![
                 &mut loops.iter_range,
                 &mut loops.accu_init,
                 &mut loops.loop_cond,
                 &mut loops.loop_step,
                 &mut loops.result,
-            ] {
-                rewrite_has(part);
-            }
+            ]
         }
-        // The checker takes neither of these.
-        Expr::Map(_) | Expr::Struct(_) | Expr::Ident(_) | Expr::Literal(_) | Expr::Unspecified => {}
+        // The checker takes neither maps nor structs.
+        Expr::Map(_) | Expr::Struct(_) | Expr::Ident(_) | Expr::Literal(_) | Expr::Unspecified => Vec::new(),
     }
 }
 

@@ -61,6 +61,8 @@ pub(crate) enum FieldType {
     /// A list of at most so many entries: what is longer counts as unseen.
     List(&'static FieldType, u64),
     Object(&'static [Field]),
+    /// Texts of at most so many bytes by their keys. A key that is not there is null; a value that is no text is unseen.
+    Map(u64),
 }
 
 /// The longest name that Kubernetes takes.
@@ -121,6 +123,7 @@ impl FieldType {
             Self::Either => "int or string",
             Self::List(_, _) => "list",
             Self::Object(_) => "object",
+            Self::Map(_) => "map",
         }
     }
 }

@@ -18,6 +18,8 @@ pub(crate) enum Type {
     /// A list of at most so many entries.
     List(Box<Type>, u64),
     Object(&'static [Field]),
+    /// Texts of at most so many bytes by their keys.
+    Map(u64),
     /// What may be null.
     Nullable(Box<Type>),
     /// The entries of an empty list.
@@ -38,6 +40,7 @@ impl Type {
             FieldType::Either => Self::Either,
             FieldType::List(of, most) => Self::List(Box::new(Self::of_kind(*of)), most),
             FieldType::Object(fields) => Self::Object(fields),
+            FieldType::Map(most) => Self::Map(most),
         }
     }
 
@@ -88,7 +91,7 @@ impl Type {
                 matches!(other, Self::Null) || one.is_comparable(&other.clone().known())
             }
             (Self::Null | Self::Nothing, _) | (_, Self::Null | Self::Nothing) => true,
-            (Self::Object(_), _) | (_, Self::Object(_)) => false,
+            (Self::Object(_) | Self::Map(_), _) | (_, Self::Object(_) | Self::Map(_)) => false,
             (Self::Either, one) | (one, Self::Either) => matches!(one, Self::Either | Self::Int | Self::Text(_)),
             (one, other) if one.is_number() && other.is_number() => true,
             (Self::List(one, _), Self::List(other, _)) => one.is_comparable(other),
@@ -120,6 +123,7 @@ impl fmt::Display for Type {
             Self::List(of, _) if **of == Self::Nothing => formatter.write_str("empty list"),
             Self::List(of, _) => write!(formatter, "list of {of}"),
             Self::Object(_) => formatter.write_str("object"),
+            Self::Map(_) => formatter.write_str("map"),
             Self::Nullable(of) => write!(formatter, "{of} or null"),
             Self::Nothing => formatter.write_str("nothing"),
         }

@@ -38,7 +38,8 @@ fn of_field<'v>(field: &Field, object: &'v Value) -> Option<Box<dyn Val + 'v>> {
 
 fn of_kind(kind: FieldType, json: &Value) -> Option<Box<dyn Val + '_>> {
     Some(match kind {
-        FieldType::Object(fields) => Box::new(Object { fields, json }),
+        FieldType::Object(fields) => Box::new(Object { members: Members::Fields(fields), json }),
+        FieldType::Map(most) => Box::new(Object { members: Members::Texts(most), json }),
         FieldType::List(of, most) => match json.as_array() {
             Some(entries) if is_longer(entries.len(), most) => return None,
             Some(entries) => {
@@ -102,18 +103,33 @@ impl Indexer for Root<'_> {
     }
 }
 
-/// An object in the model.
+/// An object or a map in the model.
 #[derive(Debug, Clone, Copy)]
 struct Object<'v> {
-    fields: &'static [Field],
+    members: Members,
     json: &'v Value,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum Members {
+    Fields(&'static [Field]),
+    /// Any keys, with texts of at most so many bytes.
+    Texts(u64),
 }
 
 impl<'v> Object<'v> {
     fn read(self, key: &dyn Val) -> Result<Box<dyn Val + 'v>, ExecutionError> {
         let name = key.downcast_ref::<CelString>().map(CelString::inner).unwrap_or_default();
-        let field = self.fields.iter().find(|field| field.name == name);
-        field.and_then(|field| of_field(field, self.json)).ok_or_else(|| ExecutionError::no_such_key(name))
+        let value = match self.members {
+            Members::Fields(fields) => {
+                fields.iter().find(|field| field.name == name).and_then(|field| of_field(field, self.json))
+            }
+            Members::Texts(most) => match self.json.get(name).unwrap_or(&NULL) {
+                text @ (Value::String(_) | Value::Null) => of_kind(FieldType::Text(most), text),
+                _ => None,
+            },
+        };
+        value.ok_or_else(|| ExecutionError::no_such_key(name))
     }
 }
 

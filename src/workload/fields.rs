@@ -68,6 +68,8 @@ pub struct WorkloadView<'a> {
 pub(crate) struct ContainerView<'a> {
     /// The container's name.
     pub(crate) name: &'a str,
+    /// Its image, as written.
+    pub(crate) image: &'a str,
     /// `server`, `sentinel`, `exporter`, `client`, `proxy` or `other`; `unknown`, which is unseen, where that is not known.
     #[schemars(extend("enum" = ["server", "sentinel", "exporter", "client", "proxy", "other", "unknown"]))]
     pub(crate) role: &'static str,

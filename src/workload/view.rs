@@ -74,6 +74,7 @@ impl<'a> ContainerView<'a> {
     fn new(container: &'a Container) -> Self {
         Self {
             name: &container.name,
+            image: &container.image,
             role: container.role.name(),
             memory: MemoryView::new(&container.memory),
             probes: ProbesView::new(&container.probes),

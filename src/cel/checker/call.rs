@@ -204,6 +204,9 @@ impl Checker<'_> {
 
     fn index(&mut self, list: &IdedExpr, index: &IdedExpr, scope: &Scope) -> Result<Checked, CheckError> {
         let checked = self.known(list, scope)?;
+        if matches!(checked.ty, Type::Map(_)) {
+            return refuse(index.id, "the key of a map is written out, as in ['team']");
+        }
         let Type::List(of, _) = checked.ty else {
             return refuse(list.id, format!("only a list has entries by number, found {}; write .field", checked.ty));
         };

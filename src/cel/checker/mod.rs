@@ -85,6 +85,8 @@ pub(crate) struct Checker<'a> {
     used_for: Use,
     /// The names under which the model may say that it could not see what the expression reads.
     pub(crate) facts: BTreeSet<&'static str>,
+    /// The keys that it reads of maps.
+    pub(crate) keys: BTreeSet<String>,
 }
 
 pub(crate) fn refuse<T>(node: u64, what: impl Into<String>) -> Result<T, CheckError> {
@@ -93,7 +95,7 @@ pub(crate) fn refuse<T>(node: u64, what: impl Into<String>) -> Result<T, CheckEr
 
 impl<'a> Checker<'a> {
     pub(crate) fn new(language: &'a Language, used_for: Use) -> Self {
-        Self { language, used_for, facts: BTreeSet::new() }
+        Self { language, used_for, facts: BTreeSet::new(), keys: BTreeSet::new() }
     }
 
     /// Checks a whole expression in which `set` is known not to be null.
@@ -117,7 +119,7 @@ impl Checker<'_> {
             Expr::Call(call) => self.call(node, call, scope),
             Expr::List(list) => self.list(&list.elements, scope),
             Expr::Comprehension(comprehension) => self.comprehension(node.id, comprehension, scope),
-            Expr::Map(_) => refuse(node.id, "maps are not taken; the model has none"),
+            Expr::Map(_) => refuse(node.id, "maps are not taken; write a list"),
             Expr::Struct(_) => refuse(node.id, "messages are not taken; the model has none"),
             Expr::Unspecified => refuse(node.id, "this is not an expression"),
         }
@@ -173,7 +175,7 @@ impl Checker<'_> {
     fn has(&mut self, node: &IdedExpr, select: &SelectExpr, scope: &Scope) -> Result<Checked, CheckError> {
         let operand = self.operand_of_has(&select.operand, scope)?;
         let ty = self.field(node.id, &operand.ty, &select.field)?;
-        if matches!(ty, Type::Object(_)) {
+        if matches!(ty, Type::Object(_) | Type::Map(_)) {
             return refuse(node.id, format!("`{}` is always there; ask for one of its fields", select.field));
         }
         let made = if let Type::List(_, most) = ty.known() { most } else { 0 };
@@ -188,6 +190,10 @@ impl Checker<'_> {
     }
 
     fn field(&mut self, node: u64, of: &Type, name: &str) -> Result<Type, CheckError> {
+        if let Type::Map(most) = of {
+            self.keys.insert(name.to_owned());
+            return Ok(Type::Text(*most).or_null());
+        }
         let Type::Object(fields) = of else { return refuse(node, format!("{of} has no field `{name}`")) };
         let Some(field) = fields.iter().find(|field| field.name == name) else {
             let names: Vec<&str> = fields.iter().map(|field| field.name).collect();

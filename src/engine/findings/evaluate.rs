@@ -19,15 +19,15 @@ pub(crate) fn evaluate(policy: &Policy, scene: &Scene) -> Vec<Finding> {
         .map(|finding| adapt_fix_to_delivery(policy, context, finding))
         .collect();
     if policy.custom.iter().any(|rule| rule.action() != Action::Off) {
-        findings.extend(mark_assumed(workload, |workload| custom_findings(policy, workload)));
+        findings.extend(mark_assumed(workload, |workload| custom_findings(policy, workload, scene.object())));
     }
     unknown_facts(&mut findings, workload);
     sort(&mut findings);
     findings
 }
 
-fn custom_findings(policy: &Policy, workload: &Workload) -> Vec<Finding> {
-    let facts = Facts::of(workload);
+fn custom_findings(policy: &Policy, workload: &Workload, object: &Value) -> Vec<Finding> {
+    let facts = Facts::of(workload).with_maps(workload, object, &policy.custom);
     let context = facts.context();
     let mut findings = Vec::new();
     for rule in policy.custom.iter().filter(|rule| rule.action() != Action::Off) {

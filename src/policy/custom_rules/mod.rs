@@ -23,7 +23,7 @@ use super::api::keywords::UNTYPED;
 use crate::cel::{self, EvalError, Expression};
 use crate::kubernetes::{LABEL, Pointer, is_rule_name};
 use crate::rules::{Finding, Identity, RuleId, Severity, UNKNOWN_FACT};
-use crate::workload::{Needs, Workload};
+use crate::workload::{Fact, Needs, Workload};
 use crate::yaml::{Diagnostic, Path};
 
 /// The most custom rules of one policy.
@@ -229,9 +229,31 @@ impl Facts {
         }
     }
 
+    /// Adds the labels of the workload's object, and the directives that these rules read.
+    pub(crate) fn with_maps(mut self, workload: &Workload, object: &Value, rules: &[CustomRule]) -> Self {
+        let mut keys = rules.iter().flat_map(|rule| &rule.expression.keys).peekable();
+        let reads_maps = keys.peek().is_some() || rules.iter().any(|rule| rule.message_expression.is_some());
+        let Some(model) = self.model.as_object_mut().filter(|_| reads_maps) else { return self };
+        for (name, at) in [("labels", Pointer::root()), ("pod_labels", workload.template.clone())] {
+            model.insert(name.to_owned(), at.join("metadata/labels").find(object).cloned().unwrap_or_default());
+        }
+        model.insert("directives".to_owned(), keys.map(|key| (key.clone(), read_directive(workload, key))).collect());
+        self
+    }
+
     /// What expressions run in: it serves all rules of a policy.
     pub(crate) fn context(&self) -> Context<'_, '_> {
         LANGUAGE.context(&self.model, &self.unseen)
+    }
+}
+
+/// Returns a directive of the server, or of a lone Sentinel: a text, null if it is unset, `false` if it is unknown.
+fn read_directive(workload: &Workload, name: &str) -> Value {
+    let main = workload.servers().chain(workload.redis_containers()).find_map(|main| main.config.as_ref());
+    match main.map(|config| config.directive(name)) {
+        Some(Fact::Set(setting)) => setting.value.into(),
+        Some(Fact::Unset) => Value::Null,
+        Some(Fact::Unknown(_)) | None => false.into(),
     }
 }
 

@@ -36,7 +36,7 @@ pub(crate) fn full() -> Value {
     });
     let probes = json!({"liveness": probe, "readiness": probe, "startup": probe});
     let memory = json!({"request_bytes": 1_073_741_824, "limit_bytes": 2_147_483_648_u64});
-    let container = |name: &str, role: &str| json!({"name": name, "role": role, "memory": memory, "probes": probes});
+    let container = |name: &str, role: &str| json!({"name": name, "image": "redis:7.4.6", "role": role, "memory": memory, "probes": probes});
     json!({
         "apiVersion": "apps/v1", "kind": "StatefulSet", "namespace": "shop", "name": "cache",
         "flavour": "bitnami", "topology": "sentinel", "replicas": 3,
@@ -53,6 +53,7 @@ pub(crate) fn full() -> Value {
         "governing_service": "cache-headless", "governing_service_headless": true,
         "probes": probes, "unknown": [{"fact": "role", "needs": "to know"}],
         "assumed": [{"fact": "quorum", "assumption": "an address is one word"}],
+        "labels": {"team": "shop"}, "pod_labels": {"app.kubernetes.io/name": "redis"}, "directives": {"appendfsync": "always"},
     })
 }
 

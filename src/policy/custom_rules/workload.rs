@@ -98,10 +98,14 @@ pub(crate) const WORKLOAD: &[Field] = &[
         FieldType::List(&FieldType::Object(ASSUMED), CONTAINERS),
         "!workload.assumed.exists(a, a.fact == 'maxmemory_bytes')",
     ),
+    field("labels", FieldType::Map(NAME), "workload.labels['team'] != null"),
+    field("pod_labels", FieldType::Map(NAME), "'app.kubernetes.io/name' in workload.pod_labels"),
+    Field { secret: true, ..field("directives", FieldType::Map(LONG), "workload.directives['appendfsync'] != 'no'") },
 ];
 
 const CONTAINER: &[Field] = &[
     field("name", FieldType::Text(NAME), "workload.containers.all(c, c.name != 'debug')"),
+    field("image", FieldType::Text(LONG), "workload.containers.all(c, !c.image.endsWith(':latest'))"),
     unseen_as(
         "unknown",
         one_of(words::ROLES, field("role", FieldType::Text(NAME), "workload.containers.exists(c, c.role == 'server')")),

@@ -65,7 +65,7 @@ fn tables() -> String {
         }
         seen.push(fields);
         write!(text, "\n### `{way}`\n\n| field | type | meaning | example |\n|---|---|---|---|\n").unwrap();
-        for field in fields {
+        for field in fields.iter().filter(|field| !matches!(field.kind, FieldType::Map(_))) {
             let null = if field.nullable { " or null" } else { "" };
             let example = field.example.replace('|', "\\|");
             let described = schema::property(object, field.name);
@@ -94,7 +94,10 @@ fn the_samples_are_of_the_shape_that_inspect_prints() {
         ]}}, "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": {}}]},
     });
     let workload = crate::workload::Workload::read(&object, &crate::kubernetes::Snapshot::new()).unwrap();
-    let model = workload.to_json();
+    let mut model = workload.to_json();
+    for map in ["labels", "pod_labels", "directives"] {
+        model[map] = Value::Null;
+    }
     let keys = |value: &Value| value.as_object().unwrap().keys().cloned().collect::<Vec<_>>();
     let sample = samples::full();
     assert_eq!(keys(&model), keys(&sample));

@@ -49,7 +49,10 @@ fn type_name(schema: &Value) -> Option<&str> {
 
 #[test]
 fn the_table_has_the_fields_that_are_described() {
-    assert_agreement("workload", WORKLOAD, &workload());
+    // Maps are read on demand, and `inspect` does not print them.
+    let printed: Vec<Field> =
+        WORKLOAD.iter().copied().filter(|field| !matches!(field.kind, FieldType::Map(_))).collect();
+    assert_agreement("workload", &printed, &workload());
 }
 
 fn assert_agreement(way: &str, fields: &[Field], object: &Value) {
@@ -63,7 +66,7 @@ fn assert_agreement(way: &str, fields: &[Field], object: &Value) {
             FieldType::Int => "integer",
             FieldType::Text(_) | FieldType::Word => "string",
             FieldType::List(_, _) => "array",
-            FieldType::Object(_) | FieldType::Either => "object",
+            FieldType::Object(_) | FieldType::Map(_) | FieldType::Either => "object",
         };
         if let Some(found) = type_name(schema) {
             assert_eq!(found, expected, "{way}");
