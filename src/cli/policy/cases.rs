@@ -19,7 +19,7 @@ use crate::cli::failure::Failure;
 use crate::engine::{Outcome, ask};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, Snapshot};
 use crate::manifests::{self, Document, Manifests};
-use crate::policy::{Labels, Policies, Typed};
+use crate::policy::{Labels, Policies, Ruleset, Typed};
 use crate::report::CaseResult;
 use crate::workload::Workload;
 use crate::yaml::{Diagnostic, Path as YamlPath};
@@ -34,6 +34,7 @@ const WHOLE_CASE: &str = "a folder with `expect.yaml` and manifests";
 pub(crate) struct Case {
     name: String,
     expected: Vec<Expected>,
+    ruleset: Ruleset,
     objects: Vec<Arc<Value>>,
     before: Vec<Arc<Value>>,
     /// All of them.
@@ -43,6 +44,8 @@ pub(crate) struct Case {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct Expect {
+    /// The version whose rules are compared, such as "0.2"; 0.1 where unset. Rules that a workload names always are.
+    ruleset: Option<String>,
     workloads: Vec<Expected>,
 }
 
@@ -88,7 +91,7 @@ impl Case {
             }
         }
         let usage = |what: &str| Failure::Usage(format!("{}: {what}", folder.display()));
-        let expected = match expect.as_slice() {
+        let (expected, ruleset) = match expect.as_slice() {
             [path] => read_expected(path, policies)?,
             [] => return Err(usage("holds no `expect.yaml`, which lists the workloads and what is expected of them")),
             _ => return Err(usage("holds both `expect.yaml` and `expect.yml`; one is expected")),
@@ -97,6 +100,7 @@ impl Case {
         Ok(Self {
             name: folder.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default(),
             expected,
+            ruleset,
             all: Snapshot::complete(objects.iter().chain(&before)),
             objects,
             before,
@@ -116,7 +120,7 @@ impl Case {
             self.objects.iter().filter(|object| policies.read_workload(object, self).is_some()).collect();
         for expected in &self.expected {
             match workloads.iter().find(|object| expected.names(&ObjectRef::of(object))) {
-                Some(object) => wrong.extend(expected.compare(&self.outcome(policies, object))),
+                Some(object) => wrong.extend(expected.compare(&self.outcome(policies, object), self.ruleset)),
                 None => wrong.push(format!("{}: is not a Redis workload among the manifests", expected.title())),
             }
         }
@@ -155,10 +159,14 @@ impl Case {
 }
 
 /// What a file expects.
-fn read_expected(path: &Path, policies: &Policies) -> Result<Vec<Expected>, Failure> {
+fn read_expected(path: &Path, policies: &Policies) -> Result<(Vec<Expected>, Ruleset), Failure> {
     let (name, text) = text_file::read(path, "what is expected of the workloads")?;
     let read = Typed::<Expect>::read(&name, &text).map_err(|errors| usage_of_all(&errors.0))?;
     let mut errors = Vec::new();
+    let ruleset = read.value.ruleset.as_deref().map_or(Ok(Ruleset::FIRST), str::parse).unwrap_or_else(|error| {
+        errors.push(Diagnostic::new(YamlPath::root("ruleset"), error.to_string()));
+        Ruleset::FIRST
+    });
     for (index, one) in read.value.workloads.iter().enumerate() {
         let at = YamlPath::root("workloads").index(index);
         if read.value.workloads.iter().take(index).any(|other| other.title() == one.title()) {
@@ -172,7 +180,7 @@ fn read_expected(path: &Path, policies: &Policies) -> Result<Vec<Expected>, Fail
             }
         }
     }
-    if errors.is_empty() { Ok(read.value.workloads) } else { Err(usage_of_all(&read.with_spans(errors))) }
+    if errors.is_empty() { Ok((read.value.workloads, ruleset)) } else { Err(usage_of_all(&read.with_spans(errors))) }
 }
 
 fn read_objects(paths: &[PathBuf]) -> Result<Vec<Arc<Value>>, Failure> {
@@ -207,7 +215,13 @@ impl Expected {
         lists.into_iter().filter_map(|(field, rules)| Some((field, rules?.as_slice())))
     }
 
-    fn compare(&self, outcome: &Outcome) -> Vec<String> {
+    /// Returns false for a rule that came after the case was written, so that an upgrade fails no case.
+    fn is_compared(&self, id: &str, ruleset: Ruleset) -> bool {
+        crate::rules::entry(id).is_none_or(|entry| entry.info.since <= ruleset.0)
+            || self.lists().any(|(_, named)| named.iter().any(|named| named == id))
+    }
+
+    fn compare(&self, outcome: &Outcome, ruleset: Ruleset) -> Vec<String> {
         let mut wrong = Vec::new();
         for (field, rules) in self.lists() {
             let found = match field {
@@ -216,8 +230,9 @@ impl Expected {
                 _ => &outcome.patched,
             };
             let expected: BTreeSet<String> = rules.iter().cloned().collect();
-            if expected != *found {
-                let (expected, found) = (join_ids(&expected), join_ids(found));
+            let found: BTreeSet<String> = found.iter().filter(|id| self.is_compared(id, ruleset)).cloned().collect();
+            if expected != found {
+                let (expected, found) = (join_ids(&expected), join_ids(&found));
                 wrong.push(format!("{}: {field}: expected {expected}, found {found}", self.title()));
             }
         }
