@@ -3,15 +3,19 @@
 use std::process::ExitCode;
 
 use clap::Args;
+use clap::builder::PossibleValuesParser;
 
 use super::failure::Failure;
 use super::output::print_report;
-use crate::policy::{PROFILE_NAMES, Policies};
+use crate::policy::{PROFILE_NAMES, Policies, Ruleset};
 use crate::report::{Format, RuleTable};
 use crate::rules;
 
 #[derive(Debug, Args)]
 pub(crate) struct Rules {
+    /// Only the rules of these groups; may be repeated.
+    #[arg(short, long, value_name = "GROUP", value_delimiter = ',', value_parser = list_groups())]
+    group: Vec<String>,
     /// How the rules are printed.
     #[arg(short, long, value_name = "FORMAT", value_enum, default_value_t = Format::Text)]
     output: Format,
@@ -20,17 +24,26 @@ pub(crate) struct Rules {
 impl Rules {
     /// Prints all rules with their actions in each shipped profile.
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
-        let table = RuleTable { rules: rules::all(), profiles: load_profiles()? };
+        let mut rules = rules::all();
+        rules.retain(|rule| self.group.is_empty() || self.group.iter().any(|group| group == rule.group));
+        let table = RuleTable { rules, profiles: load_profiles()? };
         print_report(self.output, &table)?;
         Ok(ExitCode::SUCCESS)
     }
 }
 
-/// The shipped profiles by name.
+fn list_groups() -> PossibleValuesParser {
+    let mut groups: Vec<&str> = rules::entries().map(|entry| entry.info.group).collect();
+    groups.dedup();
+    PossibleValuesParser::new(groups)
+}
+
+/// The shipped profiles by name, with the full action of every rule.
 pub(crate) fn load_profiles() -> Result<Vec<(&'static str, Policies)>, Failure> {
     let mut profiles = Vec::new();
     for name in PROFILE_NAMES {
-        let policies = Policies::profile(name).map_err(|error| Failure::Run(error.to_string()))?;
+        let policies =
+            Policies::pinned_profile(name, Some(Ruleset::CURRENT)).map_err(|error| Failure::Run(error.to_string()))?;
         profiles.push((name, policies));
     }
     Ok(profiles)

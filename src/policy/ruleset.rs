@@ -10,6 +10,8 @@ pub(crate) struct Ruleset(pub(crate) (u16, u16));
 impl Ruleset {
     /// The rules of the first release, which a policy without a ruleset enforces.
     pub(crate) const FIRST: Self = Self((0, 1));
+    /// The rules of this version.
+    pub(crate) const CURRENT: Self = Self((0, 2));
 }
 
 /// A ruleset that is not written as a version.

@@ -43,6 +43,7 @@ pub use self::saved::{
     BySeverity, Headroom, Inner, ReadError, SavedEdit, SavedFinding, SavedFix, SavedOrigin, SavedPeak, SavedRelated,
     SavedReport, SavedRollout, SavedServer, SavedSummary, SavedUnread, SavedWorkload, WorkloadFindings,
 };
+pub(crate) use self::text::ReportText;
 pub use self::text::{notice_page, page};
 pub use self::trend::TrendPoint;
 pub use self::trial::{

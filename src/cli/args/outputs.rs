@@ -12,7 +12,7 @@ use jiff::Timestamp;
 use crate::cli::failure::Failure;
 use crate::cli::judged::Detail;
 use crate::cli::output::print;
-use crate::report::{Findings, FindingsFormat, Gate, Overview, Page, Report, SavedReport, ToText};
+use crate::report::{Findings, FindingsFormat, Gate, Overview, Page, Report, ReportText, SavedReport, ToText};
 use crate::rules::Severity;
 
 /// The formats of findings.
@@ -24,6 +24,9 @@ pub(crate) struct OutputArgs {
     /// Write to this file what would be printed.
     #[arg(long, value_name = "FILE")]
     output_file: Option<PathBuf>,
+    /// Show `audit` findings of low and info in the text output, instead of counting them.
+    #[arg(long)]
+    all: bool,
 }
 
 /// One of them.
@@ -35,7 +38,10 @@ pub(crate) struct Output {
 }
 
 /// Where findings go: at most one format to standard output.
-pub(crate) struct Outputs(Vec<Output>);
+pub(crate) struct Outputs {
+    targets: Vec<Output>,
+    shows_all: bool,
+}
 
 impl OutputArgs {
     /// Refuses what would mix two formats, before any work is done.
@@ -56,7 +62,7 @@ impl OutputArgs {
             }
             None => {}
         }
-        Ok(Outputs(outputs))
+        Ok(Outputs { targets: outputs, shows_all: self.all })
     }
 }
 
@@ -64,17 +70,19 @@ impl Outputs {
     /// What has to be found out for these formats.
     pub(crate) fn detail(&self) -> Detail {
         let shows_edits =
-            self.0.iter().any(|output| matches!(output.format, FindingsFormat::Json | FindingsFormat::Sarif));
+            self.targets.iter().any(|output| matches!(output.format, FindingsFormat::Json | FindingsFormat::Sarif));
         if shows_edits { Detail::Edits } else { Detail::Places }
     }
 
     /// Writes what a command has found.
     pub(crate) fn write_findings(&self, report: &Report, gate: Gate) -> Result<(), Failure> {
-        if self.0.iter().all(|output| output.format == FindingsFormat::Text) {
-            return self.write(|_, page| report.write_text(page));
+        // A threshold of info asks for them too.
+        let text = ReportText { report, is_folded: !self.shows_all && gate != Gate::Severity(Severity::Info) };
+        if self.targets.iter().all(|output| output.format == FindingsFormat::Text) {
+            return self.write(|_, page| text.write_text(page));
         }
         let saved = SavedReport::new(report, Timestamp::now());
-        let findings = Findings { text: report, saved: &saved, gate, trend: &[] };
+        let findings = Findings { text: &text, saved: &saved, gate, trend: &[] };
         self.write(|format, page| findings.write(format, page))
     }
 
@@ -87,14 +95,14 @@ impl Outputs {
 
     /// Files first: whoever closes a pipe early still gets them.
     fn write(&self, write: impl Fn(FindingsFormat, &mut Page<'_>) -> io::Result<()>) -> Result<(), Failure> {
-        for Output { format, file } in &self.0 {
+        for Output { format, file } in &self.targets {
             let Some(file) = file else { continue };
             let mut out = anstream::StripStream::new(Vec::new());
             let written = write(*format, &mut Page::new(&mut out, None));
             let written = written.and_then(|()| fs::write(file, out.into_inner()));
             written.map_err(|error| Failure::Run(format!("{}: {error}", file.display())))?;
         }
-        match self.0.iter().find(|output| output.file.is_none()) {
+        match self.targets.iter().find(|output| output.file.is_none()) {
             Some(output) => print(|page| write(output.format, page)),
             None => Ok(()),
         }

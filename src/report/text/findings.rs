@@ -1,5 +1,6 @@
 //! Findings for people: grouped by workload, the worst first.
 
+use std::collections::BTreeMap;
 use std::io;
 
 use anstyle::{AnsiColor, Style};
@@ -19,11 +20,33 @@ const INDENT: usize = 10;
 /// Workloads that are named at the end: the findings above hold all.
 const MAX_NAMED: usize = 10;
 
+/// A report whose text may fold minor findings into a count.
+pub(crate) struct ReportText<'a> {
+    pub(crate) report: &'a Report,
+    pub(crate) is_folded: bool,
+}
+
+impl ToText for ReportText<'_> {
+    fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
+        self.report.write_findings(page, self.is_folded)
+    }
+}
+
 impl ToText for Report {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
+        self.write_findings(page, false)
+    }
+}
+
+impl Report {
+    fn write_findings(&self, page: &mut Page<'_>, is_folded: bool) -> io::Result<()> {
+        let mut folded: BTreeMap<&str, usize> = BTreeMap::new();
         for reported in &self.workloads {
             let shown = reported.findings.iter().filter(|found| found.counts() && !found.is_unknown());
-            let shown: Vec<&LocatedFinding> = shown.collect();
+            let (minor, shown): (Vec<_>, Vec<_>) = shown.partition(|found| is_folded && is_minor(found));
+            for found in minor {
+                *folded.entry(&found.judged.finding.rule).or_default() += 1;
+            }
             if !shown.is_empty() {
                 page.title(&reported.workload.object, reported.spot.as_ref())?;
                 for found in shown {
@@ -35,6 +58,7 @@ impl ToText for Report {
             page.title(&found.judged.finding.at.object, None)?;
             page.finding(found)?;
         }
+        page.folded(&folded)?;
         page.quiet_section("Not seen", self, |found| found.counts() && found.is_unknown())?;
         page.quiet_section("Suppressed", self, |found| !found.counts())?;
         page.repairs(&self.repairs)?;
@@ -63,6 +87,21 @@ impl Page<'_> {
         if let Some(why) = &found.judged.unapplied {
             self.wrapped(&format!("not applied at admission: {why}"), INDENT)?;
         }
+        writeln!(self.out)
+    }
+
+    /// Counts the folded findings by their rules.
+    fn folded(&mut self, counts: &BTreeMap<&str, usize>) -> io::Result<()> {
+        if counts.is_empty() {
+            return Ok(());
+        }
+        writeln!(
+            self.out,
+            "{DIM}{} of low or info; `--all` shows each{DIM:#}",
+            counted(counts.values().sum(), "audit finding")
+        )?;
+        let rules: Vec<String> = counts.iter().map(|(rule, count)| format!("{rule} ({count})")).collect();
+        self.wrapped(&rules.join(", "), 2)?;
         writeln!(self.out)
     }
 
@@ -160,6 +199,11 @@ impl Page<'_> {
         }
         Ok(())
     }
+}
+
+/// Returns true for a finding of low or info that its policy only audits.
+fn is_minor(found: &LocatedFinding) -> bool {
+    found.judged.action == Action::Audit && found.judged.finding.severity <= Severity::Low
 }
 
 /// One line of a quiet section.

@@ -19,6 +19,7 @@ mod yaml_lines;
 
 use std::io;
 
+pub(crate) use self::findings::ReportText;
 pub use self::rule_page::{notice_page, page};
 
 use crate::kubernetes::{ObjectRef, Place, Quantity, printable};

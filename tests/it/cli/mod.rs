@@ -12,6 +12,7 @@ mod neighbours;
 mod page;
 mod policy;
 mod report;
+mod rulesets;
 mod serve;
 mod shell;
 mod suppressions;

@@ -54,9 +54,14 @@ fn said(rule: &RuleInfo, objects: &[Value]) -> String {
     {
         return said_of_update(rule, before, after);
     }
+    let mut objects = objects.to_vec();
+    // An example with a Namespace is of a cluster, whose objects have a uid.
+    if objects.iter().any(|object| object["kind"] == "Namespace") {
+        objects[0]["metadata"]["uid"] = json!("a1");
+    }
     let stream: String =
         objects.iter().map(|object| format!("---\n{}\n", serde_saphyr::to_string(object).unwrap())).collect();
-    let answer = piped(&["check", "-", "--policy", &file_with_only("baseline", &[rule.id])], stream);
+    let answer = piped(&["check", "-", "--all", "--policy", &file_with_only("baseline", &[rule.id])], stream);
     format!("{}{}exit code {}\n", answer.out, answer.err, answer.code)
 }
 
@@ -67,7 +72,7 @@ fn said_of_running(rule: &RuleInfo, objects: &[Value], live: &Value) -> String {
     let address = said::serve(live.clone());
     let its = format!("shop/cache={address}");
     let policy = file_with_only("baseline", &[rule.id]);
-    let answer = plimsoll(&["audit", "--from-dump", &dump, "--live-address", &its, "--policy", &policy]);
+    let answer = plimsoll(&["audit", "--from-dump", &dump, "--live-address", &its, "--all", "--policy", &policy]);
     let text = format!("{}{}exit code {}\n", without_unknowns(&answer.out), answer.err, answer.code);
     text.replace(&address, live["live"].as_str().unwrap())
 }

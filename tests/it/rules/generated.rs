@@ -52,8 +52,17 @@ fn the_schema_of_inspect_is_up_to_date() {
     assert_file_holds(&file, &format!("{:#}\n", report::models_schema()));
 }
 
+/// The profiles with the full action of every rule.
 fn profiles() -> Vec<(&'static str, Policies)> {
-    PROFILE_NAMES.iter().map(|name| (*name, Policies::profile(name).unwrap())).collect()
+    let mut profiles = Vec::new();
+    for name in PROFILE_NAMES {
+        let policy = format!(
+            "{{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {{name: {name}}}, \
+             spec: {{extends: {name}, ruleset: '0.2'}}}}"
+        );
+        profiles.push((name, Policies::parse(&[(name.to_owned(), policy)]).unwrap()));
+    }
+    profiles
 }
 
 /// What `plimsoll explain` prints into a pipe.
@@ -71,9 +80,11 @@ fn notice_page(notice: &rules::Notice) -> String {
 
 fn index() -> String {
     let mut text = "# Rules\n\nWritten from the rules themselves; `plimsoll explain RULE` prints the same pages. \
-                    The action is that for findings of the severity named.\n\n\
+                    The action is that for findings of the severity named, under `ruleset: \"0.2\"`; without it, \
+                    [rules of 0.2 warn at most](../policies.md).\n\n\
                     | rule | severity | baseline | production | cache | what is wrong |\n|---|---|---|---|---|---|\n"
         .to_owned();
+    let profiles = profiles();
     for rule in rules::all() {
         let action = |policies: &Policies| {
             let (action, otherwise) = policies.of(&Target::namespace("")).action(rule.id, rule.severity);
@@ -83,7 +94,7 @@ fn index() -> String {
                 format!("{}, else {}", action.name(), otherwise.name())
             }
         };
-        let actions: Vec<String> = profiles().iter().map(|(_, policies)| action(policies)).collect();
+        let actions: Vec<String> = profiles.iter().map(|(_, policies)| action(policies)).collect();
         let (id, severity, actions) = (rule.id, rule.severity, actions.join(" | "));
         writeln!(text, "| [{id}]({id}.md) | {severity} | {actions} | {} |", rule.summary.trim()).unwrap();
     }

@@ -1,0 +1,81 @@
+//! Rules of ruleset 0.2 as users meet them: capped until asked for, folded in text, and left out of older policy tests.
+
+use std::fs;
+
+use crate::support::command::{Answer, piped, plimsoll};
+use crate::support::policy::{file_with_only, only, policy_file};
+
+const OPEN: &str = "{apiVersion: v1, kind: Pod, metadata: {name: a, namespace: shop, labels: {team: web}}, spec: {containers: \
+                    [{name: redis, image: 'redis:5.0.14', args: [--appendfsync, 'no', --requirepass, '']}]}}";
+
+fn action_of(rule: &str, answer: &Answer) -> Option<String> {
+    let report = answer.json();
+    let finding = report["findings"].as_array().unwrap().iter().find(|finding| finding["rule"] == rule)?;
+    Some(finding["action"].as_str().unwrap().to_owned())
+}
+
+#[test]
+fn a_new_rule_denies_only_under_its_ruleset() {
+    for (options, action) in [(&[][..], "warn"), (&["--ruleset", "0.1"], "audit"), (&["--ruleset", "0.2"], "deny")] {
+        let answer = piped(&[&["check", "-", "-o", "json", "--profile", "production"], options].concat(), OPEN);
+        assert_eq!(action_of("auth-missing", &answer).as_deref(), Some(action), "{options:?}");
+    }
+    let refused = piped(&["check", "-", "--ruleset", "two"], OPEN);
+    assert!(refused.code == 2 && refused.err.contains("write a version as 0.1"), "{}", refused.err);
+}
+
+#[test]
+fn minor_audit_findings_are_counted_until_asked_for() {
+    let policy = file_with_only("baseline", &["cpu-request-low"]);
+    let folded = piped(&["check", "-", "--policy", &policy], OPEN).out;
+    assert!(folded.contains("cpu-request-low (1)") && !folded.contains("has no CPU request"), "{folded}");
+    assert!(piped(&["check", "-", "--policy", &policy, "--all"], OPEN).out.contains("has no CPU request"));
+}
+
+#[test]
+fn a_policy_test_compares_new_rules_only_where_it_names_them() {
+    let folder = tempfile::tempdir().unwrap();
+    let case = folder.path().join("cases/open");
+    fs::create_dir_all(&case).unwrap();
+    fs::write(folder.path().join("policy.yaml"), only("production", &["cpu-request-low"], "")).unwrap();
+    fs::write(case.join("pod.yaml"), OPEN).unwrap();
+    let workload = "workloads: [{kind: Pod, namespace: shop, name: a, warned: [RULES]}]";
+    for (ruleset, rules, code) in [("", "", 0), ("", "cpu-request-low", 0), ("ruleset: '0.2'\n", "", 1)] {
+        fs::write(case.join("expect.yaml"), format!("{ruleset}{}", workload.replace("RULES", rules))).unwrap();
+        let answer = plimsoll(&["policy", "test", folder.path().to_str().unwrap()]);
+        assert_eq!(answer.code, code, "{ruleset}{rules}: {}{}", answer.out, answer.err);
+    }
+}
+
+#[test]
+fn custom_rules_read_images_labels_and_directives_but_no_password() {
+    let manifest = OPEN.replace("''", "hunter2");
+    for (index, (expression, holds)) in [
+        ("workload.containers.all(c, c.image.startsWith('redis:7'))", false),
+        ("workload.labels['team'] == 'web' && !('tier' in workload.pod_labels)", true),
+        ("workload.directives['appendfsync'] != 'no'", false),
+        ("workload.directives.maxclients == null", true),
+        ("has(workload.directives.requirepass) && !workload.directives.requirepass.contains('hunter')", true),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let policy = format!(
+            "{{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {{name: p}}, \
+             spec: {{customRules: [{{name: own, message: m, expression: \"{expression}\"}}]}}}}"
+        );
+        let policy = policy_file(&format!("maps-{index}"), &policy);
+        let answer = piped(&["check", "-", "-o", "json", "--policy", &policy], manifest.as_str());
+        assert_eq!(action_of("custom/p/own", &answer).is_none(), holds, "{expression}");
+        assert!(!answer.out.contains("could not be answered"), "{expression}: {}", answer.out);
+    }
+}
+
+#[test]
+fn rules_are_listed_by_group_in_words() {
+    let listed = plimsoll(&["rules", "--group", "cpu"]).out;
+    assert!(listed.contains("cpu-request-low  low, unsafe fix, ruleset 0.2"), "{listed}");
+    assert!(listed.contains("baseline: audit; production: warn; cache: audit"), "{listed}");
+    assert!(!listed.contains("maxmemory-missing"), "{listed}");
+    assert_eq!(plimsoll(&["rules", "--group", "cpus"]).code, 2);
+}
