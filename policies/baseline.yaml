@@ -37,6 +37,13 @@ spec:
     dir-off-volume: warn
     volume-too-small: audit
     save-cannot-write: warn
+    volume-not-ssd: audit
+    backup-missing: off
+    exporter-missing: audit
+    monitor-missing: audit
+    alerts-missing: audit
+    client-bypasses-sentinel: audit
+    client-single-node-of-cluster: audit
     live-maxmemory-differs: audit
     live-config-differs: audit
     live-memory-above-80: audit

@@ -13,3 +13,4 @@ spec:
     quorum-not-majority: warn
     storage-ephemeral: off
     volume-too-small: off
+    volume-not-ssd: off

@@ -27,3 +27,10 @@ spec:
     storage-ephemeral: {action: deny, severities: {low: warn}, params: {evenByDefault: true}}
     dir-off-volume: deny
     volume-too-small: warn
+    volume-not-ssd: warn
+    backup-missing: warn
+    exporter-missing: {action: warn, params: {required: true}}
+    monitor-missing: warn
+    alerts-missing: warn
+    client-bypasses-sentinel: warn
+    client-single-node-of-cluster: warn

@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::cluster::{item_of_list, resource_in_table, to_json};
-use crate::kubernetes::{Kind, KindRole, Snapshot, json, list, text};
+use crate::kubernetes::{Kind, KindRole, NamedClient, Snapshot, json, list, text};
 use crate::workload::Reading;
 
 /// Holds the whole manifest once more.
@@ -48,10 +48,24 @@ fn choose_read(kind: &Kind, mut object: Value) -> Option<Value> {
         && !has_sign_of_redis(kind, &object)
         && matches!(Reading::of_object(&object, &Snapshot::new()), Reading::NotRedis)
     {
+        return summarise_client(&object);
+    }
+    if *kind == Kind::CRON_JOB {
+        return summarise_client(&object);
+    }
+    if *kind == Kind::PROMETHEUS_RULE && !json::mentions(&object["spec"], "redis_") {
         return None;
     }
     take_out_unread(&mut object);
     Some(json::compact(object))
+}
+
+/// Reduces a workload that is not Redis to the names that it connects to; `None` if no rule can have a use for it.
+fn summarise_client(object: &Value) -> Option<Value> {
+    let NamedClient { name, client } = NamedClient::read(object);
+    let is_job = name.kind == Kind::CRON_JOB.name;
+    (is_job || !client.mentions.is_empty() || !client.config_maps.is_empty())
+        .then(|| json::compact(client.summary(&name)))
 }
 
 /// Whether a label, a container's name or image, or a port points to Redis, as the webhook's match conditions ask. A policy's

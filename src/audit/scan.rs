@@ -11,8 +11,11 @@ use super::config_maps::read_config_maps;
 use super::rights::kinds_read;
 use crate::cluster::{ClusterReader, ListScope, ReadError};
 use crate::kubernetes::capacity::{Node, NodeMemory, PodRequest};
-use crate::kubernetes::{Kind, KindRole, ObjectRef};
+use crate::kubernetes::{Client, Kind, KindRole, NamedClient, ObjectRef, json, text};
 use crate::manifests::{ManifestSet, Unseen};
+
+/// Texts in the spec of a Redis that may have Sentinels or be a Cluster.
+const FAILOVER_SIGNS: [&str; 4] = ["sentinel", "cluster-enabled", "_CLUSTER_", "redis-cluster"];
 
 /// What of a cluster is audited.
 #[derive(Debug, Clone, Default)]
@@ -131,6 +134,17 @@ pub(super) fn named_config_maps(kind: &Kind, workloads: &[Arc<Value>]) -> BTreeS
             let named = config_maps_of(object).into_iter();
             names.extend(named.map(|name| ObjectRef::new(kind.api_version, kind.name, &workload.namespace, name)));
         }
+    }
+    // Only clients of Sentinel or Cluster are judged, and a cluster has many other ConfigMaps.
+    let (clients, others): (Vec<_>, Vec<_>) = workloads.iter().partition(|object| Client::is_summary(object));
+    let served =
+        others.into_iter().filter(|object| FAILOVER_SIGNS.iter().any(|sign| json::mentions(&object["spec"], sign)));
+    let namespaces: BTreeSet<&str> = served.map(|object| text(object, "/metadata/namespace")).collect();
+    for client in clients.into_iter().filter(|client| namespaces.contains(text(client, "/metadata/namespace"))) {
+        let NamedClient { name, client } = NamedClient::read(client);
+        names.extend(
+            client.config_maps.iter().map(|named| ObjectRef::new(kind.api_version, kind.name, &name.namespace, named)),
+        );
     }
     names
 }

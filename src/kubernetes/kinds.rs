@@ -99,6 +99,13 @@ static KINDS: &[Kind] = &[
     Kind { short: "pvc", ..Kind::new("v1", "PersistentVolumeClaim", "persistentvolumeclaims", KindRole::Neighbour) },
     Kind::POD_DISRUPTION_BUDGET,
     Kind::NETWORK_POLICY,
+    Kind::CRON_JOB,
+    Kind::STORAGE_CLASS,
+    Kind::VOLUME_SNAPSHOT,
+    Kind::VELERO_SCHEDULE,
+    Kind::SERVICE_MONITOR,
+    Kind::POD_MONITOR,
+    Kind::PROMETHEUS_RULE,
     Kind { short: "ns", namespaced: false, ..Kind::new("v1", "Namespace", "namespaces", KindRole::Surroundings) },
     Kind::RESOURCE_QUOTA,
     Kind::PRIORITY_CLASS,
@@ -126,6 +133,21 @@ impl Kind {
         listed: true,
         ..Self::new("networking.k8s.io/v1", "NetworkPolicy", "networkpolicies", KindRole::Neighbour)
     };
+
+    pub(crate) const CRON_JOB: Self = Self::neighbour("batch/v1", "CronJob", "cronjobs");
+    pub(crate) const STORAGE_CLASS: Self =
+        Self { namespaced: false, ..Self::neighbour("storage.k8s.io/v1", "StorageClass", "storageclasses") };
+    pub(crate) const VOLUME_SNAPSHOT: Self =
+        Self::neighbour("snapshot.storage.k8s.io/v1", "VolumeSnapshot", "volumesnapshots");
+    pub(crate) const VELERO_SCHEDULE: Self = Self::neighbour("velero.io/v1", "Schedule", "schedules");
+    pub(crate) const SERVICE_MONITOR: Self =
+        Self::neighbour("monitoring.coreos.com/v1", "ServiceMonitor", "servicemonitors");
+    pub(crate) const POD_MONITOR: Self = Self::neighbour("monitoring.coreos.com/v1", "PodMonitor", "podmonitors");
+    pub(crate) const PROMETHEUS_RULE: Self =
+        Self::neighbour("monitoring.coreos.com/v1", "PrometheusRule", "prometheusrules");
+
+    /// Not a kind of the API server: its list for a [`service_key`](super::service_key) holds the clients of that Service.
+    pub(crate) const CLIENTS: Self = Self::new("", "", "clients", KindRole::Surroundings);
 
     /// Not a kind of the API server: its list holds the workloads of any kind that may run Redis. Files and audits answer it.
     pub(crate) const REDIS_CANDIDATES: Self = Self::new("", "", "Redis workloads", KindRole::Surroundings);
@@ -160,6 +182,11 @@ impl Kind {
 
     /// `Node`, whose memory is compared with what Pods ask for. No rule asks for it, so it is not in the table.
     pub const NODE: Self = Self { namespaced: false, ..Self::new("v1", "Node", "nodes", KindRole::Surroundings) };
+
+    /// Returns a kind that rules list beside a workload.
+    const fn neighbour(api_version: &'static str, name: &'static str, plural: &'static str) -> Self {
+        Self { listed: true, ..Self::new(api_version, name, plural, KindRole::Neighbour) }
+    }
 
     const fn new(api_version: &'static str, name: &'static str, plural: &'static str, role: KindRole) -> Self {
         Self {
@@ -230,6 +257,11 @@ impl Kind {
     #[must_use]
     pub fn group(&self) -> &'static str {
         self.api_version.split_once('/').map_or("", |(group, _)| group)
+    }
+
+    /// Returns true for the kinds of workloads, and for CronJobs.
+    pub(crate) fn runs_pods(&self) -> bool {
+        self.template.is_some() || *self == Self::CRON_JOB
     }
 
     /// Returns true if a CustomResourceDefinition brings the kind. Where that is not installed, its lists are empty.

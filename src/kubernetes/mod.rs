@@ -5,7 +5,9 @@
 //! [`Snapshot`] and asks again. What was never fetched is unknown, never absent.
 
 pub(crate) mod capacity;
+mod clients;
 mod fields;
+mod hosts;
 mod inventory;
 pub mod json;
 mod kinds;
@@ -25,6 +27,9 @@ mod selector;
 mod snapshot;
 mod tree_size;
 
+pub(crate) use self::clients::{
+    Client, ClientIndex, Mention, NamedClient, Purpose, find_purpose, index_clients, service_key,
+};
 pub(crate) use self::fields::{field, is_being_deleted, list, member, plain, said, text, words};
 pub use self::inventory::{Inventory, Seen};
 pub use self::kinds::{Kind, KindRole};

@@ -13,7 +13,9 @@ use super::name_index::NameIndex;
 use super::read::{Keep, Manifests};
 use super::unjudged::Unjudged;
 use super::unseen::Unseen;
-use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, may_concern_redis};
+use crate::kubernetes::{
+    ClientIndex, Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, index_clients, may_concern_redis,
+};
 use crate::policy::{self, Labels};
 use crate::workload::Reading;
 use crate::yaml::Diagnostic;
@@ -39,6 +41,7 @@ pub(crate) struct ManifestSet {
     unseen: Option<Unseen>,
     /// The objects of each kind by their namespaces, once somebody asks for them.
     lists: HashMap<&'static Kind, OnceLock<Snapshot>>,
+    clients: OnceLock<ClientIndex>,
 }
 
 impl ManifestSet {
@@ -65,7 +68,19 @@ impl ManifestSet {
             }
         }
         let lists = Kind::all().iter().chain([&Kind::REDIS_CANDIDATES]).map(|kind| (kind, OnceLock::new())).collect();
-        Self { diagnostics, unjudged, repeats, objects, absent, documents, by_name, by_kind, unseen: None, lists }
+        Self {
+            diagnostics,
+            unjudged,
+            repeats,
+            objects,
+            absent,
+            documents,
+            by_name,
+            by_kind,
+            unseen: None,
+            clients: OnceLock::new(),
+            lists,
+        }
     }
 
     /// Objects of a cluster, of which `objects` were read and these were kept.
@@ -141,11 +156,23 @@ impl ManifestSet {
 
     /// All objects of a kind in a namespace.
     pub(super) fn list(&self, kind: &'static Kind, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
+        if *kind == Kind::CLIENTS {
+            return self.clients().get(lookup.namespace()).map_or(Seen::Absent, |clients| Seen::Found(clients));
+        }
         if self.unseen.as_ref().is_some_and(|unseen| unseen.why(lookup).is_some()) {
             return self.not_found(lookup); // Part of a list is none.
         }
         let Some(list) = self.lists.get(kind) else { return Seen::Absent };
         list.get_or_init(|| self.read_all(kind)).look(lookup)
+    }
+
+    /// Returns the clients of all Services. Files that were not kept are read again, so it is built only when a rule asks.
+    pub(crate) fn clients(&self) -> &ClientIndex {
+        self.clients.get_or_init(|| {
+            let documents = self.documents.iter();
+            let running = documents.filter(|document| Kind::of(&document.name).is_some_and(Kind::runs_pods));
+            index_clients(running.map(|document| &**document.value()), self)
+        })
     }
 
     fn read_all(&self, kind: &'static Kind) -> Snapshot {

@@ -17,6 +17,9 @@ impl Unseen {
     /// Why what a look-up means may be there all the same; nothing where it is known not to be.
     pub(crate) fn why(&self, lookup: &Lookup) -> Option<&str> {
         let Some(kind) = lookup.kind() else { return Some("objects of its kind are not read") };
+        if *kind == Kind::STORAGE_CLASS {
+            return self.kinds.get(kind).map(String::as_str); // It is read whatever the namespace.
+        }
         if *kind == Kind::RESOURCE_QUOTA {
             // Only fixes depend on them: without them, the report assumes that none applies.
             return self.kinds.get(kind).map(String::as_str);

@@ -10,7 +10,7 @@ use super::info::Door;
 use super::maxmemory::derivation::Derivation;
 use super::registry::{Check, Described, SceneCheck, SceneRule};
 use super::scene::Scene;
-use crate::kubernetes::{Inventory, ObjectRef, Quantity, Snapshot, plain};
+use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity, Seen, Snapshot, index_clients, plain};
 use crate::patch;
 use crate::workload::{Answers, Fields, LiveServer, Workload};
 
@@ -31,7 +31,12 @@ impl Fixture {
             documents.push(json!({}));
         }
         let objects: Vec<Arc<Value>> = documents.into_iter().map(|document| Arc::new(whole(document))).collect();
-        Self { inventory: Snapshot::complete(&objects), objects, live }
+        let mut inventory = Snapshot::complete(&objects);
+        let running = objects.iter().filter(|object| Kind::of(&ObjectRef::of(object)).is_some_and(Kind::runs_pods));
+        for (key, clients) in index_clients(running.map(|object| &**object), &inventory) {
+            inventory.insert(Lookup::All(&Kind::CLIENTS, key), Seen::Found(clients));
+        }
+        Self { objects, live, inventory }
     }
 
     /// Runs a rule on all workloads of the fixture, as files; as a cluster if it holds a Namespace. Two fragments are one
@@ -86,6 +91,19 @@ pub(crate) fn with_service(objects: &str, name: &str, spec: &str) -> String {
     spec.as_object_mut().unwrap().entry("selector").or_insert(json!({"app": "cache"}));
     let metadata = json!({"name": name, "namespace": "shop"});
     format!("{objects}\n---\n{}", json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec}))
+}
+
+/// A further document: the Service of the StatefulSet that a fragment becomes.
+pub(crate) const CACHE_SERVICE: &str = "\n---\n{apiVersion: v1, kind: Service, \
+    metadata: {name: cache, namespace: shop, labels: {app: cache}}, \
+    spec: {selector: {app: cache}, ports: [{name: redis, port: 6379}, {name: metrics, port: 9121}]}}";
+
+/// Returns a further document: Deployment `web`, whose container has these fields.
+pub(crate) fn client(fields: &str) -> String {
+    format!(
+        "\n---\n{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: web, namespace: shop}}, \
+         spec: {{template: {{spec: {{containers: [{{name: web, {fields}}}]}}}}}}}}"
+    )
 }
 
 /// Adds a Namespace, so that the objects are judged as all that a cluster holds.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use crate::kubernetes::{Kind, KindRole, Lookup, ObjectRef, json};
+use crate::kubernetes::{ClientIndex, Kind, KindRole, Lookup, ObjectRef, json};
 use crate::manifests::Unseen;
 
 /// Stands for something that a judgement may rest on: a look-up, or a kind that can be read or not. Two of one number cost a
@@ -18,6 +18,7 @@ pub(super) type Ground = u64;
 pub(super) struct LastLook {
     objects: HashMap<ObjectRef, Arc<Value>>,
     unseen: BTreeMap<&'static Kind, String>,
+    clients: ClientIndex,
 }
 
 /// What differs between two looks.
@@ -61,6 +62,14 @@ impl LastLook {
         }
         self.unseen.clone_from(&unseen.kinds);
         changes
+    }
+
+    /// Takes the clients that there are now, and adds the Services whose clients have changed.
+    pub(super) fn update_clients(&mut self, clients: &ClientIndex, changes: &mut Changes) {
+        for key in clients.keys().chain(self.clients.keys()).filter(|key| clients.get(*key) != self.clients.get(*key)) {
+            changes.grounds.insert(hash_ground(&Lookup::All(&Kind::CLIENTS, key.clone())));
+        }
+        self.clients.clone_from(clients);
     }
 }
 

@@ -37,10 +37,11 @@ impl JudgedCluster {
     /// of policies, that takes all processors for a while.
     pub(super) fn look(&mut self, cluster: ObservedCluster, policies: &Policies) -> ClusterFindings {
         let ObservedCluster { objects, unread, unseen } = cluster;
-        let changes = self.last.update(&objects, &unseen);
+        let mut changes = self.last.update(&objects, &unseen);
         let candidates = find_candidates(&objects);
         let count = objects.len();
         let scene = Scene { candidates, cluster: ManifestSet::of_cluster(objects, count, unseen), policies };
+        self.last.update_clients(scene.cluster.clients(), &mut changes);
         self.workloads
             .retain(|name, cached| scene.candidates.contains_key(name) && !cached.is_stale(&changes, policies.now));
         let unknown = scene.candidates.keys().filter(|name| !self.workloads.contains_key(*name));

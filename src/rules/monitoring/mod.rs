@@ -1,8 +1,14 @@
 //! Rules on exporters, scrapes and alerts.
 
+mod alerts_missing;
+mod exporter_missing;
+mod monitor_missing;
+
 use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
-#[rustfmt::skip]
 pub(crate) const RULES: &[Entry] = &[
+    Entry::with_scene::<exporter_missing::ExporterMissing>(),
+    Entry::with_scene::<monitor_missing::MonitorMissing>(),
+    Entry::with_scene::<alerts_missing::AlertsMissing>(),
 ];

@@ -75,7 +75,7 @@ impl<'a> Scene<'a> {
         self.context.door == Door::Cluster && self.inventory.object(&namespace) != Seen::Absent
     }
 
-    fn list_in(&self, kind: &'static Kind, namespace: &str) -> Option<&'a [Arc<Value>]> {
+    pub(super) fn list_in(&self, kind: &'static Kind, namespace: &str) -> Option<&'a [Arc<Value>]> {
         // `check` simulates admission over all files, and must not know more than the webhook would.
         if self.context.door == Door::Admission && !(kind.listed && kind.role == KindRole::Neighbour) {
             return None;

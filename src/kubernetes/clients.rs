@@ -1,0 +1,246 @@
+//! Who connects to which Service, read from the variables, arguments and ConfigMaps of workloads and CronJobs.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::fields::{list, text, words};
+use super::hosts::{Host, find_hosts};
+use super::inventory::Inventory;
+use super::json;
+use super::kinds::Kind;
+use super::object::{ObjectRef, Place, Pointer};
+
+/// The field of a [summary](Client::summary) that stands in for the object's `spec`.
+const SUMMARY: &str = "plimsoll.dev/client";
+/// Words of a command or an image that copies data away.
+const BACKUP_WORDS: [&str; 8] = ["--rdb", "bgsave", ".rdb", "backup", "snapshot", "restic", "rclone", "redis-dump"];
+/// Words of an image that serves or inspects Redis, and is no application.
+const TOOL_WORDS: [&str; 7] = ["proxy", "predixy", "insight", "commander", "sentinel", "operator", "redis-stack"];
+
+/// The reason why a container connects.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Purpose {
+    Application,
+    Exporter,
+    Backup,
+    /// A Redis, a proxy or an admin tool.
+    Tool,
+}
+
+/// One mention of a host.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Mention {
+    pub(crate) host: Host,
+    pub(crate) purpose: Purpose,
+    /// The ConfigMap that holds it; `None` for the client's own object.
+    config_map: Option<String>,
+    at: String,
+    line: Option<u32>,
+}
+
+/// The connections of a workload or CronJob. It holds names only, never a password.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Client {
+    pub(crate) mentions: Vec<Mention>,
+    /// Whether anything in its configuration speaks of Sentinel.
+    pub(crate) knows_sentinel: bool,
+    /// Whether a container copies data away.
+    pub(crate) is_backup: bool,
+    /// Whether a script loops, or asks the whole Cluster.
+    pub(crate) visits_all_nodes: bool,
+    /// The claims that it mounts.
+    pub(crate) claims: Vec<String>,
+    /// The ConfigMaps that it reads.
+    pub(crate) config_maps: Vec<String>,
+}
+
+/// A client with its name, as the list [`Kind::CLIENTS`] holds it.
+#[derive(Debug)]
+pub(crate) struct NamedClient {
+    pub(crate) name: ObjectRef,
+    pub(crate) client: Client,
+}
+
+/// The summaries of clients by the Services that they name, each as [`service_key`] writes it.
+pub(crate) type ClientIndex = BTreeMap<String, Vec<Arc<Value>>>;
+
+/// Returns the key of a Service in a [`ClientIndex`].
+pub(crate) fn service_key(namespace: &str, service: &str) -> String {
+    format!("{namespace}/{service}")
+}
+
+/// Indexes these workloads and CronJobs, with those of their ConfigMaps that `inventory` has.
+pub(crate) fn index_clients<'a>(objects: impl Iterator<Item = &'a Value>, inventory: &dyn Inventory) -> ClientIndex {
+    let mut index = ClientIndex::new();
+    for object in objects {
+        let NamedClient { name, mut client } = NamedClient::read(object);
+        client.add_config_maps(&name.namespace, inventory);
+        client.mentions.retain(|mention| mention.purpose != Purpose::Tool);
+        let mut keys: Vec<String> =
+            client.mentions.iter().map(|one| service_key(&one.host.namespace, &one.host.service)).collect();
+        keys.sort_unstable();
+        keys.dedup();
+        let Some(summary) = (!keys.is_empty()).then(|| Arc::new(client.summary(&name))) else { continue };
+        for key in keys {
+            index.entry(key).or_default().push(Arc::clone(&summary));
+        }
+    }
+    index
+}
+
+impl NamedClient {
+    /// Reads a workload, a CronJob, or the summary of one.
+    pub(crate) fn read(object: &Value) -> Self {
+        let name = ObjectRef::of(object);
+        let client = match object.get(SUMMARY) {
+            Some(summary) => Client::deserialize(summary).unwrap_or_default(),
+            None => Client::read(&name, object),
+        };
+        Self { name, client }
+    }
+
+    /// Returns the place where a host is written.
+    pub(crate) fn place_of(&self, mention: &Mention) -> Place {
+        let object = match &mention.config_map {
+            Some(name) => ObjectRef::new("v1", "ConfigMap", &self.name.namespace, name),
+            None => self.name.clone(),
+        };
+        Place { line: mention.line, ..Place::new(object, Pointer::new(&mention.at)) }
+    }
+}
+
+impl Client {
+    /// Returns an object with only the name and this client's facts, which an audit keeps in place of the workload.
+    pub(crate) fn summary(&self, name: &ObjectRef) -> Value {
+        let metadata = json!({"name": name.name, "namespace": name.namespace});
+        json!({"apiVersion": name.api_version, "kind": name.kind, "metadata": metadata, SUMMARY: self})
+    }
+
+    /// Returns true for an object that [`Client::summary`] made.
+    pub(crate) fn is_summary(object: &Value) -> bool {
+        object.get(SUMMARY).is_some()
+    }
+
+    fn read(name: &ObjectRef, object: &Value) -> Self {
+        let mut client = Self::default();
+        let template = match Kind::of(name) {
+            Some(kind) if *kind == Kind::CRON_JOB => "/spec/jobTemplate/spec/template",
+            kind => kind.and_then(|kind| kind.template).unwrap_or_default(),
+        };
+        let at = Pointer::new(template).key("spec");
+        let Some(pod) = at.find(object) else { return client };
+        let runs_redis = list(pod, "/containers").iter().any(|container| is_redis_image(text(container, "/image")));
+        for field in ["initContainers", "containers"] {
+            for (index, container) in pod[field].as_array().into_iter().flatten().enumerate() {
+                let purpose = match find_purpose(container) {
+                    Purpose::Backup => Purpose::Backup,
+                    _ if runs_redis && name.kind != Kind::CRON_JOB.name => continue,
+                    // An init container that waits for Redis writes nothing.
+                    _ if field == "initContainers" => Purpose::Tool,
+                    purpose => purpose,
+                };
+                client.add_container(container, &at.key(field).key(index), purpose, &name.namespace);
+            }
+        }
+        for volume in list(pod, "/volumes") {
+            push_name(&mut client.claims, text(volume, "/persistentVolumeClaim/claimName"));
+            if !runs_redis {
+                push_name(&mut client.config_maps, text(volume, "/configMap/name"));
+            }
+        }
+        client.is_backup |= name.name.contains("backup");
+        if client.is_backup && name.kind == Kind::CRON_JOB.name {
+            client.mentions.iter_mut().for_each(|mention| mention.purpose = Purpose::Backup);
+        }
+        client
+    }
+
+    fn add_container(&mut self, container: &Value, at: &Pointer, purpose: Purpose, namespace: &str) {
+        self.is_backup |= purpose == Purpose::Backup;
+        let origin = Origin { purpose, namespace, config_map: None };
+        for (index, variable) in list(container, "/env").iter().enumerate() {
+            let line = format!("{}_={}", text(variable, "/name"), text(variable, "/value"));
+            self.add_line(&line, &origin, &at.key("env").key(index), None);
+            if purpose == Purpose::Application {
+                push_name(&mut self.config_maps, text(variable, "/valueFrom/configMapKeyRef/name"));
+            }
+        }
+        for field in ["command", "args"] {
+            for line in words(container, &format!("/{field}")).join(" ").lines() {
+                self.visits_all_nodes |=
+                    ["for ", "while ", "xargs", "--cluster"].iter().any(|word| line.contains(word));
+                self.add_line(line, &origin, &at.key(field), None);
+            }
+        }
+        for source in list(container, "/envFrom").iter().filter(|_| purpose == Purpose::Application) {
+            push_name(&mut self.config_maps, text(source, "/configMapRef/name"));
+        }
+    }
+
+    fn add_config_maps(&mut self, namespace: &str, inventory: &dyn Inventory) {
+        let purpose = if self.is_backup { Purpose::Backup } else { Purpose::Application };
+        for name in std::mem::take(&mut self.config_maps) {
+            let data =
+                inventory.config_map(namespace, &name).found().and_then(|found| json::at(found, "/data")?.as_object());
+            let origin = Origin { purpose, namespace, config_map: Some(&name) };
+            for (key, value) in data.into_iter().flatten() {
+                let (value, at) = (value.as_str().unwrap_or_default(), Pointer::new("/data").key(key));
+                if !value.contains('\n') {
+                    self.add_line(&format!("{key}_={value}"), &origin, &at, None);
+                    continue;
+                }
+                for (number, line) in (1..).zip(value.lines()).filter(|(_, line)| !line.trim_start().starts_with('#')) {
+                    self.add_line(line, &origin, &at, Some(number));
+                }
+            }
+        }
+    }
+
+    fn add_line(&mut self, text: &str, origin: &Origin, at: &Pointer, line: Option<u32>) {
+        self.knows_sentinel |= text.contains("26379")
+            || text.to_ascii_lowercase().contains("sentinel_")
+            || text.contains("sentinels")
+            || text.contains("sentinel:");
+        for host in find_hosts(text, origin.namespace) {
+            let (config_map, at) = (origin.config_map.map(str::to_owned), at.as_str().to_owned());
+            self.mentions.push(Mention { host, purpose: origin.purpose, config_map, at, line });
+        }
+    }
+}
+
+/// The source of some lines.
+struct Origin<'a> {
+    purpose: Purpose,
+    namespace: &'a str,
+    config_map: Option<&'a str>,
+}
+
+/// Guesses from a container's image and command why it connects.
+pub(crate) fn find_purpose(container: &Value) -> Purpose {
+    let image = text(container, "/image");
+    let command = [words(container, "/command"), words(container, "/args")].concat().join(" ").to_ascii_lowercase();
+    let name = text(container, "/name");
+    if image.contains("exporter") {
+        Purpose::Exporter
+    } else if BACKUP_WORDS.iter().any(|word| command.contains(word) || image.contains(word) || name.contains(word)) {
+        Purpose::Backup
+    } else if is_redis_image(image) || TOOL_WORDS.iter().any(|word| image.contains(word)) {
+        Purpose::Tool
+    } else {
+        Purpose::Application
+    }
+}
+
+fn is_redis_image(image: &str) -> bool {
+    let name = image.rsplit('/').next().unwrap_or_default().split([':', '@']).next().unwrap_or_default();
+    ["redis", "valkey", "keydb"].contains(&name.trim_end_matches("-cluster").trim_end_matches("-sentinel"))
+}
+
+fn push_name(names: &mut Vec<String>, name: &str) {
+    if !name.is_empty() && !names.iter().any(|known| known == name) {
+        names.push(name.to_owned());
+    }
+}

@@ -1,0 +1,103 @@
+//! Finds the names of Services and Pods in a line of configuration. Passwords in URLs are cut off first.
+
+use serde::{Deserialize, Serialize};
+
+/// Words that make a line's bare names hosts, in lower case.
+const HOST_WORDS: [&str; 9] = ["host", "addr", "url", "uri", "server", "node", "endpoint", "seed", "-h "];
+/// Words after which the rest of a line may be a password.
+const SECRET_WORDS: [&str; 5] = ["pass", "secret", "token", "auth", "-a "];
+
+/// A name that may be a Service, or a Pod behind one.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Host {
+    pub(crate) namespace: String,
+    pub(crate) service: String,
+    pub(crate) pod: Option<String>,
+    pub(crate) port: Option<u16>,
+}
+
+/// Returns the hosts that a line names, as a Pod in `namespace` resolves them.
+pub(crate) fn find_hosts(line: &str, namespace: &str) -> Vec<Host> {
+    let line = line.to_ascii_lowercase();
+    let names_hosts = HOST_WORDS.iter().any(|word| line.contains(word));
+    let mut hosts = Vec::new();
+    let mut is_after_secret_word = false;
+    for word in line.split([' ', '\t', ',', ';', '=', '"', '\'', '[', ']']).filter(|word| !word.is_empty()) {
+        let url = word.split_once("://");
+        if url.is_some_and(|(scheme, _)| !scheme.contains("redis") && !scheme.contains("valkey") && scheme != "tcp") {
+            continue;
+        }
+        let address = url.map_or(word, |(_, rest)| rest);
+        let address = address.rsplit('@').next().unwrap_or_default().split(['/', '?']).next().unwrap_or_default();
+        let (name, port) = match address.split_once(':') {
+            Some((name, port)) => (name, port.parse().ok()),
+            None => (address, None),
+        };
+        if url.is_some() || port.is_some() || (names_hosts && !is_after_secret_word && !word.ends_with(':')) {
+            add_readings(&mut hosts, name, port, namespace);
+        }
+        is_after_secret_word |= url.is_none() && SECRET_WORDS.iter().any(|secret| format!("{word} ").contains(secret));
+    }
+    hosts
+}
+
+/// Adds each way to read a DNS name: `a.b` is a Service in namespace `b`, or a Pod behind Service `b`.
+fn add_readings(hosts: &mut Vec<Host>, name: &str, port: Option<u16>, own_namespace: &str) {
+    let (name, is_whole) = match name.split_once(".svc") {
+        Some((name, rest)) if rest.is_empty() || rest.starts_with('.') => (name, true),
+        _ => (name, false),
+    };
+    let labels: Vec<&str> = name.split('.').collect();
+    if !labels.iter().all(|label| super::names::is_label(label)) {
+        return;
+    }
+    let readings = match labels.as_slice() {
+        [service] => vec![(None, *service, own_namespace)],
+        [one, other] if !is_whole && one.ends_with(|last: char| last.is_ascii_digit()) => {
+            vec![(None, *one, *other), (Some(*one), *other, own_namespace)]
+        }
+        [service, namespace] => vec![(None, *service, *namespace)],
+        [pod, service, namespace] => vec![(Some(*pod), *service, *namespace)],
+        _ => Vec::new(),
+    };
+    for (pod, service, namespace) in readings {
+        hosts.push(Host {
+            namespace: namespace.to_owned(),
+            service: service.to_owned(),
+            pod: pod.map(str::to_owned),
+            port,
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn found(line: &str) -> Vec<String> {
+        let hosts = find_hosts(line, "shop").into_iter();
+        hosts.map(|host| format!("{}/{}/{}", host.namespace, host.service, host.pod.unwrap_or_default())).collect()
+    }
+
+    #[test]
+    fn hosts_are_read_as_cluster_dns_resolves_them() {
+        assert_eq!(found("REDIS_HOST=cache"), ["shop/cache/"]);
+        assert_eq!(found("X=cache.data.svc.cluster.local:6379"), ["data/cache/"]);
+        assert_eq!(found("X=redis://cache-0.nodes.data:6379/2"), ["data/nodes/cache-0"]);
+        assert_eq!(found("X=cache-0.nodes:6379"), ["nodes/cache-0/", "shop/nodes/cache-0"]);
+        assert!(found("APP_NAME=cache").is_empty());
+        assert!(found("API_URL=http://cache").is_empty());
+    }
+
+    #[test]
+    fn no_password_is_taken_for_a_host() {
+        for line in [
+            "URL=redis://me:hunter2@cache",
+            "REDIS_HOST_PASSWORD=hunter2",
+            "-h cache -a hunter2",
+            "url=redis://cache?password=hunter2",
+        ] {
+            assert!(!format!("{:?}", find_hosts(line, "shop")).contains("hunter2"), "{line}");
+        }
+    }
+}

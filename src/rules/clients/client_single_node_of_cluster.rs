@@ -1,0 +1,130 @@
+//! A client that knows one Pod of a Redis Cluster.
+
+use std::collections::BTreeSet;
+
+use crate::kubernetes::Purpose;
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+use crate::workload::Topology;
+
+rule! {
+    /// A client knows only one node of a Cluster
+    ///
+    /// ## What it checks
+    /// A workload that names a Pod of a Redis Cluster in its variables, arguments or ConfigMaps also names another Pod,
+    /// or the Service. Exporters, backups, proxies and init containers are not clients, and Secrets are not read.
+    ///
+    /// ## Why it matters
+    /// A client learns the other nodes from the first that answers. While its only seed is down, it cannot start,
+    /// though the Cluster works.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes"]
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: cache, namespace: shop, labels: {app: cache}}
+    /// spec: {selector: {app: cache}, ports: [{port: 6379}]}
+    /// ---
+    /// apiVersion: apps/v1
+    /// kind: Deployment
+    /// metadata: {name: web, namespace: shop}
+    /// spec:
+    ///   template:
+    ///     spec:
+    ///       containers:
+    ///         - name: web
+    ///           image: shop/web:1
+    ///           env: [{name: REDIS_NODES, value: "cache-0.cache:6379"}]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes"]
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: cache, namespace: shop, labels: {app: cache}}
+    /// spec: {selector: {app: cache}, ports: [{port: 6379}]}
+    /// ---
+    /// apiVersion: apps/v1
+    /// kind: Deployment
+    /// metadata: {name: web, namespace: shop}
+    /// spec:
+    ///   template:
+    ///     spec:
+    ///       containers:
+    ///         - name: web
+    ///           image: shop/web:1
+    ///           env: [{name: REDIS_NODES, value: "cache:6379"}]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose. `plimsoll inspect` names the seeds to use.
+    ///
+    /// ## Sources
+    /// The guide, statement 13. Redis, "Cluster specification".
+    pub(crate) struct ClientSingleNodeOfCluster = RuleInfo {
+        id: "client-single-node-of-cluster",
+        group: "clients",
+        severity: Severity::Low,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN),
+        doors: Doors::FILES_AND_CLUSTER,
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for ClientSingleNodeOfCluster {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        if workload.topology != Topology::Cluster {
+            return;
+        }
+        for connection in scene.connections(Purpose::Application) {
+            let client = &connection.from;
+            let Some(mention) = connection.mentions.first() else { continue };
+            // Seeds may also be in other shards, which are other workloads.
+            let seeds = client.client.mentions.iter().filter(|other| other.host.pod.is_some());
+            let pods: BTreeSet<_> = seeds.map(|other| &other.host.pod).collect();
+            if pods.len() == 1 && connection.mentions.iter().all(|other| other.host.pod.is_some()) {
+                let message = format!(
+                    "{} knows only one Pod of the Cluster: it cannot connect while that Pod is down",
+                    client.name
+                );
+                let fix = Fix::display(
+                    "give the client the Cluster's Service, or several Pods, as `plimsoll inspect` shows them",
+                );
+                findings.push(
+                    Self::finding(workload, &client.name.to_string(), client.place_of(mention), message).fix(fix),
+                );
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ClientSingleNodeOfCluster;
+    use crate::rules::testing::{CACHE_SERVICE, client, finds, passes};
+
+    fn with_seeds(seeds: &str) -> String {
+        let web = client(&format!("image: web, env: [{{name: REDIS_NODES, value: '{seeds}'}}]"));
+        format!("args: [--cluster-enabled, 'yes']{CACHE_SERVICE}{web}")
+    }
+
+    #[test]
+    fn a_second_pod_or_the_service_will_do() {
+        finds::<ClientSingleNodeOfCluster>(&with_seeds("cache-0.cache"), "only one Pod");
+        passes::<ClientSingleNodeOfCluster>(&with_seeds("cache-0.cache:6379,cache-1.cache:6379"));
+        passes::<ClientSingleNodeOfCluster>(&with_seeds("cache-0.cache:6379,cache:6379"));
+        passes::<ClientSingleNodeOfCluster>(&with_seeds("cache-0.cache").replace("'yes'", "'no'"));
+    }
+}

@@ -1,0 +1,110 @@
+//! Metrics of a Redis on which nothing alerts.
+
+use crate::kubernetes::{Kind, json};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Scene, Scraping};
+
+rule! {
+    /// No alert uses the metrics of Redis
+    ///
+    /// ## What it checks
+    /// Where a ServiceMonitor or PodMonitor scrapes the exporter, some PrometheusRule of the cluster uses a `redis_`
+    /// metric. It takes an audit of all namespaces.
+    ///
+    /// ## Why it matters
+    /// Metrics without alerts explain an outage afterwards, and prevent none.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// apiVersion: v1
+    /// kind: Pod
+    /// metadata: {name: cache, namespace: shop, labels: {app: cache}}
+    /// spec:
+    ///   containers:
+    ///     - {name: redis, image: "redis:7.4"}
+    ///     - {name: metrics, image: oliver006/redis_exporter, ports: [{name: metrics, containerPort: 9121}]}
+    /// ---
+    /// apiVersion: monitoring.coreos.com/v1
+    /// kind: PodMonitor
+    /// metadata: {name: cache, namespace: shop}
+    /// spec: {selector: {matchLabels: {app: cache}}, podMetricsEndpoints: [{port: metrics}]}
+    /// ---
+    /// {apiVersion: v1, kind: Namespace, metadata: {name: shop}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// apiVersion: v1
+    /// kind: Pod
+    /// metadata: {name: cache, namespace: shop, labels: {app: cache}}
+    /// spec:
+    ///   containers:
+    ///     - {name: redis, image: "redis:7.4"}
+    ///     - {name: metrics, image: oliver006/redis_exporter, ports: [{name: metrics, containerPort: 9121}]}
+    /// ---
+    /// apiVersion: monitoring.coreos.com/v1
+    /// kind: PodMonitor
+    /// metadata: {name: cache, namespace: shop}
+    /// spec: {selector: {matchLabels: {app: cache}}, podMetricsEndpoints: [{port: metrics}]}
+    /// ---
+    /// {apiVersion: v1, kind: Namespace, metadata: {name: shop}}
+    /// ---
+    /// apiVersion: monitoring.coreos.com/v1
+    /// kind: PrometheusRule
+    /// metadata: {name: redis, namespace: monitoring}
+    /// spec: {groups: [{name: redis, rules: [{alert: RedisDown, expr: redis_up == 0}]}]}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: `plimsoll generate alerts` writes a PrometheusRule. Turn the rule off if your alerts are
+    /// defined elsewhere, as in Grafana.
+    ///
+    /// ## Sources
+    /// The guide, statements 26 to 31.
+    pub(crate) struct AlertsMissing = RuleInfo {
+        id: "alerts-missing",
+        group: "monitoring",
+        severity: Severity::Low,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN),
+        doors: Doors::CLUSTER,
+        needs: &["PodMonitor", "PrometheusRule", "ServiceMonitor"],
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for AlertsMissing {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let (workload, Some(exporter)) = (scene.workload(), scene.exporter()) else { return };
+        let Some(rules) = scene.list_everywhere(&Kind::PROMETHEUS_RULE).filter(|_| scene.is_whole_cluster()) else {
+            return;
+        };
+        if rules.iter().any(|rule| json::mentions(&rule["spec"], "redis_"))
+            || scene.scraping(exporter) != Scraping::Monitored
+        {
+            return;
+        }
+        let message = "its metrics are scraped, but no PrometheusRule uses them".to_owned();
+        let fix = Fix::display("apply what `plimsoll generate alerts` prints");
+        findings.push(Self::finding(workload, "alerts", workload.place(exporter.at.clone()), message).fix(fix));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::AlertsMissing;
+    use crate::rules::testing::{in_cluster, passes};
+
+    #[test]
+    fn a_missing_exporter_or_monitor_is_told_by_its_own_rule() {
+        passes::<AlertsMissing>(&in_cluster("{}"));
+        let exported = "pod: {containers: [{name: redis, image: 'redis:7.4'}, {name: metrics, image: redis_exporter}]}";
+        passes::<AlertsMissing>(&in_cluster(exported));
+    }
+}

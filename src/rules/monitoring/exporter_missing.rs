@@ -1,0 +1,123 @@
+//! A Redis without redis_exporter.
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use crate::kubernetes::Purpose;
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+use crate::workload::Role;
+
+/// The parameters, as a `RedisPolicy` writes them.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct ExporterMissing {
+    /// Whether files must include the exporter too (default false).
+    required: bool,
+}
+
+rule! {
+    /// No exporter publishes the metrics of a server
+    ///
+    /// ## What it checks
+    /// A redis_exporter runs beside the server, or another workload runs one that is pointed at one of its Services
+    /// (`REDIS_ADDR`). A Datadog check in the Pod's annotations counts too. Files pass unless `required` is set: the
+    /// exporter may be deployed by other means.
+    ///
+    /// ## Why it matters
+    /// Memory, evictions, the hit ratio and replication lag are known only to the server. Without them the first sign
+    /// of trouble is an outage.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// apiVersion: v1
+    /// kind: Pod
+    /// metadata: {name: cache, namespace: shop, labels: {app: cache}}
+    /// spec:
+    ///   containers:
+    ///     - {name: redis, image: "redis:7.4"}
+    /// ---
+    /// {apiVersion: v1, kind: Namespace, metadata: {name: shop}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// apiVersion: v1
+    /// kind: Pod
+    /// metadata: {name: cache, namespace: shop, labels: {app: cache}}
+    /// spec:
+    ///   containers:
+    ///     - {name: redis, image: "redis:7.4"}
+    ///     - {name: metrics, image: oliver006/redis_exporter, ports: [{name: metrics, containerPort: 9121}]}
+    /// ---
+    /// {apiVersion: v1, kind: Namespace, metadata: {name: shop}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// `required`: report files too (default false; true in `production`).
+    ///
+    /// ## Fix safety
+    /// A human must choose: the exporter needs the password, and adding it restarts the Pods. Turn the rule off if
+    /// another agent collects the metrics.
+    ///
+    /// ## Sources
+    /// The guide, statement 25.
+    ExporterMissing = RuleInfo {
+        id: "exporter-missing",
+        group: "monitoring",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN.params(&[("required", "true")])),
+        doors: Doors::FILES_AND_CLUSTER,
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for ExporterMissing {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let Some(server) = workload.servers().next() else { return };
+        let may_export = workload.containers.iter().any(|other| matches!(other.role, Role::Exporter | Role::Unknown));
+        if may_export
+            || !(self.required || scene.is_whole_cluster())
+            || has_datadog_check(scene)
+            || !scene.connections(Purpose::Exporter).is_empty()
+        {
+            return;
+        }
+        let message =
+            "no redis_exporter publishes its metrics: nobody is told when it fills up, evicts or lags".to_owned();
+        let fix = Fix::display("add redis_exporter as a sidecar; most charts and operators have a switch for it");
+        findings.push(Self::finding(workload, "exporter", workload.place(server.at.clone()), message).fix(fix));
+    }
+}
+
+fn has_datadog_check(scene: &Scene) -> bool {
+    let annotations =
+        scene.pod_pointer("metadata/annotations").find(scene.object()).and_then(|found| found.as_object());
+    annotations.is_some_and(|found| found.keys().any(|key| key.starts_with("ad.datadoghq.com/")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ExporterMissing;
+    use crate::rules::testing::{CACHE_SERVICE, Fixture, client, finds, in_cluster, passes};
+
+    #[test]
+    fn files_prove_no_absence_unless_an_exporter_is_required() {
+        passes::<ExporterMissing>("{}");
+        assert_eq!(Fixture::new("{}").findings_of(ExporterMissing { required: true }).len(), 1);
+    }
+
+    #[test]
+    fn an_exporter_elsewhere_counts_if_it_names_the_service() {
+        let exporter =
+            client("image: oliver006/redis_exporter, env: [{name: REDIS_ADDR, value: 'redis://cache:6379'}]");
+        let all = in_cluster(&format!("{{}}{CACHE_SERVICE}{exporter}"));
+        passes::<ExporterMissing>(&all);
+        finds::<ExporterMissing>(&all.replace("//cache", "//other"), "no redis_exporter");
+    }
+}

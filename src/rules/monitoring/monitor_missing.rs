@@ -1,0 +1,127 @@
+//! An exporter that Prometheus does not scrape.
+
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Scene, Scraping};
+
+rule! {
+    /// Nothing scrapes the exporter
+    ///
+    /// ## What it checks
+    /// A ServiceMonitor, a PodMonitor or the annotation `prometheus.io/scrape` reaches the exporter beside a server.
+    /// Files are checked only for a monitor that names the wrong port; that there is none is reported by an audit of
+    /// all namespaces.
+    ///
+    /// ## Why it matters
+    /// A monitor names its port by name, and one that matches no port is ignored without any error. The exporter runs,
+    /// and no alert can fire.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// apiVersion: v1
+    /// kind: Pod
+    /// metadata: {name: cache, namespace: shop, labels: {app: cache}}
+    /// spec:
+    ///   containers:
+    ///     - {name: redis, image: "redis:7.4"}
+    ///     - {name: metrics, image: oliver006/redis_exporter, ports: [{name: metrics, containerPort: 9121}]}
+    /// ---
+    /// apiVersion: monitoring.coreos.com/v1
+    /// kind: PodMonitor
+    /// metadata: {name: cache, namespace: shop}
+    /// spec: {selector: {matchLabels: {app: cache}}, podMetricsEndpoints: [{port: http-metrics}]}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// apiVersion: v1
+    /// kind: Pod
+    /// metadata: {name: cache, namespace: shop, labels: {app: cache}}
+    /// spec:
+    ///   containers:
+    ///     - {name: redis, image: "redis:7.4"}
+    ///     - {name: metrics, image: oliver006/redis_exporter, ports: [{name: metrics, containerPort: 9121}]}
+    /// ---
+    /// apiVersion: monitoring.coreos.com/v1
+    /// kind: PodMonitor
+    /// metadata: {name: cache, namespace: shop}
+    /// spec: {selector: {matchLabels: {app: cache}}, podMetricsEndpoints: [{port: metrics}]}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose. Turn the rule off if Prometheus finds its targets in another way.
+    ///
+    /// ## Sources
+    /// The guide, statement 25. Prometheus Operator, "Troubleshooting".
+    pub(crate) struct MonitorMissing = RuleInfo {
+        id: "monitor-missing",
+        group: "monitoring",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN),
+        doors: Doors::FILES_AND_CLUSTER,
+        needs: &["PodMonitor", "ServiceMonitor"],
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for MonitorMissing {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let (workload, Some(exporter)) = (scene.workload(), scene.exporter()) else { return };
+        let (place, message, fix) = match scene.scraping(exporter) {
+            Scraping::WrongPort(place, right) => {
+                let monitor = format!("{} {}", place.object.kind, place.object.name);
+                let fix = match right {
+                    Some(name) => format!("set the monitor's port to `{name}`"),
+                    None => "give the exporter's port a name, and use it in the monitor".to_owned(),
+                };
+                (place, format!("{monitor} names a port that is not the exporter's: nothing is scraped"), fix)
+            }
+            Scraping::Missing if scene.is_whole_cluster() => (
+                workload.place(exporter.at.clone()),
+                format!("no ServiceMonitor, PodMonitor or scrape annotation reaches exporter {}", exporter.name),
+                "create a PodMonitor for the exporter's port".to_owned(),
+            ),
+            _ => return,
+        };
+        findings.push(Self::finding(workload, &exporter.name, place, message).fix(Fix::display(&fix)));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::MonitorMissing;
+    use crate::rules::testing::{CACHE_SERVICE, advises, finds, in_cluster, passes};
+
+    const EXPORTED: &str = "pod: {containers: [{name: redis, image: 'redis:7.4'}, \
+                            {name: metrics, image: redis_exporter, ports: [{name: http, containerPort: 9121}]}]}";
+
+    fn with_monitor(namespaces: &str, port: &str) -> String {
+        format!(
+            "{EXPORTED}{CACHE_SERVICE}\n---\n{{apiVersion: monitoring.coreos.com/v1, kind: ServiceMonitor, \
+             metadata: {{name: m, namespace: monitoring}}, spec: {{namespaceSelector: {namespaces}, \
+             selector: {{matchLabels: {{app: cache}}}}, endpoints: [{{port: {port}}}]}}}}"
+        )
+    }
+
+    #[test]
+    fn a_service_monitor_names_the_port_of_the_service() {
+        passes::<MonitorMissing>(&in_cluster(&with_monitor("{any: true}", "metrics")));
+        advises::<MonitorMissing>(&with_monitor("{matchNames: [shop]}", "http"), "`metrics`");
+        finds::<MonitorMissing>(&with_monitor("{any: true}", "redis"), "not the exporter's");
+    }
+
+    #[test]
+    fn only_a_cluster_shows_that_nothing_scrapes() {
+        passes::<MonitorMissing>(EXPORTED);
+        finds::<MonitorMissing>(&in_cluster(&with_monitor("{}", "metrics")), "no ServiceMonitor");
+        let annotated =
+            format!("{EXPORTED}\nset: {{template: {{metadata: {{annotations: {{prometheus.io/scrape: 'true'}}}}}}}}");
+        passes::<MonitorMissing>(&in_cluster(&annotated));
+    }
+}

@@ -1,0 +1,110 @@
+//! The exporter of a workload, and what makes Prometheus scrape it.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::lists::Scene;
+use crate::kubernetes::{Kind, ObjectRef, Place, Pointer, field, json, list, selects, text};
+use crate::workload::{Container, Role};
+
+/// How an exporter is scraped.
+#[derive(Debug, PartialEq)]
+pub(crate) enum Scraping {
+    /// A ServiceMonitor or PodMonitor reaches it.
+    Monitored,
+    /// The monitor at this place selects it, but names a port that does not exist. The exporter's port has this name.
+    WrongPort(Place, Option<String>),
+    /// An annotation asks for it.
+    Annotated,
+    /// Nothing does.
+    Missing,
+    /// Not all monitors could be read.
+    Unknown,
+}
+
+impl<'a> Scene<'a> {
+    /// Returns the exporter beside the server.
+    pub(crate) fn exporter(&self) -> Option<&'a Container> {
+        self.workload().containers.iter().find(|container| container.role == Role::Exporter)
+    }
+
+    /// Finds out how the exporter is scraped.
+    pub(crate) fn scraping(&self, exporter: &Container) -> Scraping {
+        let ports = list(self.container(exporter), "/ports");
+        let mut wrong = None;
+        for monitor in self
+            .monitors(&Kind::POD_MONITOR)
+            .filter(|monitor| selects(json::at(monitor, "/spec/selector"), self.pod_labels()))
+        {
+            for (index, endpoint) in list(monitor, "/spec/podMetricsEndpoints").iter().enumerate() {
+                let name = text(endpoint, "/port");
+                if name.is_empty() || ports.iter().any(|port| text(port, "/name") == name) {
+                    return Scraping::Monitored;
+                }
+                if self.port_named(name).is_none() {
+                    wrong.get_or_insert_with(|| wrong_port(monitor, "podMetricsEndpoints", index, ports.first()));
+                }
+            }
+        }
+        for monitor in self.monitors(&Kind::SERVICE_MONITOR) {
+            let mut selected = self.services().to_vec();
+            selected.retain(|service| {
+                selects(
+                    json::at(monitor, "/spec/selector"),
+                    json::at(service, "/metadata/labels").and_then(Value::as_object),
+                )
+            });
+            let offered: Vec<&Value> = selected.iter().flat_map(|service| list(service, "/spec/ports")).collect();
+            let exported = offered.iter().copied().find(|port| targets(port, ports));
+            for (index, endpoint) in
+                list(monitor, "/spec/endpoints").iter().enumerate().filter(|_| !selected.is_empty())
+            {
+                let name = text(endpoint, "/port");
+                match offered.iter().find(|port| text(port, "/name") == name) {
+                    _ if name.is_empty() => return Scraping::Monitored,
+                    Some(port) if targets(port, ports) => return Scraping::Monitored,
+                    // A monitor for many Services may name a port that only others have.
+                    None if exported.is_none() => {}
+                    _ => drop(wrong.get_or_insert_with(|| wrong_port(monitor, "endpoints", index, exported))),
+                }
+            }
+        }
+        wrong.unwrap_or_else(|| self.scraping_without_monitor())
+    }
+
+    fn scraping_without_monitor(&self) -> Scraping {
+        let template = self.workload().template.find(self.object());
+        let mut annotated = template.into_iter().chain(self.services().iter().copied());
+        if annotated.any(|object| field(object, "/metadata/annotations", "prometheus.io/scrape") == Some("true")) {
+            Scraping::Annotated
+        } else if [&Kind::POD_MONITOR, &Kind::SERVICE_MONITOR].iter().all(|kind| self.list_everywhere(kind).is_some()) {
+            Scraping::Missing
+        } else {
+            Scraping::Unknown
+        }
+    }
+
+    /// Returns the monitors of a kind that look into the workload's namespace.
+    fn monitors(&self, kind: &'static Kind) -> impl Iterator<Item = &'a Arc<Value>> {
+        let namespace = &self.workload().object.namespace;
+        let known = self.list_everywhere(kind).or_else(|| self.list(kind)).unwrap_or_default();
+        known.iter().filter(move |monitor| match list(monitor, "/spec/namespaceSelector/matchNames") {
+            _ if json::at(monitor, "/spec/namespaceSelector/any") == Some(&Value::Bool(true)) => true,
+            [] => text(monitor, "/metadata/namespace") == namespace,
+            // A rendered chart may leave the namespace of its objects to the install.
+            names => namespace.is_empty() || names.iter().any(|name| name == namespace),
+        })
+    }
+}
+
+/// Returns true if a Service's port leads to one of an exporter's ports; to its default port if it declares none.
+fn targets(service_port: &Value, ports: &[Value]) -> bool {
+    let target = service_port.get("targetPort").unwrap_or(&service_port["port"]);
+    ports.iter().any(|port| port["name"] == *target || port["containerPort"] == *target) || *target == 9121
+}
+
+fn wrong_port(monitor: &Value, field: &str, index: usize, right: Option<&Value>) -> Scraping {
+    let place = Place::new(ObjectRef::of(monitor), Pointer::new("/spec").key(field).key(index).key("port"));
+    Scraping::WrongPort(place, right.and_then(|port| port["name"].as_str()).map(str::to_owned))
+}

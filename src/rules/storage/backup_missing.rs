@@ -1,0 +1,189 @@
+//! A data set that nothing copies away.
+
+use serde_json::Value;
+
+use crate::kubernetes::{Kind, NamedClient, Purpose, find_purpose, list, text};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{OFF, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+use crate::workload::{Container, Persistence, Topology, VolumeSource};
+
+rule! {
+    /// Nothing copies the data away
+    ///
+    /// ## What it checks
+    /// A server that keeps its data on a claim has a backup: a sidecar or a CronJob that copies data, a VolumeSnapshot
+    /// of its claim, or a Velero Schedule for its namespace. The CronJob names one of its Services or mounts its claim;
+    /// for a Cluster it has to visit every shard. Replicas of another workload need none.
+    ///
+    /// ## Why it matters
+    /// A claim survives a restart, but not FLUSHALL, a faulty release or a deleted namespace. Replicas copy such a
+    /// mistake within milliseconds.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--appendonly, "yes"]
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set:
+    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {}}]
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: cache, namespace: shop, labels: {app: cache}}
+    /// spec: {selector: {app: cache}, ports: [{port: 6379}]}
+    /// ---
+    /// {apiVersion: v1, kind: Namespace, metadata: {name: shop}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--appendonly, "yes"]
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set:
+    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {}}]
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: cache, namespace: shop, labels: {app: cache}}
+    /// spec: {selector: {app: cache}, ports: [{port: 6379}]}
+    /// ---
+    /// {apiVersion: v1, kind: Namespace, metadata: {name: shop}}
+    /// ---
+    /// apiVersion: batch/v1
+    /// kind: CronJob
+    /// metadata: {name: cache-backup, namespace: shop}
+    /// spec:
+    ///   schedule: "17 3 * * *"
+    ///   jobTemplate:
+    ///     spec:
+    ///       template:
+    ///         spec:
+    ///           containers:
+    ///             - {name: dump, image: "redis:7.4", command: [redis-cli, -h, cache, --rdb, /backup/dump.rdb]}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose. Turn the rule off if backups are made from outside the cluster.
+    ///
+    /// ## Sources
+    /// The guide, statement 20. Redis, "Persistence".
+    pub(crate) struct BackupMissing = RuleInfo {
+        id: "backup-missing",
+        group: "storage",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(OFF).production(WARN),
+        doors: Doors::CLUSTER,
+        needs: &["CronJob", "Schedule", "VolumeSnapshot"],
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for BackupMissing {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let Some((server, claim)) = workload.servers().find_map(|server| Some((server, name_claims(scene, server)?)))
+        else {
+            return;
+        };
+        let Some(jobs) = scene.list(&Kind::CRON_JOB).filter(|_| scene.is_whole_cluster()) else { return };
+        let mut sidecars = workload.containers.iter().filter(|other| !other.role.is_redis());
+        let mut jobs = jobs.iter().map(|job| NamedClient::read(job).client);
+        if sidecars.any(|sidecar| find_purpose(scene.container(sidecar)) == Purpose::Backup)
+            // A job that names no host may get it from a Secret, or copy the files through kubectl.
+            || jobs.any(|job| job.claims.iter().any(|name| name.starts_with(&claim)) || (job.is_backup && job.mentions.is_empty()))
+            || has_snapshots(scene, &claim)
+        {
+            return;
+        }
+        let backups = scene.connections(Purpose::Backup);
+        let is_complete = backups.iter().any(|backup| backup.from.client.visits_all_nodes || backup.mentions.len() > 1);
+        let message = match backups.as_slice() {
+            [] => "no CronJob, sidecar or snapshot copies its data away: a deleted claim or FLUSHALL loses all of it"
+                .to_owned(),
+            [only] if workload.topology == Topology::Cluster && !is_complete => {
+                format!("{} copies one node of the Cluster: the other shards have no backup", only.from.name)
+            }
+            _ => return,
+        };
+        let fix = Fix::display("add a CronJob that runs `redis-cli --rdb` against each master and uploads the files");
+        findings.push(Self::finding(workload, "backup", workload.place(server.at.clone()), message).fix(fix));
+    }
+}
+
+/// Returns the start of the names of a server's claims; `None` if it keeps no data of its own on any.
+fn name_claims(scene: &Scene, server: &Container) -> Option<String> {
+    let config = server.config.as_ref()?;
+    let is_replica = config.master_from_environment.is_some() || config.directive("replicaof").value().is_some();
+    if *config.persistence.value()? == Persistence::None
+        || (is_replica && scene.workload().topology == Topology::Replication)
+    {
+        return None;
+    }
+    let volume = server.storage.as_ref()?.volume.value()?;
+    match &volume.source {
+        VolumeSource::ClaimTemplate(_) => Some(format!("{}-{}-", volume.name, scene.workload().object.name)),
+        VolumeSource::Claim(name, _) => Some(name.clone()),
+        _ => None,
+    }
+}
+
+/// Returns true if the claims have VolumeSnapshots or a Velero Schedule.
+fn has_snapshots(scene: &Scene, claim: &str) -> bool {
+    let snapshots = scene.list(&Kind::VOLUME_SNAPSHOT).unwrap_or_default();
+    let schedules = scene.list_everywhere(&Kind::VELERO_SCHEDULE).unwrap_or_default();
+    snapshots.iter().any(|snapshot| text(snapshot, "/spec/source/persistentVolumeClaimName").starts_with(claim))
+        || schedules.iter().any(|schedule| includes(schedule, &scene.workload().object.namespace))
+}
+
+fn includes(schedule: &Value, namespace: &str) -> bool {
+    let included = list(schedule, "/spec/template/includedNamespaces");
+    let is_excluded = list(schedule, "/spec/template/excludedNamespaces").iter().any(|name| name == namespace);
+    !is_excluded && (included.is_empty() || included.iter().any(|name| name == "*" || name == namespace))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::BackupMissing;
+    use crate::rules::testing::{CACHE_SERVICE, finds, in_cluster, passes};
+
+    const CLAIMED: &str = "args: [--appendonly, 'yes']\nvolumeMounts: [{name: data, mountPath: /data}]\n\
+                           set: {volumeClaimTemplates: [{metadata: {name: data}, spec: {}}]}";
+
+    fn with_job(server: &str, script: &str) -> String {
+        in_cluster(&format!(
+            "{server}{CACHE_SERVICE}\n---\n{{apiVersion: batch/v1, kind: CronJob, metadata: {{name: j, namespace: shop}}, \
+             spec: {{jobTemplate: {{spec: {{template: {{spec: {{containers: [{{name: j, image: 'redis:7.4', \
+             args: [sh, -c, '{script}']}}]}}}}}}}}}}}}"
+        ))
+    }
+
+    #[test]
+    fn a_job_has_to_copy_this_server_and_every_shard() {
+        passes::<BackupMissing>(&with_job(CLAIMED, "redis-cli -h cache --rdb /out"));
+        finds::<BackupMissing>(&with_job(CLAIMED, "redis-cli -h other --rdb /out"), "no CronJob");
+        finds::<BackupMissing>(&with_job(CLAIMED, "redis-cli -h cache del x"), "no CronJob");
+        let cluster = CLAIMED.replace("args: [", "args: [--cluster-enabled, 'yes', ");
+        finds::<BackupMissing>(&with_job(&cluster, "redis-cli -h cache-0.cache --rdb /out"), "one node");
+        passes::<BackupMissing>(&with_job(&cluster, "redis-cli --cluster backup cache:6379 /out"));
+    }
+
+    #[test]
+    fn snapshots_count_and_caches_and_replicas_need_none() {
+        for other in [
+            "{apiVersion: velero.io/v1, kind: Schedule, metadata: {name: s, namespace: velero}, spec: {}}",
+            "{apiVersion: snapshot.storage.k8s.io/v1, kind: VolumeSnapshot, metadata: {name: s, namespace: shop}, \
+             spec: {source: {persistentVolumeClaimName: data-cache-0}}}",
+        ] {
+            passes::<BackupMissing>(&in_cluster(&format!("{CLAIMED}\n---\n{other}")));
+        }
+        passes::<BackupMissing>(&in_cluster("{}"));
+        passes::<BackupMissing>(&in_cluster(&CLAIMED.replace("args: [", "args: [--replicaof, master, '6379', ")));
+        passes::<BackupMissing>(CLAIMED);
+    }
+}

@@ -1,0 +1,188 @@
+//! Data files on magnetic disks or a network file system.
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::kubernetes::{Kind, field, json, text};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{AUDIT, OFF, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+use crate::workload::Persistence;
+
+/// The parameters, as a `RedisPolicy` writes them.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct VolumeNotSsd {
+    /// Storage classes that are known to be fast.
+    good: Vec<String>,
+    /// Storage classes that are known to be slow.
+    bad: Vec<String>,
+}
+
+rule! {
+    /// The data files are on slow storage
+    ///
+    /// ## What it checks
+    /// The StorageClass of a persisting server's claim, or the default class, is not known to be magnetic (AWS `st1`,
+    /// `sc1`, `standard`; Google `pd-standard`; Azure `Standard_LRS`) or a network file system (NFS, EFS, Azure Files,
+    /// Filestore). Other classes pass, and so do files without the StorageClass.
+    ///
+    /// ## Why it matters
+    /// On slow storage a snapshot keeps its fork alive for longer, which costs memory, and a slow fsync of the AOF
+    /// blocks all clients.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--appendonly, "yes"]
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set:
+    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {storageClassName: disk}}]
+    /// ---
+    /// apiVersion: storage.k8s.io/v1
+    /// kind: StorageClass
+    /// metadata: {name: disk}
+    /// provisioner: ebs.csi.aws.com
+    /// parameters: {type: st1}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--appendonly, "yes"]
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set:
+    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {storageClassName: disk}}]
+    /// ---
+    /// apiVersion: storage.k8s.io/v1
+    /// kind: StorageClass
+    /// metadata: {name: disk}
+    /// provisioner: ebs.csi.aws.com
+    /// parameters: {type: gp3}
+    /// ```
+    ///
+    /// ## Parameters
+    /// `good`, `bad`: names of storage classes that pass or fail, whatever their provisioner.
+    ///
+    /// ## Fix safety
+    /// A human must choose: the class of a claim can't be changed, so the data has to be copied.
+    ///
+    /// ## Sources
+    /// The guide, statement 18. The documentation of each CSI driver.
+    VolumeNotSsd = RuleInfo {
+        id: "volume-not-ssd",
+        group: "storage",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN).cache(OFF),
+        doors: Doors::FILES_AND_CLUSTER,
+        needs: &["StorageClass"],
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for VolumeNotSsd {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for server in workload.servers() {
+            let Some((volume, claim)) = server.storage.as_ref().and_then(|storage| storage.claimed()) else { continue };
+            let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
+            if persistence.is_none_or(|persistence| *persistence == Persistence::None) {
+                continue;
+            }
+            let class = find_class(scene, claim.storage_class.as_deref());
+            let Some(name) = claim.storage_class.as_deref().or(class.map(|class| text(class, "/metadata/name"))) else {
+                continue;
+            };
+            let medium = match class.and_then(find_slow_medium) {
+                _ if self.good.iter().any(|good| good == name) => continue,
+                Some(medium) => medium,
+                None if self.bad.iter().any(|bad| bad == name) => "storage that the policy calls slow",
+                None => continue,
+            };
+            let message = format!(
+                "volume {} is of class {name}, which gives {medium}: saves and fsyncs stall clients",
+                volume.name
+            );
+            let fix = Fix::display("move the data to an SSD class, such as gp3, pd-ssd or managed-premium");
+            findings
+                .push(Self::finding(workload, &server.name, workload.place(volume.mount.clone()), message).fix(fix));
+        }
+    }
+}
+
+/// Returns the StorageClass of this name, or the default one.
+fn find_class<'a>(scene: &Scene<'a>, name: Option<&str>) -> Option<&'a Value> {
+    let mut classes = scene.list_everywhere(&Kind::STORAGE_CLASS)?.iter().map(|class| &**class);
+    classes.find(|class| match name {
+        Some(name) => text(class, "/metadata/name") == name,
+        None => field(class, "/metadata/annotations", "storageclass.kubernetes.io/is-default-class") == Some("true"),
+    })
+}
+
+fn find_slow_medium(class: &Value) -> Option<&'static str> {
+    // Azure's drivers take the names of parameters in any case.
+    let parameters = json::at(class, "/parameters").and_then(Value::as_object).into_iter().flatten();
+    let mut types = parameters
+        .filter(|(name, _)| ["type", "skuname", "storageaccounttype"].contains(&name.to_ascii_lowercase().as_str()));
+    let disk = types.next().and_then(|(_, disk)| disk.as_str()).unwrap_or_default().to_ascii_lowercase();
+    let is_magnetic = match text(class, "/provisioner") {
+        "ebs.csi.aws.com" | "ebs.csi.eks.amazonaws.com" | "kubernetes.io/aws-ebs" => {
+            matches!(disk.as_str(), "st1" | "sc1" | "standard")
+        }
+        "pd.csi.storage.gke.io" | "kubernetes.io/gce-pd" => matches!(disk.as_str(), "" | "pd-standard"),
+        "disk.csi.azure.com" | "kubernetes.io/azure-disk" => disk == "standard_lrs",
+        "efs.csi.aws.com" | "file.csi.azure.com" | "kubernetes.io/azure-file" | "filestore.csi.storage.gke.io" => {
+            return Some("a network file system");
+        }
+        other => return other.contains("nfs").then_some("a network file system"),
+    };
+    is_magnetic.then_some("magnetic disks")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::VolumeNotSsd;
+    use crate::rules::testing::{Fixture, finds, passes};
+
+    const CLAIMED: &str = "args: [--appendonly, 'yes']\nvolumeMounts: [{name: data, mountPath: /data}]\n\
+                           set: {volumeClaimTemplates: [{metadata: {name: data}, spec: {}}]}";
+
+    fn with_default_class(class: &str) -> String {
+        format!(
+            "{CLAIMED}\n---\n{{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {{name: disk, \
+             annotations: {{storageclass.kubernetes.io/is-default-class: 'true'}}}}, {class}}}"
+        )
+    }
+
+    #[test]
+    fn the_provisioner_and_its_disk_type_decide() {
+        for class in [
+            "provisioner: kubernetes.io/gce-pd",
+            "provisioner: disk.csi.azure.com, parameters: {skuName: Standard_LRS}",
+        ] {
+            finds::<VolumeNotSsd>(&with_default_class(class), "magnetic");
+        }
+        finds::<VolumeNotSsd>(&with_default_class("provisioner: nfs.csi.k8s.io"), "network file system");
+        for class in [
+            "provisioner: ebs.csi.aws.com",
+            "provisioner: disk.csi.azure.com, parameters: {skuName: StandardSSD_LRS}",
+            "provisioner: example.com/own",
+        ] {
+            passes::<VolumeNotSsd>(&with_default_class(class));
+        }
+        passes::<VolumeNotSsd>(
+            &with_default_class("provisioner: nfs.csi.k8s.io").replace("--appendonly, 'yes'", "--save, ''"),
+        );
+    }
+
+    #[test]
+    fn a_policy_may_name_classes() {
+        let names = vec!["disk".to_owned()];
+        let slow = Fixture::new(&with_default_class("provisioner: nfs.csi.k8s.io"));
+        assert!(slow.findings_of(VolumeNotSsd { good: names.clone(), bad: Vec::new() }).is_empty());
+        let unknown = Fixture::new(&CLAIMED.replace("spec: {}", "spec: {storageClassName: disk}"));
+        assert_eq!(unknown.findings_of(VolumeNotSsd { good: Vec::new(), bad: names }).len(), 1);
+    }
+}
