@@ -3,3 +3,5 @@
 mod examples;
 mod expected;
 mod generated;
+mod guide;
+mod well_run;

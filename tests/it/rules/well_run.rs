@@ -1,0 +1,33 @@
+//! Well-run setups get nothing above info under the profile that fits them.
+
+use std::fs;
+use std::path::Path;
+
+use crate::support::command::{corpus, plimsoll, root};
+
+#[track_caller]
+fn assert_quiet(file: &Path, profile: &str) {
+    let arguments = ["check", file.to_str().unwrap(), "--profile", profile, "--ruleset", "0.2", "--all"];
+    let answer = plimsoll(&arguments);
+    assert!(answer.out.contains("1 Redis workload"), "{}{}", answer.out, answer.err);
+    assert_eq!(answer.code, 0, "{} under {profile}:\n{}", file.display(), answer.out);
+}
+
+/// The first line of each file names its profile.
+#[test]
+fn our_own_setups_are_quiet() {
+    for entry in fs::read_dir(root().join("tests/fixtures/well-run")).unwrap() {
+        let file = entry.unwrap().path();
+        let text = fs::read_to_string(&file).unwrap();
+        let (profile, _) = text.strip_prefix("# profile ").unwrap().split_once(':').unwrap();
+        assert_quiet(&file, profile);
+    }
+}
+
+#[test]
+fn the_good_releases_of_the_corpus_are_quiet() {
+    let Some(corpus) = corpus("rules::well_run::the_good_releases_of_the_corpus_are_quiet") else { return };
+    for release in ["bitnami-redis-sentinel-good", "official-image-good"] {
+        assert_quiet(&corpus.join(release).join("objects.yaml"), "baseline");
+    }
+}
