@@ -44,6 +44,8 @@ spec:
     alerts-missing: audit
     client-bypasses-sentinel: audit
     client-single-node-of-cluster: audit
+    operator-refuses-resource: warn
+    operator-field-ignored: warn
     live-maxmemory-differs: audit
     live-config-differs: audit
     live-memory-above-80: audit

@@ -11,6 +11,7 @@ use super::output::print_report;
 use crate::kubernetes::{Place, Pointer};
 use crate::manifests::{ManifestSet, ManifestWorkload, find_misplaced, locate_in_manifests};
 use crate::report::{Format, Model};
+use crate::yaml::Diagnostic;
 
 /// Nothing readable.
 const NOTHING: u8 = 3;
@@ -38,9 +39,10 @@ fn read_models(manifests: &ManifestSet) -> Vec<Model> {
     let mut places = Vec::new();
     let workloads = manifests.workloads();
     print_diagnostics(&find_misplaced(&workloads));
-    for one in workloads {
-        let mut of_one = vec![one.workload.place(Pointer::root())];
-        of_one.extend(Model::places(&one.workload).into_iter().cloned());
+    print_diagnostics(&name_refused(&workloads));
+    for one in workloads.into_iter().filter(ManifestWorkload::is_made) {
+        let mut of_one = vec![Place::new(one.name().clone(), Pointer::root())];
+        of_one.extend(Model::places(&one.model_to_show()).into_iter().cloned());
         places.push((one, of_one));
     }
     let mut wanted: Vec<(&ManifestWorkload, &Place)> = Vec::new();
@@ -53,7 +55,19 @@ fn read_models(manifests: &ManifestSet) -> Vec<Model> {
         let mut located = of_one.into_iter().map(|place| (place, locations.next().flatten()));
         let spot = located.next().and_then(|(_, location)| location);
         let origins = located.filter_map(|(place, location)| Some((place, location?))).collect();
-        models.push(Model { workload: *workload.workload, spot, origins });
+        models.push(Model { workload: *workload.into_model_to_show(), spot, origins });
     }
     models
+}
+
+/// Says why resources have no model: their operator makes no workload of them.
+fn name_refused(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
+    let mut diagnostics = Vec::new();
+    for refused in workloads.iter().filter(|workload| !workload.is_made()) {
+        for note in refused.notes() {
+            let message = format!("{}: {}", refused.name(), note.message);
+            diagnostics.push(Diagnostic { message, ..Diagnostic::default() }.with_help(note.advice.clone()));
+        }
+    }
+    diagnostics
 }

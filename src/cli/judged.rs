@@ -1,12 +1,11 @@
 //! From judged workloads to a report, with the place of each finding where it is in a file.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use serde_json::Value;
 
 use super::edits::find_edits;
-use crate::engine::{self, Judged, as_its_maker_leaves_it};
+use crate::engine::{self, Judged};
 use crate::kubernetes::{Place, Pointer, Snapshot};
 use crate::manifests::{ManifestWorkload, judge_workloads, locate_in_manifests};
 use crate::policy::Policies;
@@ -41,7 +40,7 @@ pub(crate) fn report_workloads(
     let judged = judge_workloads(policies, &workloads);
     let mut found = Vec::with_capacity(workloads.len());
     for (workload, judged) in workloads.into_iter().zip(judged) {
-        let root = workload.workload.place(Pointer::root());
+        let root = Place::new(workload.name().clone(), Pointer::root());
         found.push(JudgedWorkload { workload, root, judged });
     }
     let mut wanted: Vec<(&ManifestWorkload, &Place)> = Vec::new();
@@ -62,12 +61,7 @@ pub(crate) fn report_workloads(
             let found = with_locations(judged, &mut locations);
             findings.push(report::LocatedFinding { edits: edits.next().unwrap_or_default(), ..found });
         }
-        // As it was judged: an operator may set what its objects leave open.
-        let left_open = match as_its_maker_leaves_it(&workload.workload, workload.object()) {
-            Cow::Owned(workload) => Some(Box::new(workload)),
-            Cow::Borrowed(_) => None,
-        };
-        let workload = left_open.unwrap_or(workload.workload);
+        let workload = workload.into_model_to_show();
         reported.push(ReportedWorkload { workload, labels, spot, findings });
     }
     Report { objects, workloads: reported, ..Report::default() }

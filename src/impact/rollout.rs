@@ -12,7 +12,7 @@ use crate::policy::Policies;
 /// would be stored then only that is kept by which Pods are counted.
 pub(crate) fn next_rollouts(policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<Option<Outcome>> {
     map_in_parallel(workloads, |workload| {
-        let stored = workload.object();
+        let stored = workload.resource();
         let restarted = Arc::new(restart_pods(stored)?);
         let mut outcome =
             ask_with_lookups(policies, (&restarted, Some(stored)), workload.inventory(), &workload.workload.references);

@@ -13,12 +13,16 @@ const RESOURCE_FIELDS: [&str; 4] = ["limits", "requests", "memory", "cpu"];
 
 /// Names the misplaced amounts of workloads, each with its place.
 pub(crate) fn find_misplaced(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
-    let mut found = Vec::new();
+    let mut found: Vec<(&ManifestWorkload, Place, Diagnostic)> = Vec::new();
     for workload in workloads {
         for Misplaced { at, message, help } in find_in_template(workload.object(), &workload.workload.template) {
-            let message = format!("{}: {message}", workload.workload.object);
+            let message = format!("{}: {message}", workload.name());
             let diagnostic = Diagnostic { message, ..Diagnostic::default() }.with_help(help);
-            found.push((workload, workload.workload.place(at), diagnostic));
+            let place = workload.written_at(workload.workload.place(at));
+            // Components may share a field.
+            if workload.is_first() || found.iter().all(|(_, known, _)| *known != place) {
+                found.push((workload, place, diagnostic));
+            }
         }
     }
     let wanted: Vec<(&ManifestWorkload, &Place)> =

@@ -15,6 +15,7 @@ mod nearest;
 mod parallel;
 mod read;
 mod read_bounded;
+mod resource;
 mod set;
 mod unjudged;
 mod unseen;

@@ -145,7 +145,9 @@ impl ManifestSet {
     /// The documents that may hold a Redis workload: their trees were kept.
     pub(super) fn candidates(&self) -> impl Iterator<Item = &Document> {
         let kept = self.documents.iter().filter(|document| document.value.get().is_some());
-        kept.filter(|document| Kind::of(&document.name).is_some_and(|kind| kind.template.is_some()))
+        kept.filter(|document| {
+            Kind::of(&document.name).is_some_and(|kind| kind.template.is_some() || kind.is_operator_resource())
+        })
     }
 
     /// The documents of a name.
@@ -212,6 +214,7 @@ fn choose(name: &ObjectRef, object: &Value, text: &[u8]) -> Keep {
         };
     };
     match kind.role {
+        KindRole::Workload if kind.is_operator_resource() => Keep::Value,
         KindRole::Workload | KindRole::Controller if may_be_redis(object, text) => Keep::Value,
         // By their labels Namespaces decide which policy holds, and a default PriorityClass which quotas count a Pod.
         KindRole::Surroundings | KindRole::Policy => Keep::Value,

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 
 use crate::kubernetes::{Kind, ObjectRef, Snapshot, json, list};
+use crate::operators::resource_of;
 use crate::workload::{Reading, is_operators};
 use crate::yaml::{Diagnostic, Position, Span};
 
@@ -42,7 +43,8 @@ impl Reason {
         if let Some(version) = Kind::successor(&name.api_version, &name.kind) {
             return runs_redis(object).then_some(Self::Former(version));
         }
-        if Kind::of(name).is_some() {
+        // A ValkeyNode stands between a resource and a workload, which are both judged.
+        if Kind::of(name).is_some() || resource_of(object).is_some() {
             return None;
         }
         if name.kind == "Kustomization" && name.group() == "kustomize.config.k8s.io" {

@@ -1,5 +1,6 @@
 //! A workload among its manifests.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -10,19 +11,23 @@ use super::labels::find_missing_labels;
 use super::locate::{locate_places, locate_values};
 use super::nearest::{NearestFirst, has_owner};
 use super::parallel::map_in_parallel;
+use super::resource::{Part, has_resource, read_parts};
 use super::set::ManifestSet;
-use crate::engine::{self, IGNORE, Judged};
-use crate::kubernetes::{Inventory, Place};
+use crate::engine::{self, IGNORE, Judged, ResourcePart, as_its_maker_leaves_it};
+use crate::kubernetes::{Inventory, ObjectRef, Place};
+use crate::operators::{Component, Note};
 use crate::policy::{Action, Policies, labels_of};
-use crate::workload::{Peer, Workload, find_ties};
+use crate::workload::{Peer, Surroundings, Workload, find_ties};
 use crate::yaml::{Diagnostic, Location};
 
-/// A Redis workload among its manifests.
+/// A Redis workload among its manifests, or one that an operator makes of a resource among them.
 pub(crate) struct ManifestWorkload<'a> {
     /// Boxed, since thousands of these are moved from list to list.
     pub(crate) workload: Box<Workload>,
     document: &'a Document,
     inventory: NearestFirst<'a>,
+    /// `None` unless the document is an operator's resource.
+    part: Option<Box<Part<'a>>>,
 }
 
 impl ManifestSet {
@@ -72,23 +77,36 @@ fn sees_workload(workloads: &[ManifestWorkload], one: usize, other: usize) -> bo
 
 /// Judges workloads, each as [`ManifestWorkload::judge`] does.
 pub(crate) fn judge_workloads(policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<Vec<Judged>> {
-    map_in_parallel(workloads, |workload| workload.judge(policies))
+    let mut judged = map_in_parallel(workloads, |workload| workload.judge(policies));
+    let mut start = 0;
+    for of_document in workloads.chunk_by(|one, other| std::ptr::eq(one.document, other.document)) {
+        let components = of_document.iter().filter(|one| one.component().is_some_and(|it| !it.is_twin)).count();
+        engine::merge_unused_ignores(judged.get_mut(start..start + components).unwrap_or_default());
+        start += of_document.len();
+    }
+    judged
 }
 
 impl<'a> ManifestWorkload<'a> {
-    fn read(set: &'a ManifestSet, document: &'a Document, policies: Option<&Policies>) -> Option<Self> {
-        let inventory = NearestFirst::new(set, document);
-        let workload = match policies {
-            Some(policies) => policies.read_workload(document.value(), &inventory),
-            None => Workload::read(document.value(), &inventory),
-        };
-        let workload = workload.filter(|_| !has_owner(document.value(), &inventory))?;
-        Some(Self { workload: Box::new(workload), document, inventory })
+    /// Reads the workload of a document, or the components of a resource.
+    fn read(set: &'a ManifestSet, document: &'a Document, policies: Option<&Policies>) -> Vec<Self> {
+        let (object, inventory) = (document.value(), NearestFirst::new(set, document));
+        let aliases = policies.and_then(Policies::image_aliases);
+        let surroundings = Surroundings::from(&inventory as &dyn Inventory).with_aliases(aliases);
+        let new = |workload, part| Self { workload: Box::new(workload), document, inventory, part };
+        if let Some(parts) = read_parts(object, inventory, surroundings) {
+            return parts.into_iter().map(|(workload, part)| new(workload, Some(Box::new(part)))).collect();
+        }
+        if has_resource(object, &inventory) {
+            return Vec::new();
+        }
+        let workload = surroundings.read_workload(object).filter(|_| !has_owner(object, &inventory));
+        workload.map(|workload| new(Arc::unwrap_or_clone(workload), None)).into_iter().collect()
     }
 
     /// Whether a host that Sentinels watch is one of its servers, as these see the manifests.
     fn is_watched_by(&self, peer: &Peer, sentinels: &Self, host: &str) -> bool {
-        peer.answers_to(self.object(), host, &sentinels.document.name.namespace, &sentinels.inventory)
+        peer.answers_to(self.object(), host, &sentinels.document.name.namespace, sentinels.inventory())
             && sentinels.sees(self)
     }
 
@@ -97,9 +115,61 @@ impl<'a> ManifestWorkload<'a> {
         self.inventory.find(&other.document.name).is_some_and(|nearest| std::ptr::eq(nearest, other.document))
     }
 
-    /// The object as it is written.
+    /// The object that the model was read from: as it is written, or as an operator would make it.
     pub(crate) fn object(&self) -> &Arc<Value> {
+        self.component().map_or_else(|| self.resource(), |component| &component.object)
+    }
+
+    /// The object as it is written: the workload, or the operator's resource.
+    pub(crate) fn resource(&self) -> &Arc<Value> {
         self.document.value()
+    }
+
+    /// The name of the object as it is written.
+    pub(crate) fn name(&self) -> &ObjectRef {
+        self.component().map_or(&self.workload.object, |component| &component.resource)
+    }
+
+    /// The part of an operator's resource that it is; `None` if the workload is written out.
+    pub(crate) fn component(&self) -> Option<&Component> {
+        self.part.as_ref().map(|part| &part.component)
+    }
+
+    /// True for a written workload, and for one component of each resource.
+    pub(crate) fn is_first(&self) -> bool {
+        self.part.as_ref().is_none_or(|part| part.is_first)
+    }
+
+    /// False if the operator refuses to make it.
+    pub(crate) fn is_made(&self) -> bool {
+        self.part.as_ref().is_none_or(|part| part.is_served)
+    }
+
+    /// The fields of its resource that the operator does not follow; empty unless it [is first](Self::is_first).
+    pub(crate) fn notes(&self) -> &[Note] {
+        self.part.as_ref().map_or(&[], |part| &part.notes)
+    }
+
+    /// Translates a place in [`Self::object`] to where it is written.
+    pub(crate) fn written_at(&self, place: Place) -> Place {
+        self.component().map(|component| component.locate(&place)).unwrap_or(place)
+    }
+
+    /// The model as users see it: a component under its resource's name, a child without what only its resource tells.
+    pub(crate) fn model_to_show(&self) -> Cow<'_, Workload> {
+        let mut workload = as_its_maker_leaves_it(&self.workload, self.object());
+        if let Some(component) = self.component() {
+            component.present(workload.to_mut());
+        }
+        workload
+    }
+
+    /// The same as [`Self::model_to_show`], without a copy where nothing differs.
+    pub(crate) fn into_model_to_show(self) -> Box<Workload> {
+        match self.model_to_show() {
+            Cow::Owned(workload) => Box::new(workload),
+            Cow::Borrowed(_) => self.workload,
+        }
     }
 
     /// The labels of the object.
@@ -109,11 +179,18 @@ impl<'a> ManifestWorkload<'a> {
 
     /// The other manifests, as it sees them.
     pub(crate) fn inventory(&self) -> &dyn Inventory {
-        &self.inventory
+        match &self.part {
+            Some(part) => &part.inventory,
+            None => &self.inventory,
+        }
     }
 
     /// Everything found on it, with what its annotation suppresses marked.
     pub(crate) fn judge(&self, policies: &Policies) -> Vec<Judged> {
+        if let Some(Part { component, notes, .. }) = self.part.as_deref() {
+            let part = ResourcePart { resource: self.resource(), component, workload: &self.workload, notes };
+            return engine::judge_component(policies, part, &self.inventory);
+        }
         let mut judged = engine::judge(policies, &self.workload, self.object(), &self.inventory);
         engine::suppress(&mut judged, &self.workload, self.object());
         for judged in judged.iter_mut().filter(|judged| !self.document.is_served && judged.action == Action::Mutate) {
@@ -125,8 +202,8 @@ impl<'a> ManifestWorkload<'a> {
 
     /// The words in its annotation that are not rule ids.
     pub(crate) fn unknown_rules(&self) -> impl Iterator<Item = Diagnostic> {
-        engine::unknown_words(self.object()).map(|word| {
-            let message = format!("{}: annotation {IGNORE} names `{word}`, which is not a rule", self.workload.object);
+        engine::unknown_words(self.resource()).filter(|_| self.is_first()).map(|word| {
+            let message = format!("{}: annotation {IGNORE} names `{word}`, which is not a rule", self.name());
             self.document.diagnostic(message)
         })
     }

@@ -19,7 +19,11 @@ pub(crate) fn find_wrong_types(workloads: &[ManifestWorkload]) -> Vec<Diagnostic
     let mut found: Vec<(&ManifestWorkload, Place, String)> = Vec::new();
     for workload in workloads {
         for WrongType { at, found: what } in in_template(workload.object(), &workload.workload.template) {
-            found.push((workload, workload.workload.place(at), describe(&workload.workload.object.to_string(), what)));
+            let place = workload.written_at(workload.workload.place(at));
+            // Components may share a field.
+            if workload.is_first() || found.iter().all(|(_, known, _)| *known != place) {
+                found.push((workload, place, describe(&workload.name().to_string(), what)));
+            }
         }
         for reference in &workload.workload.references {
             let Lookup::Object(name) = reference else { continue };

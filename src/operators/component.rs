@@ -5,8 +5,8 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::field_map::FieldMap;
-use super::made::MadeInventory;
-use crate::kubernetes::{Inventory, ObjectRef, Place, Pointer};
+use super::made::{MadeInventory, WithMade};
+use crate::kubernetes::{Inventory, ObjectRef, Place, Pointer, text};
 use crate::workload::{FactName, Needs, Role, Surroundings, Topology, Workload};
 
 /// The server or Sentinel of every component.
@@ -26,6 +26,12 @@ pub(crate) struct Component {
     pub(crate) object: Arc<Value>,
     /// The names of further workloads that differ from this one in name only: the other nodes of a ValkeyCluster.
     pub(crate) twins: Vec<String>,
+    /// True if it is one of another component's twins. Only [`expand_with_twins`](super::expand_with_twins) gives those.
+    pub(crate) is_twin: bool,
+    /// The field that takes directives of redis.conf; `None` for Sentinels.
+    pub(crate) directives: Option<Pointer>,
+    /// The field and the value that make the operator create a PodDisruptionBudget; `None` if it does, or cannot.
+    pub(crate) budget_switch: Option<(Pointer, &'static str)>,
     /// The ConfigMaps, Services, claims and PodDisruptionBudgets that the operator makes with it.
     pub(super) made: Vec<Arc<Value>>,
     pub(super) fields: FieldMap,
@@ -50,7 +56,12 @@ pub(super) struct Facts {
 impl Component {
     /// Lays the objects that the operator makes over `below`. [`Component::object`] is read and judged with this inventory.
     pub(crate) fn inventory<'a>(&self, below: &'a dyn Inventory) -> MadeInventory<'a> {
-        MadeInventory::new(below, &self.made)
+        self.lay_over(Surroundings::from(below))
+    }
+
+    /// The same as [`Component::inventory`], over an inventory that the result owns.
+    pub(crate) fn lay_over<B: Inventory>(&self, below: B) -> WithMade<B> {
+        WithMade::new(below, &self.made)
     }
 
     /// Reads the model; `None` if the resource's own command starts no Redis.
@@ -111,6 +122,21 @@ impl Component {
     /// The subject of a finding on the resource. Two components keep distinct identities by it.
     pub(crate) fn subject(&self, subject: &str) -> String {
         format!("{}/{subject}", self.name)
+    }
+
+    /// The name of [`CONTAINER`].
+    pub(crate) fn container_name(&self) -> &str {
+        text(&self.object, &format!("{CONTAINER}/name"))
+    }
+
+    /// True if [`Component::locate`] found no field nearer than the block that describes the component.
+    pub(crate) fn is_home(&self, place: &Place) -> bool {
+        place.object == self.resource && place.at == self.home
+    }
+
+    /// Names a model after the resource, with the origins of its values in the resource's fields.
+    pub(crate) fn present(&self, workload: &mut Workload) {
+        workload.put_under(self.resource.clone(), &|place| self.locate(place));
     }
 
     /// True if the operator makes this object together with the workload.

@@ -17,6 +17,10 @@ pub(super) const POD: &str = "/spec/template/spec";
 pub(super) struct Draft<'a> {
     pub(super) resource: &'a Resource<'a>,
     pub(super) facts: Facts,
+    /// See [`Component::directives`].
+    pub(super) directives: Option<&'static str>,
+    /// See [`Component::budget_switch`].
+    pub(super) budget_switch: Option<(String, &'static str)>,
     name: String,
     role: Role,
     home: Pointer,
@@ -52,6 +56,8 @@ impl<'a> Draft<'a> {
         let mut draft = Self {
             resource,
             facts: Facts::default(),
+            directives: None,
+            budget_switch: None,
             name: name.to_owned(),
             role,
             home: Pointer::new(home),
@@ -192,16 +198,29 @@ impl<'a> Draft<'a> {
     /// Gives the server a password from a Secret. `field` names the Secret.
     pub(super) fn require_password(&mut self, (secret, key): (&str, &str), field: &str) {
         let source = json!({"secretKeyRef": {"name": secret, "key": key}});
-        self.push_from(&format!("{CONTAINER}/env"), json!({"name": "REDIS_PASSWORD", "valueFrom": source}), field);
+        for name in ["REDIS_PASSWORD", "REDISCLI_AUTH"] {
+            self.push_from(&format!("{CONTAINER}/env"), json!({"name": name, "valueFrom": source}), field);
+        }
         for word in ["--requirepass", "$(REDIS_PASSWORD)", "--masterauth", "$(REDIS_PASSWORD)"] {
             self.push_from(&format!("{CONTAINER}/args"), word, field);
         }
     }
 
     pub(super) fn finish(self) -> Component {
-        let Self { resource, facts, name, role, home, object, made, fields } = self;
-        let (resource, object) = (resource.name.clone(), Arc::new(object));
-        Component { name, role, resource, object, twins: Vec::new(), made, fields, home, facts }
+        Component {
+            name: self.name,
+            role: self.role,
+            resource: self.resource.name.clone(),
+            object: Arc::new(self.object),
+            twins: Vec::new(),
+            is_twin: false,
+            directives: self.directives.map(Pointer::new),
+            budget_switch: self.budget_switch.map(|(field, value)| (Pointer::new(&field), value)),
+            made: self.made,
+            fields: self.fields,
+            home: self.home,
+            facts: self.facts,
+        }
     }
 }
 
@@ -215,7 +234,8 @@ pub(super) fn metadata(resource: &Resource, name: &str) -> Value {
 
 /// A probe that pings the server, in place of the operator's own script.
 pub(super) fn ping_probe(timings: &[(&str, u64)]) -> Value {
-    let mut probe = Map::from_iter([("exec".to_owned(), json!({"command": ["redis-cli", "ping"]}))]);
+    let mut probe =
+        Map::from_iter([("exec".to_owned(), json!({"command": ["sh", "-c", "redis-cli ping | grep PONG"]}))]);
     probe.extend(timings.iter().map(|(name, value)| ((*name).to_owned(), json!(value))));
     Value::Object(probe)
 }

@@ -46,8 +46,6 @@ pub(crate) struct Note {
     pub(crate) message: String,
     /// What to do, in the imperative.
     pub(crate) advice: String,
-    /// False if it depends on how the operator runs, which the resource does not show.
-    pub(crate) is_certain: bool,
 }
 
 /// The consequence of a [`Note`].
@@ -74,6 +72,6 @@ impl Note {
         let at = Pointer::new(field);
         let keys: Vec<String> = at.segments().filter(|key| key.parse::<usize>().is_err()).collect();
         let message = format!("{} {why}", field_name(&at));
-        Self { kind, subject: keys.join("."), at, message, advice: advice.to_owned(), is_certain: true }
+        Self { kind, subject: keys.join("."), at, message, advice: advice.to_owned() }
     }
 }

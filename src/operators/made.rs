@@ -6,12 +6,16 @@ use serde_json::Value;
 
 use crate::budget::Budget;
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen};
+use crate::workload::Surroundings;
 
 /// An inventory in which the operator has done its work.
-pub(crate) struct MadeInventory<'a> {
-    below: &'a dyn Inventory,
+pub(crate) struct WithMade<B> {
+    below: B,
     made: Vec<Made>,
 }
+
+/// The same over a borrowed inventory.
+pub(crate) type MadeInventory<'a> = WithMade<Surroundings<'a>>;
 
 struct Made {
     name: ObjectRef,
@@ -20,8 +24,8 @@ struct Made {
     list: OnceLock<Vec<Arc<Value>>>,
 }
 
-impl<'a> MadeInventory<'a> {
-    pub(super) fn new(below: &'a dyn Inventory, objects: &[Arc<Value>]) -> Self {
+impl<B> WithMade<B> {
+    pub(super) fn new(below: B, objects: &[Arc<Value>]) -> Self {
         let mut made = Vec::with_capacity(objects.len());
         for object in objects {
             made.push(Made { name: ObjectRef::of(object), object: Arc::clone(object), list: OnceLock::new() });
@@ -36,7 +40,7 @@ impl<'a> MadeInventory<'a> {
     }
 }
 
-impl Inventory for MadeInventory<'_> {
+impl<B: Inventory> Inventory for WithMade<B> {
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
         let Some(made) = self.made.iter().find(|made| lookup.means(&made.name, &made.object)) else {
             return self.below.look(lookup);

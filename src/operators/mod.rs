@@ -22,5 +22,5 @@ mod valkey;
 pub(crate) use self::component::{CONTAINER, Component};
 pub(crate) use self::expansion::{Expansion, Note, NoteKind, OperatorName};
 pub(crate) use self::field_map::field_name;
-pub(crate) use self::made::MadeInventory;
-pub(crate) use self::table::{expand, resource_of};
+pub(crate) use self::made::{MadeInventory, WithMade};
+pub(crate) use self::table::{expand, expand_with_twins, resource_of};

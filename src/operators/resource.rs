@@ -9,6 +9,16 @@ pub(super) struct Resource<'a> {
     pub(super) name: ObjectRef,
     pub(super) object: &'a Value,
     pub(super) inventory: &'a dyn Inventory,
+    pub(super) twins: Twins,
+}
+
+/// How workloads that differ in name only are expanded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Twins {
+    /// The first is built, and names the others.
+    Named,
+    /// The others are built too.
+    Built,
 }
 
 impl<'a> Resource<'a> {

@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::adapter::Adapter;
 use super::expansion::Expansion;
 use super::opstree::OpsTree;
-use super::resource::Resource;
+use super::resource::{Resource, Twins};
 use super::spotahome::Spotahome;
 use super::valkey::Valkey;
 use crate::kubernetes::{Inventory, Kind, ObjectRef, Recorder};
@@ -16,11 +16,20 @@ const ADAPTERS: [&dyn Adapter; 3] = [&OpsTree, &Spotahome, &Valkey];
 ///
 /// What `inventory` does not hold is unknown. [`Expansion::references`] lists what was asked for.
 pub(crate) fn expand(object: &Value, inventory: &dyn Inventory) -> Option<Expansion> {
+    expand_for(object, inventory, Twins::Named)
+}
+
+/// Expands as [`expand`] does, and adds a component for each twin.
+pub(crate) fn expand_with_twins(object: &Value, inventory: &dyn Inventory) -> Option<Expansion> {
+    expand_for(object, inventory, Twins::Built)
+}
+
+fn expand_for(object: &Value, inventory: &dyn Inventory, twins: Twins) -> Option<Expansion> {
     let name = ObjectRef::of(object);
     Kind::of(&name).filter(|kind| kind.is_operator_resource())?;
     let adapter = ADAPTERS.iter().find(|adapter| adapter.group() == name.group())?;
     let recorder = Recorder::new(inventory);
-    let mut expansion = adapter.expand(&Resource { name, object, inventory: &recorder });
+    let mut expansion = adapter.expand(&Resource { name, object, inventory: &recorder, twins });
     expansion.references = recorder.references();
     Some(expansion)
 }

@@ -21,6 +21,7 @@ mod memory;
 mod monitoring;
 mod network;
 mod notice;
+mod operators;
 mod parameters;
 mod probes;
 mod profile;
@@ -68,6 +69,7 @@ const GROUPS: &[&[Entry]] = &[
     security::RULES,
     monitoring::RULES,
     clients::RULES,
+    operators::RULES,
     live::RULES,
 ];
 

@@ -11,8 +11,8 @@ use super::maxmemory::derivation::Derivation;
 use super::registry::{Check, Described, SceneCheck, SceneRule};
 use super::scene::Scene;
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity, Seen, Snapshot, index_clients, plain};
-use crate::patch;
-use crate::workload::{Answers, Fields, LiveServer, Workload};
+use crate::workload::{Answers, Fields, LiveServer, Surroundings, Workload};
+use crate::{operators, patch};
 
 /// Objects from YAML: whole ones, or fragments of a container that are put into a StatefulSet.
 pub(crate) struct Fixture {
@@ -70,6 +70,13 @@ impl Fixture {
             let old = (is_update && index == 1).then(|| &workloads[0].0);
             let context = Context::new(door, lifecycle, Derivation::default()).old(old);
             rule.check_scene(&Scene::new(&context, workload, object, inventory), &mut findings);
+        }
+        for expansion in self.objects.iter().filter_map(|object| operators::expand(object, &self.inventory)) {
+            let (component, context) = (&expansion.components[0], Context::new(door, lifecycle, Derivation::default()));
+            let workload = component.read(Surroundings::from(&self.inventory as &dyn Inventory)).unwrap();
+            let inventory = component.inventory(inventory);
+            let scene = Scene::new(&context, &workload, &component.object, &inventory);
+            rule.check_scene(&scene.in_resource(component, &expansion.notes), &mut findings);
         }
         findings
     }

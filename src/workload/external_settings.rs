@@ -1,6 +1,7 @@
 //! What a server takes from other objects than its workload: its configuration from ConfigMaps, its memory limit from a
 //! LimitRange. They change without a rollout, so what held at one is known only to who wrote it down.
 
+use super::fact::Fact;
 use super::model::{Container, Workload};
 use super::unknown::unknown_facts;
 use crate::kubernetes::{Lookup, Quantity};
@@ -84,6 +85,10 @@ impl Workload {
     pub fn leave_configuration_open(&mut self, needs: &Needs) {
         for config in self.containers.iter_mut().filter_map(|container| container.config.as_mut()) {
             config.leave_open(needs);
+        }
+        // Spotahome's file holds a placeholder, which the operator replaces on the running Sentinels.
+        if let Some(sentinels) = &mut self.sentinels {
+            sentinels.quorum = Fact::Unknown(needs.clone());
         }
         self.unknown = unknown_facts(self);
     }

@@ -23,6 +23,9 @@ pub struct WorkloadView<'a> {
     pub(crate) namespace: &'a str,
     /// Its name.
     pub(crate) name: &'a str,
+    /// For an operator's resource, the name of the workload that the operator makes; absent otherwise.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) component: Option<&'a str>,
     /// Who made the manifest: `bitnami`, `bitnami-cluster`, `official`, `script` or `plain`.
     pub(crate) flavour: &'static str,
     /// `standalone`, `replication`, `sentinel` or `cluster`.

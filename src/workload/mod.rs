@@ -7,6 +7,7 @@ mod assumed_facts;
 mod assumption;
 mod cached_model;
 mod charts;
+mod component;
 mod config;
 mod delivery;
 mod detect;

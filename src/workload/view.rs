@@ -35,6 +35,7 @@ impl Workload {
             kind: &self.object.kind,
             namespace: &self.object.namespace,
             name: &self.object.name,
+            component: self.component().map(|made| made.name.as_str()),
             flavour: self.flavour.name(),
             topology: self.topology.name(),
             replicas: self.replicas.value().copied(),

@@ -7,3 +7,4 @@ pub(super) mod delivery;
 pub(super) mod derivation;
 pub(super) mod evaluate;
 pub(super) mod fixes;
+pub(super) mod resource;

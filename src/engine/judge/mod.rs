@@ -3,6 +3,7 @@
 mod creation;
 pub(super) mod exceptions;
 pub(super) mod ignore;
+pub(super) mod resource;
 mod unapplied;
 
 use std::collections::BTreeMap;
@@ -21,7 +22,7 @@ use super::request::past::describe_old_claims;
 use super::verdict::{Judged, ObjectPatch};
 use crate::kubernetes::{Inventory, ObjectRef, json};
 use crate::patch::{self, ownership};
-use crate::policy::{Action, Exception, Policies, Target};
+use crate::policy::{Action, Exception, Policies, Policy, Target};
 use crate::rules::{Applicability, Context, Door, Edit, Finding, Fix, Lifecycle, Scene};
 use crate::workload::{ModelCache, Surroundings, Workload};
 
@@ -32,17 +33,8 @@ use crate::workload::{ModelCache, Surroundings, Workload};
 pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<Judged> {
     let policy = policies.of(&Target::workload(workload, object));
     let workload = &*as_its_maker_leaves_it(workload, object);
-    let is_stored = json::at(object, "/metadata/uid").is_some() || !workload.live.is_empty();
-    let door = if is_stored { Door::Cluster } else { Door::Files };
-    // The manifests may include claims that the workload left behind.
-    let data = if is_stored { None } else { describe_old_claims((&workload.object, object), inventory, None) };
-    let may_hold_data = is_stored || data.is_some();
-    let lifecycle = if may_hold_data { Lifecycle::MayHoldData } else { Lifecycle::Creating };
-    let context = Context::new(door, lifecycle, derivation_for(policy, object))
-        .owned(ownership::owned_values(object))
-        .data_holder(data)
-        .old(Some(workload).filter(|_| is_stored))
-        .service_is_new(!is_stored);
+    let context = read_context(policy, workload, object, inventory);
+    let (is_stored, lifecycle) = (context.door == Door::Cluster, context.lifecycle);
     let mut findings = evaluate(policy, &Scene::new(&context, workload, object, inventory));
     if findings.is_empty() {
         return Vec::new();
@@ -80,6 +72,21 @@ pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory
         judged.push(Judged { patches, unapplied, ..Judged::new(finding, action, suppressed_by) });
     }
     judged
+}
+
+/// The context of a manifest or of a stored object.
+fn read_context<'a>(policy: &Policy, workload: &'a Workload, object: &Value, inventory: &dyn Inventory) -> Context<'a> {
+    let is_stored = json::at(object, "/metadata/uid").is_some() || !workload.live.is_empty();
+    let door = if is_stored { Door::Cluster } else { Door::Files };
+    // The manifests may include claims that the workload left behind.
+    let data = if is_stored { None } else { describe_old_claims((&workload.object, object), inventory, None) };
+    let may_hold_data = is_stored || data.is_some();
+    let lifecycle = if may_hold_data { Lifecycle::MayHoldData } else { Lifecycle::Creating };
+    Context::new(door, lifecycle, derivation_for(policy, object))
+        .owned(ownership::owned_values(object))
+        .data_holder(data)
+        .old(Some(workload).filter(|_| is_stored))
+        .service_is_new(!is_stored)
 }
 
 /// The fix of a finding as one patch for each object that it touches.

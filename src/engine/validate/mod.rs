@@ -1,6 +1,6 @@
 //! Denials and warnings: the policy's action, capped by mode and door, then the ratchet.
 
-mod action;
+pub(super) mod action;
 mod answer;
 mod caps;
 mod dry_run;

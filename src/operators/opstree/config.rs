@@ -43,7 +43,7 @@ impl Gate {
 pub(super) fn configure(draft: &mut Draft, set: &Set, gate: Gate, notes: &mut Vec<Note>) {
     let resource = draft.resource;
     draft.set(&format!("{CONTAINER}/command"), json!(["redis-server", "/operator/redis.conf"]));
-    draft.derive(&format!("{CONTAINER}/command"), "/spec/redisConfig");
+    draft.directives = Some(DYNAMIC);
     let mut lines = vec![Line::fixed("protected-mode no"), Line::fixed("tcp-keepalive 60"), Line::fixed("dir /data")];
     match set.setup {
         "cluster" => lines.extend(["cluster-enabled yes", "cluster-require-full-coverage no"].map(Line::fixed)),

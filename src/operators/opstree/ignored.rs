@@ -48,7 +48,7 @@ pub(super) fn percentage(resource: &Resource, gate: Option<Gate>, has_limit: boo
         }
         None => {
             let why = format!("has no effect unless the operator runs with its gate {GATE}, which is off by default");
-            Some(Note { is_certain: false, ..Note::ignored(PERCENT, &why, ADVICE) })
+            Some(Note::ignored(PERCENT, &why, ADVICE))
         }
     }
 }

@@ -143,7 +143,9 @@ fn monitor(draft: &mut Draft, replication: &str, block: &str, quorum: Option<(u6
     let mut lines = Vec::new();
     if let Some((quorum, field)) = quorum {
         let host = replication.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
-        lines.push(Line::from_field(format!("sentinel monitor mymaster {host}-master 6379 {quorum}"), field));
+        lines.push(Line::fixed("sentinel resolve-hostnames yes"));
+        lines
+            .push(Line::from_field(format!("sentinel monitor mymaster {host}-0.{host}-headless 6379 {quorum}"), field));
         for (directive, key, default) in [
             ("down-after-milliseconds", "downAfterMilliseconds", 5000_u32),
             ("failover-timeout", "failoverTimeout", 10_000),

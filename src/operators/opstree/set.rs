@@ -73,7 +73,11 @@ impl Set {
 
     fn add_budget(&self, draft: &mut Draft) {
         let (resource, pdb) = (draft.resource, format!("{}/pdb", self.block));
-        if self.setup == "standalone" || !resource.is_true(&format!("{pdb}/enabled")) {
+        if self.setup == "standalone" {
+            return;
+        }
+        if !resource.is_true(&format!("{pdb}/enabled")) {
+            draft.budget_switch = Some((format!("{pdb}/enabled"), "true"));
             return;
         }
         let given = ["maxUnavailable", "minAvailable"]

@@ -118,6 +118,7 @@ fn servers<'a>(resource: &'a Resource<'a>, notes: &mut Vec<Note>) -> Draft<'a> {
         ]),
     );
     add_common(&mut draft, (REDIS, "redis"), &["/redis/redis.conf"], notes);
+    draft.directives = Some("/spec/redis/customConfig");
     draft.set("/spec/podManagementPolicy", "Parallel");
     draft.set("/spec/updateStrategy/type", "OnDelete");
     draft.copy(&format!("{POD}/terminationGracePeriodSeconds"), "/spec/redis/terminationGracePeriod");
@@ -190,9 +191,10 @@ fn sentinels(resource: &Resource, notes: &mut Vec<Note>) -> Component {
     }
     let mut lines = Vec::new();
     if let Some((quorum, field)) = quorum {
-        let monitor = format!("sentinel monitor mymaster rfrm-{} 6379 {quorum}", resource.name.name);
+        let monitor = format!("sentinel monitor mymaster rfr-{0}-0.rfr-{0} 6379 {quorum}", resource.name.name);
         let (down_after, failover) =
             if resource.has("/spec/sentinel/customConfig") { (1000, 3000) } else { (5000, 10_000) };
+        lines.push(Line::fixed("sentinel resolve-hostnames yes"));
         lines.push(Line::from_field(monitor, &field));
         lines.push(Line::fixed(format!("sentinel down-after-milliseconds mymaster {down_after}")));
         lines.push(Line::fixed(format!("sentinel failover-timeout mymaster {failover}")));
@@ -243,7 +245,9 @@ fn add_common(draft: &mut Draft, (block, component): (&str, &str), arguments: &[
     draft.set(&container("readinessProbe"), default_probe());
     add_custom_probes(draft, block, notes);
     add_pod(draft, block);
-    if !resource.is_true(&field("disablePodDisruptionBudget")) {
+    if resource.is_true(&field("disablePodDisruptionBudget")) {
+        draft.budget_switch = Some((field("disablePodDisruptionBudget"), "false"));
+    } else {
         // The Sentinels' budget follows the number of servers too.
         let available = if replicas(resource, REDIS).is_some_and(|servers| servers <= 2) { 1 } else { 2 };
         let name = draft.name().to_owned();

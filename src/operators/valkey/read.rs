@@ -6,10 +6,10 @@ use serde_json::{Value, json};
 
 use crate::kubernetes::{ObjectRef, Pointer, controller, field, plain, text};
 use crate::operators::adapter::Adapter;
-use crate::operators::component::CONTAINER;
+use crate::operators::component::{CONTAINER, Component};
 use crate::operators::draft::{Draft, Line, POD, metadata, ping_probe};
 use crate::operators::expansion::{Expansion, Note, OperatorName};
-use crate::operators::resource::Resource;
+use crate::operators::resource::{Resource, Twins};
 use crate::workload::Role;
 
 const CLUSTER_LABEL: &str = "valkey.io/cluster";
@@ -39,12 +39,15 @@ impl Adapter for Valkey {
         let shards = resource.number("/spec/shards").unwrap_or(1).max(1);
         let replicas = resource.number("/spec/replicas").unwrap_or(0);
         let cluster = format!("valkey-{}", resource.name.name);
-        let nodes = (0..shards).flat_map(|shard| (0..=replicas).map(move |node| (shard, node)));
-        let twins = nodes.take(MAX_NODES).skip(1).map(|(shard, node)| format!("{cluster}-{shard}-{node}")).collect();
+        let nodes = (0..shards).flat_map(|shard| (0..=replicas).map(move |index| (shard, index)));
+        let others: Vec<(u64, u64)> = nodes.take(MAX_NODES).skip(1).collect();
+        let twins = others.iter().map(|(shard, index)| format!("{cluster}-{shard}-{index}")).collect();
         let mut notes = Vec::new();
-        let mut component = first_node(resource, &cluster, &mut notes).finish();
-        component.twins = twins;
-        Expansion::new(OperatorName::Valkey, vec![component], notes)
+        let mut components = vec![Component { twins, ..node(resource, &cluster, (0, 0), &mut notes).finish() }];
+        for other in others.into_iter().filter(|_| resource.twins == Twins::Built) {
+            components.push(Component { is_twin: true, ..node(resource, &cluster, other, &mut Vec::new()).finish() });
+        }
+        Expansion::new(OperatorName::Valkey, components, notes)
     }
 
     /// A workload's owner is a `ValkeyNode`, and its label names the cluster.
@@ -58,13 +61,14 @@ impl Adapter for Valkey {
     }
 }
 
-fn first_node<'a>(resource: &'a Resource<'a>, cluster: &str, notes: &mut Vec<Note>) -> Draft<'a> {
-    let name = format!("{cluster}-0-0");
+fn node<'a>(resource: &'a Resource<'a>, cluster: &str, (shard, index): (u64, u64), notes: &mut Vec<Note>) -> Draft<'a> {
+    let name = format!("{cluster}-{shard}-{index}");
     let kind = if resource.text("/spec/workloadType") == "Deployment" { "Deployment" } else { "StatefulSet" };
     let mut draft = Draft::new(resource, (kind, &name), Role::Server, "/spec");
+    draft.directives = Some("/spec/config");
     draft.set("/spec/replicas", 1);
     draft
-        .select(&json!({CLUSTER_LABEL: resource.name.name, "valkey.io/shard-index": "0", "valkey.io/node-index": "0"}));
+        .select(&json!({CLUSTER_LABEL: resource.name.name, "valkey.io/shard-index": shard.to_string(), "valkey.io/node-index": index.to_string()}));
     if kind == "Deployment" {
         draft.set("/spec/strategy/type", "Recreate");
     } else {

@@ -55,7 +55,7 @@ fn build_suites(report: &SavedReport) -> Vec<Suite<'_>> {
     for reported in workloads {
         let workload = reported.workload;
         let file = workload.file.as_deref();
-        suites.push(Suite { name: workload.object.to_string(), file, findings: reported.findings });
+        suites.push(Suite { name: workload.title(), file, findings: reported.findings });
     }
     if !others.is_empty() {
         suites.push(Suite { name: "exceptions".to_owned(), file: None, findings: others });

@@ -26,7 +26,7 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport) -> io::Result<()>
             continue;
         }
         let mut section = Vec::new();
-        writeln!(section, "\n### {}\n", escape_markdown(&reported.workload.object.to_string()))?;
+        writeln!(section, "\n### {}\n", escape_markdown(&reported.workload.title()))?;
         write_table(&mut section, &shown)?;
         match room.checked_sub(section.len()) {
             Some(left) => {

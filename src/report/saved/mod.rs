@@ -178,14 +178,19 @@ impl SavedReport {
         let mut indices = HashMap::with_capacity(self.workloads.len());
         let mut all = Vec::with_capacity(self.workloads.len());
         for (index, workload) in self.workloads.iter().enumerate() {
-            indices.insert((&workload.object, workload.file.as_deref(), workload.line), index);
+            let key = (&workload.object, workload.file.as_deref(), workload.line);
+            indices.insert((key, workload.component()), index);
+            // A finding on a resource as a whole goes to its first component.
+            indices.entry((key, None)).or_insert(index);
             all.push(WorkloadFindings { workload, findings: Vec::new() });
         }
         let mut others = Vec::new();
         for finding in &self.findings {
             let key = (&finding.workload, finding.workload_file.as_deref(), finding.workload_line);
             // An exception refers to a workload but is defined elsewhere.
-            let index = indices.get(&key).filter(|_| !finding.is_of_exception());
+            let component = finding.subject.split_once('/').map(|(component, _)| component);
+            let index = indices.get(&(key, component)).or_else(|| indices.get(&(key, None)));
+            let index = index.filter(|_| !finding.is_of_exception());
             match index.and_then(|index| all.get_mut(*index)) {
                 Some(reported) => reported.findings.push(finding),
                 None => others.push(finding),

@@ -8,6 +8,9 @@ use super::memory::{Headroom, SavedServer};
 use crate::kubernetes::ObjectRef;
 use crate::report::ReportedWorkload;
 
+/// The label that names the workload which an operator makes. A report adds it; no object carries it.
+const COMPONENT: &str = "plimsoll.dev/component";
+
 /// A Redis workload.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct SavedWorkload {
@@ -43,6 +46,16 @@ impl ReportedWorkload {
 }
 
 impl SavedWorkload {
+    /// For an operator's resource, the name of the workload that the operator makes.
+    pub(in crate::report) fn component(&self) -> Option<&str> {
+        self.labels.get(COMPONENT).map(String::as_str)
+    }
+
+    /// The name in reports: `StatefulSet shop/cart`, or `RedisFailover shop/cart (rfr-cart)`.
+    pub(in crate::report) fn title(&self) -> String {
+        self.component().map_or_else(|| self.object.to_string(), |component| format!("{} ({component})", self.object))
+    }
+
     /// What its most endangered server is left; nothing where it runs none.
     pub(in crate::report) fn headroom(&self) -> Option<Headroom> {
         self.servers.iter().map(SavedServer::headroom).min().filter(|_| self.replicas != Some(0))
@@ -50,11 +63,13 @@ impl SavedWorkload {
 
     pub(super) fn new(reported: &ReportedWorkload) -> Self {
         let workload = &reported.workload;
+        let mut labels = reported.labels.clone();
+        labels.extend(workload.component().map(|made| (COMPONENT.to_owned(), made.name.clone())));
         Self {
             object: workload.object.clone(),
             file: reported.spot.as_ref().map(|spot| spot.file.to_string()),
             line: reported.spot.as_ref().map(|spot| spot.span.start.line),
-            labels: reported.labels.clone(),
+            labels,
             topology: workload.topology.name().to_owned(),
             replicas: workload.replicas.value().copied(),
             servers: workload.servers().map(|server| SavedServer::new(workload, server)).collect(),

@@ -48,7 +48,7 @@ impl Report {
                 *folded.entry(&found.judged.finding.rule).or_default() += 1;
             }
             if !shown.is_empty() {
-                page.title(&reported.workload.object, reported.spot.as_ref())?;
+                page.title(&reported.workload.title(), reported.spot.as_ref())?;
                 for found in shown {
                     page.finding(found)?;
                 }
@@ -118,7 +118,7 @@ impl Page<'_> {
         }
         writeln!(self.out, "{BOLD}Will be killed as their data grow{BOLD:#}")?;
         for reported in named {
-            writeln!(self.out, "  {}", printable(&reported.workload.object.to_string()))?;
+            writeln!(self.out, "  {}", printable(&reported.workload.title()))?;
         }
         let others = deadly.count();
         if others > 0 {
@@ -158,7 +158,7 @@ impl Page<'_> {
 
     fn quiet_title(&mut self, reported: &ReportedWorkload) -> io::Result<()> {
         let spot = reported.spot.as_ref().map_or(String::new(), |spot| format!("  {spot}"));
-        let object = printable(&reported.workload.object.to_string());
+        let object = printable(&reported.workload.title());
         writeln!(self.out, "  {DIM}{object}{}{DIM:#}", printable(&spot))
     }
 

@@ -17,12 +17,13 @@ mod trial;
 mod wrapping;
 mod yaml_lines;
 
+use std::fmt::Display;
 use std::io;
 
 pub(crate) use self::findings::ReportText;
 pub use self::rule_page::{notice_page, page};
 
-use crate::kubernetes::{ObjectRef, Place, Quantity, printable};
+use crate::kubernetes::{Place, Quantity, printable};
 use crate::report::Model;
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page, fill};
@@ -35,7 +36,7 @@ use crate::yaml::Location;
 impl ToText for [Model] {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
         for model in self {
-            page.title(&model.workload.object, model.spot.as_ref())?;
+            page.title(&model.workload.title(), model.spot.as_ref())?;
             page.workload(model)?;
             writeln!(page.out)?;
         }
@@ -48,7 +49,7 @@ impl ToText for [Model] {
 
 impl Page<'_> {
     /// The line above what is said of an object.
-    fn title(&mut self, object: &ObjectRef, spot: Option<&Location>) -> io::Result<()> {
+    fn title(&mut self, object: &dyn Display, spot: Option<&Location>) -> io::Result<()> {
         let spot = spot.map_or(String::new(), |spot| format!("  {DIM}{}{DIM:#}", printable(&spot.to_string())));
         writeln!(self.out, "{BOLD}{}{BOLD:#}{spot}", printable(&object.to_string()))
     }
@@ -132,7 +133,9 @@ impl Page<'_> {
         }
         if let Some(config) = container.config.as_ref().filter(|_| container.role == Role::Server) {
             self.config(model, config, container.storage.as_ref())?;
-            self.line(2, "delivery", &describe_delivery(container))?;
+            if model.workload.component().is_none() {
+                self.line(2, "delivery", &describe_delivery(container))?;
+            }
         }
         let probes = [
             ("liveness", &container.probes.liveness),

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen};
+use crate::operators::{Component, Note};
 use crate::rules::context::Context;
 use crate::rules::info::Door;
 use crate::workload::Workload;
@@ -16,6 +17,9 @@ pub struct Scene<'a> {
     workload: &'a Workload,
     object: &'a Value,
     inventory: &'a dyn Inventory,
+    /// The part of an operator's resource that the workload is.
+    pub(super) component: Option<&'a Component>,
+    pub(super) notes: &'a [Note],
     pub(super) services: OnceCell<Vec<&'a Value>>,
 }
 
@@ -27,12 +31,18 @@ impl<'a> Scene<'a> {
         object: &'a Value,
         inventory: &'a dyn Inventory,
     ) -> Self {
-        Self { context, workload, object, inventory, services: OnceCell::new() }
+        Self { context, workload, object, inventory, component: None, notes: &[], services: OnceCell::new() }
     }
 
     /// Returns the same scene with another model of the workload.
     pub(crate) fn with_model<'b>(&'b self, workload: &'b Workload) -> Scene<'b> {
-        Scene::new(self.context, workload, self.object, self.inventory)
+        let scene = Scene::new(self.context, workload, self.object, self.inventory);
+        Scene { component: self.component, notes: self.notes, ..scene }
+    }
+
+    /// Returns the same scene as part of an operator's resource. One component of a resource gets its `notes`.
+    pub(crate) fn in_resource(self, component: &'a Component, notes: &'a [Note]) -> Self {
+        Self { component: Some(component), notes, ..self }
     }
 
     pub(crate) fn context(&self) -> &'a Context<'a> {

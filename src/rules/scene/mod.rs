@@ -14,6 +14,7 @@ mod monitors;
 mod network_policies;
 mod pod;
 mod ports;
+mod resource;
 mod services;
 mod variables;
 mod ways;

@@ -52,7 +52,10 @@ fn the_table_has_the_fields_that_are_described() {
     // Maps are read on demand, and `inspect` does not print them.
     let printed: Vec<Field> =
         WORKLOAD.iter().copied().filter(|field| !matches!(field.kind, FieldType::Map(_))).collect();
-    assert_agreement("workload", &printed, &workload());
+    let mut described = workload();
+    // A custom rule reads a component under its own kind and name, so only `inspect` has this field.
+    described["properties"].as_object_mut().unwrap().shift_remove("component").unwrap();
+    assert_agreement("workload", &printed, &described);
 }
 
 fn assert_agreement(way: &str, fields: &[Field], object: &Value) {

@@ -52,7 +52,7 @@ impl Story<'_> {
         html! {
             details.workload id=(format!("w{index}")) {
                 summary {
-                    span.name { bdi { (object.name) } span.kind { (object.kind) " " bdi { (object.namespace) } } }
+                    span.name { bdi { (self.workload.component().unwrap_or(&object.name)) } span.kind { (object.kind) " " bdi { (object.namespace) } } }
                     span.state { (render_state(self.headroom)) }
                     span.counts { (self.counts()) }
                 }

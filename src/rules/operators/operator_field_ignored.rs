@@ -1,0 +1,154 @@
+//! A field of an operator's resource that has no effect.
+
+use crate::operators::NoteKind;
+use crate::rules::finding::{Finding, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::{Described, SceneRule, rule};
+use crate::rules::scene::Scene;
+
+rule! {
+    /// A field of an operator's resource has no effect
+    ///
+    /// ## What it checks
+    /// The operator reads each field that the resource sets. It finds:
+    ///
+    /// - OpsTree: `maxMemoryPercentOfLimit` without a memory limit, or without the feature gate
+    ///   GenerateConfigInInitContainer; an `additionalRedisConfig` whose ConfigMap lacks the key `redis-additional.conf`;
+    ///   a line of `dynamicConfig` that CONFIG SET refuses; the `quorum` of embedded Sentinels.
+    /// - OpsTree's RedisCluster: `spec.resources`, the top-level `additionalRedisConfig`, a role's percentage or
+    ///   `dynamicConfig`, and a claim template without `persistenceEnabled`.
+    /// - ValkeyCluster: an entry of `config` that the operator's own directives override.
+    ///
+    /// Only a StatefulSet that the operator made shows the gate. Without one, the message says that it depends on the gate.
+    ///
+    /// ## Why it matters
+    /// The API server accepts these fields and the operator reports nothing. The resource reads as if Redis had a
+    /// maxmemory, a memory limit or a volume, and the servers run without.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// apiVersion: redis.redis.opstreelabs.in/v1beta2
+    /// kind: RedisCluster
+    /// metadata: {name: cache, namespace: shop}
+    /// spec:
+    ///   clusterSize: 3
+    ///   kubernetesConfig: {image: "quay.io/opstree/redis:v7.0.15"}
+    ///   resources: {limits: {memory: 1Gi}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// apiVersion: redis.redis.opstreelabs.in/v1beta2
+    /// kind: RedisCluster
+    /// metadata: {name: cache, namespace: shop}
+    /// spec:
+    ///   clusterSize: 3
+    ///   kubernetesConfig:
+    ///     image: quay.io/opstree/redis:v7.0.15
+    ///     resources: {limits: {memory: 1Gi}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: once the field takes effect, it may evict keys or restart Pods. It is never denied, since
+    /// another version of the operator may read the field.
+    ///
+    /// ## Sources
+    /// OpsTree's redis-operator at 5dd04e1 and valkey-operator at c33988f; see [Operators](../operators.md).
+    pub(crate) struct OperatorFieldIgnored = RuleInfo {
+        id: "operator-field-ignored",
+        group: "operators",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        doors: Doors::WARN_AT_ADMISSION,
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for OperatorFieldIgnored {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        findings.extend(scene.note_findings(&Self::INFO, NoteKind::Ignored));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::OperatorFieldIgnored as Rule;
+    use crate::rules::testing::{advises, finds, passes};
+
+    fn opstree(kind: &str, spec: &str) -> String {
+        format!(
+            "{{apiVersion: redis.redis.opstreelabs.in/v1beta2, kind: {kind}, metadata: {{name: a, namespace: shop}}, spec: \
+             {{clusterSize: 3, kubernetesConfig: {{image: 'redis:7.0.15', resources: {{limits: {{memory: 1Gi}}}}}}, {spec}}}}}"
+        )
+    }
+
+    #[test]
+    fn the_percentage_needs_a_limit_and_the_gate() {
+        let resource = opstree("Redis", "redisConfig: {maxMemoryPercentOfLimit: 80}");
+        let with_child = |init: &str| {
+            format!(
+                "{resource}\n---\n{{apiVersion: apps/v1, kind: StatefulSet, metadata: {{name: a, namespace: shop, \
+                 ownerReferences: [{{apiVersion: redis.redis.opstreelabs.in/v1beta2, kind: Redis, name: a, controller: \
+                 true}}]}}, spec: {{template: {{spec: {{initContainers: [{init}]}}}}}}}}"
+            )
+        };
+        finds::<Rule>(&resource, "unless the operator runs with its gate");
+        finds::<Rule>(&with_child(""), "the operator runs without its gate");
+        passes::<Rule>(&with_child("{name: init-config}"));
+        finds::<Rule>(&resource.replace("limits", "requests"), "without a memory limit");
+    }
+
+    #[test]
+    fn only_one_key_of_the_config_map_counts() {
+        let with_key = |key: &str| {
+            format!(
+                "{}\n---\n{{apiVersion: v1, kind: ConfigMap, metadata: {{name: extra, namespace: shop}}, data: {{{key}: ''}}}}",
+                opstree("Redis", "redisConfig: {additionalRedisConfig: extra}")
+            )
+        };
+        advises::<Rule>(&with_key("redis.conf"), "rename the key in ConfigMap extra to redis-additional.conf");
+        passes::<Rule>(&with_key("redis-additional.conf"));
+    }
+
+    #[test]
+    fn a_cluster_has_dead_fields() {
+        let claim = "storage: {volumeClaimTemplate: {spec: {resources: {requests: {storage: 4Gi}}}}}";
+        finds::<Rule>(&opstree("RedisCluster", claim), "without spec.persistenceEnabled");
+        passes::<Rule>(&opstree("RedisCluster", &format!("{claim}, persistenceEnabled: true")));
+        passes::<Rule>(&opstree("RedisReplication", claim));
+        let role = "redisFollower: {redisConfig: {dynamicConfig: [maxmemory 1gb]}}";
+        finds::<Rule>(&opstree("RedisCluster", role), "spec.redisFollower.redisConfig.dynamicConfig has no effect");
+    }
+
+    #[test]
+    fn empty_blocks_that_the_operator_writes_back_are_not_fields() {
+        let written_back = "resources: {}, redisLeader: {}, storage: {volumeClaimTemplate: {spec: {resources: {}}}}";
+        passes::<Rule>(&opstree("RedisCluster", written_back));
+    }
+
+    #[test]
+    fn a_refused_line_is_reported_once_for_both_roles() {
+        let lines = "redisConfig: {dynamicConfig: [maxmemory 1Gi, maxmemory-policy allkeys-lru]}";
+        finds::<Rule>(&opstree("RedisCluster", lines), "dynamicConfig[0] has no effect, nor has any later line");
+    }
+
+    #[test]
+    fn embedded_sentinels_compute_their_quorum() {
+        let sentinels = |size: u32| format!("sentinel: {{size: {size}, quorum: '2', image: 'redis:7.0.15'}}");
+        finds::<Rule>(&opstree("RedisReplication", &sentinels(5)), "size/2+1, which is 3");
+        passes::<Rule>(&opstree("RedisReplication", &sentinels(3)));
+    }
+
+    #[test]
+    fn valkeys_own_directives_win() {
+        let cluster = "{apiVersion: valkey.io/v1alpha1, kind: ValkeyCluster, metadata: {name: a}, spec: {shards: 3, \
+                       config: {cluster-node-timeout: '9000'}}}";
+        finds::<Rule>(cluster, "the operator sets it to 2000");
+        passes::<Rule>(&cluster.replace("9000", "2000"));
+    }
+}

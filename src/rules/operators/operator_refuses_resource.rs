@@ -1,0 +1,120 @@
+//! A resource that the API server accepts and its operator does not serve.
+
+use crate::operators::NoteKind;
+use crate::rules::finding::{Finding, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{DENY, Profiles, WARN};
+use crate::rules::registry::{Described, SceneRule, rule};
+use crate::rules::scene::Scene;
+
+rule! {
+    /// The operator makes no workloads of a resource, or rolls out no change
+    ///
+    /// ## What it checks
+    /// The operator can carry out a RedisFailover. It cannot with:
+    ///
+    /// - a line of `redis.customConfig` that CONFIG SET refuses, such as `databases 4` or `maxmemory 1Gi`;
+    /// - a custom probe without a handler;
+    /// - a name longer than 48 characters, or a `bootstrapNode` without a host;
+    /// - under Freshworks' operator, a `maxmemory` in `customConfig` above the memory request (else the limit) less
+    ///   `reservedPodMemoryPercent`, which is 10 by default.
+    ///
+    /// ## Why it matters
+    /// `kubectl apply` succeeds, and only the operator's log says what went wrong. A new resource gets no Pods, or the
+    /// running Pods never get the later lines, a new image or a new limit.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// apiVersion: databases.spotahome.com/v1
+    /// kind: RedisFailover
+    /// metadata: {name: cache, namespace: shop}
+    /// spec:
+    ///   redis:
+    ///     customConfig: [databases 4, maxmemory 768mb]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// apiVersion: databases.spotahome.com/v1
+    /// kind: RedisFailover
+    /// metadata: {name: cache, namespace: shop}
+    /// spec:
+    ///   redis:
+    ///     command: [redis-server, /redis/redis.conf, --databases, "4"]
+    ///     customConfig: [maxmemory 768mb]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: once the operator goes on, it applies everything that has been waiting.
+    ///
+    /// ## Sources
+    /// Spotahome's redis-operator at 632aa3d and Freshworks' at 7bf309b; see [Operators](../operators.md).
+    pub(crate) struct OperatorRefusesResource = RuleInfo {
+        id: "operator-refuses-resource",
+        group: "operators",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).production(DENY),
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for OperatorRefusesResource {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        findings.extend(scene.note_findings(&Self::INFO, NoteKind::Refused));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::OperatorRefusesResource as Rule;
+    use crate::rules::testing::{finds, passes};
+
+    fn failover(metadata: &str, redis: &str) -> String {
+        format!(
+            "{{apiVersion: databases.spotahome.com/v1, kind: RedisFailover, metadata: {{{metadata}}}, spec: {{redis: {{{redis}}}}}}}"
+        )
+    }
+
+    #[test]
+    fn a_line_that_config_set_refuses_stops_the_operator() {
+        let with = |line: &str| failover("name: a", &format!("customConfig: [hz 20, '{line}']"));
+        finds::<Rule>(&with("databases 4"), "customConfig[1] is refused by CONFIG SET (it can be set only at start)");
+        finds::<Rule>(&with("maxmemory 1Gi"), "does not take this value");
+        finds::<Rule>(&with("appendonly"), "it has no value");
+        for line in ["save \"\"", "save 900 1 300 10", "client-output-buffer-limit replica 0 0 0", "maxmemory ${SIZE}"]
+        {
+            passes::<Rule>(&with(line));
+        }
+    }
+
+    #[test]
+    fn a_custom_probe_needs_a_handler() {
+        finds::<Rule>(&failover("name: a", "customLivenessProbe: {timeoutSeconds: 5}"), "has no handler");
+        passes::<Rule>(&failover("name: a", "customLivenessProbe: {tcpSocket: {port: 6379}}"));
+    }
+
+    #[test]
+    fn a_name_has_at_most_48_characters() {
+        passes::<Rule>(&failover(&format!("name: {}", "a".repeat(48)), ""));
+        finds::<Rule>(&failover(&format!("name: {}", "a".repeat(49)), ""), "longer than 48");
+    }
+
+    #[test]
+    fn only_freshworks_has_a_ceiling() {
+        const FRESHWORKS: &str = "name: a, labels: {redis-failover.freshworks.com/operator-group: main}";
+        let redis =
+            |resources: &str, size: &str| format!("resources: {{{resources}}}, customConfig: [maxmemory {size}]");
+        let both = "requests: {memory: 1000Mi}, limits: {memory: 2Gi}";
+        passes::<Rule>(&failover(FRESHWORKS, &redis(both, "900mb")));
+        finds::<Rule>(&failover(FRESHWORKS, &redis(both, "901mb")), "above 90% of the memory request");
+        passes::<Rule>(&failover("name: a", &redis(both, "901mb")));
+        finds::<Rule>(&failover(FRESHWORKS, &redis("limits: {memory: 1Gi}", "1gb")), "of the memory limit");
+        passes::<Rule>(&failover(FRESHWORKS, &redis("", "1gb")));
+        let reserved = format!("{}, reservedPodMemoryPercent: 30", redis(both, "800mb"));
+        finds::<Rule>(&failover("name: a", &reserved), "above 70%");
+    }
+}

@@ -1,0 +1,23 @@
+//! The operator's resource that the workload is made from.
+
+use super::lists::Scene;
+use crate::kubernetes::Place;
+use crate::operators::NoteKind;
+use crate::rules::finding::{Finding, Fix, Identity};
+use crate::rules::info::RuleInfo;
+
+impl Scene<'_> {
+    /// Returns the adapter's notes of one kind as findings of a rule, on the resource.
+    pub(crate) fn note_findings(&self, rule: &RuleInfo, kind: NoteKind) -> Vec<Finding> {
+        let Some(component) = self.component else { return Vec::new() };
+        let mut findings = Vec::new();
+        for note in self.notes.iter().filter(|note| note.kind == kind) {
+            let resource = &component.resource;
+            let identity = Identity { rule: rule.id.into(), workload: resource.clone(), subject: note.subject.clone() };
+            let at = Place::new(resource.clone(), note.at.clone());
+            let finding = Finding::new(identity, rule.severity, at, note.message.clone());
+            findings.push(finding.fix(Fix::display(&note.advice)));
+        }
+        findings
+    }
+}
