@@ -52,6 +52,52 @@ webhooks:
           a.matches('(redis|valkey|keydb)-(server|sentinel)|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)'))) ||
           c.?env.orValue([]).exists(e,
           (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) && e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))
+  # Workloads that only some clusters have. Their fields get no defaults and may be null, and a Rollout may have no template.
+  - name: custom-workloads.mutate.plimsoll.dev
+    clientConfig:
+      service: {namespace: plimsoll-system, name: plimsoll, path: /mutate, port: 443}
+    rules:
+      - apiGroups: [argoproj.io]
+        apiVersions: ["*"]
+        resources: [rollouts]
+        operations: [CREATE, UPDATE]
+        scope: Namespaced
+      - apiGroups: [apps.kruise.io]
+        apiVersions: ["*"]
+        resources: [statefulsets, clonesets]
+        operations: [CREATE, UPDATE]
+        scope: Namespaced
+      - apiGroups: [apps.openshift.io]
+        apiVersions: ["*"]
+        resources: [deploymentconfigs]
+        operations: [CREATE, UPDATE]
+        scope: Namespaced
+    failurePolicy: Ignore
+    timeoutSeconds: 3
+    sideEffects: None
+    admissionReviewVersions: [v1]
+    matchPolicy: Equivalent
+    reinvocationPolicy: IfNeeded
+    namespaceSelector:
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, plimsoll-system]}
+        - {key: plimsoll.dev/mode, operator: NotIn, values: ["off"]}
+    matchConditions:
+      # Denying the removal of a finalizer would hang the deletion.
+      - name: not-being-deleted
+        expression: "!has(object.metadata.deletionTimestamp)"
+      - name: has-containers
+        expression: "object.?spec.?template.?spec.?containers.orValue(null) != null"
+      - name: may-be-redis
+        expression: >-
+          size(object.spec.template.spec.containers) > 64 || object.spec.template.spec.containers.exists(c,
+          [c.?name.orValue(null), c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 ||
+          (t.matches('redis|valkey|keydb') && !t.matches('exporter|client|commander|insight|wait|-proxy|-operator')))) ||
+          (c.?ports.orValue(null) != null &&
+          (size(c.ports) > 100 || c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379]))) ||
+          [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && (size(l) > 100 ||
+          l.exists(a, a != null && string(a).contains('-se') &&
+          ['redis', 'valkey', 'keydb'].exists(n, a.contains(n + '-server') || a.contains(n + '-sentinel'))))))
   - name: services.mutate.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /mutate, port: 443}
@@ -211,6 +257,51 @@ webhooks:
           (!a.matches('(wait|check|ping|ready)[^ /]*[.]sh') || a.matches('(start|run)[-_](redis|valkey|keydb|sentinel)'))))) ||
           c.?env.orValue([]).exists(e,
           (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) && e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))
+  # Workloads that only some clusters have. Their fields get no defaults and may be null, and a Rollout may have no template.
+  - name: custom-workloads.validate.plimsoll.dev
+    clientConfig:
+      service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
+    rules:
+      - apiGroups: [argoproj.io]
+        apiVersions: ["*"]
+        resources: [rollouts]
+        operations: [CREATE, UPDATE]
+        scope: Namespaced
+      - apiGroups: [apps.kruise.io]
+        apiVersions: ["*"]
+        resources: [statefulsets, clonesets]
+        operations: [CREATE, UPDATE]
+        scope: Namespaced
+      - apiGroups: [apps.openshift.io]
+        apiVersions: ["*"]
+        resources: [deploymentconfigs]
+        operations: [CREATE, UPDATE]
+        scope: Namespaced
+    failurePolicy: Fail
+    timeoutSeconds: 3
+    sideEffects: None
+    admissionReviewVersions: [v1]
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, plimsoll-system]}
+        - {key: plimsoll.dev/mode, operator: NotIn, values: ["off"]}
+    matchConditions:
+      # Denying the removal of a finalizer would hang the deletion.
+      - name: not-being-deleted
+        expression: "!has(object.metadata.deletionTimestamp)"
+      - name: has-containers
+        expression: "object.?spec.?template.?spec.?containers.orValue(null) != null"
+      - name: may-be-redis
+        expression: >-
+          size(object.spec.template.spec.containers) > 64 || object.spec.template.spec.containers.exists(c,
+          [c.?name.orValue(null), c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 ||
+          (t.matches('redis|valkey|keydb') && !t.matches('exporter|client|commander|insight|wait|-proxy|-operator')))) ||
+          (c.?ports.orValue(null) != null &&
+          (size(c.ports) > 100 || c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379]))) ||
+          [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && (size(l) > 100 ||
+          l.exists(a, a != null && string(a).contains('-se') &&
+          ['redis', 'valkey', 'keydb'].exists(n, a.contains(n + '-server') || a.contains(n + '-sentinel'))))))
   # A ReplicaSet or ReplicationController that somebody applies starts Pods as a Deployment does.
   - name: controllers.validate.plimsoll.dev
     clientConfig:
@@ -279,6 +370,21 @@ webhooks:
       - apiGroups: [apps]
         apiVersions: [v1]
         resources: [statefulsets/scale, deployments/scale]
+        operations: [UPDATE]
+        scope: Namespaced
+      - apiGroups: [argoproj.io]
+        apiVersions: ["*"]
+        resources: [rollouts/scale]
+        operations: [UPDATE]
+        scope: Namespaced
+      - apiGroups: [apps.kruise.io]
+        apiVersions: ["*"]
+        resources: [statefulsets/scale, clonesets/scale]
+        operations: [UPDATE]
+        scope: Namespaced
+      - apiGroups: [apps.openshift.io]
+        apiVersions: ["*"]
+        resources: [deploymentconfigs/scale]
         operations: [UPDATE]
         scope: Namespaced
     failurePolicy: Ignore

@@ -26,10 +26,13 @@ const BUCKETS: [f64; 14] =
     [0.000_05, 0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.1, 0.5, 1.0, 3.0, 10.0];
 
 /// The kinds that are distinguished; the rest is `other`.
-const KINDS: [&str; 11] = [
+const KINDS: [&str; 14] = [
     "StatefulSet",
     "Deployment",
     "DaemonSet",
+    "Rollout",
+    "CloneSet",
+    "DeploymentConfig",
     "Pod",
     "ConfigMap",
     "Service",

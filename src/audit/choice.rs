@@ -1,15 +1,17 @@
 //! What is kept of the objects that a cluster lists: workloads that may be Redis, and what is around them, without the
 //! fields that nobody reads.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::Value;
 
 use crate::cluster::{item_of_list, resource_in_table, to_json};
-use crate::kubernetes::{Kind, KindRole, NamedClient, Snapshot, json, list, text};
+use crate::kubernetes::{Kind, KindRole, NamedClient, ObjectRef, Snapshot, json, list, referenced_deployment, text};
 use crate::workload::Reading;
 
 /// Holds the whole manifest once more.
@@ -27,15 +29,25 @@ const STATUS: [&str; 8] = [
     "used",
 ];
 
-/// Whether a controller is listed too, or its Pods run to an end: of its Pods and ReplicaSets nothing more is to be known.
-fn is_usual_controller(name: &str) -> bool {
-    name == "Job" || (name != "Pod" && Kind::workloads().any(|kind| kind.name == name))
+/// The annotations that a `VerticalPodAutoscaler` leaves on a Pod whose resources it has changed.
+const AUTOSCALED: [&str; 2] = ["vpaUpdates", "vpaInPlaceUpdated"];
+
+/// Returns true if nothing is to be learnt from an object of this controller: its Pods run to an end, or it is listed too and the
+/// Pod is as its template says.
+fn is_left_to_controller(api_version: &str, kind: &str, is_resized: bool) -> bool {
+    let known = Kind::of(&ObjectRef::new(api_version, kind, "", ""));
+    kind == "Job" || (!is_resized && kind != "Pod" && known.is_some_and(|kind| kind.template.is_some()))
+}
+
+/// Returns true if the resources of a Pod may differ from its template's. A resize in place raises its generation.
+fn may_be_resized(kind: &Kind, generation: Option<i64>, is_autoscaled: bool) -> bool {
+    kind.name == "Pod" && (is_autoscaled || generation > Some(1))
 }
 
 /// What is kept of an object of a list; nothing where no rule can ask for it.
 pub(super) fn choose(kind: &Kind, item: &str) -> Option<Value> {
     let is_workload = matches!(kind.role, KindRole::Workload | KindRole::Controller);
-    if is_workload && is_child(item) {
+    if is_workload && is_child(kind, item) {
         return None;
     }
     choose_read(kind, item_of_list(kind, item)?)
@@ -46,6 +58,7 @@ fn choose_read(kind: &Kind, mut object: Value) -> Option<Value> {
     let is_workload = matches!(kind.role, KindRole::Workload | KindRole::Controller);
     if is_workload
         && !has_sign_of_redis(kind, &object)
+        && referenced_deployment(&object).is_none()
         && matches!(Reading::of_object(&object, &Snapshot::new()), Reading::NotRedis)
     {
         return summarise_client(&object);
@@ -88,7 +101,9 @@ fn has_sign_of_redis(kind: &Kind, object: &Value) -> bool {
 pub(super) fn choose_watched(kind: &Kind, object: &DynamicObject) -> Option<Arc<Value>> {
     let is_workload = matches!(kind.role, KindRole::Workload | KindRole::Controller);
     let mut owners = object.owner_references().iter().filter(|owner| owner.controller == Some(true));
-    if is_workload && owners.any(|owner| is_usual_controller(&owner.kind)) {
+    let is_autoscaled = AUTOSCALED.iter().any(|key| object.annotations().contains_key(*key));
+    let is_resized = may_be_resized(kind, object.metadata.generation, is_autoscaled);
+    if is_workload && owners.any(|owner| is_left_to_controller(&owner.api_version, &owner.kind, is_resized)) {
         return None;
     }
     let mut object = choose_read(kind, to_json(object, &resource_in_table(kind)))?;
@@ -99,7 +114,7 @@ pub(super) fn choose_watched(kind: &Kind, object: &DynamicObject) -> Option<Arc<
 }
 
 /// Whether one of the usual controllers made it. Nothing else of it is read for that: Pods are many.
-fn is_child(item: &str) -> bool {
+fn is_child(kind: &Kind, item: &str) -> bool {
     #[derive(Deserialize)]
     struct Item {
         metadata: Metadata,
@@ -108,15 +123,22 @@ fn is_child(item: &str) -> bool {
     struct Metadata {
         #[serde(default, rename = "ownerReferences")]
         owners: Vec<Owner>,
+        generation: Option<i64>,
+        annotations: Option<BTreeMap<String, IgnoredAny>>,
     }
     #[derive(Deserialize)]
     struct Owner {
+        #[serde(default, rename = "apiVersion")]
+        api_version: String,
         kind: String,
         #[serde(default)]
         controller: bool,
     }
     let Ok(Item { metadata }) = serde_json::from_str(item) else { return false };
-    metadata.owners.iter().any(|owner| owner.controller && is_usual_controller(&owner.kind))
+    let is_autoscaled = metadata.annotations.is_some_and(|keys| AUTOSCALED.iter().any(|key| keys.contains_key(*key)));
+    let is_resized = may_be_resized(kind, metadata.generation, is_autoscaled);
+    let mut controllers = metadata.owners.iter().filter(|owner| owner.controller);
+    controllers.any(|owner| is_left_to_controller(&owner.api_version, &owner.kind, is_resized))
 }
 
 /// Takes out what no rule reads and what makes up much of an object.

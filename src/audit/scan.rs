@@ -60,10 +60,14 @@ pub(crate) async fn scan(reader: &ClusterReader, scope: &AuditScope) -> Result<S
         match kind.kept {
             Ok(found) => kept.extend(found),
             Err(ReadError::NotFound) if kind.kind.is_optional() => {}
+            Err(ReadError::Forbidden) if reader.lacks(kind.kind).await => {}
             Err(error) => unread.push((kind.kind, error)),
         }
     }
-    if Kind::with_template().all(|kind| unread.iter().any(|(unread, _)| *unread == kind)) {
+    if Kind::with_template()
+        .filter(|kind| !kind.is_optional())
+        .all(|kind| unread.iter().any(|(unread, _)| *unread == kind))
+    {
         return Err(unread.swap_remove(0).1);
     }
     if let Some(kind) = config_map {
@@ -130,7 +134,7 @@ pub(super) fn named_config_maps(kind: &Kind, workloads: &[Arc<Value>]) -> BTreeS
     let mut names = BTreeSet::new();
     for object in workloads {
         let workload = ObjectRef::of(object);
-        if Kind::of(&workload).is_some_and(|kind| kind.template.is_some()) {
+        if Kind::of(&workload).is_some_and(Kind::is_judged) {
             let named = config_maps_of(object).into_iter();
             names.extend(named.map(|name| ObjectRef::new(kind.api_version, kind.name, &workload.namespace, name)));
         }
@@ -174,7 +178,8 @@ impl AuditScope {
     /// What of the cluster is unknown where it was not found.
     pub(super) fn unseen(&self, unread: &[(&'static Kind, ReadError)]) -> Unseen {
         let mut unseen = Unseen { namespace: self.namespace.clone(), ..Unseen::default() };
-        for kind in Kind::all() {
+        // Rollouts are asked for only to find that of a Deployment, and all of those are kept.
+        for kind in Kind::all().iter().filter(|kind| **kind != Kind::ROLLOUT) {
             if matches!(kind.role, KindRole::Workload | KindRole::Controller) {
                 unseen.kinds.insert(kind, "only what runs Redis is kept".to_owned());
             } else if !kinds_read().any(|read| read == kind) {

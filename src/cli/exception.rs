@@ -30,7 +30,7 @@ enum What {
 
 #[derive(Debug, Args)]
 struct Create {
-    /// The workload: `sts/NAME`, `deploy/NAME`, `ds/NAME`, `pod/NAME`, or with --api-version any KIND/NAME.
+    /// The workload: `sts/NAME`, `deploy/NAME`, `ds/NAME`, `pod/NAME`, `redisfailover/NAME`, or with --api-version any KIND/NAME.
     #[arg(value_name = "KIND/NAME")]
     workload: String,
     /// The workload's namespace.
@@ -114,7 +114,7 @@ impl Create {
             let what = format!("`{}` does not name a workload; write it as sts/NAME", self.workload);
             return Err(Failure::Usage(what));
         };
-        let known = Kind::named(kind);
+        let known = Kind::named_in(kind, self.api_version.as_deref().unwrap_or_default());
         match (&self.api_version, known) {
             (Some(api_version), Some(known)) if known.is_of(api_version) => Ok((api_version, known.name, name)),
             (Some(api_version), _) => Ok((api_version, kind, name)),
@@ -205,14 +205,12 @@ mod tests {
         let wrong = |arguments: &str| create(arguments).unwrap_err();
         let rest = "--for 14d --reason x";
         assert!(wrong(&format!("sts/x --rule maxmemory-mising {rest}")).contains("did you mean `maxmemory-missing`?"));
-        assert!(wrong(&format!("RedisFailover/x --rule maxmemory-missing {rest}")).contains("--api-version"));
+        assert!(wrong(&format!("Dragonfly/x --rule maxmemory-missing {rest}")).contains("--api-version"));
         assert!(wrong(&format!("x --rule maxmemory-missing {rest}")).contains("sts/NAME"));
         assert!(wrong("sts/x --rule maxmemory-missing --for 0d --reason x").contains("a day at least"));
         assert!(wrong("sts/x --rule maxmemory-missing --for ü --reason x").contains("14d or 2w"));
         assert!(wrong(&format!("sts/x {rest}")).contains("--rule"));
-        let other = create(&format!(
-            "RedisFailover/x --api-version databases.spotahome.com/v1 --rule maxmemory-missing {rest}"
-        ));
+        let other = create(&format!("RedisFailover/x --rule maxmemory-missing {rest}"));
         assert_eq!(other.unwrap()["spec"]["workload"]["kind"], "RedisFailover");
     }
 

@@ -44,6 +44,7 @@ pub(super) struct AnswerReader<'a> {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum AnswerError {
     NotFound,
+    Forbidden,
     /// It has more bytes than one answer may.
     TooLarge,
     /// What it would take.
@@ -72,9 +73,7 @@ impl AnswerReader<'_> {
         match answer.status() {
             status if status.is_success() => {}
             StatusCode::NOT_FOUND => return Err(AnswerError::NotFound),
-            StatusCode::FORBIDDEN => {
-                return Err(AnswerError::Other("forbidden; deploy/manifests/rbac.yaml grants the right".to_owned()));
-            }
+            StatusCode::FORBIDDEN => return Err(AnswerError::Forbidden),
             status => return Err(AnswerError::Other(ApiError::Answered(status.as_u16()).to_string())),
         }
         let (mut body, mut text) = (answer.into_body(), Vec::new());

@@ -11,7 +11,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::paths::{BuiltRequest, collection, is_name, page_params};
-use crate::kubernetes::{Kind, Lookup, ObjectRef, Seen, parse_object};
+use crate::kubernetes::{Kind, Lookup, ObjectRef, Seen, list, parse_object};
 
 /// What a page should hold, in bytes: small objects come in large pages, large ones in small pages.
 const PAGE_BYTES: usize = 1 << 20;
@@ -151,6 +151,20 @@ impl ClusterReader {
             Ok(objects) => Seen::Found(objects),
             Err(ReadError::NotFound) => Seen::Absent,
             Err(error) => Seen::Unknown(format!("{}: {error}", lookup.needs())),
+        }
+    }
+
+    /// Returns true if discovery, which takes no rights, says that the API server does not serve an optional kind. A list
+    /// without the right is forbidden either way.
+    pub(crate) async fn lacks(&self, kind: &Kind) -> bool {
+        if !kind.is_optional() {
+            return false;
+        }
+        let request = hyper::Request::get(format!("/apis/{}", kind.api_version)).body(Vec::new());
+        match self.read(request.map_err(kube::core::request::Error::BuildRequest)).await {
+            Ok(text) => parse_object(&text)
+                .is_ok_and(|served| list(&served, "/resources").iter().all(|resource| resource["name"] != kind.plural)),
+            Err(error) => error == ReadError::NotFound,
         }
     }
 

@@ -15,6 +15,7 @@
 
 mod capacity;
 mod changes;
+mod children;
 mod decide;
 mod findings;
 mod judge;
@@ -29,6 +30,7 @@ mod validate;
 mod verdict;
 
 pub(crate) use self::changes::changed_paths;
+pub(crate) use self::children::Standing;
 pub use self::judge::exceptions::exception_findings;
 pub use self::judge::ignore::{IGNORE, suppress, unknown_words};
 pub use self::judge::judge;

@@ -111,7 +111,7 @@ fn pods_by_namespace<'a>(
         namespaces.entry(workload.object.namespace.clone()).or_default().redis.push(pods);
     }
     // What manifests add up to counts where a quota does not say what it has given out.
-    let counted = Kind::workloads().filter(|kind| kind.role == KindRole::Workload);
+    let counted = Kind::workloads().filter(|kind| kind.role == KindRole::Workload && !kind.is_namesake());
     for object in counted.flat_map(|kind| manifests.of_kind(kind.name)) {
         let name = ObjectRef::of(object);
         let is_child = object.pointer("/metadata/ownerReferences/0").is_some();

@@ -92,6 +92,10 @@ static KINDS: &[Kind] = &[
         ..Kind::new("databases.spotahome.com/v1", "RedisFailover", "redisfailovers", KindRole::Workload)
     },
     Kind::new("valkey.io/v1alpha1", "ValkeyCluster", "valkeyclusters", KindRole::Workload),
+    Kind::ROLLOUT,
+    Kind::custom_workload("apps.kruise.io/v1beta1", "StatefulSet", "statefulsets", "asts"),
+    Kind::custom_workload("apps.kruise.io/v1alpha1", "CloneSet", "clonesets", "clone"),
+    Kind::DEPLOYMENT_CONFIG,
     Kind::new("apps/v1", "ControllerRevision", "controllerrevisions", KindRole::Revision),
     Kind { short: "cm", ..Kind::new("v1", "ConfigMap", "configmaps", KindRole::Configuration) },
     Kind::LIMIT_RANGE,
@@ -114,6 +118,13 @@ static KINDS: &[Kind] = &[
 ];
 
 impl Kind {
+    /// Argo's `Rollout`, which makes ReplicaSets as a Deployment does.
+    pub(crate) const ROLLOUT: Self = Self::custom_workload("argoproj.io/v1alpha1", "Rollout", "rollouts", "ro");
+
+    /// OpenShift's `DeploymentConfig`, which makes `ReplicationControllers`.
+    pub(crate) const DEPLOYMENT_CONFIG: Self =
+        Self::custom_workload("apps.openshift.io/v1", "DeploymentConfig", "deploymentconfigs", "dc");
+
     /// `LimitRange`, which gives containers their default limits.
     pub const LIMIT_RANGE: Self =
         Self { short: "limits", listed: true, ..Self::new("v1", "LimitRange", "limitranges", KindRole::Configuration) };
@@ -202,6 +213,17 @@ impl Kind {
         }
     }
 
+    /// A workload with a Pod template that only some clusters have.
+    const fn custom_workload(
+        api_version: &'static str,
+        name: &'static str,
+        plural: &'static str,
+        short: &'static str,
+    ) -> Self {
+        let kind = Self::new(api_version, name, plural, KindRole::Workload);
+        Self { short, template: POD_TEMPLATE, scales: true, listed: true, ..kind }
+    }
+
     /// All kinds that we know.
     #[must_use]
     pub fn all() -> &'static [Self] {
@@ -211,6 +233,15 @@ impl Kind {
     /// The kinds of workloads that are judged.
     pub fn workloads() -> impl Iterator<Item = &'static Self> {
         KINDS.iter().filter(|kind| kind.template.is_some())
+    }
+
+    /// The kinds that findings name: workloads, and the resources of operators.
+    pub(crate) fn judged() -> impl Iterator<Item = &'static Self> {
+        KINDS.iter().filter(|kind| kind.is_judged())
+    }
+
+    pub(crate) fn is_judged(&self) -> bool {
+        matches!(self.role, KindRole::Workload | KindRole::Controller)
     }
 
     /// The kinds of workloads that have a Pod template, which a ConfigMap, Service or claim under review may belong to.
@@ -238,14 +269,28 @@ impl Kind {
         Self::find(object.group(), &object.kind)
     }
 
-    /// The kind of workload that somebody means by `sts`, `statefulsets.apps` or `STATEFULSET`.
+    /// The kind of workload that somebody means by `sts`, `statefulsets.apps` or `STATEFULSET`. Without a group, a name that
+    /// two kinds share means that of Kubernetes.
     #[must_use]
     pub fn named(text: &str) -> Option<&'static Self> {
         let text = text.to_ascii_lowercase();
-        let word = text.strip_suffix(".apps").unwrap_or(&text);
-        let is_called =
-            |kind: &&Self| word == kind.short || word == kind.plural || word == kind.name.to_ascii_lowercase();
-        Self::workloads().find(is_called)
+        let (word, group) = text.split_once('.').map_or((text.as_str(), None), |(word, group)| (word, Some(group)));
+        Self::judged().find(|kind| kind.is_called(word) && group.is_none_or(|group| group == kind.group()))
+    }
+
+    /// Like [`Kind::named`], but prefers the kind of this API version's group.
+    pub(crate) fn named_in(text: &str, api_version: &str) -> Option<&'static Self> {
+        let group = api_version.split_once('/').map_or("", |(group, _)| group);
+        Self::named(&format!("{text}.{group}")).or_else(|| Self::named(text))
+    }
+
+    /// Returns true if an earlier kind of the table has the same name, as Kubernetes' StatefulSet has that of Kruise's.
+    pub(crate) fn is_namesake(&self) -> bool {
+        KINDS.iter().find(|kind| kind.name == self.name).is_some_and(|first| first != self)
+    }
+
+    fn is_called(&self, word: &str) -> bool {
+        !word.is_empty() && (word == self.short || word == self.plural || word.eq_ignore_ascii_case(self.name))
     }
 
     /// True for the resource of a Redis operator: a workload without a Pod template, which `operators` expands.
@@ -296,6 +341,10 @@ mod tests {
         }
         assert_eq!(Kind::named("po").map(|kind| kind.api_version), Some("v1"));
         assert_eq!(Kind::named("CronJob"), None);
+        let kruise = Kind::find("apps.kruise.io", "StatefulSet");
+        assert_eq!([Kind::named("asts"), Kind::named("statefulsets.apps.kruise.io")], [kruise; 2]);
+        assert_eq!(Kind::named_in("StatefulSet", "apps.kruise.io/v1alpha1"), kruise);
+        assert_eq!(Kind::named("statefulset").map(Kind::group), Some("apps"));
         assert_eq!(Kind::named("cm"), None, "it is no workload");
     }
 

@@ -83,7 +83,7 @@ mod tests {
         assert_eq!(memory.find(&pods("valkey")), Seen::Absent);
         for kind in Kind::all() {
             let all = |namespace: &str| memory.find(&Lookup::All(kind, namespace.to_owned())).found();
-            let is_there = ["Pod", "StatefulSet"].contains(&kind.name);
+            let is_there = ["Pod", "StatefulSet"].contains(&kind.name) && !kind.is_optional();
             assert_eq!((all("shop").is_some(), all("other")), (is_there, None), "{kind:?}");
         }
         let set = ObjectRef::new("apps/v1", "StatefulSet", "shop", "redis");

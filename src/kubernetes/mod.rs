@@ -6,6 +6,7 @@
 
 pub(crate) mod capacity;
 mod clients;
+mod custom_workloads;
 mod fields;
 mod hosts;
 mod inventory;
@@ -30,6 +31,7 @@ mod tree_size;
 pub(crate) use self::clients::{
     Client, ClientIndex, Mention, NamedClient, Purpose, find_purpose, index_clients, service_key,
 };
+pub(crate) use self::custom_workloads::{is_updated_in_place, referenced_deployment, referencing_rollout};
 pub(crate) use self::fields::{field, is_being_deleted, list, member, plain, said, text, words};
 pub use self::inventory::{Inventory, Seen};
 pub use self::kinds::{Kind, KindRole};
@@ -39,7 +41,7 @@ pub(crate) use self::lookup_rounds::LookupRounds;
 pub use self::lookups::{LookupFuture, Lookups, MemoryLookups};
 pub(crate) use self::names::{LABEL, is_label, is_rule_name, is_subdomain};
 pub use self::object::{ObjectRef, Place, Pointer};
-pub(crate) use self::owner::{controller, is_custom, is_made_from_another, is_named_after};
+pub(crate) use self::owner::{controller, is_custom, is_made_from_another, is_named_after, owning_workloads};
 pub(crate) use self::parse::{deserialize_object, parse_object};
 pub(crate) use self::printable::{is_unprintable, printable, printable_lines};
 pub use self::quantity::Quantity;

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::fields::{list, text};
+use super::kinds::Kind;
 use super::object::ObjectRef;
 
 /// Whether a ReplicaSet or `ReplicationController` is made from another object, which says all: a Deployment or a custom
@@ -25,20 +26,41 @@ pub(crate) fn controller(object: &Value) -> Option<ObjectRef> {
     Some(ObjectRef::new(text(owner, "/apiVersion"), text(owner, "/kind"), namespace, text(owner, "/name")))
 }
 
+/// Lists the workloads that an owner may stand for: itself and, by their names, those that make such a ReplicaSet or
+/// `ReplicationController`. Each is named in the version of the table too, which may not be that of the reference.
+pub(crate) fn owning_workloads(owner: &ObjectRef) -> Vec<ObjectRef> {
+    let named = |kind: &Kind, name: &str| ObjectRef::new(kind.api_version, kind.name, &owner.namespace, name);
+    let mut workloads = vec![owner.clone()];
+    workloads.extend(Kind::of(owner).map(|kind| named(kind, &owner.name)).filter(|known| known != owner));
+    let Some((name, _)) = owner.name.rsplit_once('-') else { return workloads };
+    match owner.kind.as_str() {
+        "ReplicaSet" => {
+            workloads.push(ObjectRef::new("apps/v1", "Deployment", &owner.namespace, name));
+            workloads.push(named(&Kind::ROLLOUT, name));
+        }
+        "ReplicationController" => workloads.push(named(&Kind::DEPLOYMENT_CONFIG, name)),
+        _ => {}
+    }
+    workloads
+}
+
 /// Whether an object has a name that a workload's controller gives to its Pods or ReplicaSets: `cart-0`, `cart-59f8d7c9b`,
 /// `cart-59f8d7c9b-x7k2p`. Unlike an owner reference, the name survives a restore.
 pub(crate) fn is_named_after(child: &ObjectRef, workload: &ObjectRef) -> bool {
-    if child.namespace != workload.namespace || workload.group() != "apps" {
+    if child.namespace != workload.namespace || Kind::of(workload).is_none() {
         return false;
     }
     let Some(rest) = child.name.strip_prefix(&workload.name).and_then(|rest| rest.strip_prefix('-')) else {
         return false;
     };
     match (workload.kind.as_str(), child.kind.as_str()) {
-        ("StatefulSet", "Pod") => rest.parse::<u32>().is_ok(),
-        ("DaemonSet" | "ReplicaSet", "Pod") => rest.len() == SUFFIX && is_generated(rest),
-        ("Deployment", "ReplicaSet") => is_generated(rest),
-        ("Deployment", "Pod") => match rest.split_once('-') {
+        ("StatefulSet", "Pod") | ("DeploymentConfig", "ReplicationController") => rest.parse::<u32>().is_ok(),
+        ("DeploymentConfig", "Pod") => rest
+            .split_once('-')
+            .is_some_and(|(version, suffix)| version.parse::<u32>().is_ok() && suffix.len() == SUFFIX),
+        ("DaemonSet" | "ReplicaSet" | "CloneSet", "Pod") => rest.len() == SUFFIX && is_generated(rest),
+        ("Deployment" | "Rollout", "ReplicaSet") => is_generated(rest),
+        ("Deployment" | "Rollout", "Pod") => match rest.split_once('-') {
             Some((hash, suffix)) => is_generated(hash) && suffix.len() == SUFFIX,
             None => child.name.len() == MAX_GENERATED && is_generated(rest),
         },
@@ -74,10 +96,15 @@ mod tests {
             ("Deployment", "Pod", "cart-0", false),
             ("DaemonSet", "Pod", "cart-x7k2p", true),
             ("DaemonSet", "Pod", "cart-debug", false),
+            ("Rollout", "Pod", "cart-59f8d7c9b-x7k2p", true),
+            ("CloneSet", "Pod", "cart-x7k2p", true),
+            ("DeploymentConfig", "Pod", "cart-3-x7k2p", true),
+            ("DeploymentConfig", "Pod", "cart-3-deploy", false),
         ] {
+            let version = Kind::named(kind).unwrap().api_version;
             let child = ObjectRef::new("v1", child_kind, "shop", name);
-            assert_eq!(is_named_after(&child, &ObjectRef::new("apps/v1", kind, "shop", "cart")), expected, "{name}");
-            assert!(!is_named_after(&child, &ObjectRef::new("apps/v1", kind, "other", "cart")), "{name}");
+            assert_eq!(is_named_after(&child, &ObjectRef::new(version, kind, "shop", "cart")), expected, "{name}");
+            assert!(!is_named_after(&child, &ObjectRef::new(version, kind, "other", "cart")), "{name}");
         }
     }
 }

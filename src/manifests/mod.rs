@@ -26,7 +26,6 @@ pub(crate) use self::document::Document;
 pub(crate) use self::labels::{find_missing_labels, namespace_labels, with_name_label};
 pub(crate) use self::locate::locate_places;
 pub(crate) use self::misplaced::find_misplaced;
-pub(crate) use self::nearest::has_owner;
 pub(crate) use self::parallel::map_in_parallel;
 pub(crate) use self::read::{Manifests, STDIN};
 pub(crate) use self::read_bounded::{read_file, read_stdin};

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::document::Document;
 use super::set::{ManifestSet, folder};
-use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, list, text};
+use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen};
 
 /// The inventory as one document sees it: of several objects of one name it means the one nearest to its file.
 #[derive(Clone, Copy)]
@@ -33,21 +33,6 @@ impl<'a> NearestFirst<'a> {
     pub(super) fn is_of_cluster(&self) -> bool {
         self.set.is_of_cluster()
     }
-}
-
-/// Whether the controller that made an object is given too.
-pub(crate) fn has_owner(object: &Value, inventory: &dyn Inventory) -> bool {
-    list(object, "/metadata/ownerReferences").iter().any(|owner| {
-        let (owner_kind, owner_name) = (text(owner, "/kind"), text(owner, "/name"));
-        let mut owners = vec![(text(owner, "/apiVersion"), owner_kind, owner_name)];
-        if let Some((name, _)) = owner_name.rsplit_once('-').filter(|_| owner_kind == "ReplicaSet") {
-            owners.push(("apps/v1", "Deployment", name));
-        }
-        owners.into_iter().any(|(version, kind, name)| {
-            let owner = ObjectRef::new(version, kind, text(object, "/metadata/namespace"), name);
-            matches!(inventory.object(&owner), Seen::Found(_))
-        })
-    })
 }
 
 impl Inventory for NearestFirst<'_> {

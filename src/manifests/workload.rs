@@ -9,11 +9,11 @@ use serde_json::Value;
 use super::document::Document;
 use super::labels::find_missing_labels;
 use super::locate::{locate_places, locate_values};
-use super::nearest::{NearestFirst, has_owner};
+use super::nearest::NearestFirst;
 use super::parallel::map_in_parallel;
 use super::resource::{Part, has_resource, read_parts};
 use super::set::ManifestSet;
-use crate::engine::{self, IGNORE, Judged, ResourcePart, as_its_maker_leaves_it};
+use crate::engine::{self, IGNORE, Judged, ResourcePart, Standing, as_its_maker_leaves_it};
 use crate::kubernetes::{Inventory, ObjectRef, Place};
 use crate::operators::{Component, Note};
 use crate::policy::{Action, Policies, labels_of};
@@ -24,6 +24,7 @@ use crate::yaml::{Diagnostic, Location};
 pub(crate) struct ManifestWorkload<'a> {
     /// Boxed, since thousands of these are moved from list to list.
     pub(crate) workload: Box<Workload>,
+    pub(crate) standing: Standing,
     document: &'a Document,
     inventory: NearestFirst<'a>,
     /// `None` unless the document is an operator's resource.
@@ -93,15 +94,24 @@ impl<'a> ManifestWorkload<'a> {
         let (object, inventory) = (document.value(), NearestFirst::new(set, document));
         let aliases = policies.and_then(Policies::image_aliases);
         let surroundings = Surroundings::from(&inventory as &dyn Inventory).with_aliases(aliases);
-        let new = |workload, part| Self { workload: Box::new(workload), document, inventory, part };
+        let new = |workload, part| Self {
+            workload: Box::new(workload),
+            standing: Standing::Alone,
+            document,
+            inventory,
+            part,
+        };
         if let Some(parts) = read_parts(object, inventory, surroundings) {
             return parts.into_iter().map(|(workload, part)| new(workload, Some(Box::new(part)))).collect();
         }
         if has_resource(object, &inventory) {
             return Vec::new();
         }
-        let workload = surroundings.read_workload(object).filter(|_| !has_owner(object, &inventory));
-        workload.map(|workload| new(Arc::unwrap_or_clone(workload), None)).into_iter().collect()
+        let Some(workload) = surroundings.read_workload(object) else { return Vec::new() };
+        match Standing::of(&workload, object, &inventory) {
+            Standing::Child => Vec::new(),
+            standing => vec![Self { standing, ..new(Arc::unwrap_or_clone(workload), None) }],
+        }
     }
 
     /// Whether a host that Sentinels watch is one of its servers, as these see the manifests.
@@ -192,6 +202,7 @@ impl<'a> ManifestWorkload<'a> {
             return engine::judge_component(policies, part, &self.inventory);
         }
         let mut judged = engine::judge(policies, &self.workload, self.object(), &self.inventory);
+        self.standing.keep_own_findings(&mut judged);
         engine::suppress(&mut judged, &self.workload, self.object());
         for judged in judged.iter_mut().filter(|judged| !self.document.is_served && judged.action == Action::Mutate) {
             judged.action = Action::Warn;

@@ -5,7 +5,7 @@ use jiff::{SignedDuration, Timestamp};
 use super::api::files::read_policies;
 use super::exception::{Exception, date};
 use super::set::Policies;
-use crate::kubernetes::Kind;
+use crate::kubernetes::{Kind, ObjectRef};
 use crate::yaml::{Diagnostic, Diagnostics, Path, Warning, hint};
 
 impl Policies {
@@ -37,9 +37,9 @@ impl Policies {
     fn limits_alone(&self, exception: &Exception) -> Vec<Diagnostic> {
         let spec = Path::root("spec");
         let mut limits = Vec::new();
-        if Kind::named(&exception.workload.kind).is_none() {
-            let names = Kind::workloads().map(|kind| kind.name).collect::<Vec<_>>().join(", ");
-            let what = format!("it lets nothing through: no {} is judged, only {names}", exception.workload.kind);
+        if !Kind::of(&exception.workload).is_some_and(Kind::is_judged) {
+            let ObjectRef { kind, api_version, .. } = &exception.workload;
+            let what = format!("it lets nothing through: no {kind} of {api_version} is judged");
             limits.push(Diagnostic::new(spec.key("workload").key("kind"), what));
         }
         if self.now.is_some_and(|now| exception.expires <= now) {
@@ -134,10 +134,7 @@ mod tests {
         );
         assert_eq!(
             warnings(&both, "apps/v1, kind: StatefulSet", "batch/v1, kind: CronJob"),
-            [
-                "1.yaml:5:42: warning: spec.workload.kind: it lets nothing through: no CronJob is judged, only StatefulSet, \
-                 Deployment, DaemonSet, Pod, ReplicaSet, ReplicationController"
-            ]
+            ["1.yaml:5:42: warning: spec.workload.kind: it lets nothing through: no CronJob of batch/v1 is judged"]
         );
     }
 

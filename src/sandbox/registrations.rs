@@ -336,6 +336,7 @@ mod tests {
             hooks.mutating.iter().chain(&hooks.validating).map(|hook| &hook.registration)
         {
             let kind = match name.split('.').next().unwrap() {
+                "custom-workloads" => "custom-workloads",
                 _ if failure_policy == "Fail" => "those that fail closed",
                 "resize" => "pods",
                 kind => kind,

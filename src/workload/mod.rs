@@ -67,6 +67,7 @@ pub use self::live::{Answers, Fields, LiveServer, SLOTS};
 pub use self::model::*;
 pub use self::model_cache::ModelCache;
 pub use self::network::{GoverningService, Service};
+pub(crate) use self::operators::CustomOwner;
 pub use self::operators::is_operators;
 pub use self::overlay::{OVERLAY_ANNOTATION, OVERLAY_FOLDER, is_overlay_volume, overlay_volume_name};
 pub use self::pod_memory::declared_limit;

@@ -15,7 +15,7 @@ use super::long_names::has_long_name;
 use super::mesh::add_mesh_timeouts;
 use super::model::{Container, Delivery, Workload};
 use super::network::read_governing_service;
-use super::operators;
+use super::operators::CustomOwner;
 use super::placeholder::is_to_be_filled_in;
 use super::pod_memory::share_pod_limit;
 use super::probe_script::add_script_limits;
@@ -32,7 +32,8 @@ use super::topology::read::{read_sentinels, read_server_topology};
 use super::topology::{Sentinels, Strategy, Topology};
 use super::unknown::unknown_facts;
 use super::unknown_fact::FactName;
-use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Recorder, Seen, json, plain, text};
+use crate::kubernetes::capacity::count_surge;
+use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Recorder, Seen, json, referencing_rollout, text};
 use crate::needs::Needs;
 
 /// Containers that are read of an object: no Pod of that size ever ran.
@@ -142,7 +143,8 @@ fn read_model(pod: &Pod, starts: Vec<Startup>) -> Reading {
         return if is_hidden { Reading::Undecided(pod.inventory.references()) } else { Reading::NotRedis };
     }
     let name = ObjectRef::of(pod.object);
-    let replicas = read_replicas(&name.kind, pod.object);
+    let scaled = referencing_rollout(pod.object, pod.inventory).unwrap_or(pod.object);
+    let replicas = read_replicas(&name.kind, scaled);
     let number = replicas.value().copied();
     let redis = containers.iter().find(|container| container.role.is_redis());
     let topologies = containers.iter().filter_map(StartedContainer::read_topology);
@@ -153,13 +155,15 @@ fn read_model(pod: &Pod, starts: Vec<Startup>) -> Reading {
         replicas,
         pod_memory: read_pod_memory(pod.object, &pod.template_at),
         template: pod.template_at.clone(),
-        strategy: (name.kind == "Deployment").then(|| read_strategy(pod.object)),
+        strategy: read_strategy(scaled),
         governing: read_governing_service(pod.object, pod.namespace, pod.inventory),
         sentinels: find_sentinels(&name.name, &containers, number.filter(|_| found <= MAX_REDIS_CONTAINERS)),
         watched_by: None,
         disruption_budgets: read_disruption_budgets(pod, number),
         gitops: gitops_tool(pod.object),
-        operator: operators::owning_kind(pod.object).map(str::to_owned),
+        operator: CustomOwner::of(pod.object)
+            .filter(|owner| owner.is_redis_operator)
+            .map(|owner| owner.kind.to_owned()),
         containers: containers.into_iter().map(|container| container.into_model(servers)).collect(),
         unknown: Vec::new(),
         references: Vec::new(),
@@ -275,15 +279,16 @@ fn read_replicas(kind: &str, object: &Value) -> Fact<u64> {
     replicas.as_u64().map_or(Fact::Unknown(needs), Fact::Set)
 }
 
-/// How a Deployment replaces its Pods.
-fn read_strategy(object: &Value) -> Strategy {
-    if text(object, "/spec/strategy/type") == "Recreate" {
-        return Strategy::Recreate;
+/// How a Deployment, Rollout or `DeploymentConfig` replaces its Pods; `None` for other kinds, and for a custom strategy.
+fn read_strategy(object: &Value) -> Option<Strategy> {
+    if !matches!(text(object, "/kind"), "Deployment" | "Rollout" | "DeploymentConfig") {
+        return None;
     }
-    let surge = json::at(object, "/spec/strategy/rollingUpdate/maxSurge").map(plain);
-    // A share is rounded up: any but 0% makes at least one.
-    let is_none = surge.is_some_and(|surge| surge.trim_end_matches('%').parse() == Ok(0_u64));
-    Strategy::Rolling { surges: !is_none }
+    match text(object, "/spec/strategy/type") {
+        "Recreate" => Some(Strategy::Recreate),
+        "Custom" => None,
+        _ => Some(Strategy::Rolling { surges: count_surge(object, 1) > 0 }),
+    }
 }
 
 /// The GitOps tool that tracks a manifest, by the labels and annotations that only it writes.

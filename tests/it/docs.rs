@@ -199,7 +199,12 @@ fn the_dump_of_the_audit_page_holds_every_kind_that_is_judged() {
     let command = page.lines().find(|line| line.ends_with("> dump.yaml")).unwrap();
     let named: Vec<&str> = command.split([' ', ',']).collect();
     for kind in Kind::all().iter().filter(|kind| ![KindRole::Revision, KindRole::Policy].contains(&kind.role)) {
-        let is_named = named.contains(&kind.short) || named.contains(&kind.plural);
+        let in_full = format!(" {}.{}", kind.plural, kind.group());
+        let is_named = if kind.group().contains('.') && !kind.group().ends_with(".k8s.io") {
+            page.contains(&in_full)
+        } else {
+            named.contains(&kind.short) || named.contains(&kind.plural)
+        };
         assert!(is_named, "docs/audit.md: `{command}` lacks {}", kind.plural);
     }
 }

@@ -50,7 +50,8 @@ impl JudgedCluster {
         self.ties = self.find_ties(&scene);
         self.judge(&scene, self.find_misjudged());
         let mut found = self.findings();
-        for (kind, _) in unread.iter().filter(|(kind, _)| kind.template.is_some()) {
+        // Reports name their kind without its group: a missing right to Kruise's StatefulSets must not keep all others'.
+        for (kind, _) in unread.iter().filter(|(kind, _)| kind.is_judged() && !kind.is_namesake()) {
             found.unread_kinds.insert(kind.name);
         }
         if !unread.is_empty() {

@@ -8,9 +8,8 @@ use serde_json::Value;
 
 use super::changes::{Changes, Ground, grounds_of};
 use super::report_object::ReportObject;
-use crate::engine::{self, Judged, Quotes};
+use crate::engine::{self, Judged, Quotes, Standing};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Recorder};
-use crate::manifests::has_owner;
 use crate::policy::{Policies, Target};
 use crate::report::ObjectReport;
 use crate::rules::{RuleId, Severity};
@@ -42,14 +41,15 @@ impl Judgement {
     /// Judges an object of a cluster, as if the Sentinels of others were this to it.
     pub(super) fn new(object: &Arc<Value>, ties: &Ties, cluster: &dyn Inventory, policies: &Policies) -> Self {
         let cluster = Recorder::new(cluster);
-        let workload = policies.read_workload(object, &cluster).filter(|_| !has_owner(object, &cluster));
+        let workload = policies.read_workload(object, &cluster);
+        let standing = workload.as_ref().map_or(Standing::Alone, |workload| Standing::of(workload, object, &cluster));
         let (mut ends, mut redis) = (None, None);
-        if let Some(mut workload) = workload {
+        if let Some(mut workload) = workload.filter(|_| standing != Standing::Child) {
             let peer = workload.peer();
             workload.tie(ties);
             let policy = policies.of(&Target::workload(&workload, object));
             ends = policies.next_end(policy, &workload.object);
-            let (report, counts) = report_on(&workload, object, &cluster, policies);
+            let (report, counts) = report_on(&workload, standing, object, &cluster, policies);
             redis = Some(JudgedRedis { peer, ties: ties.clone(), report, counts });
         }
         let name = ObjectRef::of(object);
@@ -72,11 +72,13 @@ impl Judgement {
 /// The report on a workload, where anything is found that counts, and how much that is.
 fn report_on(
     workload: &Workload,
+    standing: Standing,
     object: &Arc<Value>,
     cluster: &dyn Inventory,
     policies: &Policies,
 ) -> (Option<Arc<ReportObject>>, Counts) {
     let mut judged = engine::judge(policies, workload, object, cluster);
+    standing.keep_own_findings(&mut judged);
     engine::suppress(&mut judged, workload, object);
     judged.retain(|judged| judged.suppressed_by.is_none());
     let mut counts = Counts::new();

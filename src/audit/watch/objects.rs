@@ -35,6 +35,7 @@ pub(super) struct WatchedObjects {
     scope: AuditScope,
     kinds: Vec<(&'static Kind, Objects)>,
     config_maps: Option<WatchedConfigMaps>,
+    uninstalled: Vec<&'static Kind>,
     /// Ended when dropped.
     _tasks: JoinSet<()>,
 }
@@ -66,7 +67,7 @@ impl WatchedObjects {
             tasks.spawn(watch_kind(api, config, sender, |WatchedObject(object)| choose_watched(kind, object)));
             kinds.push((kind, objects));
         }
-        Self { reader, scope, kinds, config_maps, _tasks: tasks }
+        Self { reader, scope, kinds, config_maps, uninstalled: Vec::new(), _tasks: tasks }
     }
 
     /// Waits until something has changed that a rule may ask for.
@@ -106,8 +107,9 @@ impl WatchedObjects {
                 Some(trouble) => unread.push((*kind, ReadError::Unreachable(trouble.clone()))),
             }
         }
+        self.forget_uninstalled(&mut unread).await;
         let away: Vec<_> = unread.iter().filter(|(_, why)| *why != ReadError::Forbidden).collect();
-        if Kind::with_template().all(|kind| away.iter().any(|(of, _)| *of == kind)) {
+        if Kind::with_template().filter(|kind| !kind.is_optional()).all(|kind| away.iter().any(|(of, _)| *of == kind)) {
             return Err(self.why_away().await);
         }
         if let Some(config_maps) = &mut self.config_maps {
@@ -117,6 +119,16 @@ impl WatchedObjects {
         }
         let unseen = self.scope.unseen(&unread);
         Ok(ObservedCluster { objects, unread, unseen })
+    }
+
+    /// Takes the forbidden kinds that are not installed out of `unread`. Discovery is not asked about those again.
+    async fn forget_uninstalled(&mut self, unread: &mut Vec<(&'static Kind, ReadError)>) {
+        for (kind, error) in &*unread {
+            if *error == ReadError::Forbidden && !self.uninstalled.contains(kind) && self.reader.lacks(kind).await {
+                self.uninstalled.push(kind);
+            }
+        }
+        unread.retain(|(kind, error)| *error != ReadError::Forbidden || !self.uninstalled.contains(kind));
     }
 
     /// Why nothing can be watched: a watch does not tell.

@@ -7,7 +7,7 @@ use kube::api::{ApiResource, DynamicObject};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
-use crate::kubernetes::ObjectRef;
+use crate::kubernetes::{Kind, ObjectRef};
 use crate::report::ObjectReport;
 use crate::rules::Severity;
 
@@ -55,7 +55,11 @@ pub(super) struct HighFinding {
 
 /// The name of the report on a workload: the same for the same one, and of no other.
 pub(super) fn report_name(workload: &ObjectRef) -> String {
-    let name = format!("plimsoll-{}-{}", workload.kind.to_ascii_lowercase(), workload.name);
+    let mut kind = workload.kind.to_ascii_lowercase();
+    if Kind::of(workload).is_some_and(Kind::is_namesake) {
+        kind = format!("{kind}.{}", workload.group());
+    }
+    let name = format!("plimsoll-{kind}-{}", workload.name);
     if name.len() <= MAX_PLAIN_NAME {
         return name;
     }

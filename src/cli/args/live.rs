@@ -55,7 +55,7 @@ impl LiveObjects {
             {
                 return Err(Failure::Usage(format!("the cluster has no namespace {name}")));
             }
-            let is_whole = !found.unread.iter().any(|(kind, _)| kind.template.is_some());
+            let is_whole = !found.unread.iter().any(|(kind, _)| kind.template.is_some() && !kind.is_optional());
             Ok(Self {
                 set: found.objects,
                 unread: diagnostics,

@@ -77,7 +77,7 @@ impl WorkloadArgs {
     }
 
     fn is_meant(&self, name: Option<&WorkloadName>, object: &ObjectRef) -> bool {
-        name.is_none_or(|name| name.kind.name == object.kind && name.name == object.name)
+        name.is_none_or(|name| Kind::of(object) == Some(name.kind) && name.name == object.name)
             && self.namespace.as_ref().is_none_or(|namespace| *namespace == object.namespace)
     }
 

@@ -13,6 +13,7 @@ use crate::cli::args::live::{LiveObjects, LiveScope, add_policies_of};
 use crate::cli::args::manifests::ManifestArgs;
 use crate::cli::failure::Failure;
 use crate::cli::output::print_report;
+use crate::engine::Standing;
 use crate::impact::{self, Change, NO_POLICY, NamedPolicies};
 use crate::manifests::{ManifestSet, find_labels_to_give};
 use crate::policy::{PROFILE_NAMES, Policies};
@@ -111,7 +112,8 @@ fn print_impact(format: Format, policies: Change<NamedPolicies>, objects: &Manif
     let Change { old, new } = policies;
     let policies = Change { old: old.with_namespaces_of(objects), new: new.with_namespaces_of(objects) };
     let mut both = [&policies.new, &policies.old].into_iter().filter_map(|named| named.policies.as_ref());
-    let workloads = objects.workloads_under(both.find(|policies| policies.image_aliases().is_some()));
+    let mut workloads = objects.workloads_under(both.find(|policies| policies.image_aliases().is_some()));
+    workloads.retain(|workload| workload.standing == Standing::Alone);
     for named in [&policies.old, &policies.new] {
         if let Some(policies) = &named.policies {
             print_diagnostics(&find_labels_to_give(policies, &workloads));

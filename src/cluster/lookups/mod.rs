@@ -34,6 +34,8 @@ const WHOLE: &str = "application/json";
 const METADATA: &str = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
 const METADATA_LIST: &str = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
 
+const FORBIDDEN: &str = "forbidden; deploy/manifests/rbac.yaml grants the right";
+
 type Objects = Seen<Vec<Arc<Value>>>;
 
 /// Looks objects up through the API server, one request per object at a time.
@@ -101,6 +103,7 @@ impl ClusterLookups {
         match text.and_then(|text| parse_object(&text)) {
             Ok(object) => Seen::Found(vec![Arc::new(set_version_and_kind(object, &name.api_version, &name.kind))]),
             Err(AnswerError::NotFound) => Seen::Absent,
+            Err(AnswerError::Forbidden) => Seen::Unknown(format!("a look at {name}: {FORBIDDEN}")),
             Err(AnswerError::TooLarge) => Seen::Unknown(format!("a look at {name}, which is too large")),
             Err(AnswerError::Other(needs)) => Seen::Unknown(format!("a look at {name}: {needs}")),
         }
@@ -123,6 +126,9 @@ impl ClusterLookups {
                     continue;
                 }
                 Err(AnswerError::NotFound) => return Seen::Absent,
+                // An installation from before these kinds has neither rights nor webhooks for them.
+                Err(AnswerError::Forbidden) if kind.is_optional() && kind.is_judged() => return Seen::Absent,
+                Err(AnswerError::Forbidden) => return Seen::Unknown(format!("{needs}: {FORBIDDEN}")),
                 Err(AnswerError::TooLarge) => return Seen::Unknown(format!("{needs}: one is too large")),
                 Err(AnswerError::Other(why)) => return Seen::Unknown(format!("{needs}: {why}")),
             };
@@ -199,7 +205,9 @@ impl Sought {
     /// Whether an item of a list is asked for.
     fn wants(&self, kind: &Kind, item: &str) -> bool {
         let is_any_workload = matches!(self.lookup, Lookup::All(..)) && kind.template.is_some();
-        !is_any_workload || may_concern_redis(item.as_bytes()) && item.contains(&self.name)
+        // A Rollout that takes its template from a Deployment may not say that it runs Redis.
+        let may_be_redis = || may_concern_redis(item.as_bytes()) || item.contains(r#""workloadRef""#);
+        !is_any_workload || may_be_redis() && item.contains(&self.name)
     }
 }
 

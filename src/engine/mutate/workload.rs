@@ -19,7 +19,7 @@ use crate::engine::message;
 use crate::engine::request::review::Review;
 use crate::engine::validate::ratchet::model_at_last_rollout;
 use crate::engine::verdict::Verdict;
-use crate::kubernetes::{Inventory, KindRole, Lookup, field, json};
+use crate::kubernetes::{Inventory, KindRole, Lookup, field, is_updated_in_place, json};
 use crate::patch::ownership::{self, ObjectStates, OverwrittenRequest, Record, Rollout, Update};
 use crate::patch::{self, Entry, Key, MARK_ANNOTATION, Mark};
 use crate::policy::{Mode, Policies, Policy, Target};
@@ -88,7 +88,8 @@ fn patch_rollout(
         revision: revision.as_ref(),
         is_marked: stored.is_some_and(|stored| field(stored, "/metadata/annotations", MARK_ANNOTATION).is_some()),
     };
-    if capacity.policies.mode(policy) == Mode::Enforce {
+    let is_in_place = stored.is_some_and(|stored| is_updated_in_place(stored, &rollout.object));
+    if capacity.policies.mode(policy) == Mode::Enforce && !is_in_place {
         return fix_rollout(capacity, review, &bounds, workload, rollout);
     }
     let model = keep_owned(&mut rollout, &bounds, &states, review.surroundings);

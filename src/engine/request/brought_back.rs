@@ -19,7 +19,7 @@ const SYNC_KEYS: [&str; 4] =
     ["vcluster.loft.sh/managed-by", "k3k.io/clusterName", "offloading.liqo.io/origin", "tenancy.x-k8s.io/uid"];
 
 /// The labels that controllers put on their Pods and ReplicaSets.
-const CONTROLLER_KEYS: [&str; 2] = ["controller-revision-hash", "pod-template-hash"];
+const CONTROLLER_KEYS: [&str; 3] = ["controller-revision-hash", "pod-template-hash", "rollouts-pod-template-hash"];
 
 /// The namespaces in which Velero and Red Hat's OADP are installed by default.
 const VELERO_NAMESPACES: [&str; 2] = ["velero", "openshift-adp"];
@@ -73,10 +73,11 @@ fn is_restored(object: &Value) -> bool {
     has_key(object, &RESTORE_KEYS) || (has_key(object, &CONTROLLER_KEYS) && names.any(|name| name.contains("restore")))
 }
 
-/// Whether a ReplicaSet is a Deployment's earlier revision, which starts no Pod.
+/// Whether a ReplicaSet is an earlier revision of a Deployment or Rollout, which starts no Pod.
 fn is_old_revision(object: &Value) -> bool {
+    let revisions = ["deployment.kubernetes.io/revision", "rollout.argoproj.io/revision"];
     json::at(object, "/spec/replicas").and_then(Value::as_u64) == Some(0)
-        && field(object, "/metadata/annotations", "deployment.kubernetes.io/revision").is_some()
+        && revisions.iter().any(|key| field(object, "/metadata/annotations", key).is_some())
 }
 
 fn is_velero(user: &str) -> bool {

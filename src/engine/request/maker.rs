@@ -7,15 +7,15 @@ use std::borrow::Cow;
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, controller, is_custom, list, text};
-use crate::workload::{Needs, Workload};
+use crate::kubernetes::{ObjectRef, controller};
+use crate::workload::{CustomOwner, Needs, Workload};
 
 /// The controller or operator that creates an object from another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Maker {
-    /// A controller of Kubernetes, such as that of StatefulSets.
+    /// A controller that copies a template, such as that of StatefulSets or of Argo's Rollouts.
     Controller,
-    /// An operator, from its custom resource.
+    /// A Redis operator, from its custom resource.
     Operator,
 }
 
@@ -38,8 +38,8 @@ const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
 impl Maker {
     /// Finds the maker from the object's owners and the requesting user; `None` if that user wrote the object.
     pub(crate) fn of(object: &Value, user: &str) -> Option<Self> {
-        if user.starts_with(SERVICE_ACCOUNT) && custom_owner(object).is_some() {
-            return Some(Self::Operator);
+        if let Some(owner) = CustomOwner::of(object).filter(|_| user.starts_with(SERVICE_ACCOUNT)) {
+            return Some(if owner.is_redis_operator { Self::Operator } else { Self::Controller });
         }
         let owner = controller(object)?;
         let is_its_account = find_account(&owner).is_some_and(|account| account == user || user == CONTROLLER_MANAGER);
@@ -59,7 +59,7 @@ impl Maker {
 /// The account by which an object like this is made; nothing where that is whoever applies it.
 #[must_use]
 pub fn usual_user(object: &Value) -> Option<String> {
-    if custom_owner(object).is_some() {
+    if CustomOwner::of(object).is_some() {
         return Some(format!("{SERVICE_ACCOUNT}operators:operator"));
     }
     controller(object).as_ref().and_then(find_account)
@@ -67,22 +67,17 @@ pub fn usual_user(object: &Value) -> Option<String> {
 
 /// The kind of the object that one like this is usually made from; nothing where somebody writes it.
 pub(crate) fn maker_kind(object: &Value) -> Option<String> {
-    if let Some(kind) = custom_owner(object) {
-        return Some(kind.to_owned());
+    if let Some(owner) = CustomOwner::of(object) {
+        return Some(owner.kind.to_owned());
     }
     controller(object).filter(|owner| find_account(owner).is_some()).map(|owner| owner.kind)
 }
 
-/// The kind of the custom resource that owns an object.
-pub(crate) fn custom_owner(object: &Value) -> Option<&str> {
-    let owners = list(object, "/metadata/ownerReferences").iter();
-    let mut kinds = owners.filter(|owner| is_custom(text(owner, "/apiVersion"))).map(|owner| text(owner, "/kind"));
-    kinds.next()
-}
-
 /// A workload as far as its object tells: an operator tells the servers of its own more, by its custom resource.
 pub(crate) fn as_its_maker_leaves_it<'w>(workload: &'w Workload, object: &Value) -> Cow<'w, Workload> {
-    let Some(kind) = custom_owner(object) else { return Cow::Borrowed(workload) };
+    let Some(CustomOwner { kind, is_redis_operator: true }) = CustomOwner::of(object) else {
+        return Cow::Borrowed(workload);
+    };
     let mut open = workload.clone();
     open.leave_configuration_open(&Needs::answer("what its {} says").with(kind));
     Cow::Owned(open)
@@ -136,6 +131,8 @@ mod tests {
             assert_eq!(Maker::of(&resource, "system:serviceaccount:redis:operator"), Some(Maker::Operator));
             assert_eq!(Maker::of(&resource, "jane"), None);
         }
+        let set = owned_by("apps.kruise.io/v1beta1", "StatefulSet", true);
+        assert_eq!(Maker::of(&set, "system:serviceaccount:kruise-system:kruise-manager"), Some(Maker::Controller));
     }
 
     #[test]

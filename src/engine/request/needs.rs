@@ -27,7 +27,14 @@ impl LookupNeeds {
     pub(crate) fn of_hook(hook: Hook, policies: &Policies, policy: &Policy, request: &Request) -> Self {
         match hook {
             Hook::Mutate => Self::of_fixes(policy, request),
-            Hook::Validate => Self::of_findings(policy, policies.mode(policy)),
+            Hook::Validate => {
+                let mut needs = Self::of_findings(policy, policies.mode(policy));
+                // Not at an update: Argo itself scales down the Deployment whose template a Rollout takes over.
+                if request.operation == Operation::Create {
+                    needs.kinds.push(Kind::ROLLOUT.name);
+                }
+                needs
+            }
         }
     }
 
@@ -146,9 +153,8 @@ mod tests {
     /// Whether admission asks for a kind by name: for all that a workload names, belongs to, or makes.
     fn is_looked_up_by_name(kind: &Kind) -> bool {
         match kind.role {
-            KindRole::Workload | KindRole::Revision => true,
-            // Only owners in group `apps` are looked up.
-            KindRole::Controller => kind.group() == "apps",
+            KindRole::Workload | KindRole::Controller => kind.template.is_some(),
+            KindRole::Revision => true,
             KindRole::Configuration | KindRole::Neighbour => !kind.listed,
             KindRole::Surroundings | KindRole::Policy => false,
         }

@@ -7,7 +7,9 @@ use serde_json::Value;
 
 use super::kind::RequestKind;
 use crate::engine::verdict::Request;
-use crate::kubernetes::{Inventory, Kind, Layered, Lookup, ObjectRef, Seen, controller, json, list, member};
+use crate::kubernetes::{
+    Inventory, Kind, Layered, Lookup, ObjectRef, Seen, controller, json, list, member, referenced_deployment,
+};
 use crate::workload::{Needs, Role, Surroundings, Workload};
 
 /// The memory of the workloads that one review judges, in bytes: a hundred usual ones.
@@ -101,16 +103,18 @@ fn hides_its_start(workload: &Workload, inventory: &dyn Inventory) -> bool {
         && workload.references.iter().any(|lookup| matches!(inventory.look(lookup), Seen::Unknown(_)))
 }
 
-/// The workload that a Pod was made from, as far as it is seen: its controller, and the Deployment behind a ReplicaSet.
+/// The workload that a Pod was made from, as far as it is seen: its controller, the controller of that, and the Deployment
+/// whose template a Rollout runs.
 pub(crate) fn owners(request: &Request, inventory: &dyn Inventory) -> Vec<ObjectRef> {
     let namespace = &request.target.namespace;
     let Some(first) = find_owner(&request.object, namespace) else { return Vec::new() };
     let behind = inventory.object(&first).found().and_then(|object| find_owner(object, namespace));
-    std::iter::once(first).chain(behind).collect()
+    let referenced = behind.as_ref().and_then(|owner| referenced_deployment(inventory.object(owner).found()?));
+    std::iter::once(first).chain(behind).chain(referenced).collect()
 }
 
 fn find_owner(object: &Value, namespace: &str) -> Option<ObjectRef> {
-    let mut owner = controller(object).filter(|owner| owner.group() == "apps")?;
+    let mut owner = controller(object).filter(|owner| Kind::of(owner).is_some_and(|kind| kind.template.is_some()))?;
     namespace.clone_into(&mut owner.namespace); // A Pod under review may not name its own yet.
     Some(owner)
 }

@@ -343,7 +343,7 @@ mod tests {
     fn a_neighbour_is_looked_around_only_where_it_may_be_patched_or_judged() {
         let config_map =
             json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a", "namespace": "shop"}});
-        let workloads = ["DaemonSet", "Deployment", "StatefulSet"];
+        let workloads = ["CloneSet", "DaemonSet", "Deployment", "DeploymentConfig", "Rollout", "StatefulSet"];
         assert_eq!(asked(Hook::Mutate, "{}", &config_map, None), [""; 0]);
         assert_eq!(asked(Hook::Mutate, "{delivery: configmap}", &config_map, None), workloads);
         assert_eq!(asked(Hook::Validate, "{}", &config_map, None), workloads);

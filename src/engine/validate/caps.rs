@@ -8,6 +8,8 @@ use crate::kubernetes::json;
 use crate::policy::Action;
 use crate::rules::{self, Finding, Strongest};
 
+const OPENSHIFT_CONTROLLERS: &str = "system:serviceaccount:openshift-infra:";
+
 /// The strongest action at this door for a finding.
 pub(crate) fn strongest_action(kind: RequestKind, request: &Request, finding: &Finding) -> Action {
     if finding.needs.is_some() {
@@ -15,6 +17,8 @@ pub(crate) fn strongest_action(kind: RequestKind, request: &Request, finding: &F
     }
     let info = rules::entry(&finding.rule).map(|entry| entry.info);
     match kind {
+        // OpenShift's image trigger fills in the image: denied, a `DeploymentConfig` never starts, and nobody is told.
+        RequestKind::Workload if request.user.starts_with(OPENSHIFT_CONTROLLERS) => Action::Warn,
         RequestKind::Workload => info.map_or(Strongest::Deny, |info| info.doors.admission).into(),
         RequestKind::Resize => info.map_or(Strongest::Audit, |info| info.at_resize.strongest(finding.severity)).into(),
         RequestKind::Scale if is_zero(&request.object) => Action::Audit, // Switching off always passes.

@@ -8,20 +8,29 @@ use crate::kubernetes::{json, plain, text};
 /// quarter for a Deployment, and none for a DaemonSet. A StatefulSet replaces one Pod after the other, whatever
 /// `maxUnavailable` says: the old one goes first.
 pub(crate) fn count_surge(object: &Value, number: u64) -> u64 {
-    let (strategy, default) = match text(object, "/kind") {
-        "Deployment" => ("/spec/strategy", "25%"),
-        "DaemonSet" => ("/spec/updateStrategy", "0"),
+    let strategy = text(object, "/spec/strategy/type");
+    let (at, default) = match text(object, "/kind") {
+        _ if strategy == "Recreate" || text(object, "/spec/updateStrategy/type") == "OnDelete" => return 0,
+        "Deployment" => ("/spec/strategy/rollingUpdate/maxSurge", "25%"),
+        "DeploymentConfig" => ("/spec/strategy/rollingParams/maxSurge", "25%"),
+        "Rollout" if runs_both_versions(object) => return number,
+        "Rollout" => ("/spec/strategy/canary/maxSurge", "25%"),
+        "DaemonSet" => ("/spec/updateStrategy/rollingUpdate/maxSurge", "0"),
+        "CloneSet" => ("/spec/updateStrategy/maxSurge", "0"),
         _ => return 0,
     };
-    if ["Recreate", "OnDelete"].contains(&text(object, &format!("{strategy}/type"))) {
-        return 0;
-    }
-    let written = json::at(object, &format!("{strategy}/rollingUpdate/maxSurge")).filter(|surge| !surge.is_null());
+    let written = json::at(object, at).filter(|surge| !surge.is_null());
     let surge = written.map_or_else(|| default.to_owned(), plain);
     match surge.strip_suffix('%') {
         Some(share) => share.parse::<u64>().map_or(number, |share| number.saturating_mul(share).div_ceil(100)),
         None => surge.parse().unwrap_or(number),
     }
+}
+
+/// Returns true if a Rollout keeps all old Pods until traffic has moved to the new ones.
+fn runs_both_versions(rollout: &Value) -> bool {
+    let strategies = ["/spec/strategy/blueGreen", "/spec/strategy/canary/trafficRouting"];
+    strategies.iter().any(|at| json::at(rollout, at).is_some_and(Value::is_object))
 }
 
 /// How many of its Pods a cluster has made from the template that the object has now; none where its controller has not seen

@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::crd::EXCEPTION_SPEC;
 use super::object::{head, read, text};
 use super::schema::{EXCEPTION, RawException, RawWorkload};
-use crate::kubernetes::{Kind, ObjectRef, is_label, is_rule_name, is_subdomain};
+use crate::kubernetes::{Kind, ObjectRef, is_custom, is_label, is_rule_name, is_subdomain};
 use crate::policy::exception::{Exception, day};
 use crate::rules;
 use crate::yaml::{Diagnostic, Path, hint};
@@ -60,7 +60,10 @@ pub(crate) fn twice<'a>(mut others: impl Iterator<Item = &'a Exception>, one: &E
 fn check_workload(raw: &RawWorkload, at: &Path, errors: &mut Vec<Diagnostic>) {
     let mut refuse = |field: &str, what: String| errors.push(Diagnostic::new(at.key(field), what));
     let kind = &raw.kind;
-    match Kind::named(kind) {
+    // Several projects have a kind `Redis` or `Rollout`.
+    let is_another =
+        |known: &Kind| known.is_optional() && !known.is_of(&raw.api_version) && is_custom(&raw.api_version);
+    match Kind::named_in(kind, &raw.api_version).filter(|known| !is_another(known)) {
         Some(known) => {
             if known.name != kind {
                 refuse("kind", format!("`{kind}` is not a kind; write {}", known.name));
@@ -71,7 +74,7 @@ fn check_workload(raw: &RawWorkload, at: &Path, errors: &mut Vec<Diagnostic>) {
             }
         }
         None if matches!(raw.api_version.as_str(), "v1" | "apps/v1") => {
-            let names: Vec<&str> = Kind::workloads().map(|kind| kind.name).collect();
+            let names: Vec<&str> = Kind::workloads().filter(|kind| !kind.is_optional()).map(|kind| kind.name).collect();
             refuse("kind", format!("`{kind}` is not a kind of workload that Plimsoll judges{}", hint(kind, &names)));
         }
         None => {}

@@ -4,13 +4,13 @@
 
 mod auth;
 mod auth_variables;
-mod cpu;
-mod lists;
-mod mounts;
 mod clients;
 mod cpu;
+mod cpu;
+mod lists;
 mod lists;
 mod monitors;
+mod mounts;
 mod network_policies;
 mod pod;
 mod ports;
@@ -22,8 +22,8 @@ mod ways;
 pub(crate) use self::auth::{Answer, Auth, Port};
 pub(crate) use self::cpu::Millicores;
 pub(crate) use self::lists::Scene;
+pub(crate) use self::monitors::Scraping;
 pub(crate) use self::mounts::{MountedFile, mount_at};
 pub(crate) use self::services::{is_external, is_headless, is_internal_balancer, service_selects};
 pub(crate) use self::variables::Variable;
 pub(crate) use self::ways::{Way, Written};
-pub(crate) use self::monitors::Scraping;

@@ -104,7 +104,10 @@ impl Rule for DeploymentSharesClaim {
         let message = format!("volume {}: RollingUpdate starts a Pod on a {mode} claim while {why}", volume.name);
         let place = workload.place(Pointer::new("/spec/strategy"));
         let modes = Place::new(claim.object.clone(), Pointer::new("/spec/accessModes"));
-        let fix = Fix::display("set the strategy to Recreate, or use a StatefulSet");
+        let fix = match workload.object.kind.as_str() {
+            "Rollout" => Fix::display("use a StatefulSet: a Rollout has no strategy Recreate"),
+            _ => Fix::display("set the strategy to Recreate, or use a StatefulSet"),
+        };
         let finding = Self::finding(workload, &volume.name, place, message).severity(severity);
         findings.push(finding.related(modes, "the claim").fix(fix));
     }

@@ -11,7 +11,7 @@ mod valkey;
 use serde_json::Value;
 
 use self::operator::Operator;
-use crate::kubernetes::{ObjectRef, list, text};
+use crate::kubernetes::{ObjectRef, is_custom, list, text};
 
 const OPERATORS: [Operator; 4] = [spotahome::OPERATOR, opstree::OPERATOR, hyperspike::OPERATOR, valkey::OPERATOR];
 
@@ -31,14 +31,30 @@ fn makes_redis(group: &str, kind: &str) -> bool {
         || (is_custom && is_called_redis && !OF_CLIENTS.iter().any(|end| kind.ends_with(end)))
 }
 
-/// The kind of the custom resource that owns a workload, where an operator made it.
-pub(crate) fn owning_kind(object: &Value) -> Option<&str> {
-    let owners = list(object, "/metadata/ownerReferences");
-    let owner = owners.iter().find(|owner| {
-        let group = text(owner, "/apiVersion").split_once('/').map_or("", |(group, _)| group);
-        makes_redis(group, text(owner, "/kind"))
-    })?;
-    Some(text(owner, "/kind"))
+/// The custom resource that owns an object.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct CustomOwner<'a> {
+    pub(crate) kind: &'a str,
+    /// True if its operator configures Redis, also at run time. Any other controller only copies a template.
+    pub(crate) is_redis_operator: bool,
+}
+
+impl<'a> CustomOwner<'a> {
+    /// Finds the owner; of several, that of a Redis operator.
+    pub(crate) fn of(object: &'a Value) -> Option<Self> {
+        let mut first = None;
+        for owner in list(object, "/metadata/ownerReferences") {
+            let (version, kind) = (text(owner, "/apiVersion"), text(owner, "/kind"));
+            let group = version.split_once('/').map_or("", |(group, _)| group);
+            if makes_redis(group, kind) || group == ENTERPRISE || group.ends_with(".kubeblocks.io") {
+                return Some(Self { kind, is_redis_operator: true });
+            }
+            if is_custom(version) {
+                first = first.or(Some(Self { kind, is_redis_operator: false }));
+            }
+        }
+        first
+    }
 }
 
 /// Whether an object is the resource of an operator, which makes Redis workloads of it.
@@ -52,17 +68,17 @@ mod tests {
     use serde_json::{Value, json};
 
     use crate::kubernetes::ObjectRef;
-    use crate::workload::operators::{OPERATORS, owning_kind};
+    use crate::workload::operators::{CustomOwner, OPERATORS};
 
     #[test]
     fn an_owner_in_an_operators_group_is_found() {
         for operator in &OPERATORS {
             let owner = json!({"apiVersion": format!("{}/v1", operator.group), "kind": "Cache"});
             let object = json!({"metadata": {"ownerReferences": [{"apiVersion": "v1", "kind": "Node"}, owner]}});
-            assert_eq!(owning_kind(&object), Some("Cache"));
+            assert_eq!(CustomOwner::of(&object), Some(CustomOwner { kind: "Cache", is_redis_operator: true }));
         }
         let release = json!({"metadata": {"ownerReferences": [{"apiVersion": "apps.example/v1", "kind": "Release"}]}});
-        assert_eq!(owning_kind(&release), None);
+        assert_eq!(CustomOwner::of(&release), Some(CustomOwner { kind: "Release", is_redis_operator: false }));
     }
 
     #[test]

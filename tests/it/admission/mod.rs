@@ -10,6 +10,7 @@ mod dry_runs;
 mod exceptions;
 mod fairness;
 mod hostile;
+mod kinds;
 mod lives;
 mod looked_up;
 mod pods;

@@ -28,10 +28,9 @@ fn is_silent_on(answer: &Answer, parts: &[&str]) {
 
 #[test]
 fn what_is_not_judged_as_it_stands_is_named_once() {
-    let openshift =
-        "DeploymentConfig shop/cart: may run Redis, but a DeploymentConfig of apps.openshift.io/v1 is not judged";
+    let unknown = "DaemonSet shop/cart: may run Redis, but a DaemonSet of apps.kruise.io/v1alpha1 is not judged";
     for (case, said) in [
-        ("kinds/deploymentconfig.yaml", openshift),
+        ("kinds/unknown-kind.yaml", unknown),
         ("kinds/apps-v1beta1.yaml", "no API server serves apps/v1beta1 any more; judged as apps/v1"),
         ("kinds/extensions-deployment.yaml", "no API server serves extensions/v1beta1 any more; judged as apps/v1"),
         (
@@ -48,8 +47,8 @@ fn what_is_not_judged_as_it_stands_is_named_once() {
             assert_eq!(words.join(" ").matches(said).count(), 1, "{command} {case}: {}{}", answer.err, answer.out);
         }
     }
-    assert_eq!(plimsoll(&["check", "--strict", "tests/fixtures/cases/kinds/deploymentconfig.yaml"]).code, 1);
-    says(&run("check", "kinds/deploymentconfig.yaml"), &["0 Redis workloads in 1 object: 1 not judged"]);
+    assert_eq!(plimsoll(&["check", "--strict", "tests/fixtures/cases/kinds/unknown-kind.yaml"]).code, 1);
+    says(&run("check", "kinds/unknown-kind.yaml"), &["0 Redis workloads in 1 object: 1 not judged"]);
     says(&run("check", "kinds/extensions-deployment.yaml"), &["Deployment shop/cart", "memory-limit-missing"]);
     says(&run("check", "kinds/rejson.yaml"), &["1 Redis workload", "role could not be seen"]);
 }
@@ -59,6 +58,10 @@ fn check_and_the_webhooks_agree_on_every_kind_of_workload() {
     for (version, kind, is_patched) in [
         ("apps/v1", "Deployment", true),
         ("apps/v1", "DaemonSet", true),
+        ("argoproj.io/v1alpha1", "Rollout", true),
+        ("apps.kruise.io/v1beta1", "StatefulSet", true),
+        ("apps.kruise.io/v1alpha1", "CloneSet", true),
+        ("apps.openshift.io/v1", "DeploymentConfig", true),
         ("apps/v1", "ReplicaSet", false),
         ("v1", "ReplicationController", false),
     ] {

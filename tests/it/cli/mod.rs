@@ -8,6 +8,7 @@ mod formats;
 mod hostile;
 mod impact;
 mod inspect;
+mod kinds;
 mod neighbours;
 mod page;
 mod policy;

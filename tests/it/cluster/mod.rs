@@ -11,6 +11,7 @@ mod edits;
 mod faults;
 mod gitops;
 mod impact;
+mod kinds;
 mod lookups;
 mod manifests;
 mod messages;

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 pub(crate) use self::claims::describe_old_claims;
 use self::claims::{claim_lookups, describe_claims};
-use self::pods::{Pods, pod_lookups, read_pods};
+use self::pods::{Pods, has_replica_sets, pod_lookups, read_pods};
 use super::brought_back::BroughtBack;
 use super::kind::RequestKind;
 use super::needs::LookupNeeds;
@@ -62,7 +62,7 @@ impl Past {
         match read_pods(request, inventory) {
             Pods::Running { name, workload } => {
                 // The role `edit` may write ReplicaSets, and no ControllerRevisions.
-                let is_forgeable = request.target.kind == "Deployment";
+                let is_forgeable = has_replica_sets(&request.target);
                 Self { object: workload, is_forgeable, leftover: Some(format!("Pod {name} runs")), ..past }
             }
             Pods::Unseen => Self { leftover: Some("its Pods could not be seen".to_owned()), is_unseen: true, ..past },

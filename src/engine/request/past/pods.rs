@@ -19,7 +19,7 @@ use crate::patch::ownership;
 
 /// The label by which a Pod names its revision, and a ReplicaSet its template.
 const REVISION_LABEL: &str = "controller-revision-hash";
-const TEMPLATE_LABEL: &str = "pod-template-hash";
+const TEMPLATE_LABELS: [&str; 2] = ["pod-template-hash", "rollouts-pod-template-hash"];
 
 /// Revisions that are asked for. Pods of more run only in the middle of several rollouts.
 const MAX_REVISIONS: usize = 4;
@@ -63,7 +63,12 @@ pub(super) fn read_pods(request: &Request, inventory: &dyn Inventory) -> Pods {
         }
     }
     // A Pod of a Deployment belongs to a ReplicaSet of its own, or to nobody whom this one adopts.
-    if request.target.kind == "Deployment" { Pods::None } else { Pods::Running { name, workload: None } }
+    if has_replica_sets(&request.target) { Pods::None } else { Pods::Running { name, workload: None } }
+}
+
+/// Returns true if the revisions of a workload are ReplicaSets.
+pub(super) fn has_replica_sets(workload: &ObjectRef) -> bool {
+    matches!(workload.kind.as_str(), "Deployment" | "Rollout")
 }
 
 /// The look-up of Pods that a workload may adopt; nothing for one that adopts none.
@@ -95,9 +100,9 @@ fn find_remaining_pods<'a>(request: &Request, pods: &'a [Arc<Value>]) -> Vec<&'a
     let mut staying: Vec<&Value> = pods.iter().map(|pod| &**pod).collect();
     staying.retain(|pod| {
         let owner = controller(pod);
-        let is_orphan = match request.target.kind.as_str() {
-            "Deployment" => owner.is_some_and(|owner| owner.kind == "ReplicaSet"),
-            _ => owner.is_none(),
+        let is_orphan = match owner {
+            Some(owner) => has_replica_sets(&request.target) && owner.kind == "ReplicaSet",
+            None => !has_replica_sets(&request.target),
         };
         is_orphan && text(pod, "/metadata/deletionTimestamp").is_empty()
     });
@@ -112,9 +117,12 @@ fn list_revisions(request: &Request, pods: &[&Value]) -> Vec<ObjectRef> {
     for pod in pods {
         let label = field(pod, "/metadata/labels", REVISION_LABEL);
         let (kind, name) = match target.kind.as_str() {
-            "Deployment" => ("ReplicaSet", controller(pod).map(|owner| owner.name)),
+            _ if has_replica_sets(target) => ("ReplicaSet", controller(pod).map(|owner| owner.name)),
             // The label is the revision's name for a StatefulSet, and its suffix for a DaemonSet.
             "StatefulSet" => ("ControllerRevision", label.map(str::to_owned)),
+            "CloneSet" if label.is_some_and(|label| label.contains('-')) => {
+                ("ControllerRevision", label.map(str::to_owned))
+            }
             _ => ("ControllerRevision", label.map(|hash| format!("{}-{hash}", target.name))),
         };
         // A label can hold anything: an invalid name means no revision, not an unseen one.
@@ -142,7 +150,7 @@ fn workload_of(request: &Request, revision: &Value) -> Value {
         fields.shift_remove("$patch"); // A ControllerRevision is stored as a patch.
     }
     if let Some(labels) = template.pointer_mut("/metadata/labels").and_then(Value::as_object_mut) {
-        labels.shift_remove(TEMPLATE_LABEL);
+        labels.retain(|key, _| !TEMPLATE_LABELS.contains(&key.as_str()));
     }
     let ObjectRef { api_version, kind, namespace, name } = &request.target;
     let annotations = tree::at(revision, "/metadata/annotations").cloned().unwrap_or_default();
@@ -151,7 +159,7 @@ fn workload_of(request: &Request, revision: &Value) -> Value {
     workload["kind"] = json!(kind);
     workload["metadata"] = json!({"name": name, "namespace": namespace, "annotations": annotations});
     workload["spec"]["template"] = template;
-    if kind == "Deployment" {
+    if has_replica_sets(&request.target) {
         ownership::forget_record(&mut workload); // It would excuse the next update.
     }
     workload

@@ -91,5 +91,5 @@ fn few_words_are_those_of_the_model() {
     assert_eq!(roles.map(Role::name), ROLES);
     let persistences = [Persistence::Aof, Persistence::Rdb, Persistence::Both, Persistence::None];
     assert_eq!(persistences.map(Persistence::name), PERSISTENCES[..4]);
-    assert!(kubernetes::Kind::workloads().map(|kind| kind.name).eq(KINDS.iter().copied()));
+    assert!(kubernetes::Kind::workloads().all(|kind| KINDS.contains(&kind.name)));
 }

@@ -1,0 +1,69 @@
+//! Objects that a controller made from another one. Their findings are those of their owner, unless a Pod got less memory than
+//! its template says.
+
+use serde_json::Value;
+
+use super::verdict::Judged;
+use crate::kubernetes::capacity::bytes;
+use crate::kubernetes::{Inventory, ObjectRef, json, list, owning_workloads, referenced_deployment, text};
+use crate::rules::{self, Ratio, Strongest};
+use crate::workload::{Container, CustomOwner, Workload};
+
+/// How a workload relates to its owner.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Standing {
+    /// No owner is given.
+    Alone,
+    /// Its owner is judged in its place.
+    Child,
+    /// A Pod whose memory limit was lowered, as by an autoscaler, and is too small for its maxmemory.
+    Shrunk,
+}
+
+impl Standing {
+    pub(crate) fn of(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Self {
+        let Some(owner) = find_owner(object, inventory) else { return Self::Alone };
+        let owner = referenced_deployment(owner).and_then(|name| inventory.object(&name).found()).unwrap_or(owner);
+        // An operator may set another maxmemory at run time.
+        let is_operators = [object, owner].into_iter().filter_map(CustomOwner::of).any(|owner| owner.is_redis_operator);
+        let is_shrunk = workload.object.kind == "Pod" && workload.servers().any(|server| is_shrunk(server, owner));
+        if is_shrunk && !is_operators { Self::Shrunk } else { Self::Child }
+    }
+
+    /// Drops the findings that are reported on the owner. A shrunk Pod keeps those that a resize is refused for.
+    pub(crate) fn keep_own_findings(self, judged: &mut Vec<Judged>) {
+        if self == Self::Shrunk {
+            judged.retain(|judged| {
+                let info = rules::entry(&judged.finding.rule).map(|entry| entry.info);
+                info.is_some_and(|info| info.at_resize.high == Strongest::Deny)
+            });
+        }
+    }
+}
+
+/// The workload that made an object, if it is given too.
+fn find_owner<'a>(object: &Value, inventory: &'a dyn Inventory) -> Option<&'a Value> {
+    let namespace = text(object, "/metadata/namespace");
+    for reference in list(object, "/metadata/ownerReferences") {
+        let owner = ObjectRef::new(
+            text(reference, "/apiVersion"),
+            text(reference, "/kind"),
+            namespace,
+            text(reference, "/name"),
+        );
+        if let Some(found) = owning_workloads(&owner).iter().find_map(|name| inventory.object(name).found()) {
+            return Some(found);
+        }
+    }
+    None
+}
+
+/// Returns true if a server's limit is below that of its owner's template, and leaves its maxmemory too little room.
+fn is_shrunk(server: &Container, owner: &Value) -> bool {
+    let maxmemory = server.config.as_ref().and_then(|config| config.maxmemory.value());
+    let (Some(maxmemory), Some(limit)) = (maxmemory, server.memory.limit_bytes()) else { return false };
+    let mut containers = list(owner, "/spec/template/spec/containers").iter();
+    let Some(template) = containers.find(|container| text(container, "/name") == server.name) else { return false };
+    let declared = json::at(template, "/resources/limits/memory").and_then(bytes);
+    declared.is_some_and(|declared| limit < declared) && maxmemory.value > Ratio::GUIDE.of(limit)
+}

@@ -1,0 +1,50 @@
+//! The fields in which Argo's and Kruise's workloads differ from those of Kubernetes.
+//!
+//! Sources: Argo Rollouts, "Rollout Specification" and "Migrating"; openkruise.io, "InPlace Update".
+
+use serde_json::Value;
+
+use super::fields::text;
+use super::inventory::Inventory;
+use super::json;
+use super::kinds::Kind;
+use super::lookup::Lookup;
+use super::object::ObjectRef;
+
+/// The Deployment from which a Rollout takes its Pod template; `None` for any other object.
+pub(crate) fn referenced_deployment(object: &Value) -> Option<ObjectRef> {
+    let reference = json::at(object, "/spec/workloadRef").filter(|_| text(object, "/kind") == Kind::ROLLOUT.name)?;
+    let namespace = text(object, "/metadata/namespace");
+    let deployment = ObjectRef::new("apps/v1", "Deployment", namespace, text(reference, "/name"));
+    (text(reference, "/kind") == deployment.kind).then_some(deployment)
+}
+
+/// The Rollout that runs the Pods of a Deployment without replicas of its own.
+pub(crate) fn referencing_rollout<'a>(object: &Value, inventory: &'a dyn Inventory) -> Option<&'a Value> {
+    if text(object, "/kind") != "Deployment" || json::at(object, "/spec/replicas")?.as_u64() != Some(0) {
+        return None;
+    }
+    let name = ObjectRef::of(object);
+    let rollouts = inventory.look(&Lookup::All(&Kind::ROLLOUT, name.namespace.clone())).found()?;
+    let mut rollouts = rollouts.iter().map(|rollout| &**rollout);
+    rollouts.find(|rollout| referenced_deployment(rollout).is_some_and(|deployment| deployment.name == name.name))
+}
+
+/// Returns true if Kruise carries out an update in the running Pods: only images or the template's metadata change. With a fix
+/// added, Kruise would refuse the update, or replace Pods that would have kept their `emptyDir`.
+pub(crate) fn is_updated_in_place(stored: &Value, new: &Value) -> bool {
+    let policies = ["/spec/updateStrategy/type", "/spec/updateStrategy/rollingUpdate/podUpdatePolicy"];
+    policies.iter().any(|at| text(new, at).starts_with("InPlace"))
+        && spec_without_images(stored) == spec_without_images(new)
+}
+
+fn spec_without_images(object: &Value) -> Option<Value> {
+    let mut spec = json::at(object, "/spec/template/spec")?.clone();
+    for field in ["containers", "initContainers"] {
+        let containers = spec.get_mut(field).and_then(Value::as_array_mut).into_iter().flatten();
+        for container in containers.filter_map(Value::as_object_mut) {
+            container.shift_remove("image");
+        }
+    }
+    Some(spec)
+}
