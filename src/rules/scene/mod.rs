@@ -6,8 +6,6 @@ mod auth;
 mod auth_variables;
 mod clients;
 mod cpu;
-mod cpu;
-mod lists;
 mod lists;
 mod monitors;
 mod mounts;
