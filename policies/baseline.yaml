@@ -22,9 +22,21 @@ spec:
     maxmemory-above-ratio: warn
     maxmemory-fixed-while-limit-changes: {action: mutate, otherwise: warn}
     config-not-accepted: deny
+    maxmemory-far-below-limit: audit
+    maxmemory-policy-unfit: audit
+    fork-headroom-thin: audit
+    autoscaler-fights-memory: audit
     cpu-request-low: audit
+    cpu-limit-below-one-core: audit
+    io-threads-exceed-cpu: audit
     probe-timeout-short: {action: mutate, otherwise: warn}
     probe-delay-short: {action: mutate, otherwise: warn}
+    probe-missing: audit
+    probe-cannot-pass: warn
+    liveness-fails-while-loading: audit
+    liveness-depends-on-others: audit
+    readiness-ignores-sync: audit
+    termination-grace-short: audit
     governing-service-missing: warn
     governing-service-not-headless: {action: warn, severities: {high: {action: mutate, otherwise: warn}}}
     network-policy-missing: audit
@@ -33,6 +45,9 @@ spec:
     pdb-missing: audit
     deployment-shares-claim: warn
     servers-share-claim: warn
+    spread-missing: audit
+    pdb-allows-quorum-loss: audit
+    pdb-blocks-drain: audit
     storage-ephemeral: warn
     dir-off-volume: warn
     volume-too-small: audit

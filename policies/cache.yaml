@@ -10,6 +10,12 @@ spec:
   # From here on written from the rules by `make bless`
   rules:
     maxmemory-policy-missing: {action: mutate, otherwise: warn, params: {default: allkeys-lru}}
+    maxmemory-policy-unfit: {action: deny, severities: {info: audit}, params: {purpose: cache}}
+    autoscaler-fights-memory: warn
+    cpu-limit-below-one-core: warn
+    io-threads-exceed-cpu: warn
+    liveness-fails-while-loading: warn
+    liveness-depends-on-others: warn
     quorum-not-majority: warn
     storage-ephemeral: off
     volume-too-small: off

@@ -17,13 +17,27 @@ spec:
     maxmemory-missing: {action: mutate, otherwise: deny}
     maxmemory-policy-missing: warn
     maxmemory-above-ratio: deny
+    maxmemory-policy-unfit: {action: warn, params: {purpose: store}}
+    fork-headroom-thin: {action: warn, severities: {info: audit}, params: {critical: true}}
+    autoscaler-fights-memory: warn
     cpu-request-low: warn
+    cpu-limit-below-one-core: warn
+    io-threads-exceed-cpu: warn
+    probe-missing: warn
+    probe-cannot-pass: deny
+    liveness-fails-while-loading: {action: mutate, otherwise: warn}
+    liveness-depends-on-others: warn
+    readiness-ignores-sync: warn
+    termination-grace-short: warn
     governing-service-missing: deny
     governing-service-not-headless: {action: warn, severities: {high: {action: mutate, otherwise: deny}}}
     network-policy-missing: {action: warn, params: {required: true}}
     too-few-sentinels: deny
     pdb-missing: warn
     servers-share-claim: deny
+    spread-missing: warn
+    pdb-allows-quorum-loss: warn
+    pdb-blocks-drain: warn
     storage-ephemeral: {action: deny, severities: {low: warn}, params: {evenByDefault: true}}
     dir-off-volume: deny
     volume-too-small: warn

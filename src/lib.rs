@@ -52,5 +52,6 @@ pub mod report;
 pub mod rules;
 mod sandbox;
 mod shell;
+mod sizing;
 pub mod workload;
 pub mod yaml;

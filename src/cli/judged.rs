@@ -8,7 +8,7 @@ use super::edits::find_edits;
 use crate::engine::{self, Judged};
 use crate::kubernetes::{Place, Pointer, Snapshot};
 use crate::manifests::{ManifestWorkload, judge_workloads, locate_in_manifests};
-use crate::policy::Policies;
+use crate::policy::{Policies, Target};
 use crate::report::{self, Report, ReportedWorkload, TextEdit};
 use crate::rules::Finding;
 use crate::workload::Workload;
@@ -53,9 +53,13 @@ pub(crate) fn report_workloads(
     let mut locations = locate_in_manifests(&wanted).into_iter();
     let mut edits = collect_edits(&found, detail).into_iter();
     let mut reported = Vec::with_capacity(found.len());
+    let mut writes = BTreeMap::new();
     for JudgedWorkload { workload, judged, .. } in found {
         let spot = locations.next().flatten();
         let labels = workload.labels();
+        if let Some(given) = policies.of(&Target::workload(&workload.workload, workload.object())).writes {
+            writes.insert(workload.workload.object.clone(), given);
+        }
         let mut findings = Vec::with_capacity(judged.len());
         for judged in judged {
             let found = with_locations(judged, &mut locations);
@@ -64,7 +68,7 @@ pub(crate) fn report_workloads(
         let workload = workload.into_model_to_show();
         reported.push(ReportedWorkload { workload, labels, spot, findings });
     }
-    Report { objects, workloads: reported, ..Report::default() }
+    Report { objects, workloads: reported, writes, ..Report::default() }
 }
 
 /// Judges a server of which no object is known.

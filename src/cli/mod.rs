@@ -19,6 +19,7 @@ mod repairs;
 mod report;
 mod rules;
 mod serve;
+mod size;
 mod r#try;
 mod values;
 mod watch;
@@ -67,6 +68,11 @@ enum Command {
     Report(Box<report::ReportCommand>),
     /// Show what Plimsoll understands of manifests, and where each value comes from.
     Inspect(inspect::Inspect),
+    /// Work out the memory, maxmemory, claim and CPU for a data set.
+    ///
+    /// From your numbers (`plimsoll size --data 4Gi --writes 2000 --topology sentinel`) or from a running server. It shows the
+    /// sum, and prints it as JSON, as a fragment of a manifest or as values of a chart.
+    Size(Box<size::Size>),
     /// Explain a rule: what it checks, why it matters, and how to fix it.
     Explain(explain::Explain),
     /// List all rules.
@@ -103,6 +109,7 @@ pub fn run() -> ExitCode {
         Command::Audit(audit) => audit.run(),
         Command::Report(report) => report.run(),
         Command::Inspect(inspect) => inspect.run(),
+        Command::Size(size) => size.run(),
         Command::Explain(explain) => explain.run(),
         Command::Rules(rules) => rules.run(),
         Command::Exception(exception) => exception.run(),

@@ -102,6 +102,8 @@ static KINDS: &[Kind] = &[
     Kind::SERVICE,
     Kind { short: "pvc", ..Kind::new("v1", "PersistentVolumeClaim", "persistentvolumeclaims", KindRole::Neighbour) },
     Kind::POD_DISRUPTION_BUDGET,
+    Kind::HORIZONTAL_POD_AUTOSCALER,
+    Kind::VERTICAL_POD_AUTOSCALER,
     Kind::NETWORK_POLICY,
     Kind::CRON_JOB,
     Kind::STORAGE_CLASS,
@@ -162,6 +164,18 @@ impl Kind {
 
     /// Not a kind of the API server: its list holds the workloads of any kind that may run Redis. Files and audits answer it.
     pub(crate) const REDIS_CANDIDATES: Self = Self::new("", "", "Redis workloads", KindRole::Surroundings);
+
+    pub(crate) const HORIZONTAL_POD_AUTOSCALER: Self = Self {
+        short: "hpa",
+        listed: true,
+        ..Self::new("autoscaling/v2", "HorizontalPodAutoscaler", "horizontalpodautoscalers", KindRole::Neighbour)
+    };
+
+    pub(crate) const VERTICAL_POD_AUTOSCALER: Self = Self {
+        short: "vpa",
+        listed: true,
+        ..Self::new("autoscaling.k8s.io/v1", "VerticalPodAutoscaler", "verticalpodautoscalers", KindRole::Neighbour)
+    };
 
     /// `ResourceQuota`, which bounds what the Pods of a namespace ask for together.
     pub const RESOURCE_QUOTA: Self = Self {

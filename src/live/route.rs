@@ -71,7 +71,8 @@ impl Asker {
         }
     }
 
-    async fn ask(&self, target: ServerToAsk) -> (LiveServer, Vec<Refusal>) {
+    /// Asks one server, and returns its answers with whatever it refused.
+    pub(crate) async fn ask(&self, target: ServerToAsk) -> (LiveServer, Vec<Refusal>) {
         let ServerToAsk { route, mut server, directives } = target;
         let asked = async {
             let stream = self.connect(&route).await?;

@@ -53,9 +53,9 @@ pub use self::trial::{
 
 use crate::engine::Judged;
 use crate::impact::NamespaceMemory;
-use crate::kubernetes::Place;
 use crate::kubernetes::capacity::NodeMemory;
-use crate::rules::UNKNOWN_FACT;
+use crate::kubernetes::{ObjectRef, Place};
+use crate::rules::{UNKNOWN_FACT, Writes};
 use crate::workload::Workload;
 use crate::yaml::{Diagnostic, Location};
 
@@ -82,6 +82,8 @@ pub struct Report {
     pub(crate) namespaces: Vec<NamespaceMemory>,
     /// The memory of the nodes, where it is known.
     pub(crate) nodes: Option<NodeMemory>,
+    /// The writes during a snapshot, for the workloads whose policy gives them.
+    pub(crate) writes: BTreeMap<ObjectRef, Writes>,
 }
 
 /// A workload and what was found on it.
@@ -138,6 +140,11 @@ impl LocatedFinding {
 }
 
 impl Report {
+    /// Returns the writes that a workload's peak is counted with: the same as in its findings.
+    fn writes_of(&self, reported: &ReportedWorkload) -> Writes {
+        self.writes.get(&reported.workload.object).copied().unwrap_or_default()
+    }
+
     /// Finds out which fixes restart the Pods of workloads that run.
     pub fn find_restarts(&mut self) {
         for ReportedWorkload { workload, findings, .. } in &mut self.workloads {

@@ -5,6 +5,7 @@
 mod dialect;
 mod invocation;
 mod join;
+mod outline;
 mod parse;
 mod run;
 mod syntax;
@@ -13,8 +14,9 @@ mod tools;
 
 pub(crate) use self::dialect::Dialect;
 pub(crate) use self::invocation::{Effects, Invocation, RunMode};
+pub(crate) use self::outline::{Link, Step, outline};
 pub(crate) use self::parse::find_commands;
-pub(crate) use self::run::clients::is_unrelated;
+pub(crate) use self::run::clients::{WITH_VALUE as CLIENT_OPTIONS_WITH_VALUE, is_unrelated};
 pub(crate) use self::run::content::Content;
 pub(crate) use self::run::files::Files;
 pub(crate) use self::run::names::{base_name, is_server, mentions_server};

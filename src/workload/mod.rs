@@ -51,7 +51,7 @@ mod unknown_fact;
 mod view;
 
 pub(crate) use self::assumption::describe_assumptions;
-pub(crate) use self::charts::{ChartRelease, Directives, Section};
+pub(crate) use self::charts::{Chart, ChartRelease, Directives, Section};
 pub(crate) use self::config::LastWord;
 pub(crate) use self::config::load::LoadedWay;
 pub use self::config::{Config, ConfigProblem, Persistence};
@@ -60,7 +60,7 @@ pub use self::fact::{Fact, Setting};
 pub use self::fields::WorkloadView;
 pub use self::flavours::Flavour;
 pub(crate) use self::flavours::is_known_image;
-pub(crate) use self::image::split_image;
+pub(crate) use self::image::{split_image, tag_numbers};
 pub(crate) use self::image_alias::ImageAliases;
 pub(crate) use self::inline_script::InlineScript;
 pub use self::live::{Answers, Fields, LiveServer, SLOTS};

@@ -8,7 +8,7 @@ use super::cluster::{ClusterArgs, Timeout, block_on, parse_timeout};
 use crate::cli::failure::Failure;
 use crate::live::{Access, Asker, Password, Route, RunningPods, ServerToAsk, TlsAccess};
 use crate::manifests::{ManifestWorkload, read_file};
-use crate::workload::Workload;
+use crate::workload::{Answers, Workload};
 
 /// Where redis-cli looks for a password too.
 const PASSWORD_VARIABLE: &str = "REDISCLI_AUTH";
@@ -23,6 +23,14 @@ pub(crate) struct RunningArgs {
     /// Ask the server at this address; may be repeated. `shop/cart=localhost:6379` says whose it is.
     #[arg(long, value_name = "HOST:PORT", conflicts_with = "watch")]
     live_address: Vec<String>,
+    #[command(flatten)]
+    access: AccessArgs,
+}
+
+/// The credentials for running servers.
+#[derive(Debug, Args)]
+#[command(next_help_heading = "Running servers")]
+pub(crate) struct AccessArgs {
     /// The ACL user of the servers.
     #[arg(long, value_name = "NAME")]
     live_user: Option<String>,
@@ -78,7 +86,7 @@ impl RunningArgs {
         if !self.live && self.live_address.is_empty() {
             return Ok(Vec::new());
         }
-        let (access, addresses) = (self.access()?, self.addresses()?);
+        let (access, addresses) = (self.access.read()?, self.addresses()?);
         let alone = addresses.iter().filter(|address| address.workload.is_none());
         let mut alone: Vec<Workload> = alone.map(|address| Workload::of_address(&address.address)).collect();
         let of_objects = workloads.iter_mut().map(|workload| &mut *workload.workload);
@@ -114,8 +122,29 @@ impl RunningArgs {
         })?;
         Ok(alone)
     }
+}
 
-    fn access(&self) -> Result<Access, Failure> {
+impl AccessArgs {
+    /// Asks the server at an address for its `INFO` and these directives. A refused directive is left out.
+    pub(crate) fn ask_one(&self, address: &str, directives: &[&str]) -> Result<Answers, Failure> {
+        // A wrong address may hold a password, so it is not quoted.
+        if ServerAddress::parse(address).is_none_or(|parsed| parsed.workload.is_some()) {
+            let hint = "write HOST:PORT; a password goes into a file (--live-password-file)";
+            return Err(Failure::Usage(format!("--live-address: {hint}")));
+        }
+        let mut target = ServerToAsk::new(Route::Address(address.to_owned()), address, None, None);
+        target.directives = directives.iter().map(|name| (*name).to_owned()).collect();
+        let asker = Asker { access: self.read()?, cluster: None };
+        let (server, refusals) = block_on(async { Ok(asker.ask(target).await) })?;
+        match refusals.first() {
+            Some(refusal) if server.answers == Answers::default() => {
+                Err(Failure::Run(format!("{address} can't be measured; that takes {refusal}")))
+            }
+            _ => Ok(server.answers),
+        }
+    }
+
+    fn read(&self) -> Result<Access, Failure> {
         let password = match &self.live_password_file {
             Some(path) => Some(read_password(path)?),
             None => std::env::var(PASSWORD_VARIABLE).ok().filter(|password| !password.is_empty()),

@@ -40,7 +40,7 @@ fn custom_findings(policy: &Policy, workload: &Workload, object: &Value) -> Vec<
 pub(crate) fn builtin_findings(policy: &Policy, scene: &Scene) -> Vec<Finding> {
     let workload = scene.workload();
     let mut findings = mark_assumed(workload, |workload| {
-        let scene = scene.with_model(workload);
+        let scene = scene.with_model(workload).with_writes(policy.writes);
         let mut findings = Vec::new();
         for setting in policy.active_at(scene.context().door) {
             setting.check.check_scene(&scene, &mut findings);

@@ -6,6 +6,7 @@ use super::mark::{Entry, Key, Mark, same};
 use super::owned::{holds, still_owned, value_of};
 use super::past_revision::PastRevision;
 use super::rollout::{LIMIT, REQUEST, Rollout, lower_requests, read_amount};
+use super::startup_probe::is_stale;
 use crate::kubernetes::{Pointer, plain};
 use crate::patch::{container_path, edit};
 
@@ -31,7 +32,8 @@ impl Rollout {
             entries.extend(revision.mark.entries.clone());
         }
         for (key, mut entry) in entries {
-            if entry.is_directive() || !has_original(&self.object, &key, &entry) {
+            if entry.is_directive() || !has_original(&self.object, &key, &entry) || is_stale(&self.object, &key, &entry)
+            {
                 continue;
             }
             let Some(at) = container_path::of_key(&self.object, &key) else { continue };

@@ -12,6 +12,7 @@ pub(crate) mod report;
 mod resubmitted;
 mod returned;
 mod rollout;
+mod startup_probe;
 mod takeover;
 mod template;
 mod update;

@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use super::mark::{Entry, Key, Mark, same};
 use super::owned::{delivered, directive, list_values, value_of};
+use super::startup_probe;
 use crate::kubernetes::{Pointer, Quantity};
 use crate::patch::delivery::delivered::Delivered;
 use crate::patch::delivery::directive::Directive;
@@ -52,6 +53,7 @@ pub fn roll_out(new: &Value, carried: Mark) -> Rollout {
             delivered.take_out(&mut object, directive, entry.was.as_ref());
             continue;
         }
+        startup_probe::give_way(&mut object, key, entry);
         if entry.via.is_some() || !value_of(&object, key).is_some_and(|value| same(value, &entry.set)) {
             continue; // The user's own word, or the user's old one.
         }

@@ -17,7 +17,7 @@ use crate::policy::action::{Action, Mode};
 use crate::policy::custom_rules::{self, CustomRule};
 use crate::policy::profiles::{PROFILE_NAMES, PROFILES};
 use crate::policy::ruleset::Ruleset;
-use crate::rules::{self, Check, Derivation, Door, RuleInfo, Severity};
+use crate::rules::{self, Check, Derivation, Door, RuleInfo, Severity, Writes};
 use crate::yaml::{self, Diagnostic, Diagnostics, Path, hint};
 
 /// One policy, ready to judge.
@@ -31,6 +31,8 @@ pub struct Policy {
     pub(crate) matches: RawMatch,
     pub(crate) mode: Mode,
     pub(crate) derivation: Derivation,
+    /// The writes during a snapshot, if the policy gives a rate or derives by headroom.
+    pub(crate) writes: Option<Writes>,
     pub(crate) replaces: Replaces,
     pub(crate) on_error: OnError,
     pub(crate) on_budget: OnBudget,
@@ -140,6 +142,7 @@ impl Policy {
             matches: RawMatch::default(),
             mode: Mode::Enforce,
             derivation: Derivation::default(),
+            writes: None,
             replaces: Replaces::Mutate,
             on_error: OnError::Allow,
             on_budget: OnBudget::Warn,
@@ -221,12 +224,15 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
     check_namespaces(&spec.exceptions.namespaces, "name each: there is no pattern", &homes, diagnostics);
     check_images(&spec.images, &at.key("images"), diagnostics);
     check_users(&spec.exempt_users, &at.key("exemptUsers"), diagnostics);
+    let writes = build_writes(&spec.maxmemory, base.writes.unwrap_or_default());
+    let derivation = build_derivation(&spec.maxmemory, base.derivation, writes);
     let mut policy = Policy {
         name: ObjectRef::of(object).name,
         priority: spec.priority,
         matches: spec.matches,
         mode: spec.mode.unwrap_or(base.mode),
-        derivation: build_derivation(&spec.maxmemory, base.derivation),
+        derivation,
+        writes: derivation.headroom.or(spec.maxmemory.writes_per_second.map(|_| writes)),
         delivery: spec.delivery.unwrap_or(base.delivery),
         replaces: spec.replaces.unwrap_or(base.replaces),
         on_error: spec.on_error.unwrap_or(base.on_error),
@@ -258,10 +264,14 @@ fn no_rule(id: &str) -> String {
     format!("there is no rule `{id}`{} (`plimsoll rules` lists them)", hint(id, &ids))
 }
 
-fn build_derivation(raw: &RawMaxmemory, base: Derivation) -> Derivation {
-    let mut writes = base.headroom.unwrap_or_default();
-    writes.per_second = raw.writes_per_second.unwrap_or(writes.per_second);
-    writes.snapshot_seconds = raw.snapshot_seconds.unwrap_or(writes.snapshot_seconds);
+fn build_writes(raw: &RawMaxmemory, base: Writes) -> Writes {
+    Writes {
+        per_second: raw.writes_per_second.unwrap_or(base.per_second),
+        snapshot_seconds: raw.snapshot_seconds.unwrap_or(base.snapshot_seconds),
+    }
+}
+
+fn build_derivation(raw: &RawMaxmemory, base: Derivation, writes: Writes) -> Derivation {
     Derivation {
         ratio: raw.ratio.unwrap_or(base.ratio),
         override_: raw.override_.unwrap_or(base.override_),

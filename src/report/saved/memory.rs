@@ -72,17 +72,17 @@ pub enum Headroom {
 
 impl SavedServer {
     /// A server as it is declared, or as it runs where it was asked.
-    pub(super) fn new(workload: &Workload, server: &Container) -> Self {
-        let declared = Self::declared(workload, server);
+    pub(super) fn new(workload: &Workload, server: &Container, writes: Writes) -> Self {
+        let declared = Self::declared(workload, server, writes);
         let asked = workload.live.iter().filter(|live| live.container == server.name);
-        let running = asked.filter_map(|live| declared.as_it_runs(workload, server, live));
+        let running = asked.filter_map(|live| declared.as_it_runs(workload, server, live, writes));
         let worst = running.min_by_key(|running| (running.headroom(), running.limit_bytes));
         // What was set on a running server saves it only until its next start.
         worst.filter(|running| running.headroom().is_deadly() || !declared.headroom().is_deadly()).unwrap_or(declared)
     }
 
     /// The same with the limit and the maxmemory that hold now; nothing where the running server did not say its maxmemory.
-    fn as_it_runs(&self, workload: &Workload, server: &Container, live: &LiveServer) -> Option<Self> {
+    fn as_it_runs(&self, workload: &Workload, server: &Container, live: &LiveServer, writes: Writes) -> Option<Self> {
         let runs = live.answers.info.number("maxmemory")?;
         let bytes = Some(runs).filter(|bytes| *bytes > 0);
         let limit_bytes = live.limit_bytes.or(self.limit_bytes);
@@ -92,13 +92,13 @@ impl SavedServer {
             limit_bytes,
             maxmemory_bytes: bytes,
             maxmemory_origin: if bytes == self.maxmemory_bytes { self.maxmemory_origin.clone() } else { Some(origin) },
-            peak: bytes.map(|bytes| SavedPeak::new(workload, server, bytes)),
+            peak: bytes.map(|bytes| SavedPeak::new(workload, server, bytes, writes)),
             needs: self.needs.clone().filter(|_| limit_bytes.is_none()),
             ..self.clone()
         })
     }
 
-    fn declared(workload: &Workload, server: &Container) -> Self {
+    fn declared(workload: &Workload, server: &Container, writes: Writes) -> Self {
         let memory = &server.memory;
         let maxmemory = server.config.as_ref().map_or(&Fact::Unset, |config| &config.maxmemory);
         let bytes = maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);
@@ -113,7 +113,7 @@ impl SavedServer {
             limit_bytes: limit,
             maxmemory_bytes: bytes,
             maxmemory_origin: maxmemory.value().map(|setting| SavedOrigin::new(&setting.origin)),
-            peak: bytes.map(|bytes| SavedPeak::new(workload, server, bytes)),
+            peak: bytes.map(|bytes| SavedPeak::new(workload, server, bytes, writes)),
             needs: needs.map(ToString::to_string),
         }
     }
@@ -152,8 +152,7 @@ impl Headroom {
 }
 
 impl SavedPeak {
-    fn new(workload: &Workload, server: &Container, maxmemory: u64) -> Self {
-        let writes = Writes::default();
+    fn new(workload: &Workload, server: &Container, maxmemory: u64, writes: Writes) -> Self {
         let peak = Demand::of(workload, server, writes).parts(maxmemory);
         Self {
             overhead_bytes: peak.overhead,

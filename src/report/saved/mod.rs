@@ -135,7 +135,11 @@ impl SavedReport {
             time: Timestamp::from_second(time.as_second()).unwrap_or(time),
             findings,
             summary: SavedSummary::count(report),
-            workloads: report.workloads.iter().map(SavedWorkload::new).collect(),
+            workloads: report
+                .workloads
+                .iter()
+                .map(|reported| SavedWorkload::new(reported, report.writes_of(reported)))
+                .collect(),
             unread: report.unreadable.iter().map(SavedUnread::new).collect(),
             rollouts: is_of_cluster.then(|| report.rollouts.iter().map(SavedRollout::new).collect()),
             repairs: report.repairs.clone(),

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::memory::{Headroom, SavedServer};
 use crate::kubernetes::ObjectRef;
 use crate::report::ReportedWorkload;
+use crate::rules::Writes;
 
 /// The label that names the workload which an operator makes. A report adds it; no object carries it.
 const COMPONENT: &str = "plimsoll.dev/component";
@@ -40,7 +41,7 @@ impl ReportedWorkload {
         self.workload
             .servers()
             .filter(|_| is_running)
-            .map(|server| SavedServer::new(&self.workload, server).headroom())
+            .map(|server| SavedServer::new(&self.workload, server, Writes::default()).headroom())
             .min()
     }
 }
@@ -61,7 +62,7 @@ impl SavedWorkload {
         self.servers.iter().map(SavedServer::headroom).min().filter(|_| self.replicas != Some(0))
     }
 
-    pub(super) fn new(reported: &ReportedWorkload) -> Self {
+    pub(super) fn new(reported: &ReportedWorkload, writes: Writes) -> Self {
         let workload = &reported.workload;
         let mut labels = reported.labels.clone();
         labels.extend(workload.component().map(|made| (COMPONENT.to_owned(), made.name.clone())));
@@ -72,7 +73,7 @@ impl SavedWorkload {
             labels,
             topology: workload.topology.name().to_owned(),
             replicas: workload.replicas.value().copied(),
-            servers: workload.servers().map(|server| SavedServer::new(workload, server)).collect(),
+            servers: workload.servers().map(|server| SavedServer::new(workload, server, writes)).collect(),
             asked: !workload.live.is_empty(),
         }
     }

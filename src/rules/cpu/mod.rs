@@ -1,6 +1,8 @@
 //! Rules on CPU requests and limits.
 
+mod cpu_limit_below_one_core;
 mod cpu_request_low;
+mod io_threads_exceed_cpu;
 
 use super::registry::Entry;
 
@@ -8,4 +10,6 @@ use super::registry::Entry;
 #[rustfmt::skip]
 pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<cpu_request_low::CpuRequestLow>().with_values(cpu_request_low::in_values),
+    Entry::with_scene::<cpu_limit_below_one_core::CpuLimitBelowOneCore>().with_values(cpu_limit_below_one_core::in_values),
+    Entry::with_scene::<io_threads_exceed_cpu::IoThreadsExceedCpu>().with_values(io_threads_exceed_cpu::in_values),
 ];

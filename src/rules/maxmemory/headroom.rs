@@ -1,4 +1,4 @@
-//! How much of a memory limit a data set may take where snapshots fork and replicas are fed.
+//! The one model of a server's memory, for the rules, `plimsoll size` and the HTML page.
 //!
 //! Measured with redis-server 7.0.15: a full server takes 1.06 to 1.08 x maxmemory and 12 MB when empty; a fork copies at
 //! most 6 KiB a write, and at most the data set; a replica's output buffer is outside maxmemory, up to its own hard limit.
@@ -32,6 +32,13 @@ impl Default for Writes {
     }
 }
 
+impl Writes {
+    /// Returns the writes during one snapshot.
+    pub(crate) fn count(self) -> u64 {
+        u64::from(self.per_second) * u64::from(self.snapshot_seconds)
+    }
+}
+
 /// What a server needs beside its data set, in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Demand {
@@ -57,15 +64,28 @@ impl Demand {
     #[must_use]
     pub fn of(workload: &Workload, server: &Container, writes: Writes) -> Self {
         let config = server.config.as_ref();
-        let feeds = workload.topology != Topology::Standalone;
-        let persists = config.and_then(|config| config.persistence.value()) != Some(&Persistence::None);
-        let cost = u64::from(writes.per_second) * u64::from(writes.snapshot_seconds) * PER_WRITE;
-        let limit = config.and_then(|config| config.replica_buffer_bytes).filter(|limit| *limit > 0);
-        Self {
-            // The first synchronisation of a replica forks too, whatever `save` says.
-            fork: if persists || feeds { cost } else { 0 },
-            replica_buffer: if feeds { limit.unwrap_or(REPLICA_BUFFER) } else { 0 },
+        if workload.topology != Topology::Standalone {
+            return Self::replicated(writes, config.and_then(|config| config.replica_buffer_bytes));
         }
+        let persists = config.and_then(|config| config.persistence.value()) != Some(&Persistence::None);
+        Self::standalone(persists.then_some(writes))
+    }
+
+    /// Returns the need of a server without replicas, under these writes during its snapshots if it makes any.
+    pub(crate) fn standalone(snapshots: Option<Writes>) -> Self {
+        Self { fork: snapshots.map_or(0, |writes| writes.count().saturating_mul(PER_WRITE)), replica_buffer: 0 }
+    }
+
+    /// Returns the need of a server that may feed replicas. Their first sync forks, whatever `save` says.
+    pub(crate) fn replicated(writes: Writes, buffer_limit: Option<u64>) -> Self {
+        let replica_buffer = buffer_limit.filter(|limit| *limit > 0).unwrap_or(REPLICA_BUFFER);
+        Self { replica_buffer, ..Self::standalone(Some(writes)) }
+    }
+
+    /// Returns the smallest limit, in whole MiB, that holds the peak and keeps maxmemory within the ratio.
+    pub(crate) fn limit_for(&self, maxmemory: u64, ratio: Ratio) -> u64 {
+        let by_ratio = u64::try_from(ratio.smallest_whole(maxmemory)).unwrap_or(u64::MAX);
+        self.peak(maxmemory).max(by_ratio).div_ceil(MIB).saturating_mul(MIB)
     }
 
     /// The most memory that a server with this maxmemory comes to.

@@ -1,6 +1,7 @@
 //! How a maxmemory is sized.
 
 pub(crate) mod derivation;
+pub(crate) mod disk;
 pub(crate) mod existing;
 pub(crate) mod headroom;
 pub(crate) mod ratio;

@@ -1,10 +1,14 @@
 //! Rules on memory: requests, limits, maxmemory, and the configuration that sets it.
 
+mod autoscaler_fights_memory;
 pub(crate) mod config_not_accepted;
+mod fork_headroom_thin;
 pub(crate) mod maxmemory_above_ratio;
+mod maxmemory_far_below_limit;
 pub(crate) mod maxmemory_fixed_while_limit_changes;
 pub(crate) mod maxmemory_missing;
 pub(crate) mod maxmemory_policy_missing;
+mod maxmemory_policy_unfit;
 pub(crate) mod memory_limit_missing;
 pub(crate) mod memory_quantity_invalid;
 pub(crate) mod memory_request_below_limit;
@@ -25,4 +29,8 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::new::<maxmemory_fixed_while_limit_changes::MaxmemoryFixedWhileLimitChanges>()
         .with_values(maxmemory_fixed_while_limit_changes::in_values),
     Entry::new::<config_not_accepted::ConfigNotAccepted>().with_values(config_not_accepted::in_values),
+    Entry::with_scene::<maxmemory_far_below_limit::MaxmemoryFarBelowLimit>(),
+    Entry::with_scene::<maxmemory_policy_unfit::MaxmemoryPolicyUnfit>().with_values(maxmemory_policy_unfit::in_values),
+    Entry::with_scene::<fork_headroom_thin::ForkHeadroomThin>().with_values(fork_headroom_thin::in_values),
+    Entry::with_scene::<autoscaler_fights_memory::AutoscalerFightsMemory>(),
 ];

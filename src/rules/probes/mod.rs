@@ -1,7 +1,13 @@
 //! Rules on probes: what kills a server that is only busy.
 
+mod liveness_depends_on_others;
+mod liveness_fails_while_loading;
+mod probe_cannot_pass;
 pub(crate) mod probe_delay_short;
+mod probe_missing;
 pub(crate) mod probe_timeout_short;
+mod readiness_ignores_sync;
+mod termination_grace_short;
 
 use super::registry::Entry;
 
@@ -9,4 +15,12 @@ use super::registry::Entry;
 pub(crate) const RULES: &[Entry] = &[
     Entry::new::<probe_timeout_short::ProbeTimeoutShort>().with_values(probe_timeout_short::in_values),
     Entry::new::<probe_delay_short::ProbeDelayShort>().with_values(probe_delay_short::in_values),
+    Entry::with_scene::<probe_missing::ProbeMissing>().with_values(probe_missing::in_values),
+    Entry::with_scene::<probe_cannot_pass::ProbeCannotPass>(),
+    Entry::with_scene::<liveness_fails_while_loading::LivenessFailsWhileLoading>()
+        .with_values(liveness_fails_while_loading::in_values),
+    Entry::with_scene::<liveness_depends_on_others::LivenessDependsOnOthers>()
+        .with_values(liveness_depends_on_others::in_values),
+    Entry::with_scene::<readiness_ignores_sync::ReadinessIgnoresSync>(),
+    Entry::with_scene::<termination_grace_short::TerminationGraceShort>(),
 ];

@@ -9,6 +9,7 @@ use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen};
 use crate::operators::{Component, Note};
 use crate::rules::context::Context;
 use crate::rules::info::Door;
+use crate::rules::maxmemory::headroom::Writes;
 use crate::workload::Workload;
 
 /// One workload with its surroundings. The type is public for [`Check`](crate::rules::Check), but has no public path.
@@ -20,6 +21,7 @@ pub struct Scene<'a> {
     /// The part of an operator's resource that the workload is.
     pub(super) component: Option<&'a Component>,
     pub(super) notes: &'a [Note],
+    writes: Option<Writes>,
     pub(super) services: OnceCell<Vec<&'a Value>>,
 }
 
@@ -31,7 +33,16 @@ impl<'a> Scene<'a> {
         object: &'a Value,
         inventory: &'a dyn Inventory,
     ) -> Self {
-        Self { context, workload, object, inventory, component: None, notes: &[], services: OnceCell::new() }
+        Self {
+            context,
+            workload,
+            object,
+            inventory,
+            component: None,
+            notes: &[],
+            writes: None,
+            services: OnceCell::new(),
+        }
     }
 
     /// Returns the same scene with another model of the workload.
@@ -43,6 +54,16 @@ impl<'a> Scene<'a> {
     /// Returns the same scene as part of an operator's resource. One component of a resource gets its `notes`.
     pub(crate) fn in_resource(self, component: &'a Component, notes: &'a [Note]) -> Self {
         Self { component: Some(component), notes, ..self }
+    }
+
+    /// Sets the writes that the policy expects during a snapshot.
+    pub(crate) fn with_writes(self, writes: Option<Writes>) -> Self {
+        Self { writes, ..self }
+    }
+
+    /// Returns the writes that the policy expects during a snapshot; `None` if it says nothing of them.
+    pub(crate) fn writes(&self) -> Option<Writes> {
+        self.writes
     }
 
     pub(crate) fn context(&self) -> &'a Context<'a> {

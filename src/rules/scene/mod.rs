@@ -4,24 +4,33 @@
 
 mod auth;
 mod auth_variables;
+mod autoscalers;
+mod budgets;
 mod clients;
+mod commands;
 mod cpu;
+mod data_set;
 mod lists;
 mod monitors;
 mod mounts;
 mod network_policies;
 mod pod;
 mod ports;
+mod probes;
 mod resource;
 mod services;
+mod threads;
 mod variables;
 mod ways;
 
 pub(crate) use self::auth::{Answer, Auth, Port};
+pub(crate) use self::budgets::DisruptionBudget;
 pub(crate) use self::cpu::Millicores;
 pub(crate) use self::lists::Scene;
 pub(crate) use self::monitors::Scraping;
 pub(crate) use self::mounts::{MountedFile, mount_at};
+pub(crate) use self::probes::{ClientCall, Host, ProbeScript};
 pub(crate) use self::services::{is_external, is_headless, is_internal_balancer, service_selects};
+pub(crate) use self::threads::Threads;
 pub(crate) use self::variables::Variable;
 pub(crate) use self::ways::{Way, Written};

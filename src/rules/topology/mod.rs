@@ -1,9 +1,12 @@
 //! Rules on topology: enough voters to agree, one writer to a data set.
 
 pub(crate) mod deployment_shares_claim;
+mod pdb_allows_quorum_loss;
+mod pdb_blocks_drain;
 pub(crate) mod pdb_missing;
 pub(crate) mod quorum_not_majority;
 pub(crate) mod servers_share_claim;
+mod spread_missing;
 pub(crate) mod too_few_sentinels;
 
 use super::registry::Entry;
@@ -15,4 +18,7 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::new::<pdb_missing::PdbMissing>().with_values(pdb_missing::in_values),
     Entry::new::<deployment_shares_claim::DeploymentSharesClaim>().with_values(deployment_shares_claim::in_values),
     Entry::new::<servers_share_claim::ServersShareClaim>(),
+    Entry::with_scene::<spread_missing::SpreadMissing>(),
+    Entry::with_scene::<pdb_allows_quorum_loss::PdbAllowsQuorumLoss>(),
+    Entry::with_scene::<pdb_blocks_drain::PdbBlocksDrain>(),
 ];

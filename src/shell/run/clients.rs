@@ -24,7 +24,7 @@ const UNRELATED: [&str; 8] = [
 ];
 
 /// Options of `redis-cli` that take the next word. Source: `parseOptions` of `redis-cli.c`, Redis 8.2 and Valkey 9.0.
-const WITH_VALUE: [&str; 28] = [
+pub(crate) const WITH_VALUE: [&str; 28] = [
     "-h",
     "-p",
     "-t",

@@ -4,7 +4,6 @@
 #[derive(Debug)]
 pub(crate) struct Chart {
     /// Its row in `docs/charts.md`, with the versions whose keys were checked.
-    #[cfg_attr(not(test), expect(dead_code, reason = "a test holds the page to it"))]
     pub(super) documented: (&'static str, &'static str),
     /// The name in the label `helm.sh/chart` or `chart`.
     pub(crate) name: &'static str,

@@ -1,6 +1,7 @@
 //! Recognises the Helm chart that made a workload, and knows which of its values set what.
 
 mod keys;
+mod named;
 mod table;
 #[cfg(test)]
 mod tests;

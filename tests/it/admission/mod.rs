@@ -20,4 +20,5 @@ mod secrets;
 mod sentinels;
 mod server;
 mod services;
+mod startup_probe;
 mod verdicts;

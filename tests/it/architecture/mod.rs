@@ -10,7 +10,7 @@ use std::path::Path;
 use self::source::{SourceFile, read_all};
 
 /// A room, and the rooms that it may import.
-const MAY_IMPORT: [(&str, &[&str]); 22] = [
+const MAY_IMPORT: [(&str, &[&str]); 23] = [
     ("budget", &[]),
     ("redis", &[]),
     ("kubernetes", &["budget"]),
@@ -20,7 +20,7 @@ const MAY_IMPORT: [(&str, &[&str]); 22] = [
     ("shell", &["needs", "budget"]),
     ("workload", &["shell", "needs", "redis", "kubernetes", "budget"]),
     ("operators", &["workload", "redis", "kubernetes", "budget"]),
-    ("rules", &["operators", "workload", "redis", "kubernetes"]),
+    ("rules", &["operators", "workload", "shell", "redis", "kubernetes"]),
     ("patch", &["rules", "workload", "redis", "kubernetes"]),
     ("policy", &["rules", "workload", "kubernetes", "yaml", "cel"]),
     ("engine", &["operators", "policy", "patch", "rules", "workload", "kubernetes"]),
@@ -32,6 +32,7 @@ const MAY_IMPORT: [(&str, &[&str]); 22] = [
     ("live", &["cluster", "workload", "redis", "kubernetes"]),
     ("sandbox", &["engine", "policy", "manifests", "kubernetes", "cel", "admission", "cluster"]),
     ("impact", &["engine", "policy", "manifests", "kubernetes", "cel"]),
+    ("sizing", &["rules", "workload", "kubernetes"]),
     (
         "cli",
         &[
@@ -51,6 +52,7 @@ const MAY_IMPORT: [(&str, &[&str]); 22] = [
             "live",
             "sandbox",
             "impact",
+            "sizing",
         ],
     ),
 ];

@@ -16,6 +16,7 @@ mod report;
 mod rulesets;
 mod serve;
 mod shell;
+mod size;
 mod suppressions;
 mod trial;
 mod working_setups;

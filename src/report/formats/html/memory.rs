@@ -17,7 +17,7 @@ pub(super) fn verdict(headroom: Headroom) -> &'static str {
     match headroom {
         Headroom::Unbounded => "no maxmemory",
         Headroom::Overfull => "killed before it is full",
-        Headroom::Tight => "no room for its peak",
+        Headroom::Tight => "little room for its peak",
         Headroom::NoLimit => "no memory limit",
         Headroom::Unknown => "not known",
         Headroom::Enough => "room for its peak",
@@ -32,8 +32,13 @@ pub(super) fn explain(server: &SavedServer) -> String {
             format!("Nothing bounds its data. Once they need more than the memory limit{limit}, it is killed.")
         }
         Headroom::Overfull => format!("It reaches its memory limit{limit} before its maxmemory, and is killed."),
+        Headroom::Tight if holds_snapshot(server) => {
+            format!(
+                "Its memory limit{limit} holds its data and a snapshot. A replica that falls far behind could exceed it."
+            )
+        }
         Headroom::Tight => {
-            format!("It holds all its data, but at its peak it reaches the memory limit{limit}, and is killed.")
+            format!("Its memory limit{limit} holds its data. A snapshot under these writes could exceed it.")
         }
         Headroom::NoLimit => "Nothing limits its container: it takes what the node has.".to_owned(),
         Headroom::Unknown => {
@@ -41,6 +46,11 @@ pub(super) fn explain(server: &SavedServer) -> String {
         }
         Headroom::Enough => format!("Its memory limit{limit} holds even its peak."),
     }
+}
+
+/// Returns true if only the buffer of a replica takes the peak above the limit.
+fn holds_snapshot(server: &SavedServer) -> bool {
+    server.missing_bytes().zip(server.peak).is_some_and(|(missing, peak)| missing <= peak.replica_buffer_bytes)
 }
 
 /// The bar with its legend; nothing where the limit or maxmemory is missing.

@@ -34,7 +34,7 @@ pub(super) fn overview(report: &SavedReport, stories: &[Story]) -> Markup {
     let tight = count_stories(stories, |headroom| matches!(headroom, Headroom::Tight | Headroom::NoLimit));
     let tiles = [
         ("deadly", deadly.len(), "will be killed as their data grow"),
-        ("tight", tight, "may be killed at their peak"),
+        ("tight", tight, "may lack room at their peak"),
         ("unknown", count_stories(stories, |headroom| headroom == Headroom::Unknown), "not known"),
         ("enough", count_stories(stories, |headroom| headroom == Headroom::Enough), "have room for their peak"),
         (

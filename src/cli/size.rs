@@ -1,0 +1,148 @@
+//! `plimsoll size`: the memory, claim and CPU that a data set takes.
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use clap::{Args, ValueEnum};
+
+use super::args::running::AccessArgs;
+use super::args::text_file;
+use super::failure::Failure;
+use super::output::{print_bytes, print_document};
+use crate::kubernetes::is_label;
+use crate::sizing::{self, Document, Given, Load, PersistenceKind, Sizes, TopologyKind};
+
+const POLICIES: [&str; 8] = [
+    "noeviction",
+    "allkeys-lru",
+    "allkeys-lfu",
+    "allkeys-random",
+    "volatile-lru",
+    "volatile-lfu",
+    "volatile-random",
+    "volatile-ttl",
+];
+
+#[derive(Debug, Args)]
+pub(crate) struct Size {
+    /// The memory that the data set takes in Redis, over all shards, such as 4Gi or 500mb.
+    #[arg(long, visible_alias = "data-set", value_name = "SIZE", value_parser = sizing::parse_data_size)]
+    data: Option<u64>,
+    /// Room for growth on top of that, in percent [default: 25].
+    #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u16).range(0..=1000))]
+    growth: Option<u16>,
+    /// Writes a second at the busiest time, over all shards [default: 200 for each master].
+    #[arg(long, visible_alias = "writes-per-second", value_name = "RATE")]
+    writes: Option<u32>,
+    /// All commands a second, for the CPU request [default: the writes].
+    #[arg(long, value_name = "RATE")]
+    commands: Option<u32>,
+    /// The time that a snapshot takes [default: the data at 100 MB/s, at least 30].
+    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(1..))]
+    snapshot_seconds: Option<u32>,
+    /// How the data set is written to disk [default: aof].
+    #[arg(long, value_name = "KIND", value_enum)]
+    persistence: Option<PersistenceKind>,
+    /// How the servers belong together [default: standalone].
+    #[arg(long, value_name = "KIND", value_enum)]
+    topology: Option<TopologyKind>,
+    /// The masters of a cluster [default: 3].
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(..=1000))]
+    shards: Option<u16>,
+    /// The replicas of each master [default: 1; with Sentinel 2].
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(..=100))]
+    replicas: Option<u16>,
+    /// The eviction policy [default: noeviction; without persistence allkeys-lru].
+    #[arg(long, value_name = "POLICY", value_parser = POLICIES)]
+    maxmemory_policy: Option<String>,
+    /// How the sizes are printed [default: text; with --chart values].
+    #[arg(short, long, value_name = "FORMAT", value_enum)]
+    output: Option<Output>,
+    /// The Helm chart whose values are printed, such as bitnami-redis or redis-ha; a wrong name lists all.
+    #[arg(long, value_name = "NAME", required_if_eq("output", "values"))]
+    chart: Option<String>,
+    /// The name of the StatefulSet in a manifest.
+    #[arg(long, value_name = "NAME", default_value = "redis")]
+    name: String,
+    /// Measure the server whose `redis-cli info` is in this file; `-` for standard input. Options win over it.
+    #[arg(long, value_name = "FILE", conflicts_with = "live_address", help_heading = "Running servers")]
+    info: Option<PathBuf>,
+    /// Measure the server at this address, with commands that change nothing. Options win over it.
+    #[arg(long, value_name = "HOST:PORT", help_heading = "Running servers")]
+    live_address: Option<String>,
+    #[command(flatten)]
+    access: AccessArgs,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum Output {
+    /// For people, with the sum.
+    Text,
+    /// For programs.
+    Json,
+    /// A fragment of a StatefulSet.
+    Manifest,
+    /// Values of the chart in --chart.
+    Values,
+}
+
+impl Size {
+    pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
+        if self.chart.is_some() && self.output.is_some_and(|output| output != Output::Values) {
+            return Err(Failure::Usage("--chart prints values; leave out --output".to_owned()));
+        }
+        if !is_label(&self.name) {
+            return Err(Failure::Usage("--name: write lower-case letters, digits and dashes".to_owned()));
+        }
+        let load = Load::new(self.given().or(self.measure()?)).map_err(|error| Failure::Usage(error.to_string()))?;
+        let sizes = Sizes::of(load);
+        match (&self.chart, self.output) {
+            (Some(chart), _) => {
+                print_commented(
+                    &sizing::chart_values(&sizes, &chart.replace('/', "-"))
+                        .map_err(|error| Failure::Usage(error.to_string()))?,
+                )?;
+            }
+            (None, Some(Output::Manifest)) => print_commented(&sizing::manifest_fragment(&sizes, &self.name))?,
+            (None, Some(Output::Json)) => print_bytes(format!("{:#}\n", sizing::to_json(&sizes)).as_bytes())?,
+            (None, _) => print_bytes(sizing::to_text(&sizes).as_bytes())?,
+        }
+        Ok(ExitCode::SUCCESS)
+    }
+
+    fn given(&self) -> Given {
+        Given {
+            data_bytes: self.data,
+            growth_percent: self.growth,
+            writes_per_second: self.writes,
+            commands_per_second: self.commands,
+            snapshot_seconds: self.snapshot_seconds,
+            persistence: self.persistence,
+            topology: self.topology,
+            shards: self.shards,
+            replicas: self.replicas,
+            policy: self.maxmemory_policy.clone(),
+            notes: Vec::new(),
+        }
+    }
+
+    /// Returns the load of the server that is named, if any.
+    fn measure(&self) -> Result<Given, Failure> {
+        let (source, answers) = match (&self.info, &self.live_address) {
+            (Some(path), _) => {
+                let (name, text) = text_file::read(path, "the output of `redis-cli info`")?;
+                (name, sizing::parse_info(&text))
+            }
+            (None, Some(address)) => (address.clone(), self.access.ask_one(address, &["save"])?),
+            (None, None) => return Ok(Given::default()),
+        };
+        sizing::read_server(&answers, self.shards).map_err(|error| Failure::Usage(format!("{source}: {error}")))
+    }
+}
+
+fn print_commented(document: &Document) -> Result<(), Failure> {
+    for comment in &document.comments {
+        print_bytes(format!("# {comment}\n").as_bytes())?;
+    }
+    print_document(&document.body)
+}

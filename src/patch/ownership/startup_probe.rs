@@ -1,0 +1,24 @@
+//! An owned startupProbe: a copy of the liveness probe's command, which must never outlive that command.
+
+use serde_json::Value;
+
+use super::mark::{Entry, Key};
+use crate::patch::{container_path, edit};
+
+const PATH: &str = "startupProbe";
+
+/// Returns true if an entry is a startupProbe whose command is no longer the liveness probe's. It might never pass.
+pub(super) fn is_stale(object: &Value, key: &Key, entry: &Entry) -> bool {
+    let liveness = container_path::container(object, &key.container).map(|at| at.join("livenessProbe/exec"));
+    key.path == PATH && liveness.and_then(|at| at.find(object)) != entry.set.get("exec")
+}
+
+/// Removes the owned command if an apply has merged the user's own handler into the probe: the API server refuses two.
+pub(super) fn give_way(object: &mut Value, key: &Key, entry: &Entry) {
+    let Some(at) = container_path::of_key(object, key).filter(|_| key.path == PATH) else { return };
+    let Some(probe) = at.find(object) else { return };
+    let has_other_handler = ["tcpSocket", "httpGet", "grpc"].iter().any(|handler| probe[handler].is_object());
+    if has_other_handler && probe.get("exec") == entry.set.get("exec") {
+        edit::remove(object, &at.key("exec"));
+    }
+}

@@ -1,0 +1,114 @@
+//! A Redis server whose CPU limit is less than its one thread can use.
+
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::gap::share;
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+
+const ONE_CORE: u64 = 1000;
+
+rule! {
+    /// The CPU limit of a server is below one core
+    ///
+    /// ## What it checks
+    /// The CPU limit of each Redis server is at least 1, or there is none. The default of a LimitRange counts. Sentinels and
+    /// sidecars are not checked, and a server with several threads is left to `io-threads-exceed-cpu`.
+    ///
+    /// ## Why it matters
+    /// A limit is a quota for each 100 ms. With 150m, Redis runs for 15 ms and is then stopped for 85 ms, even on an idle
+    /// node, and all clients wait. The process that writes a snapshot draws on the same quota.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// resources: {requests: {cpu: 250m}, limits: {cpu: 500m}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// resources: {requests: {cpu: 250m}, limits: {cpu: 1}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose between a higher limit and none: quotas may count limits, or demand one.
+    ///
+    /// ## Sources
+    /// The guide, statement 16. Linux, "CFS Bandwidth Control".
+    pub(crate) struct CpuLimitBelowOneCore = RuleInfo {
+        id: "cpu-limit-below-one-core",
+        group: "cpu",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for CpuLimitBelowOneCore {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for server in workload.servers() {
+            let Some(limit) = scene.cpu(server).and_then(|cpu| cpu.limit) else { continue };
+            if limit.0 >= ONE_CORE || scene.most_threads(server).is_some() {
+                continue;
+            }
+            let message = format!(
+                "container {}: the CPU limit {limit} is below one core: under load Redis is stopped for {} ms of every 100",
+                server.name,
+                (ONE_CORE - limit.0) / 10,
+            );
+            let own = server.at.join("resources/limits/cpu");
+            let (at, fix) = match own.find(scene.object()) {
+                Some(_) => (own, "raise the CPU limit to 1, or remove it"),
+                None => {
+                    (server.at.clone(), "give the container a CPU limit of 1; this one is a LimitRange's or the Pod's")
+                }
+            };
+            let finding = Self::finding(workload, &server.name, workload.place(at), message);
+            findings.push(finding.gap(share(ONE_CORE - limit.0, ONE_CORE)).fix(Fix::display(fix)));
+        }
+    }
+}
+
+/// Names the values of a chart that fix it. Bitnami's charts drop their preset once `resources` holds anything.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    Some(chart.advise(&format!("set {}.limits.cpu to 1, beside its memory request and limit", chart.keys.resources)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::CpuLimitBelowOneCore as Rule;
+    use crate::rules::testing::{advises, finds, passes};
+
+    #[test]
+    fn one_core_or_no_limit_passes() {
+        finds::<Rule>(
+            "resources: {limits: {cpu: 150m}}",
+            "150m is below one core: under load Redis is stopped for 85 ms",
+        );
+        finds::<Rule>("resources: {limits: {cpu: 0.999}}", "999m");
+        for limit in ["1", "1000m", "0", "~", "'${CPU}'"] {
+            passes::<Rule>(&format!("resources: {{requests: {{cpu: 100m}}, limits: {{cpu: {limit}}}}}"));
+        }
+    }
+
+    #[test]
+    fn the_default_of_a_limit_range_counts() {
+        advises::<Rule>(
+            "{}\n---\n{apiVersion: v1, kind: LimitRange, metadata: {name: a, namespace: shop}, \
+             spec: {limits: [{type: Container, default: {cpu: 500m}}]}}",
+            "a LimitRange's",
+        );
+    }
+
+    #[test]
+    fn sentinels_and_servers_with_threads_are_left_alone() {
+        passes::<Rule>("{command: [redis-sentinel, /etc/sentinel.conf], resources: {limits: {cpu: 100m}}}");
+        passes::<Rule>("{args: [--io-threads, '4'], resources: {limits: {cpu: 500m}}}");
+    }
+}

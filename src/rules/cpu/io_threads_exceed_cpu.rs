@@ -1,0 +1,111 @@
+//! A Redis server with more threads than cores.
+
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::gap::share;
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Scene, Threads};
+
+rule! {
+    /// A server runs more threads than its CPU limit has cores
+    ///
+    /// ## What it checks
+    /// `io-threads`, which includes the main thread, and `search-workers` of Redis 8 are each at most the server's CPU
+    /// limit in cores. A server without a limit passes.
+    ///
+    /// ## Why it matters
+    /// All threads draw on one quota. Four busy threads use up the limit of one core in 25 ms, and the whole server is then
+    /// stopped for 75 ms. It answers later than it would with one thread.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--io-threads, "4"]
+    /// resources: {requests: {cpu: 1}, limits: {cpu: 1}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--io-threads, "4"]
+    /// resources: {requests: {cpu: 1}, limits: {cpu: 4}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose between more cores and fewer threads.
+    ///
+    /// ## Sources
+    /// The guide, statement 16. redis.conf, "THREADED I/O". Linux, "CFS Bandwidth Control".
+    pub(crate) struct IoThreadsExceedCpu = RuleInfo {
+        id: "io-threads-exceed-cpu",
+        group: "cpu",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for IoThreadsExceedCpu {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for server in workload.servers() {
+            let Some(Threads { directive, count, origin }) = scene.most_threads(server) else { continue };
+            let Some(limit) = scene.cpu(server).and_then(|cpu| cpu.limit) else { continue };
+            let wanted = count.saturating_mul(1000);
+            if wanted <= limit.0 {
+                continue;
+            }
+            let message = format!(
+                "container {}: {directive} {count} exceeds the CPU limit {limit}: the threads use up the quota, and all clients wait",
+                server.name
+            );
+            let fewer = match limit.0 / 1000 {
+                0 => format!("to 1 with `{directive} 1`"),
+                cores => format!("set `{directive} {cores}`"),
+            };
+            let fix = Fix::display(&format!("raise the CPU limit to {count}, or {fewer}"));
+            findings.push(
+                Self::finding(workload, &server.name, origin, message).gap(share(wanted - limit.0, wanted)).fix(fix),
+            );
+        }
+    }
+}
+
+/// Names the value of a chart that holds the limit.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    Some(chart.point_to(&format!("{}.limits.cpu", chart.keys.resources)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::IoThreadsExceedCpu as Rule;
+    use crate::rules::testing::{advises, finds, passes};
+
+    #[test]
+    fn each_thread_takes_a_core() {
+        finds::<Rule>(
+            "{args: [--io-threads, '2'], resources: {limits: {cpu: 1500m}}}",
+            "io-threads 2 exceeds the CPU limit 1500m",
+        );
+        advises::<Rule>("{args: [--io-threads, '8'], resources: {limits: {cpu: 2}}}", "to 8, or set `io-threads 2`");
+        passes::<Rule>("{args: [--io-threads, '4'], resources: {limits: {cpu: 4}}}");
+        passes::<Rule>("{args: [--io-threads, '4'], resources: {requests: {cpu: 1}}}");
+        passes::<Rule>("{args: [--io-threads, '1'], resources: {limits: {cpu: 500m}}}");
+    }
+
+    #[test]
+    fn search_workers_and_variables_of_the_image_count() {
+        finds::<Rule>(
+            "{image: 'redis:8.2', args: [--search-workers, '6'], resources: {limits: {cpu: 2}}}",
+            "search-workers 6",
+        );
+        finds::<Rule>(
+            "{image: 'bitnami/redis:7.4', env: [{name: REDIS_IO_THREADS, value: '4'}], resources: {limits: {cpu: 2}}}",
+            "io-threads 4",
+        );
+    }
+}

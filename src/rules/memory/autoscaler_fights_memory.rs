@@ -1,0 +1,178 @@
+//! An autoscaler that may take away memory or Sentinels that Redis needs.
+
+use crate::kubernetes::{ObjectRef, Place, Pointer};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::maxmemory::size;
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+use crate::workload::Container;
+
+/// The fewest Sentinels of which one may be lost.
+const ENOUGH_SENTINELS: u64 = 3;
+
+rule! {
+    /// An autoscaler may take away memory or Sentinels that Redis needs
+    ///
+    /// ## What it checks
+    /// A VerticalPodAutoscaler that sets a server's memory has a `minAllowed.memory`. If maxmemory is fixed, that floor is
+    /// at least the present request or what maxmemory needs. A maxmemory that Plimsoll set follows the limit, so any floor
+    /// will do. `updateMode: "Off"`, `mode: "Off"` and `controlledResources: [cpu]` pass.
+    ///
+    /// A HorizontalPodAutoscaler leaves at least 3 Sentinels. Neither is checked at admission.
+    ///
+    /// ## Why it matters
+    /// A VerticalPodAutoscaler sizes a container by what it has used so far, and knows nothing of maxmemory or snapshots. It
+    /// shrinks a half-empty server, which is then killed as it fills. Fewer than 3 Sentinels can't fail over once one is lost.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--maxmemory, 768mb]
+    /// resources: {requests: {memory: 1Gi}, limits: {memory: 1Gi}}
+    /// ---
+    /// apiVersion: autoscaling.k8s.io/v1
+    /// kind: VerticalPodAutoscaler
+    /// metadata: {name: cache, namespace: shop}
+    /// spec:
+    ///   targetRef: {apiVersion: apps/v1, kind: StatefulSet, name: cache}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--maxmemory, 768mb]
+    /// resources: {requests: {memory: 1Gi}, limits: {memory: 1Gi}}
+    /// ---
+    /// apiVersion: autoscaling.k8s.io/v1
+    /// kind: VerticalPodAutoscaler
+    /// metadata: {name: cache, namespace: shop}
+    /// spec:
+    ///   targetRef: {apiVersion: apps/v1, kind: StatefulSet, name: cache}
+    ///   resourcePolicy: {containerPolicies: [{containerName: redis, controlledResources: [cpu]}]}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must change the autoscaler.
+    ///
+    /// ## Sources
+    /// The API of the Vertical Pod Autoscaler, `autoscaling.k8s.io/v1`. Kubernetes, "Horizontal Pod Autoscaling".
+    pub(crate) struct AutoscalerFightsMemory = RuleInfo {
+        id: "autoscaler-fights-memory",
+        group: "memory",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
+        doors: Doors::FILES_AND_CLUSTER,
+        needs: &["VerticalPodAutoscaler", "HorizontalPodAutoscaler"],
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for AutoscalerFightsMemory {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        findings.extend(scene.workload().servers().filter_map(|server| check_memory(scene, server)));
+        findings.extend(check_sentinels(scene));
+    }
+}
+
+fn check_memory(scene: &Scene, server: &Container) -> Option<Finding> {
+    let scaler = scene.memory_scaler(server)?;
+    let context = scene.context();
+    let maxmemory = server.config.as_ref()?.maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);
+    let follows_limit = scaler.moves_limit && context.owned.contains(&server.name, size::MAXMEMORY);
+    let fixed = maxmemory.filter(|_| !follows_limit);
+    let request = server.memory.request.as_ref().map(|request| request.bytes).or(server.memory.limit_bytes());
+    let needed = fixed.map(|bytes| context.derivation.limit_for(bytes)).into_iter().chain(request).min();
+    let how_far = match scaler.floor {
+        None => "without a floor".to_owned(),
+        Some(floor) if fixed.is_some() && Some(floor) < needed => format!("to {}", size::rounded_up(floor)),
+        Some(_) => return None,
+    };
+    let (amount, outcome) = if scaler.moves_limit { ("limit", "killed") } else { ("request", "evicted") };
+    let beside = fixed.map_or(String::new(), |bytes| format!(", while maxmemory stays {}", size::directive(bytes)));
+    let autoscaler = ObjectRef::of(scaler.autoscaler);
+    let message = format!(
+        "container {}: VerticalPodAutoscaler {} may lower its memory {amount} {how_far}{beside}: it may be {outcome} as it fills",
+        server.name, autoscaler.name,
+    );
+    let floor = needed.map_or_else(|| "what a full server needs".to_owned(), size::rounded_up);
+    let fix = format!("set `controlledResources: [cpu]` for the container, or minAllowed.memory to {floor}");
+    let place = Place::new(autoscaler, Pointer::new("/spec/targetRef"));
+    Some(AutoscalerFightsMemory::finding(scene.workload(), &server.name, place, message).fix(Fix::display(&fix)))
+}
+
+fn check_sentinels(scene: &Scene) -> Option<Finding> {
+    let workload = scene.workload();
+    let sentinels = workload.sentinels.as_ref()?;
+    let (autoscaler, fewest_pods) = scene.horizontal_autoscaler()?;
+    let (own, known) = (sentinels.count?, sentinels.known()?);
+    let in_each_pod = own.checked_div(*workload.replicas.value()?)?;
+    let fewest = fewest_pods.saturating_mul(in_each_pod).saturating_add(known.saturating_sub(own));
+    if fewest >= ENOUGH_SENTINELS {
+        return None;
+    }
+    let autoscaler = ObjectRef::of(autoscaler);
+    let message = format!(
+        "HorizontalPodAutoscaler {} may scale the Sentinels down to {fewest}: after the loss of one, no failover is possible",
+        autoscaler.name
+    );
+    let fix = Fix::display(&format!(
+        "set minReplicas to {}, or remove the autoscaler",
+        fewest_pods + ENOUGH_SENTINELS - fewest
+    ));
+    let place = Place::new(autoscaler, Pointer::new("/spec/scaleTargetRef"));
+    Some(AutoscalerFightsMemory::finding(workload, "replicas", place, message).fix(fix))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::AutoscalerFightsMemory as Rule;
+    use crate::rules::testing::{finds, passes};
+
+    const TARGET: &str = "{apiVersion: apps/v1, kind: StatefulSet, name: cache}";
+
+    fn vertical(policies: &str) -> String {
+        format!(
+            "{{args: [--maxmemory, 768mb], resources: {{limits: {{memory: 1Gi}}}}}}\n---\n\
+             {{apiVersion: autoscaling.k8s.io/v1, kind: VerticalPodAutoscaler, metadata: {{name: a, namespace: shop}}, spec: \
+             {{targetRef: {TARGET}, updatePolicy: {{updateMode: Recreate}}, resourcePolicy: {{containerPolicies: [{policies}]}}}}}}"
+        )
+    }
+
+    #[test]
+    fn the_floor_must_hold_a_fixed_maxmemory() {
+        finds::<Rule>(&vertical(""), "may lower its memory limit without a floor, while maxmemory stays 768mb");
+        let low = vertical("{containerName: '*', minAllowed: {memory: 256Mi}}");
+        finds::<Rule>(&low, "may lower its memory limit to 256Mi");
+        passes::<Rule>(&low.replace("256Mi", "1Gi"));
+        passes::<Rule>(&low.replace("--maxmemory, 768mb", ""));
+        finds::<Rule>(&vertical("{containerName: redis, controlledValues: RequestsOnly}"), "it may be evicted");
+    }
+
+    #[test]
+    fn an_autoscaler_that_leaves_the_memory_alone_passes() {
+        passes::<Rule>(&vertical("").replace("Recreate", "'Off'"));
+        passes::<Rule>(&vertical("").replace("name: cache", "name: other"));
+        passes::<Rule>(&vertical("{containerName: '*'}, {containerName: redis, mode: 'Off'}"));
+        passes::<Rule>(&vertical("{containerName: '*', controlledResources: [cpu]}"));
+        finds::<Rule>(&vertical("{containerName: exporter, mode: 'Off'}"), "without a floor");
+    }
+
+    #[test]
+    fn three_sentinels_must_remain() {
+        let scaled = |container: &str, fewest: &str| {
+            format!(
+                "{{{container}, set: {{replicas: 3}}}}\n---\n{{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, \
+                 metadata: {{name: a, namespace: shop}}, spec: {{scaleTargetRef: {TARGET}, maxReplicas: 9, {fewest}}}}}"
+            )
+        };
+        let sentinel = "command: [redis-sentinel, /etc/sentinel.conf]";
+        finds::<Rule>(&scaled(sentinel, ""), "may scale the Sentinels down to 1");
+        finds::<Rule>(&scaled(sentinel, "minReplicas: 2").replace("autoscaling/v2", "autoscaling/v1"), "down to 2");
+        passes::<Rule>(&scaled(sentinel, "minReplicas: 3"));
+        passes::<Rule>(&scaled("args: [--replicaof, m, '6379']", ""));
+    }
+}

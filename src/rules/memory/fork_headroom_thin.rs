@@ -1,0 +1,187 @@
+//! A memory limit that holds the data set, but not a snapshot and a slow replica beside it.
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::directive::DirectiveValue;
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::gap::share;
+use crate::rules::info::{FixSafety, Stage};
+use crate::rules::maxmemory::headroom::{Demand, Peak, Writes};
+use crate::rules::maxmemory::size;
+use crate::rules::profile::{AUDIT, ProfileAction, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+use crate::workload::Container;
+
+/// The parameters, as a `RedisPolicy` writes them.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct ForkHeadroomThin {
+    /// Whether a finding under the policy's own write rate is high instead of medium (default false).
+    critical: bool,
+}
+
+rule! {
+    /// The memory limit is below the server's estimated peak
+    ///
+    /// ## What it checks
+    /// The memory limit holds the sum that `plimsoll size` and the HTML page use:
+    ///
+    /// - 1.1 x maxmemory + 12 MiB;
+    /// - with RDB, AOF or replicas, 6 KiB for each write during a snapshot, at most maxmemory;
+    /// - with replicas, the hard limit of their output buffer, 256 MiB by default.
+    ///
+    /// The finding is info while the write rate is only assumed (200 a second for 30 s). It is medium once the policy gives
+    /// `spec.maxmemory.writesPerSecond` or says `derive: headroom`. A maxmemory above the ratio is left to
+    /// `maxmemory-above-ratio`.
+    ///
+    /// ## Why it matters
+    /// The guide's 75% suffice under light writes. A snapshot's child process keeps the old copy of every page that is
+    /// written meanwhile, and a replica's buffer lies outside maxmemory. On cgroup v2 an out-of-memory kill of the child ends
+    /// the server too.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--maxmemory, 768mb, --cluster-enabled, "yes"]
+    /// resources: {requests: {memory: 1Gi}, limits: {memory: 1Gi}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--maxmemory, 768mb, --cluster-enabled, "yes"]
+    /// resources: {requests: {memory: 1152Mi}, limits: {memory: 1152Mi}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// `critical`: makes the medium finding high. The profile `production` sets it.
+    ///
+    /// ## Fix safety
+    /// Under `derive: headroom` the fix lowers maxmemory: Safe on CREATE, Unsafe on a running data set. Otherwise a human
+    /// must choose between a higher limit and less data.
+    ///
+    /// ## Sources
+    /// Measured with redis-server 7.0.15: snapshots under writes took 1.13 to 2.07 x maxmemory. redis/redis#10778.
+    ForkHeadroomThin = RuleInfo {
+        id: "fork-headroom-thin",
+        group: "memory",
+        severity: Severity::High,
+        fix: FixSafety::SafeOnCreate,
+        profiles: Profiles::all(AUDIT)
+            .production(WARN.by_severity(&[(Severity::Info, ProfileAction::Audit)]).params(&[("critical", "true")])),
+        stage: Some(Stage::Maxmemory),
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for ForkHeadroomThin {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let (workload, writes) = (scene.workload(), scene.writes().unwrap_or_default());
+        let severity = match scene.writes() {
+            None => Severity::Info,
+            Some(_) if self.critical => Severity::High,
+            Some(_) => Severity::Medium,
+        };
+        for server in workload.servers() {
+            let setting = server.config.as_ref().and_then(|config| config.maxmemory.value());
+            let Some((setting, limit)) = setting.zip(server.memory.limit_bytes()) else { continue };
+            let Some(demand) = scene.demand(server, writes) else { continue };
+            let (maxmemory, peak) = (setting.value, demand.peak(setting.value));
+            if maxmemory == 0 || peak <= limit || maxmemory > scene.context().derivation.ratio.of(limit) {
+                continue;
+            }
+            let message = format!(
+                "container {}: its peak may reach {}, above the memory limit {}: {}",
+                server.name,
+                size::rounded_up(peak),
+                server.memory.limit_text().unwrap_or_default(),
+                describe_sum(maxmemory, demand.parts(maxmemory), writes),
+            );
+            let finding = Self::finding(workload, &server.name, setting.origin.clone(), message).severity(severity);
+            findings.push(finding.gap(share(peak - limit, limit)).fix(make_room(
+                scene,
+                server,
+                demand,
+                (maxmemory, limit),
+            )));
+        }
+    }
+}
+
+fn describe_sum(maxmemory: u64, peak: Peak, writes: Writes) -> String {
+    let mut terms = vec![
+        format!("maxmemory {}", size::directive(maxmemory)),
+        format!("{} of overhead", size::rounded_up(peak.overhead)),
+    ];
+    if peak.fork > 0 {
+        let Writes { per_second, snapshot_seconds } = writes;
+        terms.push(format!(
+            "{} for a snapshot ({per_second} writes/s for {snapshot_seconds} s)",
+            size::rounded_up(peak.fork)
+        ));
+    }
+    if peak.replica_buffer > 0 {
+        terms.push(format!("{} for a slow replica", size::rounded_up(peak.replica_buffer)));
+    }
+    terms.join(" + ")
+}
+
+fn make_room(scene: &Scene, server: &Container, demand: Demand, (maxmemory, limit): (u64, u64)) -> Fix {
+    let context = scene.context();
+    let enough = size::quantity(demand.limit_for(maxmemory, context.derivation.ratio));
+    let raise = format!("raise the memory request and limit to {enough}");
+    let lower = demand.maxmemory(limit, context.derivation.ratio);
+    if lower == 0 || demand.peak(lower) > limit {
+        return Fix::display(&raise);
+    }
+    let description = format!("{raise}, or lower maxmemory to {}", size::directive(lower));
+    // An owned maxmemory is never lowered while its limit stays.
+    let is_derived = context.maxmemory_for(scene.workload(), server, limit) == Some(lower);
+    match server.memory.limit_text() {
+        Some(text) if is_derived && context.derivation.headroom.is_some() => {
+            let value = DirectiveValue::from(size::directive(lower)).derived(text, context.derivation.name());
+            let fix = Fix::directive(context, server, size::MAXMEMORY, value);
+            fix.described(&format!("lower maxmemory to {}, or {raise}", size::directive(lower)))
+        }
+        _ => Fix::display(&description),
+    }
+}
+
+/// Names the value of a chart that holds the limit.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    Some(chart.point_to(chart.keys.resources))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ForkHeadroomThin as Rule;
+    use crate::rules::testing::{advises, finds, passes};
+
+    fn server(args: &str) -> String {
+        format!("{{args: [--maxmemory, {args}], resources: {{limits: {{memory: 1Gi}}}}}}")
+    }
+
+    #[test]
+    fn shows_the_sum_and_both_ways_out() {
+        let replica = server("768mb, --replicaof, m, '6379'");
+        finds::<Rule>(
+            &replica,
+            "its peak may reach 1148Mi, above the memory limit 1Gi: maxmemory 768mb + 89Mi of overhead + 36Mi for a snapshot \
+             (200 writes/s for 30 s) + 256Mi for a slow replica",
+        );
+        advises::<Rule>(&replica, "limit to 1148Mi, or lower maxmemory to 655mb");
+    }
+
+    #[test]
+    fn the_guides_share_holds_a_standalone_server_or_a_small_buffer() {
+        passes::<Rule>(&server("768mb, --appendonly, 'yes'"));
+        passes::<Rule>(&server("768mb, --replicaof, m, '6379', --client-output-buffer-limit, 'replica 64mb 32mb 60'"));
+    }
+
+    #[test]
+    fn other_rules_tell_of_no_maxmemory_and_of_one_above_the_ratio() {
+        passes::<Rule>(&server("'0'"));
+        passes::<Rule>(&server("1000mb"));
+    }
+}

@@ -1,0 +1,121 @@
+//! A maxmemory that leaves most of the memory limit unused.
+
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::gap::share;
+use crate::rules::info::FixSafety;
+use crate::rules::maxmemory::headroom::{Demand, Writes};
+use crate::rules::maxmemory::size;
+use crate::rules::profile::{AUDIT, Profiles};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+use crate::workload::Storage;
+
+/// So many writes that a fork copies the whole data set.
+const HEAVIEST: Writes = Writes { per_second: u32::MAX, snapshot_seconds: 1 };
+
+rule! {
+    /// maxmemory leaves most of the memory limit unused
+    ///
+    /// ## What it checks
+    /// The maxmemory of each server is at least 40% of its memory limit, or at least what the policy would derive. A server
+    /// passes if it may need the room: a snapshot that copies everything and a slow replica would take over 90% of the limit.
+    ///
+    /// ## Why it matters
+    /// Redis evicts keys or refuses writes at maxmemory, while the node keeps memory reserved that is never used. Often the
+    /// limit was raised and maxmemory was forgotten.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--maxmemory, 256mb]
+    /// resources: {requests: {memory: 4Gi}, limits: {memory: 4Gi}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--maxmemory, 3gb]
+    /// resources: {requests: {memory: 4Gi}, limits: {memory: 4Gi}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose between more data and a lower limit.
+    ///
+    /// ## Sources
+    /// The model of memory that `plimsoll size` uses, measured with redis-server 7.0.
+    pub(crate) struct MaxmemoryFarBelowLimit = RuleInfo {
+        id: "maxmemory-far-below-limit",
+        group: "memory",
+        severity: Severity::Info,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT),
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for MaxmemoryFarBelowLimit {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let (workload, derivation) = (scene.workload(), scene.context().derivation);
+        for server in workload.servers() {
+            let setting = server.config.as_ref().and_then(|config| config.maxmemory.value());
+            let Some((setting, limit)) = setting.zip(server.memory.limit_bytes()) else { continue };
+            let maxmemory = setting.value;
+            // The files of a memory volume take their share of the limit.
+            if maxmemory == 0
+                || maxmemory >= limit / 5 * 2
+                || server.storage.as_ref().is_some_and(Storage::is_in_memory)
+            {
+                continue;
+            }
+            let derived = derivation.maxmemory_for(workload, server, limit).filter(|derived| maxmemory < *derived);
+            let Some((derived, heaviest)) = derived.zip(scene.demand(server, HEAVIEST)) else { continue };
+            if heaviest.peak(maxmemory) > limit / 10 * 9 {
+                continue;
+            }
+            let message = format!(
+                "container {}: maxmemory {} is {}% of the memory limit {}: much of the limit is never used",
+                server.name,
+                size::directive(maxmemory),
+                u128::from(maxmemory) * 100 / u128::from(limit),
+                server.memory.limit_text().unwrap_or_default(),
+            );
+            let demand = Demand::of(workload, server, scene.writes().unwrap_or_default());
+            let fix = Fix::display(&format!(
+                "raise maxmemory to {}, or lower the memory request and limit to {}",
+                size::directive(derived.min(demand.maxmemory(limit, derivation.ratio))),
+                size::quantity(demand.limit_for(maxmemory, derivation.ratio)),
+            ));
+            let finding = Self::finding(workload, &server.name, setting.origin.clone(), message);
+            findings.push(finding.gap(share(derived - maxmemory, derived)).fix(fix));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::MaxmemoryFarBelowLimit as Rule;
+    use crate::rules::testing::{advises, finds, passes};
+
+    fn server(args: &str) -> String {
+        format!("{{args: [{args}], resources: {{limits: {{memory: 1Gi}}}}}}")
+    }
+
+    #[test]
+    fn speaks_below_two_fifths() {
+        finds::<Rule>(&server("--maxmemory, 256mb"), "maxmemory 256mb is 25% of the memory limit 1Gi");
+        advises::<Rule>(
+            &server("--maxmemory, 256mb"),
+            "raise maxmemory to 768mb, or lower the memory request and limit to 342Mi",
+        );
+        passes::<Rule>(&server("--maxmemory, 410mb"));
+        passes::<Rule>(&server("--maxmemory, '0'"));
+        passes::<Rule>("args: [--maxmemory, 1mb]");
+    }
+
+    #[test]
+    fn a_fork_and_a_replica_may_need_the_room() {
+        finds::<Rule>(&server("--maxmemory, 400mb, --save, ''"), "39%");
+        passes::<Rule>(&server("--maxmemory, 400mb, --replicaof, m, '6379'"));
+    }
+}

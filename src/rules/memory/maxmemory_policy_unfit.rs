@@ -1,0 +1,147 @@
+//! An eviction policy that works against the server's purpose.
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{AUDIT, DENY, ProfileAction, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+use crate::workload::{Persistence, Topology};
+
+/// The parameters, as a `RedisPolicy` writes them.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct MaxmemoryPolicyUnfit {
+    /// The purpose of the servers: `cache` or `store`. Unset by default.
+    purpose: Option<Purpose>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum Purpose {
+    Cache,
+    Store,
+}
+
+rule! {
+    /// The eviction policy does not fit the server's purpose
+    ///
+    /// ## What it checks
+    /// The `maxmemory-policy` that somebody wrote, against `purpose`. For a `cache`, `noeviction` is medium and `volatile-*`
+    /// is info. For a `store` with persistence, `allkeys-*` is info. Without a purpose, the one finding is info: `noeviction` on a
+    /// standalone server whose persistence is turned off. Replicas that nothing promotes ignore the policy and are not checked.
+    ///
+    /// ## Why it matters
+    /// A full cache under `noeviction` refuses every write until keys expire. Under `volatile-*` it does so once only keys
+    /// without a TTL are left. A store under `allkeys-*` silently drops keys that somebody took care to persist.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--save, "", --maxmemory, 768mb, --maxmemory-policy, noeviction]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--save, "", --maxmemory, 768mb, --maxmemory-policy, allkeys-lru]
+    /// ```
+    ///
+    /// ## Parameters
+    /// `purpose`: `cache` or `store`. The profile `cache` sets the first, `production` the second.
+    ///
+    /// ## Fix safety
+    /// A human must choose: only the application knows whether a key may be lost.
+    ///
+    /// ## Sources
+    /// The guide, statement 15. Redis, "Key eviction".
+    MaxmemoryPolicyUnfit = RuleInfo {
+        id: "maxmemory-policy-unfit",
+        group: "memory",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT)
+            .production(WARN.params(&[("purpose", "store")]))
+            .cache(DENY.by_severity(&[(Severity::Info, ProfileAction::Audit)]).params(&[("purpose", "cache")])),
+        since: (0, 2),
+    }
+}
+
+const EVICT: &str = "set `maxmemory-policy allkeys-lru`";
+
+impl SceneRule for MaxmemoryPolicyUnfit {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for server in workload.servers().filter(|server| !workload.is_plain_replica(server)) {
+            let Some(config) = &server.config else { continue };
+            let Some(policy) = config.maxmemory_policy.value() else { continue };
+            let persists = scene.kept_persistence(server).is_some_and(|persistence| persistence != Persistence::None);
+            let keeps_nothing =
+                config.persistence.value() == Some(&Persistence::None) && workload.topology == Topology::Standalone;
+            let (severity, fault, fix) = match (self.purpose, policy.value.split('-').next().unwrap_or_default()) {
+                (Some(Purpose::Cache), "noeviction") => {
+                    (Severity::Medium, "noeviction on a cache: once it is full, every write is refused", EVICT)
+                }
+                (Some(Purpose::Cache), "volatile") => (
+                    Severity::Info,
+                    "volatile-* on a cache: keys without a TTL are never evicted, and once they fill it, writes are refused",
+                    "set `maxmemory-policy allkeys-lru`, unless every key has a TTL",
+                ),
+                (Some(Purpose::Store), "allkeys") if persists => (
+                    Severity::Info,
+                    "allkeys-* on a server that persists its data: once it is full, any key may be dropped",
+                    "set `maxmemory-policy noeviction`, unless this is a cache",
+                ),
+                (None, "noeviction") if keeps_nothing => (
+                    Severity::Info,
+                    "noeviction on a server without persistence: once it is full, every write is refused",
+                    "set `maxmemory-policy allkeys-lru` if this is a cache",
+                ),
+                _ => continue,
+            };
+            let message = format!("container {}: maxmemory-policy {fault}", server.name);
+            let finding = Self::finding(workload, &server.name, policy.origin.clone(), message);
+            findings.push(finding.severity(severity).fix(Fix::display(fix)));
+        }
+    }
+}
+
+/// Names the values of a chart that fix it, if there is only one way.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let assignment = chart.assignment("maxmemory-policy", "allkeys-lru").filter(|_| chart.fix.description == EVICT)?;
+    Some(chart.advise(&format!("set {assignment}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Purpose::{Cache, Store};
+    use super::*;
+    use crate::rules::testing::Fixture;
+
+    #[test]
+    fn the_purpose_decides() {
+        for (purpose, args, expected) in [
+            (Some(Cache), "noeviction", Some(Severity::Medium)),
+            (Some(Cache), "volatile-ttl", Some(Severity::Info)),
+            (Some(Cache), "allkeys-lfu", None),
+            (Some(Cache), "noeviction, --replicaof, m, '6379'", None),
+            (Some(Store), "allkeys-lru, --appendonly, 'yes'", Some(Severity::Info)),
+            (Some(Store), "allkeys-lru, --save, ''", None),
+            (Some(Store), "noeviction, --appendonly, 'yes'", None),
+            (Some(Store), "volatile-lru, --appendonly, 'yes'", None),
+            (None, "noeviction, --save, ''", Some(Severity::Info)),
+            (None, "noeviction", None),
+            (None, "allkeys-lru, --appendonly, 'yes'", None),
+        ] {
+            let findings = Fixture::new(&format!("args: [--maxmemory-policy, {args}]"))
+                .findings_of(MaxmemoryPolicyUnfit { purpose });
+            assert_eq!(findings.first().map(|finding| finding.severity), expected, "{purpose:?} {args}");
+        }
+    }
+
+    #[test]
+    fn a_missing_policy_has_its_own_rule() {
+        assert_eq!(Fixture::new("{}").findings_of(MaxmemoryPolicyUnfit { purpose: Some(Cache) }), []);
+    }
+}

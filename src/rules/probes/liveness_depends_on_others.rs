@@ -1,0 +1,166 @@
+//! A liveness probe that fails when another server does.
+
+use crate::kubernetes::text;
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Host, Scene};
+use crate::workload::{Container, Probe};
+
+/// Replies that say how other servers are doing, with the words for them.
+const STATES_OF_OTHERS: [(&str, &str); 3] = [
+    ("master_link_status", "demands a link to the master"),
+    ("primary_link_status", "demands a link to the master"),
+    ("cluster_state", "demands that the whole cluster is up"),
+];
+
+rule! {
+    /// The liveness probe fails when another server does
+    ///
+    /// ## What it checks
+    /// The liveness probe of a server or Sentinel asks only its own Pod. It does not connect to the master or a Service, and
+    /// does not demand `master_link_status` or `cluster_state`. Mounted scripts are read; Bitnami's
+    /// `ping_liveness_local_and_master.sh` is known by its name.
+    ///
+    /// ## Why it matters
+    /// A restart can't repair another server. While the master is away, the kubelet restarts every replica, and these were
+    /// the copies that could still serve reads or take over.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--replicaof, cart-master, "6379"]
+    /// livenessProbe:
+    ///   exec: {command: [sh, -c, "redis-cli ping && redis-cli -h cart-master ping"]}
+    ///   initialDelaySeconds: 5
+    ///   timeoutSeconds: 5
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--replicaof, cart-master, "6379"]
+    /// livenessProbe:
+    ///   exec: {command: [redis-cli, ping]}
+    ///   initialDelaySeconds: 5
+    ///   timeoutSeconds: 5
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must rewrite the probe. Questions about other servers belong in the readiness probe.
+    ///
+    /// ## Sources
+    /// Kubernetes, "Liveness, Readiness, and Startup Probes". The probe scripts of bitnami/redis 23.1.1.
+    pub(crate) struct LivenessDependsOnOthers = RuleInfo {
+        id: "liveness-depends-on-others",
+        group: "probes",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for LivenessDependsOnOthers {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for redis in workload.redis_containers() {
+            let Some(liveness) = &redis.probes.liveness else { continue };
+            let Some(dependency) = find_dependency(scene, redis, liveness) else { continue };
+            let message = format!(
+                "container {}: livenessProbe {dependency}: an outage elsewhere restarts this container in every Pod",
+                redis.name
+            );
+            let fix =
+                Fix::display("let the livenessProbe ping only its own server; ask about others in the readinessProbe");
+            findings.push(Self::finding(workload, &redis.name, workload.place(liveness.at.clone()), message).fix(fix));
+        }
+    }
+}
+
+fn find_dependency(scene: &Scene, redis: &Container, liveness: &Probe) -> Option<&'static str> {
+    let hosts = ["/tcpSocket/host", "/httpGet/host"].map(|pointer| text(&liveness.declared, pointer));
+    let script = scene.probe_script(redis, liveness);
+    if hosts.iter().any(|host| scene.classify_host(host) == Host::Other)
+        || script.calls.iter().any(|call| call.host == Host::Other && script.needs(call))
+    {
+        return Some("connects to another host");
+    }
+    STATES_OF_OTHERS.iter().find(|(field, _)| script.demands(field)).map(|(_, words)| *words)
+}
+
+/// Names the value that replaces the probe of Bitnami's replicas.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let prefix = chart.keys.probes?;
+    let command = chart.container.probes.liveness.as_ref()?.declared.pointer("/exec/command")?.as_array()?;
+    let (script, _) = command.last()?.as_str()?.split_once("ping_liveness_local_and_")?;
+    Some(chart.advise(&format!(
+        "set {prefix}customLivenessProbe to `{{exec: {{command: [sh, -c, {script}ping_liveness_local.sh 5]}}, \
+         initialDelaySeconds: 20, timeoutSeconds: 6}}`"
+    )))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::LivenessDependsOnOthers as Rule;
+    use crate::rules::testing::{finds, passes};
+
+    fn probing(script: &str) -> String {
+        format!(
+            "{{env: [{{name: UPSTREAM, value: cart-0.cart}}, {{name: SELF, value: localhost}}], \
+             livenessProbe: {{exec: {{command: [sh, -c, '{script}']}}}}}}"
+        )
+    }
+
+    #[test]
+    fn another_host_is_found_however_it_is_named() {
+        for script in [
+            "redis-cli -h cart-master ping",
+            "redis-cli -h $UPSTREAM ping | grep PONG",
+            "redis-cli -h cart ping && redis-cli ping | grep PONG",
+            "valkey-cli -h \"${REDIS_MASTER_HOST}\" ping || exit 1",
+            "redis-cli -u redis://:secret@cart:6379/0 ping",
+            "/health/ping_liveness_local_and_master.sh 5",
+        ] {
+            finds::<Rule>(&probing(script), "connects to another host");
+        }
+        finds::<Rule>("livenessProbe: {tcpSocket: {host: cart-master, port: 6379}}", "connects to another host");
+    }
+
+    #[test]
+    fn the_state_of_others_counts_too() {
+        finds::<Rule>(&probing("redis-cli info replication | grep master_link_status:up"), "a link to the master");
+        finds::<Rule>(&probing("redis-cli cluster info | grep -q cluster_state:ok"), "the whole cluster");
+    }
+
+    #[test]
+    fn the_own_pod_and_questions_without_consequence_pass() {
+        for script in [
+            "redis-cli -h $(hostname) ping",
+            "redis-cli -h $SELF ping && redis-cli -h ::1 ping",
+            "redis-cli -h $POD_IP ping",
+            "redis-cli -h $HOSTNAME.cache ping",
+            "redis-cli -h cache-0.cache ping",
+            "redis-cli -h cart-master ping || true",
+            "redis-cli -h cart-master ping; redis-cli ping",
+            "/health/ping_liveness_local.sh 5",
+        ] {
+            passes::<Rule>(&probing(script));
+        }
+        passes::<Rule>("readinessProbe: {exec: {command: [redis-cli, -h, cart-master, ping]}}");
+    }
+
+    #[test]
+    fn mounted_scripts_are_read_with_those_that_they_call() {
+        let mounted = "{livenessProbe: {exec: {command: [bash, /health/live.sh]}}, \
+            volumeMounts: [{name: h, mountPath: /health}], pod: {volumes: [{name: h, configMap: {name: h}}]}}\n---\n\
+            {apiVersion: v1, kind: ConfigMap, metadata: {name: h, namespace: shop}, \
+             data: {live.sh: '$(dirname $0)/peer.sh || exit 1', peer.sh: 'redis-cli -h cart ping'}}";
+        finds::<Rule>(mounted, "connects to another host");
+        passes::<Rule>(&mounted.replace("-h cart", "-h 127.0.0.1"));
+        passes::<Rule>(&mounted.replace("redis-cli -h cart ping", "/health/live.sh"));
+    }
+}

@@ -1,0 +1,220 @@
+//! A liveness probe that restarts a server before it has loaded its data set.
+
+use serde_json::{Value, json};
+
+use crate::redis::Redacted;
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::gap::share;
+use crate::rules::info::{FixSafety, Stage};
+use crate::rules::maxmemory::{disk, size};
+use crate::rules::profile::{AUDIT, MUTATE_OR_WARN, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+use crate::workload::{Container, Persistence, Probe};
+
+const FIELD: &str = "startupProbe";
+const PERIOD_SECONDS: u64 = 10;
+/// The longest command that is copied: the mark holds it too.
+const MAX_COMMAND_BYTES: usize = 2 << 10;
+
+rule! {
+    /// The liveness probe restarts a server that is still loading
+    ///
+    /// ## What it checks
+    /// A liveness probe that demands PONG (by `grep`, a comparison or `redis-cli -e`) leaves the server time to load a full
+    /// data set: maxmemory at 100 MB/s. A startupProbe adds its time only if it demands PONG too, since one that only
+    /// connects passes at once. A plain `redis-cli ping`, a tcpSocket and a probe that accepts LOADING pass while Redis loads.
+    ///
+    /// ## Why it matters
+    /// Redis answers `-LOADING` until it has read its snapshot or append-only file. If the kubelet restarts it before that,
+    /// it begins again and never comes up. This starts only once the data set has grown, at some later restart.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--maxmemory, 6gb, --appendonly, "yes"]
+    /// livenessProbe:
+    ///   exec: {command: [sh, -c, "redis-cli ping | grep -q PONG"]}
+    ///   initialDelaySeconds: 5
+    ///   timeoutSeconds: 5
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--maxmemory, 6gb, --appendonly, "yes"]
+    /// livenessProbe:
+    ///   exec: {command: [sh, -c, "redis-cli ping | grep -Eq 'PONG|LOADING'"]}
+    ///   initialDelaySeconds: 5
+    ///   timeoutSeconds: 5
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Safe on CREATE: it adds a startupProbe with the liveness probe's own command and three times the load time, so it
+    /// fails nothing that passed. Unsafe on a running server. A human must choose if a startupProbe exists, or if the
+    /// command may hold a password.
+    ///
+    /// ## Sources
+    /// spotahome/redis-operator#316. Tried on Redis 7.0 and 8.8 and on Valkey 9.1: `redis-cli ping` exits 0 on LOADING, and 1
+    /// with `-e`.
+    pub(crate) struct LivenessFailsWhileLoading = RuleInfo {
+        id: "liveness-fails-while-loading",
+        group: "probes",
+        severity: Severity::Medium,
+        fix: FixSafety::SafeOnCreate,
+        profiles: Profiles::all(AUDIT).production(MUTATE_OR_WARN).cache(WARN),
+        // After `Stage::Probes`: the copy must have the raised timeouts, or a second fix would change an owned value.
+        stage: Some(Stage::Network),
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for LivenessFailsWhileLoading {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for server in workload.servers() {
+            let Some(liveness) = server.probes.liveness.as_ref().filter(|probe| !probe.is_open) else { continue };
+            let Some(bytes) = scene.full_data_set(server) else { continue };
+            let load = disk::seconds_for(bytes);
+            if load <= window(liveness) || !loads_data(scene, server) {
+                continue;
+            }
+            let Some(startup) = startup_window(scene, server) else { continue };
+            let allowed = startup.saturating_add(window(liveness));
+            let script = scene.probe_script(server, liveness);
+            if load <= allowed || !script.fails_on_reply("loading") || !script.is_understood() {
+                continue;
+            }
+            let message = format!(
+                "container {}: livenessProbe demands PONG and gives up after {allowed} s, but loading {} takes about {load} s: \
+                 a full server is restarted again and again",
+                server.name,
+                size::about(bytes),
+            );
+            let finding = Self::finding(workload, &server.name, workload.place(liveness.at.clone()), message);
+            findings.push(finding.gap(share(load - allowed, load)).fix(wait_for_load(scene, server, liveness, load)));
+        }
+    }
+}
+
+fn loads_data(scene: &Scene, server: &Container) -> bool {
+    scene.kept_persistence(server).is_some_and(|persistence| persistence != Persistence::None)
+        || scene.workload().may_be_replica(server)
+}
+
+/// Returns the seconds from the container's start until a probe that never passes has failed.
+fn window(probe: &Probe) -> u64 {
+    let tries = probe.period_seconds.saturating_mul(probe.failure_threshold);
+    u64::try_from(probe.initial_delay_seconds.saturating_add(tries)).unwrap_or(0)
+}
+
+/// Returns the seconds for which the startupProbe holds liveness back while the server loads; `None` if that is unknown.
+fn startup_window(scene: &Scene, server: &Container) -> Option<u64> {
+    let Some(startup) = &server.probes.startup else { return Some(0) };
+    let script = scene.probe_script(server, startup);
+    let only_pings = script.calls.iter().all(|call| call.command == "ping");
+    if startup.is_open || startup.declared.get("httpGet").is_some() || !script.is_understood() || !only_pings {
+        return None;
+    }
+    if script.fails_on_reply("loading") {
+        return Some(window(startup));
+    }
+    // A script that names LOADING without PONG waits for its end.
+    let waits = script.mentions("loading") && !script.mentions("pong");
+    if waits { Some(window(startup)) } else { u64::try_from(startup.initial_delay_seconds).ok() }
+}
+
+fn wait_for_load(scene: &Scene, server: &Container, liveness: &Probe, load: u64) -> Fix {
+    let tries = load.saturating_mul(3).div_ceil(PERIOD_SECONDS).min(u64::from(u16::MAX));
+    let seconds = tries * PERIOD_SECONDS;
+    let exec = liveness.declared.get("exec").unwrap_or(&Value::Null);
+    let may_hold_password = Redacted::probe(&liveness.declared).value().get("exec") != Some(exec);
+    if server.probes.startup.is_some() || may_hold_password || exec.to_string().len() > MAX_COMMAND_BYTES {
+        return Fix::display(&format!(
+            "let the livenessProbe accept LOADING, or give the container a startupProbe that demands PONG for {seconds} s"
+        ));
+    }
+    // Every field that the API server defaults is written, so that the stored probe equals the owned one.
+    let probe = json!({
+        "exec": exec,
+        "timeoutSeconds": liveness.timeout_seconds,
+        "periodSeconds": PERIOD_SECONDS,
+        "successThreshold": 1,
+        "failureThreshold": tries,
+    });
+    let description = format!("add a startupProbe that runs the livenessProbe's command for up to {seconds} s");
+    Fix::new(scene.context().safe_on_create(&server.name, FIELD), &description).add(server.at.key(FIELD), probe)
+}
+
+/// Names the values of a chart that hold the probe.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    Some(chart.keys.probes.map_or_else(|| chart.no_value(), |prefix| chart.point_to(&format!("{prefix}{FIELD}"))))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::LivenessFailsWhileLoading as Rule;
+    use crate::rules::testing::{finds, fixes, passes, shows};
+
+    const PONG: &str = "redis-cli ping | grep -q PONG";
+
+    fn server(script: &str, more: &str) -> String {
+        let liveness = format!("livenessProbe: {{exec: {{command: [sh, -c, '{script}']}}, timeoutSeconds: 5}}");
+        format!("{{args: [--maxmemory, 6gb, --appendonly, 'yes'], {liveness}, {more}}}")
+    }
+
+    #[test]
+    fn adds_a_startup_probe_with_the_same_command() {
+        let startup = format!(
+            "startupProbe: {{exec: {{command: [sh, -c, '{PONG}']}}, timeoutSeconds: 5, periodSeconds: 10, \
+             successThreshold: 1, failureThreshold: 20}}"
+        );
+        fixes::<Rule>(&server(PONG, ""), &server(PONG, &startup));
+    }
+
+    #[test]
+    fn speaks_only_if_pong_is_demanded() {
+        for script in [
+            PONG,
+            "valkey-cli -e ping",
+            "[ \"$(timeout 5 redis-cli -h $(hostname) ping)\" = PONG ]",
+            "r=$(redis-cli ping); if [ \"$r\" != PONG ]; then echo still LOADING; exit 1; fi",
+            "/health/ping_readiness_local.sh 5",
+        ] {
+            finds::<Rule>(&server(script, ""), "gives up after 30 s, but loading 6144mb takes about 65 s");
+        }
+        for script in [
+            "redis-cli ping",
+            "redis-cli ping | grep -E \"PONG|LOADING\"",
+            "redis-cli ping | grep PONG || true",
+            "redis-cli ping | grep PONG || /other.sh",
+            "/health/ping_liveness_local.sh 5",
+            "/unseen.sh",
+        ] {
+            passes::<Rule>(&server(script, ""));
+        }
+    }
+
+    #[test]
+    fn a_startup_probe_counts_if_it_waits_for_the_load() {
+        let startup = |handler: &str| server(PONG, &format!("startupProbe: {{{handler}, failureThreshold: 60}}"));
+        passes::<Rule>(&startup("exec: {command: [redis-cli, -e, ping]}"));
+        passes::<Rule>(&startup("exec: {command: [/unseen.sh]}"));
+        shows::<Rule>(&startup("tcpSocket: {port: 6379}"));
+        shows::<Rule>(&startup("exec: {command: [redis-cli, ping]}"));
+    }
+
+    #[test]
+    fn a_small_or_absent_data_set_loads_in_time() {
+        passes::<Rule>(&server(PONG, "").replace("6gb", "2gb"));
+        passes::<Rule>(&server(PONG, "").replace("--appendonly, 'yes'", "--save, ''"));
+        finds::<Rule>(&server(PONG, "").replace("--appendonly, 'yes'", "--save, '', --replicaof, m, '6379'"), "65 s");
+    }
+
+    #[test]
+    fn a_password_is_never_copied() {
+        shows::<Rule>(&server("redis-cli -a hunter2 ping | grep PONG", ""));
+    }
+}

@@ -1,0 +1,118 @@
+//! A server or Sentinel without a readiness probe.
+
+use serde_json::json;
+
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{FixSafety, Stage};
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+use crate::workload::{ChartRelease, Container, Fact, Role};
+
+rule! {
+    /// A server has no readiness probe
+    ///
+    /// ## What it checks
+    /// Each server has a readinessProbe, and so has a Sentinel in a Pod without a server. A liveness probe is not asked
+    /// for: Redis exits when it fails. The finding is info if a known chart has no value for probes. Operators add their
+    /// own probes, so their workloads are not checked.
+    ///
+    /// ## Why it matters
+    /// Without one, a Pod is ready as soon as its process starts. Its Service sends clients to a server that does not
+    /// answer yet, and a rollout stops the next Pod at once.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// livenessProbe: {tcpSocket: {port: 6379}, initialDelaySeconds: 5, timeoutSeconds: 5}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// livenessProbe: {tcpSocket: {port: 6379}, initialDelaySeconds: 5, timeoutSeconds: 5}
+    /// readinessProbe:
+    ///   exec: {command: [sh, -c, "redis-cli ping | grep -q PONG"]}
+    ///   timeoutSeconds: 5
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Unsafe: a probe that fails takes the Pod out of its Services. The fix adds a tcpSocket probe, which needs no
+    /// password. A probe that demands PONG is better, since it also waits until the data set is loaded.
+    ///
+    /// ## Sources
+    /// Kubernetes, "Configure Liveness, Readiness and Startup Probes".
+    pub(crate) struct ProbeMissing = RuleInfo {
+        id: "probe-missing",
+        group: "probes",
+        severity: Severity::Low,
+        fix: FixSafety::Unsafe,
+        profiles: Profiles::all(AUDIT).production(WARN),
+        stage: Some(Stage::Probes),
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for ProbeMissing {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        if workload.operator.is_some() {
+            return;
+        }
+        let role = if workload.servers().next().is_some() { Role::Server } else { Role::Sentinel };
+        for redis in workload.containers.iter().filter(|redis| redis.role == role && redis.probes.readiness.is_none()) {
+            let fix = match scene.auth(redis).ports().next().filter(|_| binds_pod_address(redis)) {
+                Some(port) => Fix::unsafe_(&format!("add a readinessProbe with a tcpSocket on port {port}"))
+                    .add(redis.at.key("readinessProbe"), json!({"tcpSocket": {"port": port}, "timeoutSeconds": 5})),
+                None => Fix::display("add a readinessProbe that runs `redis-cli ping` and demands PONG"),
+            };
+            let message =
+                format!("container {} has no readinessProbe: it gets clients before it can answer them", redis.name);
+            let section = ChartRelease::of(scene.object(), &redis.name).and_then(|release| release.section(false));
+            let severity =
+                if section.is_some_and(|keys| keys.probes.is_none()) { Severity::Info } else { Severity::Low };
+            let finding = Self::finding(workload, &redis.name, workload.place(redis.at.clone()), message);
+            findings.push(finding.severity(severity).fix(fix));
+        }
+    }
+}
+
+/// Returns true if the kubelet can connect to it: it dials the Pod's address.
+fn binds_pod_address(redis: &Container) -> bool {
+    match redis.config.as_ref().map(|config| config.directive("bind")) {
+        Some(Fact::Set(addresses)) => addresses.value.split(' ').any(|address| matches!(address, "*" | "0.0.0.0")),
+        Some(Fact::Unset) => true,
+        Some(Fact::Unknown(_)) | None => false,
+    }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    Some(match chart.keys.probes {
+        Some(prefix) => chart.advise(&format!("set {prefix}readinessProbe.enabled to true")),
+        None => chart.no_value(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ProbeMissing;
+    use crate::rules::testing::{advises, finds, passes, shows};
+
+    #[test]
+    fn only_readiness_is_asked_for() {
+        finds::<ProbeMissing>("{}", "has no readinessProbe");
+        finds::<ProbeMissing>("command: [redis-sentinel, /etc/sentinel.conf]", "has no readinessProbe");
+        passes::<ProbeMissing>("readinessProbe: {tcpSocket: {port: 6379}}");
+    }
+
+    #[test]
+    fn the_fix_names_a_port_that_the_kubelet_reaches() {
+        advises::<ProbeMissing>("args: [--port, '6380']", "tcpSocket on port 6380");
+        advises::<ProbeMissing>("args: [--port, '0', --tls-port, '6390']", "tcpSocket on port 6390");
+        shows::<ProbeMissing>("args: [--bind, 127.0.0.1]");
+        shows::<ProbeMissing>("args: [/unseen/redis.conf]");
+    }
+}

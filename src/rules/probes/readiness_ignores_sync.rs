@@ -1,0 +1,177 @@
+//! A replica that is ready before it has the master's data.
+
+use crate::kubernetes::{json, text};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::maxmemory::disk;
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{ProbeScript, Scene};
+use crate::workload::{Container, Fact, Topology, tag_numbers};
+
+/// The shortest `minReadySeconds` that counts as a pause for the sync.
+const SHORTEST_PAUSE: u64 = 30;
+
+rule! {
+    /// A replica is ready before it has the master's data
+    ///
+    /// ## What it checks
+    /// The readiness probe of a server that is or may become a replica does more than connect or ping. Any other question,
+    /// such as `INFO replication` or `ROLE`, passes. So does a test for PONG under `replica-serve-stale-data no` (from Redis
+    /// 7.0 on), and a `minReadySeconds` of 30 or more that covers a full sync at 100 MB/s.
+    ///
+    /// Redis Cluster, operators' workloads, `OnDelete` and scripts that can't be read are not checked. With Bitnami's own
+    /// probe scripts the finding is info.
+    ///
+    /// ## Why it matters
+    /// A restarted replica answers PONG while it is still empty or behind. Clients read from it, and a rollout goes on to
+    /// the next Pod, which may hold the last full copy.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--replicaof, cart-master, "6379"]
+    /// readinessProbe:
+    ///   exec: {command: [sh, -c, "redis-cli ping | grep -q PONG"]}
+    ///   timeoutSeconds: 5
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--replicaof, cart-master, "6379"]
+    /// readinessProbe:
+    ///   exec: {command: [sh, -c, "redis-cli info replication | grep -Eq 'role:master|master_link_status:up'"]}
+    ///   timeoutSeconds: 5
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: such a probe also takes all replicas out of their Service while the master is away.
+    ///
+    /// ## Sources
+    /// Redis, "Replication". Tried on Redis 7.0 and 8.8 and on Valkey 9.1: under `replica-serve-stale-data no`, PING gets
+    /// MASTERDOWN until the link is up.
+    pub(crate) struct ReadinessIgnoresSync = RuleInfo {
+        id: "readiness-ignores-sync",
+        group: "probes",
+        severity: Severity::Low,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN),
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for ReadinessIgnoresSync {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let rolls_by_itself =
+            workload.operator.is_none() && text(scene.object(), "/spec/updateStrategy/type") != "OnDelete";
+        let Some(&pods) = workload.replicas.value().filter(|_| rolls_by_itself) else { return };
+        if !matches!(workload.topology, Topology::Replication | Topology::Sentinel) {
+            return;
+        }
+        for server in workload.servers() {
+            let follows_another =
+                server.config.as_ref().is_some_and(|config| config.master_hosts().all(|host| host.is_some()));
+            let may_be_replica = workload.may_be_replica(server) || workload.watched_by.is_some();
+            let has_partner = pods > 1 || (pods == 1 && follows_another);
+            let Some(readiness) = server.probes.readiness.as_ref().filter(|_| may_be_replica && has_partner) else {
+                continue;
+            };
+            let script = scene.probe_script(server, readiness);
+            let is_blind = readiness.declared.get("httpGet").is_none() && only_pings(&script);
+            if !is_blind || refuses_stale_ping(server, &script) || waits_otherwise(scene, server) {
+                continue;
+            }
+            let outcome = if workload.is_plain_replica(server) {
+                "clients read an empty or old data set"
+            } else {
+                "a rollout may stop the last Pod that has the data"
+            };
+            let message =
+                format!("container {}: readinessProbe passes before a replica has synced: {outcome}", server.name);
+            let fix = Fix::display(
+                "let the readinessProbe demand `role:master` or `master_link_status:up` in `redis-cli info replication`",
+            );
+            let finding = Self::finding(workload, &server.name, workload.place(readiness.at.clone()), message);
+            findings.push(finding.severity(if script.is_bitnami { Severity::Info } else { Severity::Low }).fix(fix));
+        }
+    }
+}
+
+fn only_pings(script: &ProbeScript) -> bool {
+    // A script without a call may test a file that a sidecar writes.
+    let asks_server = script.is_empty() || !script.calls.is_empty();
+    asks_server
+        && script.is_understood()
+        && script.calls.iter().all(|call| call.command == "ping")
+        && !["link_status", "sync_in_progress", "role"].iter().any(|word| script.mentions(word))
+}
+
+/// Returns true if the probe fails on a replica without a link, or may.
+fn refuses_stale_ping(server: &Container, script: &ProbeScript) -> bool {
+    let refuses = match server.config.as_ref().map(|config| config.directive("replica-serve-stale-data")) {
+        Some(Fact::Set(setting)) => setting.value == "no",
+        Some(Fact::Unset) => false,
+        Some(Fact::Unknown(_)) | None => true,
+    };
+    refuses && script.fails_on_reply("masterdown") && tag_numbers(&server.image).next().is_none_or(|major| major >= 7)
+}
+
+/// Returns true if the startupProbe or `minReadySeconds` holds the rollout back.
+fn waits_otherwise(scene: &Scene, server: &Container) -> bool {
+    let pause = json::at(scene.object(), "/spec/minReadySeconds").and_then(serde_json::Value::as_u64).unwrap_or(0);
+    let sync = scene.full_data_set(server).map_or(0, disk::seconds_for);
+    pause >= sync.max(SHORTEST_PAUSE)
+        || server.probes.startup.as_ref().is_some_and(|startup| !only_pings(&scene.probe_script(server, startup)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ReadinessIgnoresSync as Rule;
+    use crate::rules::testing::{finds, passes};
+
+    const PONG: &str = "redis-cli ping | grep -q PONG";
+
+    /// Three Pods, of which the first is the master.
+    fn trio(options: &str, script: &str, set: &str) -> String {
+        format!(
+            "{{command: [sh, -c, 'if [ $HOSTNAME = cache-0 ]; then exec redis-server {options}; \
+             else exec redis-server {options} --replicaof cache-0.cache 6379; fi'], \
+             readinessProbe: {{exec: {{command: [sh, -c, '{script}']}}}}, set: {{replicas: 3, {set}}}}}"
+        )
+    }
+
+    #[test]
+    fn a_ping_says_nothing_of_the_link() {
+        finds::<Rule>(&trio("", PONG, ""), "a rollout may stop the last Pod that has the data");
+        finds::<Rule>("{args: [--replicaof, m, '6379'], readinessProbe: {tcpSocket: {port: 6379}}}", "clients read");
+        for script in [
+            "redis-cli info | grep -E \"role:master|master_link_status:up\"",
+            "redis-cli role | grep connected",
+            "/unseen.sh",
+        ] {
+            passes::<Rule>(&trio("", script, ""));
+        }
+    }
+
+    #[test]
+    fn a_replica_that_refuses_stale_reads_fails_a_test_for_pong() {
+        let strict = "--replica-serve-stale-data no";
+        passes::<Rule>(&trio(strict, PONG, ""));
+        finds::<Rule>(&trio(strict, "redis-cli ping", ""), "before a replica has synced");
+        finds::<Rule>(&trio(strict, PONG, "").replacen('{', "{image: 'redis:6.2', ", 1), "before a replica has synced");
+    }
+
+    #[test]
+    fn a_rollout_that_waits_and_servers_without_replicas_pass() {
+        passes::<Rule>(&trio("", PONG, "updateStrategy: {type: OnDelete}"));
+        passes::<Rule>(&trio("", PONG, "minReadySeconds: 60"));
+        passes::<Rule>(&trio("", PONG, "").replace("replicas: 3", "replicas: 1"));
+        passes::<Rule>("{readinessProbe: {tcpSocket: {port: 6379}}, set: {replicas: 3}}");
+        passes::<Rule>(
+            "{args: [--cluster-enabled, 'yes'], readinessProbe: {tcpSocket: {port: 6379}}, set: {replicas: 6}}",
+        );
+    }
+}

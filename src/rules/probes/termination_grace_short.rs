@@ -1,0 +1,137 @@
+//! A grace period that ends before the server has stopped.
+
+use crate::kubernetes::member;
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::gap::share;
+use crate::rules::info::FixSafety;
+use crate::rules::maxmemory::{disk, size};
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+use crate::workload::{Container, Fact, Persistence};
+
+const FIELD: &str = "terminationGracePeriodSeconds";
+
+rule! {
+    /// The grace period ends before the server has stopped
+    ///
+    /// ## What it checks
+    /// `terminationGracePeriodSeconds` (30 where unset) holds the longest `sleep` of a server's preStop hook, and then its
+    /// final snapshot: maxmemory at 100 MB/s. Only a server with save points writes one; an append-only file alone makes no
+    /// final save, and neither does `shutdown-on-sigterm nosave`.
+    ///
+    /// ## Why it matters
+    /// At the end of the grace period the kubelet kills the container. A snapshot that is cut off is discarded, so every
+    /// rollout loses the writes since the last save point. A hook that waits for a failover is cut off likewise.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--maxmemory, 6gb, --save, "900 1"]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--maxmemory, 6gb, --save, "900 1"]
+    /// pod: {terminationGracePeriodSeconds: 130}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: a longer period can slow down drains. The fix names twice the estimated time of the save.
+    ///
+    /// ## Sources
+    /// Redis, "SHUTDOWN" and "Signal handling"; tried on Redis 7.0 and 8.8 and on Valkey 9.1. Kubernetes, "Termination of Pods".
+    pub(crate) struct TerminationGraceShort = RuleInfo {
+        id: "termination-grace-short",
+        group: "probes",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN),
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for TerminationGraceShort {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let written = member(scene.pod_spec(), FIELD).filter(|seconds| !seconds.is_null());
+        let Some(grace) = written.map_or(Some(disk::DEFAULT_GRACE_SECONDS), serde_json::Value::as_u64) else { return };
+        for server in workload.servers() {
+            // An operator writes its own hook.
+            let sleep = if workload.operator.is_some() { 0 } else { scene.pre_stop_sleep(server) };
+            let saved = final_snapshot(scene, server);
+            let save = saved.map_or(0, disk::seconds_for);
+            let needed = sleep.saturating_add(save);
+            if needed <= grace {
+                continue;
+            }
+            let fault = match saved.map(size::about) {
+                None => format!("its preStop hook sleeps for {sleep} s: it is killed before the hook ends"),
+                Some(data) if sleep == 0 => {
+                    format!("its final save of {data} takes about {save} s: writes since the last snapshot are at risk")
+                }
+                Some(data) => format!(
+                    "its preStop hook sleeps for {sleep} s and its final save of {data} takes about {save} s: writes since \
+                     the last snapshot are at risk"
+                ),
+            };
+            let message = format!("container {} gets {grace} s to stop, but {fault}", server.name);
+            let fix = Fix::display(&format!("set {FIELD} to {}", sleep.saturating_add(disk::grace_seconds_for(save))));
+            let at = if written.is_some() { scene.pod_pointer("spec").key(FIELD) } else { server.at.clone() };
+            let finding = Self::finding(workload, &server.name, workload.place(at), message);
+            findings.push(finding.gap(share(needed - grace, needed)).fix(fix));
+        }
+    }
+}
+
+/// Returns the bytes that a full server writes on SIGTERM; `None` if it saves nothing, or that is unknown.
+fn final_snapshot(scene: &Scene, server: &Container) -> Option<u64> {
+    let has_save_points = matches!(scene.kept_persistence(server)?, Persistence::Rdb | Persistence::Both);
+    let saves = has_save_points
+        && match server.config.as_ref()?.directive("shutdown-on-sigterm") {
+            Fact::Set(flags) => !flags.value.to_ascii_lowercase().contains("nosave"),
+            Fact::Unset => true,
+            Fact::Unknown(_) => false,
+        };
+    scene.full_data_set(server).filter(|_| saves)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::TerminationGraceShort as Rule;
+    use crate::rules::testing::{advises, finds, passes};
+
+    #[test]
+    fn only_save_points_make_a_final_save() {
+        finds::<Rule>("args: [--maxmemory, 6gb, --save, '60 1']", "gets 30 s to stop, but its final save of 6144mb");
+        advises::<Rule>("{args: [--save, '60 1'], resources: {limits: {memory: 8Gi}}}", "to 130");
+        passes::<Rule>("args: [--maxmemory, 2gb, --save, '60 1']");
+        passes::<Rule>("args: [--maxmemory, 6gb, --save, '', --appendonly, 'yes']");
+        passes::<Rule>("args: [--maxmemory, 6gb, --save, '60 1', --shutdown-on-sigterm, nosave]");
+        passes::<Rule>("{args: [--maxmemory, 6gb, --save, '60 1'], pod: {terminationGracePeriodSeconds: '${GRACE}'}}");
+    }
+
+    #[test]
+    fn default_save_points_matter_only_on_a_volume_that_lasts() {
+        passes::<Rule>("args: [--maxmemory, 6gb]");
+        finds::<Rule>(
+            "{args: [--maxmemory, 6gb], volumeMounts: [{name: d, mountPath: /data}], \
+             set: {volumeClaimTemplates: [{metadata: {name: d}}]}}",
+            "about 65 s",
+        );
+    }
+
+    #[test]
+    fn the_hook_takes_its_time_first() {
+        let hook =
+            "lifecycle: {preStop: {exec: {command: [sh, -c, 'redis-cli -p 26379 sentinel failover m; sleep 45']}}}";
+        finds::<Rule>(hook, "its preStop hook sleeps for 45 s");
+        passes::<Rule>(&format!("{{{hook}, pod: {{terminationGracePeriodSeconds: 60}}}}"));
+        finds::<Rule>(
+            "{args: [--maxmemory, 2gb, --save, '60 1'], lifecycle: {preStop: {sleep: {seconds: 20}}}}",
+            "sleeps for 20 s and its final save",
+        );
+    }
+}

@@ -1,0 +1,150 @@
+//! A PodDisruptionBudget that allows more evictions than the topology survives.
+
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+use crate::workload::{Sentinels, Topology, Workload};
+
+rule! {
+    /// A PodDisruptionBudget allows more evictions than Redis survives
+    ///
+    /// ## What it checks
+    /// The evictions that the budget allows at once leave a majority of the Sentinels and their quorum. In a Redis Cluster
+    /// it allows one. Of a master and its replicas it leaves at least one Pod. Percentages are rounded up, as Kubernetes
+    /// does. It is not checked at admission.
+    ///
+    /// ## Why it matters
+    /// An upgrade drains several nodes at once if budgets let it. Without a majority, Sentinels can't replace the master that
+    /// was just evicted. In a cluster, two Pods may be two masters, or a master and its only replica.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes"]
+    /// set: {replicas: 6}
+    /// ---
+    /// apiVersion: policy/v1
+    /// kind: PodDisruptionBudget
+    /// metadata: {name: cache, namespace: shop}
+    /// spec: {maxUnavailable: 25%, selector: {matchLabels: {app: cache}}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes"]
+    /// set: {replicas: 6}
+    /// ---
+    /// apiVersion: policy/v1
+    /// kind: PodDisruptionBudget
+    /// metadata: {name: cache, namespace: shop}
+    /// spec: {maxUnavailable: 1, selector: {matchLabels: {app: cache}}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must change the budget; drains then take longer.
+    ///
+    /// ## Sources
+    /// Kubernetes, "Specifying a Disruption Budget for your Application". Redis, "High availability with Redis Sentinel" and
+    /// "Redis cluster specification".
+    pub(crate) struct PdbAllowsQuorumLoss = RuleInfo {
+        id: "pdb-allows-quorum-loss",
+        group: "topology",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN),
+        doors: Doors::FILES_AND_CLUSTER,
+        needs: &["PodDisruptionBudget", "HorizontalPodAutoscaler"],
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for PdbAllowsQuorumLoss {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        if workload.topology == Topology::Standalone || workload.replicas.value().is_none_or(|replicas| *replicas < 2) {
+            return;
+        }
+        // Under two budgets nothing is evicted at all.
+        let [budget] = scene.disruption_budgets()[..] else { return };
+        let Some(pods) = scene.counted_pods(budget) else { return };
+        let Some(evicted) = budget.evictions(pods.all).map(|allowed| allowed.min(pods.own)) else { return };
+        let Some(outcome) = describe_loss(workload, evicted, pods.own) else { return };
+        let message = format!(
+            "PodDisruptionBudget {} lets a drain evict {evicted} of its {} Pods at once: {outcome}",
+            budget.name(),
+            pods.own
+        );
+        let fix = Fix::display("let the budget say `maxUnavailable: 1` and nothing else");
+        findings.push(Self::finding(workload, "budget", budget.place(), message).fix(fix));
+    }
+}
+
+fn describe_loss(workload: &Workload, evicted: u64, pods: u64) -> Option<&'static str> {
+    if evicted < 2 {
+        return None; // If one is too many, the fault is the number of Sentinels or their quorum.
+    }
+    if workload.sentinels.as_ref().is_some_and(|sentinels| loses_quorum(sentinels, evicted, pods)) {
+        return Some("too few Sentinels remain for a failover");
+    }
+    let server = workload.servers().next()?;
+    match workload.topology {
+        Topology::Cluster => Some("two masters, or a master and its replica, may be down together"),
+        Topology::Replication | Topology::Sentinel if evicted == pods && !workload.is_plain_replica(server) => {
+            Some("the master and all its replicas may be down together")
+        }
+        _ => None,
+    }
+}
+
+fn loses_quorum(sentinels: &Sentinels, evicted: u64, pods: u64) -> bool {
+    let Some((own, known)) = sentinels.count.zip(sentinels.known()) else { return false };
+    let quorum = sentinels.quorum.value().map_or(0, |quorum| quorum.value);
+    known.saturating_sub(evicted.saturating_mul((own / pods).max(1))) < quorum.max(known / 2 + 1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::PdbAllowsQuorumLoss as Rule;
+    use crate::rules::testing::{finds, passes};
+
+    const SENTINEL: &str = "command: [redis-sentinel, /etc/sentinel.conf]";
+
+    fn set(container: &str, replicas: u8, spec: &str) -> String {
+        format!(
+            "{{{container}, set: {{replicas: {replicas}}}}}\n---\n{{apiVersion: policy/v1, kind: PodDisruptionBudget, \
+             metadata: {{name: a, namespace: shop}}, spec: {{{spec}, selector: {{matchLabels: {{app: cache}}}}}}}}"
+        )
+    }
+
+    #[test]
+    fn a_majority_of_sentinels_must_remain() {
+        for spec in ["minAvailable: 1", "maxUnavailable: 2", "maxUnavailable: 34%"] {
+            finds::<Rule>(&set(SENTINEL, 3, spec), "evict 2 of its 3 Pods at once: too few Sentinels remain");
+        }
+        for (replicas, spec) in
+            [(3, "minAvailable: 51%"), (3, "maxUnavailable: 33%"), (5, "maxUnavailable: 2"), (2, "minAvailable: 1")]
+        {
+            passes::<Rule>(&set(SENTINEL, replicas, spec));
+        }
+    }
+
+    #[test]
+    fn a_cluster_may_lose_one_pod() {
+        let cluster = "args: [--cluster-enabled, 'yes']";
+        finds::<Rule>(&set(cluster, 6, "minAvailable: 4"), "two masters");
+        passes::<Rule>(&set(cluster, 6, "minAvailable: 5"));
+    }
+
+    #[test]
+    fn a_master_or_one_replica_must_remain() {
+        let own_master = "args: [--replicaof, cache-0.cache, '6379']";
+        finds::<Rule>(&set(own_master, 3, "maxUnavailable: 100%"), "the master and all its replicas");
+        passes::<Rule>(&set(own_master, 3, "minAvailable: 1"));
+        passes::<Rule>(&set("args: [--replicaof, master, '6379']", 3, "maxUnavailable: 3"));
+        passes::<Rule>(&set("args: []", 3, "maxUnavailable: 3"));
+    }
+}

@@ -1,0 +1,147 @@
+//! A PodDisruptionBudget that never allows an eviction.
+
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{DisruptionBudget, Scene};
+
+rule! {
+    /// A PodDisruptionBudget never allows an eviction
+    ///
+    /// ## What it checks
+    /// At most one budget selects the Pods, and it allows one eviction while all Pods are healthy. Percentages are rounded
+    /// up, as Kubernetes does. The Pods of all Redis workloads that the budget selects count. If its selector may also match
+    /// other applications, only `maxUnavailable: 0` and `minAvailable: 100%` are reported. It is not checked at admission.
+    ///
+    /// ## Why it matters
+    /// A drain waits for the budget for ever, so node upgrades and the cluster autoscaler hang. Managed clusters give up
+    /// after a while and delete the Pod regardless. The API server refuses to evict a Pod that two budgets select.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--maxmemory, 768mb]
+    /// ---
+    /// apiVersion: policy/v1
+    /// kind: PodDisruptionBudget
+    /// metadata: {name: cache, namespace: shop}
+    /// spec: {minAvailable: 1, selector: {matchLabels: {app: cache}}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--maxmemory, 768mb]
+    /// ---
+    /// apiVersion: policy/v1
+    /// kind: PodDisruptionBudget
+    /// metadata: {name: cache, namespace: shop}
+    /// spec: {maxUnavailable: 1, selector: {matchLabels: {app: cache}}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: the budget may be meant to make somebody move the Pod by hand.
+    ///
+    /// ## Sources
+    /// Kubernetes, "Specifying a Disruption Budget for your Application" and "API-initiated Eviction".
+    pub(crate) struct PdbBlocksDrain = RuleInfo {
+        id: "pdb-blocks-drain",
+        group: "topology",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN),
+        doors: Doors::FILES_AND_CLUSTER,
+        needs: &["PodDisruptionBudget", "HorizontalPodAutoscaler"],
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for PdbBlocksDrain {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        if workload.replicas.value() == Some(&0) {
+            return;
+        }
+        let (budget, fault, fix) = match scene.disruption_budgets().as_slice() {
+            [first, second, ..] => (
+                *second,
+                format!(
+                    "PodDisruptionBudgets {} and {} both select its Pods, so every eviction is refused",
+                    first.name(),
+                    second.name()
+                ),
+                "remove one of the budgets, or narrow its selector",
+            ),
+            [only] if allows_none(scene, *only) => (
+                *only,
+                format!("PodDisruptionBudget {} allows no eviction even while all Pods are healthy", only.name()),
+                "let the budget say `maxUnavailable: 1` and nothing else",
+            ),
+            _ => return,
+        };
+        let message = format!("{fault}: node drains and upgrades hang");
+        findings.push(Self::finding(workload, "budget", budget.place(), message).fix(Fix::display(fix)));
+    }
+}
+
+fn allows_none(scene: &Scene, budget: DisruptionBudget) -> bool {
+    /// Stands for any number of Pods that are not known.
+    const MANY: u64 = 1_000_000;
+    let Some(pods) = scene.counted_pods(budget) else { return false };
+    budget.evictions(if pods.may_be_more { MANY } else { pods.all }) == Some(0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::PdbBlocksDrain as Rule;
+    use crate::rules::testing::{finds, passes};
+
+    fn budget(name: &str, spec: &str) -> String {
+        format!(
+            "\n---\n{{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {{name: {name}, namespace: shop}}, \
+             spec: {{{spec}, selector: {{matchLabels: {{app: cache}}}}}}}}"
+        )
+    }
+
+    fn set(replicas: u8, spec: &str) -> String {
+        format!("set: {{replicas: {replicas}}}{}", budget("a", spec))
+    }
+
+    #[test]
+    fn percentages_are_rounded_up() {
+        for (replicas, spec) in
+            [(1, "minAvailable: 1"), (3, "maxUnavailable: 0"), (3, "minAvailable: 67%"), (1, "minAvailable: 50%")]
+        {
+            finds::<Rule>(&set(replicas, spec), "PodDisruptionBudget a allows no eviction");
+        }
+        for (replicas, spec) in
+            [(1, "maxUnavailable: 1"), (3, "maxUnavailable: 10%"), (3, "minAvailable: 66%"), (0, "minAvailable: 1")]
+        {
+            passes::<Rule>(&set(replicas, spec));
+        }
+        passes::<Rule>(&set(3, "minAvailable: '${MIN}'"));
+    }
+
+    #[test]
+    fn two_budgets_refuse_every_eviction() {
+        finds::<Rule>(&(set(3, "maxUnavailable: 1") + &budget("b", "maxUnavailable: 1")), "a and b both select");
+    }
+
+    #[test]
+    fn the_pods_of_other_workloads_count() {
+        let replica = "\n---\n{apiVersion: apps/v1, kind: Deployment, metadata: {name: replica, namespace: shop}, spec: \
+            {template: {metadata: {labels: {app: cache}}, spec: {containers: [{name: redis, image: 'redis:7.4'}]}}}}";
+        passes::<Rule>(&(set(1, "minAvailable: 1") + replica));
+        passes::<Rule>(&set(1, "minAvailable: 1").replace("{matchLabels: {app: cache}}", "{}"));
+        finds::<Rule>(&set(1, "minAvailable: 100%").replace("{matchLabels: {app: cache}}", "{}"), "no eviction");
+    }
+
+    #[test]
+    fn an_autoscaler_decides_the_number_of_pods() {
+        let autoscaler = "\n---\n{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: a, namespace: shop}, \
+            spec: {scaleTargetRef: {kind: StatefulSet, name: cache}, minReplicas: 2}}";
+        passes::<Rule>(&(set(1, "minAvailable: 1") + autoscaler));
+    }
+}

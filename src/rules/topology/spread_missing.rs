@@ -1,0 +1,181 @@
+//! Several Redis Pods that may all run on one node.
+
+use serde_json::{Value, json};
+
+use crate::kubernetes::{json, list, selects, text};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{FixSafety, Stage};
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+
+const PREFERRED: &str = "/affinity/podAntiAffinity/preferredDuringSchedulingIgnoredDuringExecution";
+const REQUIRED: &str = "/affinity/podAntiAffinity/requiredDuringSchedulingIgnoredDuringExecution";
+
+rule! {
+    /// Nothing keeps the Pods of a workload on different nodes
+    ///
+    /// ## What it checks
+    /// From two replicas on, a Pod anti-affinity or a topology spread constraint selects the workload's own Pods. Preferred
+    /// terms count, and so do zones, a `hostPort` and `hostNetwork`. A single replica whose master is another workload at hand
+    /// passes if either of the two has such a term.
+    ///
+    /// ## Why it matters
+    /// By default the scheduler spreads Pods only loosely. If a master shares a node with its replicas or with most
+    /// Sentinels, the loss of that node takes the copies and the failover with it.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes"]
+    /// set: {replicas: 6}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes"]
+    /// set: {replicas: 6}
+    /// pod:
+    ///   affinity:
+    ///     podAntiAffinity:
+    ///       preferredDuringSchedulingIgnoredDuringExecution:
+    ///         - weight: 100
+    ///           podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: cache}}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Unsafe: it restarts the Pods and changes where they run. The fix adds a preferred term, which never leaves a Pod
+    /// pending.
+    ///
+    /// ## Sources
+    /// Kubernetes, "Assigning Pods to Nodes" and "Pod Topology Spread Constraints".
+    pub(crate) struct SpreadMissing = RuleInfo {
+        id: "spread-missing",
+        group: "topology",
+        severity: Severity::Medium,
+        fix: FixSafety::Unsafe,
+        profiles: Profiles::all(AUDIT).production(WARN),
+        stage: Some(Stage::Topology),
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for SpreadMissing {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let (workload, spec) = (scene.workload(), scene.pod_spec());
+        let Some(&pods) = workload.replicas.value().filter(|_| workload.operator.is_none()) else { return };
+        let selectors = spread_selectors(spec);
+        if pods == 0 || takes_host_port(spec) || selectors.iter().any(|selector| selects(*selector, scene.pod_labels()))
+        {
+            return;
+        }
+        let (message, apart_from) = match pods {
+            1 => {
+                let master = find_master(scene).filter(|_| selectors.is_empty());
+                let Some(master) =
+                    master.filter(|master| spread_selectors(&master["spec"]["template"]["spec"]).is_empty())
+                else {
+                    return;
+                };
+                ("nothing keeps this replica off its master's node: one node may take both down".to_owned(), master)
+            }
+            _ if selectors.is_empty() => (
+                format!("nothing spreads its {pods} Pods over nodes: one node may take all of them down"),
+                scene.object(),
+            ),
+            _ => (
+                format!(
+                    "no anti-affinity or spread constraint selects its own {pods} Pods: one node may take all of them down"
+                ),
+                scene.object(),
+            ),
+        };
+        let place = workload.place(scene.pod_pointer("spec"));
+        findings.push(Self::finding(workload, "replicas", place, message).fix(add_anti_affinity(scene, apart_from)));
+    }
+}
+
+/// Lists the label selectors of all anti-affinity terms and spread constraints.
+fn spread_selectors(spec: &Value) -> Vec<Option<&Value>> {
+    let preferred = list(spec, PREFERRED).iter().map(|weighted| &weighted["podAffinityTerm"]);
+    let terms = preferred.chain(list(spec, REQUIRED)).chain(list(spec, "/topologySpreadConstraints"));
+    terms.map(|term| term.get("labelSelector")).collect()
+}
+
+/// Returns true if two Pods can't share a node because of their ports.
+fn takes_host_port(spec: &Value) -> bool {
+    let mut ports = list(spec, "/containers").iter().flat_map(|container| list(container, "/ports"));
+    spec["hostNetwork"] == true || ports.any(|port| port["hostPort"].as_u64().is_some_and(|number| number > 0))
+}
+
+/// Returns the workload after which the master's host is named.
+fn find_master<'a>(scene: &Scene<'a>) -> Option<&'a Value> {
+    let workload = scene.workload();
+    let host = workload.servers().next()?.config.as_ref()?.master_hosts().next()??.split('.').next()?;
+    let name = Some(host.strip_suffix("-0").unwrap_or(host)).filter(|name| *name != workload.object.name)?;
+    let master = scene.workloads_at_hand().iter().find(|other| text(other, "/metadata/name") == name)?;
+    Some(master)
+}
+
+fn add_anti_affinity(scene: &Scene, apart_from: &Value) -> Fix {
+    const DESCRIPTION: &str = "add a preferred podAntiAffinity with topologyKey kubernetes.io/hostname";
+    let selector = json::at(apart_from, "/spec/selector");
+    let Some(selector) = selector.filter(|selector| selector.get("matchLabels").is_some()) else {
+        return Fix::display(DESCRIPTION);
+    };
+    let term =
+        json!({"weight": 100, "podAffinityTerm": {"topologyKey": "kubernetes.io/hostname", "labelSelector": selector}});
+    let terms = scene.pod_pointer(&format!("spec{PREFERRED}"));
+    match list(scene.pod_spec(), PREFERRED) {
+        [] => Fix::unsafe_(DESCRIPTION).add(terms, json!([term])),
+        _ => Fix::unsafe_(DESCRIPTION).add(terms.key("-"), term),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::SpreadMissing as Rule;
+    use crate::patch::apply_fix;
+    use crate::rules::testing::{Fixture, finds, passes};
+
+    const TERM: &str = "{topologyKey: topology.kubernetes.io/zone, labelSelector: {matchLabels: {app: cache}}}";
+
+    fn trio(pod: &str) -> String {
+        format!("{{set: {{replicas: 3}}, pod: {{{pod}}}}}")
+    }
+
+    #[test]
+    fn a_term_must_select_the_own_pods() {
+        let required =
+            format!("affinity: {{podAntiAffinity: {{requiredDuringSchedulingIgnoredDuringExecution: [{TERM}]}}}}");
+        finds::<Rule>(&trio(""), "nothing spreads its 3 Pods");
+        finds::<Rule>(&trio(&required.replace("cache", "redis")), "selects its own 3 Pods");
+        finds::<Rule>(&trio(&required.replace("podAntiAffinity", "podAffinity")), "nothing spreads");
+        passes::<Rule>(&trio(&required));
+        passes::<Rule>(&trio(&format!("topologySpreadConstraints: [{TERM}]")));
+        passes::<Rule>(&trio("hostNetwork: true"));
+        passes::<Rule>("{}");
+    }
+
+    #[test]
+    fn the_fix_leaves_nothing_to_find() {
+        let fixture = Fixture::new(&trio(""));
+        let mut object = (*fixture.objects[0]).clone();
+        apply_fix(&mut object, None, &fixture.findings_of(Rule::default())[0]).unwrap();
+        passes::<Rule>(&object.to_string());
+    }
+
+    #[test]
+    fn a_single_replica_is_joined_with_its_master() {
+        let replica = "args: [--replicaof, master-0.master, '6379']";
+        let pair = format!(
+            "{replica}\n---\n{{apiVersion: apps/v1, kind: StatefulSet, metadata: {{name: master, namespace: shop}}, \
+             spec: {{template: {{spec: {{containers: [{{name: redis, image: 'redis:7.4'}}]}}}}}}}}"
+        );
+        finds::<Rule>(&pair, "off its master's node");
+        passes::<Rule>(&pair.replace("{containers:", &format!("{{topologySpreadConstraints: [{TERM}], containers:")));
+        passes::<Rule>(replica);
+    }
+}

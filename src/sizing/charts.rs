@@ -1,0 +1,136 @@
+//! The sizes as values of a known Helm chart.
+
+use serde_json::{Value, json};
+
+use super::load::{Load, PersistenceKind, TopologyKind, name_of};
+use super::manifest::Document;
+use super::sizes::{Sizes, quantity, sentinel_resources};
+use crate::workload::{Chart, Directives, Section, Topology};
+
+/// Why a chart can't take the sizes.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ChartError {
+    #[error("there is no chart `{0}`; write one of {names}", names = Chart::short_names().join(", "))]
+    Unknown(String),
+    #[error("chart {chart} does not make this topology; give --topology {}", .makes.join(" or "))]
+    Topology { chart: String, makes: Vec<String> },
+}
+
+pub(crate) fn chart_values(sizes: &Sizes, name: &str) -> Result<Document, ChartError> {
+    let chart = Chart::by_short_name(name).ok_or_else(|| ChartError::Unknown(name.to_owned()))?;
+    let load = &sizes.load;
+    let Some(shape) = shape_values(name, load.topology, load) else {
+        let all = <TopologyKind as clap::ValueEnum>::value_variants().iter();
+        let makes = all.filter(|topology| shape_values(name, **topology, load).is_some()).map(name_of).collect();
+        return Err(ChartError::Topology { chart: name.to_owned(), makes });
+    };
+    let mut values = json!({});
+    for (key, value) in shape {
+        set(&mut values, key, value);
+    }
+    let mut remarks = vec![format!(
+        "Values of chart {name}. They leave its RDB and AOF settings alone: set those to persistence {}.",
+        name_of(&load.persistence)
+    )];
+    for section in chart.sections_of(topology_of(load.topology)) {
+        remarks.extend(add_section(&mut values, section, sizes));
+    }
+    if let Some(sentinel) = chart.sentinel_section().filter(|_| load.topology == TopologyKind::Sentinel) {
+        set(&mut values, sentinel.resources, sentinel_resources());
+        if let Some((pods, quorum)) = chart.sentinel_pods.zip(chart.quorum) {
+            set(&mut values, pods, load.pods().into());
+            set(&mut values, quorum, (load.pods() / 2 + 1).into());
+        }
+    }
+    if matches!(load.persistence, PersistenceKind::Rdb | PersistenceKind::Both) {
+        remarks.push(format!("Give the Pods a terminationGracePeriodSeconds of at least {}.", sizes.grace_seconds));
+    }
+    remarks.dedup();
+    Ok(Document::new(sizes, remarks, values))
+}
+
+/// Returns the values that make a chart render a topology; `None` if it has no such mode.
+fn shape_values(chart: &str, topology: TopologyKind, load: &Load) -> Option<Vec<(&'static str, Value)>> {
+    use TopologyKind::{Cluster, Replication, Sentinel, Standalone};
+    let (pods, replicas) = (Value::from(load.pods()), Value::from(load.replicas));
+    let architecture = |name: &str| ("architecture", Value::from(name));
+    Some(match (chart, topology) {
+        ("bitnami-redis-cluster" | "bitnami-valkey-cluster", Cluster) => {
+            vec![("cluster.nodes", pods), ("cluster.replicas", replicas)]
+        }
+        ("redis-ha", Sentinel) => Vec::new(),
+        ("bitnami-redis-cluster" | "bitnami-valkey-cluster" | "redis-ha", _) => return None,
+        (
+            "bitnami-redis" | "bitnami-valkey" | "bitnami-keydb" | "cloudpirates-redis" | "cloudpirates-valkey",
+            Standalone,
+        ) => {
+            vec![architecture("standalone")]
+        }
+        ("bitnami-redis" | "bitnami-valkey" | "bitnami-keydb", Replication) => {
+            vec![architecture("replication"), ("replica.replicaCount", replicas)]
+        }
+        ("bitnami-redis" | "bitnami-valkey" | "cloudpirates-redis" | "cloudpirates-valkey", Sentinel) => {
+            vec![architecture("replication"), ("sentinel.enabled", true.into())]
+        }
+        ("cloudpirates-redis" | "cloudpirates-valkey", Replication) => {
+            vec![architecture("replication"), ("replicaCount", pods)]
+        }
+        ("cloudpirates-redis", Cluster) => {
+            vec![architecture("cluster"), ("replicaCount", pods), ("clusterReplicaCount", replicas)]
+        }
+        ("groundhog2k-redis" | "groundhog2k-valkey", Sentinel) => vec![("haMode.enabled", true.into())],
+        ("valkey-helm", Replication) => vec![("replica.enabled", true.into()), ("replica.replicas", replicas)],
+        ("enapter-keydb", Standalone) => vec![("nodes", pods)],
+        (_, Standalone) => Vec::new(),
+        _ => return None,
+    })
+}
+
+fn topology_of(kind: TopologyKind) -> Topology {
+    match kind {
+        TopologyKind::Standalone => Topology::Standalone,
+        TopologyKind::Replication => Topology::Replication,
+        TopologyKind::Sentinel => Topology::Sentinel,
+        TopologyKind::Cluster => Topology::Cluster,
+    }
+}
+
+/// Adds the values of one kind of server, and returns remarks on what the chart can't take.
+fn add_section(values: &mut Value, section: &Section, sizes: &Sizes) -> Vec<String> {
+    let mut remarks = Vec::new();
+    set(values, section.resources, sizes.resources());
+    let (maxmemory, policy) = (sizes.maxmemory_directive(), &sizes.load.policy);
+    let lines = [format!("maxmemory {maxmemory}"), format!("maxmemory-policy {policy}")];
+    match section.directives {
+        Some(Directives::Lines(key)) => set(values, key, (lines.join("\n") + "\n").into()),
+        Some(Directives::LineList(key)) => set(values, key, json!(lines)),
+        Some(Directives::Map(key)) => set(values, key, json!({"maxmemory": maxmemory, "maxmemory-policy": policy})),
+        Some(Directives::MapList(key)) => {
+            set(values, key, json!([{"maxmemory": maxmemory}, {"maxmemory-policy": policy}]))
+        }
+        Some(Directives::Options(key)) => {
+            set(values, key, json!(["--maxmemory", maxmemory, "--maxmemory-policy", policy]))
+        }
+        Some(Directives::Named { maxmemory: maxmemory_key, policy: policy_key, .. }) => {
+            set(values, maxmemory_key, maxmemory.into());
+            set(values, policy_key, policy.as_str().into());
+        }
+        None => remarks.push(format!("The chart has no value for `{}` and `{}`.", lines[0], lines[1])),
+    }
+    match (sizes.claim, section.claim_size) {
+        (Some(claim), Some(key)) => {
+            for switch in section.persistence_switches() {
+                set(values, switch, true.into());
+            }
+            set(values, key, quantity(claim).into());
+        }
+        (Some(claim), None) => remarks.push(format!("The chart has no value for a claim of {}.", quantity(claim))),
+        (None, _) => {}
+    }
+    remarks
+}
+
+/// Puts a value at a dotted key.
+fn set(values: &mut Value, key: &str, value: Value) {
+    json_patch::merge(values, &key.rsplit('.').fold(value, |inner, name| json!({name: inner})));
+}

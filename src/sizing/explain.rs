@@ -1,0 +1,159 @@
+//! The sizes with their sum, as text and as JSON.
+
+use serde_json::{Value, json};
+
+use super::load::{Load, PersistenceKind, TopologyKind, name_of};
+use super::sizes::{SENTINEL_CPU, SENTINEL_MEMORY, Sizes, copies_on_disk, quantity, sentinel_resources};
+use crate::rules::Ratio;
+use crate::rules::maxmemory::size::rounded_up;
+
+/// A master above this forks and syncs slowly.
+const LARGE_SHARD: u64 = 25 << 30;
+/// One thread may not keep up above this.
+const MANY_COMMANDS: u32 = 50_000;
+
+pub(crate) fn to_text(sizes: &Sizes) -> String {
+    let mut lines = vec![describe_load(&sizes.load), String::new(), "Memory of each server".to_owned()];
+    for (name, bytes, reason) in list_terms(sizes) {
+        lines.push(format!("  {name:<18}{:>9}   {reason}", rounded_up(bytes)).trim_end().to_owned());
+    }
+    lines.extend([String::new(), "Set for each Pod".to_owned()]);
+    for (name, value, reason) in list_settings(sizes) {
+        lines.push(format!("  {name:<18}{value:<14}{reason}").trim_end().to_owned());
+    }
+    lines.push(String::new());
+    lines.extend(list_notes(sizes));
+    lines.join("\n") + "\n"
+}
+
+pub(crate) fn to_json(sizes: &Sizes) -> Value {
+    let load = &sizes.load;
+    json!({
+        "version": 1,
+        "load": {
+            "dataBytes": load.data_bytes,
+            "growthPercent": load.growth_percent,
+            "writesPerSecond": load.writes.per_second,
+            "snapshotSeconds": load.writes.snapshot_seconds,
+            "commandsPerSecond": load.commands_per_second,
+            "persistence": load.persistence,
+            "topology": load.topology,
+            "shards": load.shards,
+            "replicas": load.replicas,
+        },
+        "sum": {
+            "maxmemoryBytes": sizes.maxmemory,
+            "overheadBytes": sizes.beside.overhead,
+            "forkBytes": sizes.beside.fork,
+            "replicaBufferBytes": sizes.beside.replica_buffer,
+            "peakBytes": sizes.peak,
+        },
+        "pods": load.pods(),
+        "maxmemory": sizes.maxmemory_directive(),
+        "maxmemoryPolicy": load.policy,
+        "limitBytes": sizes.limit,
+        "resources": sizes.resources(),
+        "sentinelResources": (load.topology == TopologyKind::Sentinel).then(sentinel_resources),
+        "claim": sizes.claim.map(quantity),
+        "claimBytes": sizes.claim,
+        "loadSeconds": sizes.load_seconds,
+        "terminationGracePeriodSeconds": sizes.grace_seconds,
+        "profile": load.profile(),
+        "notes": list_notes(sizes),
+    })
+}
+
+/// Describes the load in one line.
+pub(super) fn describe_load(load: &Load) -> String {
+    let servers = match load.topology {
+        TopologyKind::Standalone => "1 Pod".to_owned(),
+        TopologyKind::Cluster => format!("{} shards in {} Pods", load.shards, load.pods()),
+        TopologyKind::Replication | TopologyKind::Sentinel => format!("{} Pods", load.pods()),
+    };
+    let (topology, persistence) = (name_of(&load.topology), name_of(&load.persistence));
+    format!("{} of data; {topology}, {servers}; persistence {persistence}", rounded_up(load.data_bytes))
+}
+
+/// Shows the sum in one line.
+pub(super) fn describe_sum(sizes: &Sizes) -> String {
+    let terms: Vec<String> =
+        list_terms(sizes).iter().map(|(name, bytes, _)| format!("{name} {}", rounded_up(*bytes))).collect();
+    terms.join(" ")
+}
+
+fn list_terms(sizes: &Sizes) -> Vec<(&'static str, u64, String)> {
+    let (load, beside) = (&sizes.load, sizes.beside);
+    let share = if load.shards > 1 { "a shard's data" } else { "the data" };
+    let mut terms = vec![
+        ("maxmemory", sizes.maxmemory, format!("{share} + {}% to grow; at least 64Mi", load.growth_percent)),
+        ("+ overhead", beside.overhead, "10% for the allocator, 12Mi for the server".to_owned()),
+    ];
+    if beside.fork > 0 {
+        let all = if beside.fork == sizes.maxmemory { ", up to maxmemory" } else { "" };
+        let reason = format!("{} writes/s x {} s x 6Ki{all}", load.writes.per_second, load.writes.snapshot_seconds);
+        terms.push(("+ snapshot", beside.fork, reason));
+    }
+    if beside.replica_buffer > 0 {
+        terms.push(("+ slow replica", beside.replica_buffer, "its output buffer at the default hard limit".to_owned()));
+    }
+    terms.push(("= peak", sizes.peak, String::new()));
+    terms
+}
+
+fn list_settings(sizes: &Sizes) -> Vec<(&'static str, String, String)> {
+    let load = &sizes.load;
+    let basis = if Ratio::GUIDE.of(sizes.peak) < sizes.maxmemory {
+        "maxmemory / 0.75, which holds the peak"
+    } else {
+        "the peak"
+    };
+    let cores = if sizes.beside.fork > 0 { "a core for commands and one for snapshots" } else { "a core for commands" };
+    let mut settings = vec![
+        ("memory", quantity(sizes.limit), format!("request and limit: {basis}, rounded up")),
+        ("maxmemory", sizes.maxmemory_directive(), String::new()),
+        ("maxmemory-policy", load.policy.clone(), String::new()),
+        ("CPU request", sizes.cpu_request.to_owned(), format!("for {} commands/s", load.commands_per_second)),
+        ("CPU limit", sizes.cpu_limit.to_owned(), cores.to_owned()),
+    ];
+    if let Some(claim) = sizes.claim {
+        let reason = format!("on SSD: {} x maxmemory, at least 2 x memory", copies_on_disk(load.persistence));
+        settings.push(("claim", quantity(claim), reason));
+    }
+    if matches!(load.persistence, PersistenceKind::Rdb | PersistenceKind::Both) {
+        settings.push((
+            "grace period",
+            format!("{} s", sizes.grace_seconds),
+            format!("the final save takes about {} s", sizes.load_seconds),
+        ));
+    }
+    if load.topology == TopologyKind::Sentinel {
+        settings.push((
+            "Sentinel",
+            SENTINEL_MEMORY.to_owned(),
+            format!("request and limit; CPU request {SENTINEL_CPU}"),
+        ));
+    }
+    settings
+}
+
+pub(super) fn list_notes(sizes: &Sizes) -> Vec<String> {
+    let load = &sizes.load;
+    let mut notes = load.notes.clone();
+    if sizes.maxmemory > LARGE_SHARD {
+        notes.push(format!(
+            "A full server takes about {} s to load or sync; more shards shorten that.",
+            sizes.load_seconds
+        ));
+    }
+    if load.commands_per_second > MANY_COMMANDS {
+        notes.push(
+            "One thread may not keep up with so many commands: measure it, then add shards or io-threads.".to_owned(),
+        );
+    }
+    if load.persistence == PersistenceKind::None {
+        notes
+            .push("Without persistence the data is lost at a restart; the profile production refuses that.".to_owned());
+    }
+    notes.push(format!("These sizes pass `plimsoll check --profile {}`.", load.profile()));
+    notes
+}

@@ -1,0 +1,143 @@
+//! The load of a running server, from its `INFO`.
+
+use super::load::{Given, PersistenceKind, TopologyKind};
+use crate::rules::maxmemory::headroom::floor_of_use;
+use crate::rules::maxmemory::size::rounded_up;
+use crate::workload::{Answers, Fields};
+
+/// Why answers say nothing of a data set.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum InfoError {
+    #[error("this is a Sentinel, which holds no data; ask the master")]
+    Sentinel,
+    #[error("there is no `used_memory` in it; give the whole output of `redis-cli info`")]
+    NoMemory,
+    #[error("the server is still loading its data set; ask again when it is done")]
+    Loading,
+}
+
+/// Reads the output of `redis-cli info`.
+pub(crate) fn parse_info(text: &str) -> Answers {
+    let pairs = text.lines().filter_map(|line| line.trim().split_once(':'));
+    Answers { info: pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect(), ..Answers::default() }
+}
+
+/// Returns the load of a server. `shards` replaces the size of a cluster that the answers don't tell.
+pub(crate) fn read_server(answers: &Answers, shards: Option<u16>) -> Result<Given, InfoError> {
+    let info = &answers.info;
+    if [info.text("redis_mode"), info.text("server_mode")].contains(&Some("sentinel")) {
+        return Err(InfoError::Sentinel);
+    }
+    if info.number("loading") == Some(1) {
+        return Err(InfoError::Loading);
+    }
+    let used = info.number("used_memory").ok_or(InfoError::NoMemory)?;
+    // Buffers of replicas and of the append-only file lie outside maxmemory.
+    let data = used.saturating_sub(info.number("mem_not_counted_for_evict").unwrap_or(0));
+    let replicas =
+        info.number("connected_slaves").and_then(|count| u16::try_from(count).ok()).filter(|count| *count > 0);
+    let topology = match info.number("cluster_enabled") {
+        Some(1) => TopologyKind::Cluster,
+        _ if replicas.is_some() || info.text("role") == Some("slave") => TopologyKind::Replication,
+        _ => TopologyKind::Standalone,
+    };
+    let told =
+        answers.cluster.number("cluster_size").and_then(|size| u16::try_from(size).ok()).filter(|size| *size > 0);
+    let masters = if topology == TopologyKind::Cluster { told.or(shards).unwrap_or(3) } else { 1 };
+    let over_all = |rate: u64| u32::try_from(rate.saturating_mul(masters.into())).unwrap_or(u32::MAX);
+    let mut notes = list_doubts(info, data);
+    if masters > 1 {
+        notes.push(format!("Each of the {masters} masters is taken to be as large and as busy as this node."));
+    }
+    Ok(Given {
+        data_bytes: Some(data.saturating_mul(masters.into())),
+        growth_percent: None,
+        writes_per_second: write_rate(info).map(over_all),
+        commands_per_second: command_rate(info).map(over_all),
+        // A snapshot that was faster than the estimate says little about the next disk.
+        snapshot_seconds: info
+            .number("rdb_last_bgsave_time_sec")
+            .and_then(|seconds| u32::try_from(seconds).ok())
+            .filter(|seconds| *seconds > 30),
+        persistence: Some(read_persistence(answers)),
+        topology: Some(topology),
+        shards: (topology == TopologyKind::Cluster).then_some(masters.max(3)),
+        replicas,
+        policy: info.text("maxmemory_policy").filter(|name| is_policy_name(name)).map(str::to_owned),
+        notes,
+    })
+}
+
+/// Returns the changes a second since the last snapshot, or since the start.
+fn write_rate(info: &Fields) -> Option<u64> {
+    let since_save = info.number("server_time_usec").zip(info.number("rdb_last_save_time"));
+    let seconds =
+        since_save.map(|(now, saved)| (now / 1_000_000).saturating_sub(saved)).or(info.number("uptime_in_seconds"))?;
+    Some(info.number("rdb_changes_since_last_save")?.div_ceil(seconds.max(1)))
+}
+
+/// Returns the commands a second now or on average, whichever is more.
+fn command_rate(info: &Fields) -> Option<u64> {
+    let totals = info.number("total_commands_processed").zip(info.number("uptime_in_seconds"));
+    totals.map(|(commands, seconds)| commands / seconds.max(1)).max(info.number("instantaneous_ops_per_sec"))
+}
+
+/// Without an answer to `CONFIG GET save`, a server without an append-only file is taken to have its default save points.
+fn read_persistence(answers: &Answers) -> PersistenceKind {
+    let has_aof = answers.info.number("aof_enabled") == Some(1);
+    let has_saved = answers.info.number("rdb_saves").is_some_and(|saves| saves > 0);
+    match (has_aof, answers.config.text("save").map_or(!has_aof || has_saved, |points| !points.is_empty())) {
+        (true, true) => PersistenceKind::Both,
+        (true, false) => PersistenceKind::Aof,
+        (false, true) => PersistenceKind::Rdb,
+        (false, false) => PersistenceKind::None,
+    }
+}
+
+/// The name goes into manifests, so it must be nothing else.
+fn is_policy_name(name: &str) -> bool {
+    (1..=20).contains(&name.len()) && name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-')
+}
+
+fn list_doubts(info: &Fields, data: u64) -> Vec<String> {
+    let mut notes =
+        vec!["The server's write rate is an average since its last snapshot; give the peak with --writes.".to_owned()];
+    if info.number("evicted_keys").is_some_and(|keys| keys > 0) {
+        notes
+            .push("The server has evicted keys, so its data would be larger without its present maxmemory.".to_owned());
+    }
+    let resident = info.number("used_memory_rss").unwrap_or(0);
+    if resident > floor_of_use(data).saturating_add(data / 4).saturating_add(32 << 20) {
+        notes.push(format!(
+            "The server holds {} now, far more than its data: this sum does not cover such fragmentation.",
+            rounded_up(resident)
+        ));
+    }
+    notes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cluster_node_stands_for_each_master() {
+        let info = "used_memory:1100\r\nmem_not_counted_for_evict:100\r\ncluster_enabled:1\r\nconnected_slaves:2\r\naof_enabled:1\r\n\
+                    rdb_changes_since_last_save:5000\r\nrdb_last_save_time:90\r\nserver_time_usec:100000000\r\nmaxmemory_policy:a: b";
+        let given = read_server(&parse_info(info), Some(4)).unwrap();
+        assert_eq!((given.data_bytes, given.writes_per_second), (Some(4000), Some(2000)));
+        assert_eq!((given.shards, given.replicas, given.persistence), (Some(4), Some(2), Some(PersistenceKind::Aof)));
+        assert_eq!(given.policy, None);
+    }
+
+    #[test]
+    fn answers_without_a_data_set_are_refused() {
+        for (info, error) in [
+            ("redis_mode:sentinel", InfoError::Sentinel),
+            ("NOAUTH Authentication required.", InfoError::NoMemory),
+            ("used_memory:1\nloading:1", InfoError::Loading),
+        ] {
+            assert_eq!(read_server(&parse_info(info), None).unwrap_err(), error);
+        }
+    }
+}

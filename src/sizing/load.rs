@@ -1,0 +1,218 @@
+//! The load that a Redis is sized for, from what is given of it.
+
+use clap::ValueEnum;
+use serde::Serialize;
+
+use crate::kubernetes::Quantity;
+use crate::rules::Writes;
+use crate::rules::maxmemory::disk;
+
+const MIB: u64 = 1 << 20;
+const LARGEST_DATA_SET: u64 = 64 << 40;
+/// With 25% on top, today's data is at 80% of maxmemory, where the guide's alert begins.
+const DEFAULT_GROWTH_PERCENT: u16 = 25;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum PersistenceKind {
+    /// The append-only file.
+    Aof,
+    /// Snapshots.
+    Rdb,
+    /// Both.
+    Both,
+    /// Neither: the data is lost at a restart.
+    None,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum TopologyKind {
+    /// One server.
+    Standalone,
+    /// A master and replicas.
+    Replication,
+    /// A master and replicas, with a Sentinel in each Pod.
+    Sentinel,
+    /// Redis Cluster.
+    Cluster,
+}
+
+/// Returns the name of a choice as the command line takes it.
+pub(super) fn name_of(choice: &impl ValueEnum) -> String {
+    choice.to_possible_value().map_or_else(String::new, |value| value.get_name().to_owned())
+}
+
+/// The numbers that a user or a server has given. `None` takes the default.
+#[derive(Debug, Default)]
+pub(crate) struct Given {
+    /// Over all shards, in bytes.
+    pub(crate) data_bytes: Option<u64>,
+    pub(crate) growth_percent: Option<u16>,
+    pub(crate) writes_per_second: Option<u32>,
+    pub(crate) commands_per_second: Option<u32>,
+    pub(crate) snapshot_seconds: Option<u32>,
+    pub(crate) persistence: Option<PersistenceKind>,
+    pub(crate) topology: Option<TopologyKind>,
+    pub(crate) shards: Option<u16>,
+    /// Of each master.
+    pub(crate) replicas: Option<u16>,
+    pub(crate) policy: Option<String>,
+    /// Remarks on where the numbers come from.
+    pub(crate) notes: Vec<String>,
+}
+
+impl Given {
+    /// Fills the gaps with what a server says. Its shards and replicas count only for its own topology.
+    pub(crate) fn or(self, measured: Self) -> Self {
+        let keeps_topology = self.topology.is_none_or(|topology| Some(topology) == measured.topology);
+        Self {
+            data_bytes: self.data_bytes.or(measured.data_bytes),
+            growth_percent: self.growth_percent,
+            writes_per_second: self.writes_per_second.or(measured.writes_per_second),
+            commands_per_second: self.commands_per_second.or(measured.commands_per_second),
+            snapshot_seconds: self.snapshot_seconds.or(measured.snapshot_seconds),
+            persistence: self.persistence.or(measured.persistence),
+            topology: self.topology.or(measured.topology),
+            shards: self.shards.or(measured.shards.filter(|_| keeps_topology)),
+            replicas: self.replicas.or(measured.replicas.filter(|_| keeps_topology)),
+            policy: self.policy.or(measured.policy),
+            notes: measured.notes,
+        }
+    }
+}
+
+/// A complete and consistent load.
+#[derive(Debug)]
+pub(crate) struct Load {
+    /// Over all shards, in bytes.
+    pub(super) data_bytes: u64,
+    pub(super) growth_percent: u16,
+    /// Of one master.
+    pub(super) writes: Writes,
+    /// Of one master.
+    pub(super) commands_per_second: u32,
+    pub(super) persistence: PersistenceKind,
+    pub(super) topology: TopologyKind,
+    pub(super) shards: u16,
+    pub(super) replicas: u16,
+    pub(super) policy: String,
+    pub(super) notes: Vec<String>,
+}
+
+/// Why the given numbers describe no Redis that can work.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum LoadError {
+    #[error("give the size of the data set with --data, or a server with --live-address or --info")]
+    NoData,
+    #[error("the data set is above 64Ti; check its unit")]
+    TooLarge,
+    #[error("--shards is for --topology cluster")]
+    ShardsWithoutCluster,
+    #[error("--shards: a cluster takes at least 3 masters to survive the loss of one")]
+    FewShards,
+    #[error("--replicas: a standalone server has none; add --topology replication, sentinel or cluster")]
+    ReplicasOfStandalone,
+    #[error("--replicas: this topology takes at least {0}")]
+    FewReplicas(u16),
+}
+
+impl Load {
+    pub(crate) fn new(given: Given) -> Result<Self, LoadError> {
+        let data_bytes = given.data_bytes.ok_or(LoadError::NoData)?;
+        if data_bytes > LARGEST_DATA_SET {
+            return Err(LoadError::TooLarge);
+        }
+        let topology = given.topology.unwrap_or(TopologyKind::Standalone);
+        let (shards, replicas) = count_servers(&given, topology)?;
+        let persistence = given.persistence.unwrap_or(PersistenceKind::Aof);
+        let usual = Writes::default();
+        let save_seconds = u32::try_from(disk::seconds_for(data_bytes / u64::from(shards))).unwrap_or(u32::MAX);
+        let per_second = given.writes_per_second.map_or(usual.per_second, |all| all.div_ceil(shards.into()));
+        let commands = given.commands_per_second.map_or(0, |all| all.div_ceil(shards.into()));
+        let snapshot_seconds = given.snapshot_seconds.unwrap_or(save_seconds.max(usual.snapshot_seconds));
+        let mut writes = Writes { per_second, snapshot_seconds };
+        let mut notes = given.notes;
+        if writes.count() < usual.count() {
+            writes = usual;
+            notes.push(format!(
+                "A snapshot is counted with at least {} writes/s for {} s, as the rules count it.",
+                usual.per_second, usual.snapshot_seconds
+            ));
+        }
+        let usual_policy = if persistence == PersistenceKind::None { "allkeys-lru" } else { "noeviction" };
+        Ok(Self {
+            data_bytes,
+            growth_percent: given.growth_percent.unwrap_or(DEFAULT_GROWTH_PERCENT),
+            writes,
+            commands_per_second: commands.max(per_second),
+            persistence,
+            topology,
+            shards,
+            replicas,
+            policy: given.policy.unwrap_or_else(|| usual_policy.to_owned()),
+            notes,
+        })
+    }
+
+    pub(super) fn pods(&self) -> u64 {
+        u64::from(self.shards) * (1 + u64::from(self.replicas))
+    }
+
+    /// Returns the profile that fits: `production` demands persistence.
+    pub(super) fn profile(&self) -> &'static str {
+        if self.persistence == PersistenceKind::None { "cache" } else { "production" }
+    }
+}
+
+/// Returns the number of masters, and the replicas of each.
+fn count_servers(given: &Given, topology: TopologyKind) -> Result<(u16, u16), LoadError> {
+    let (shards, fewest_replicas) = match (topology, given.shards) {
+        (TopologyKind::Cluster, Some(..3)) => return Err(LoadError::FewShards),
+        (TopologyKind::Cluster, shards) => (shards.unwrap_or(3), 1),
+        (_, Some(_)) => return Err(LoadError::ShardsWithoutCluster),
+        (TopologyKind::Standalone, None) => (1, 0),
+        (TopologyKind::Replication, None) => (1, 1),
+        (TopologyKind::Sentinel, None) => (1, 2),
+    };
+    match given.replicas.unwrap_or(fewest_replicas) {
+        1.. if topology == TopologyKind::Standalone => Err(LoadError::ReplicasOfStandalone),
+        replicas if replicas < fewest_replicas => Err(LoadError::FewReplicas(fewest_replicas)),
+        replicas => Ok((shards, replicas)),
+    }
+}
+
+/// Reads a size in the units of Kubernetes or of Redis: `4Gi`, `1.5gb`, `500M`.
+pub(crate) fn parse_data_size(text: &str) -> Result<u64, &'static str> {
+    const HINT: &str = "write a size of at least 1Mi with its unit, such as 500Mi, 4Gi or 1.5gb";
+    let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
+    let unit = match unit.to_ascii_uppercase().as_str() {
+        "" | "B" => "",
+        "K" => "k",
+        "M" => "M",
+        "G" => "G",
+        "T" => "T",
+        "KB" | "KI" | "KIB" => "Ki",
+        "MB" | "MI" | "MIB" => "Mi",
+        "GB" | "GI" | "GIB" => "Gi",
+        "TB" | "TI" | "TIB" => "Ti",
+        _ => return Err(HINT),
+    };
+    let bytes = Quantity::parse(&format!("{}{unit}", number.trim())).ok().and_then(Quantity::bytes);
+    bytes.filter(|bytes| *bytes >= MIB).ok_or(HINT)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_size_has_the_units_of_kubernetes_or_redis() {
+        for (text, bytes) in [("4Gi", 4 << 30), ("1.5gb", 1536 * MIB), ("512m", 512_000_000), ("2 GiB", 2 << 30)] {
+            assert_eq!(parse_data_size(text), Ok(bytes), "{text}");
+        }
+        for wrong in ["", "4", "0Gi", "-1Gi", "Gi", "4 apples", "4Gí"] {
+            assert!(parse_data_size(wrong).is_err(), "{wrong}");
+        }
+    }
+}

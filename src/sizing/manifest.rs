@@ -1,0 +1,57 @@
+//! The sizes as a fragment of a StatefulSet.
+
+use serde_json::{Value, json};
+
+use super::explain::{describe_load, describe_sum, list_notes};
+use super::load::{PersistenceKind, TopologyKind};
+use super::sizes::{Sizes, quantity, sentinel_resources};
+
+/// The save points of redis-server.
+const SAVE_POINTS: &str = "3600 1 300 100 60 10000";
+
+/// A YAML document with the comments that precede it.
+pub(crate) struct Document {
+    pub(crate) comments: Vec<String>,
+    pub(crate) body: Value,
+}
+
+impl Document {
+    /// Begins the comments with the load and the sum.
+    pub(super) fn new(sizes: &Sizes, remarks: Vec<String>, body: Value) -> Self {
+        let mut comments = vec![describe_load(&sizes.load), describe_sum(sizes)];
+        comments.extend(list_notes(sizes).into_iter().chain(remarks));
+        Self { comments, body }
+    }
+}
+
+pub(crate) fn manifest_fragment(sizes: &Sizes, name: &str) -> Document {
+    let load = &sizes.load;
+    let (append_only, save) = match load.persistence {
+        PersistenceKind::Aof => ("yes", ""),
+        PersistenceKind::Rdb => ("no", SAVE_POINTS),
+        PersistenceKind::Both => ("yes", SAVE_POINTS),
+        PersistenceKind::None => ("no", ""),
+    };
+    let maxmemory = sizes.maxmemory_directive();
+    let args =
+        ["--maxmemory", &maxmemory, "--maxmemory-policy", &load.policy, "--appendonly", append_only, "--save", save];
+    let mut server = json!({"name": "redis", "args": args, "resources": sizes.resources()});
+    let mut claims = Vec::new();
+    if let (Some(claim), Some(server)) = (sizes.claim, server.as_object_mut()) {
+        server.insert("volumeMounts".to_owned(), json!([{"name": "data", "mountPath": "/data"}]));
+        let spec = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": quantity(claim)}}});
+        claims.push(json!({"metadata": {"name": "data"}, "spec": spec}));
+    }
+    let mut containers = vec![server];
+    if load.topology == TopologyKind::Sentinel {
+        containers.push(json!({"name": "sentinel", "resources": sentinel_resources()}));
+    }
+    let pod = json!({"terminationGracePeriodSeconds": sizes.grace_seconds, "containers": containers});
+    let mut spec = json!({"replicas": load.pods(), "template": {"spec": pod}});
+    if let Some(spec) = spec.as_object_mut().filter(|_| !claims.is_empty()) {
+        spec.insert("volumeClaimTemplates".to_owned(), claims.into());
+    }
+    let body = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": name}, "spec": spec});
+    let remark = "A fragment: merge it into your StatefulSet, and add these args to yours instead of replacing them.";
+    Document::new(sizes, vec![remark.to_owned()], body)
+}

@@ -1,0 +1,17 @@
+//! Sizes for a Redis: from its data set and its writes to limit, maxmemory, claim and CPU.
+//!
+//! The memory is that of [`Demand`](crate::rules::Demand), which the rules and the HTML page use too.
+
+mod charts;
+mod explain;
+mod info;
+mod load;
+mod manifest;
+mod sizes;
+
+pub(crate) use self::charts::chart_values;
+pub(crate) use self::explain::{to_json, to_text};
+pub(crate) use self::info::{parse_info, read_server};
+pub(crate) use self::load::{Given, Load, PersistenceKind, TopologyKind, parse_data_size};
+pub(crate) use self::manifest::{Document, manifest_fragment};
+pub(crate) use self::sizes::Sizes;

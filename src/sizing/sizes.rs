@@ -1,0 +1,102 @@
+//! The sum: from a load to the sizes of one Pod.
+
+use super::load::{Load, PersistenceKind, TopologyKind};
+use crate::kubernetes::Quantity;
+use crate::rules::maxmemory::{disk, size};
+use crate::rules::{Demand, Peak, Ratio};
+
+const MIB: u64 = 1 << 20;
+const GIB: u64 = 1 << 30;
+/// Below this, the server's own memory outweighs the data.
+const SMALLEST_MAXMEMORY: u64 = 64 * MIB;
+
+/// The guide's limit for a Sentinel, and its CPU request.
+pub(super) const SENTINEL_MEMORY: &str = "128Mi";
+pub(super) const SENTINEL_CPU: &str = "50m";
+
+/// The sizes of each Pod. Amounts are in bytes.
+#[derive(Debug)]
+pub(crate) struct Sizes {
+    pub(super) load: Load,
+    pub(super) maxmemory: u64,
+    pub(super) beside: Peak,
+    pub(super) peak: u64,
+    /// The memory request and limit.
+    pub(super) limit: u64,
+    pub(super) claim: Option<u64>,
+    pub(super) cpu_request: &'static str,
+    pub(super) cpu_limit: &'static str,
+    pub(super) load_seconds: u64,
+    pub(super) grace_seconds: u64,
+}
+
+impl Sizes {
+    pub(crate) fn of(load: Load) -> Self {
+        let grown = load.data_bytes.div_ceil(load.shards.into()) * (100 + u64::from(load.growth_percent)) / 100;
+        let maxmemory = grown.next_multiple_of(MIB).max(SMALLEST_MAXMEMORY);
+        let persists = load.persistence != PersistenceKind::None;
+        let demand = match load.topology {
+            TopologyKind::Standalone => Demand::standalone(persists.then_some(load.writes)),
+            _ => Demand::replicated(load.writes, None),
+        };
+        let (beside, limit) = (demand.parts(maxmemory), round_up(demand.limit_for(maxmemory, Ratio::GUIDE)));
+        let load_seconds = disk::seconds_for(maxmemory);
+        let saves_at_stop = matches!(load.persistence, PersistenceKind::Rdb | PersistenceKind::Both);
+        Self {
+            maxmemory,
+            beside,
+            peak: demand.peak(maxmemory),
+            limit,
+            claim: persists
+                .then(|| (copies_on_disk(load.persistence) * maxmemory).max(2 * limit).next_multiple_of(GIB)),
+            cpu_request: match load.commands_per_second {
+                ..10_000 => "250m",
+                10_000..25_000 => "500m",
+                _ => "1",
+            },
+            cpu_limit: if beside.fork > 0 { "2" } else { "1" },
+            load_seconds,
+            grace_seconds: disk::grace_seconds_for(if saves_at_stop { load_seconds } else { 0 }),
+            load,
+        }
+    }
+
+    /// Returns maxmemory as redis.conf takes it.
+    pub(super) fn maxmemory_directive(&self) -> String {
+        size::directive(self.maxmemory)
+    }
+
+    /// Returns the `resources` of the server's container.
+    pub(super) fn resources(&self) -> serde_json::Value {
+        let memory = quantity(self.limit);
+        serde_json::json!({
+            "requests": {"cpu": self.cpu_request, "memory": memory},
+            "limits": {"cpu": self.cpu_limit, "memory": memory},
+        })
+    }
+}
+
+pub(super) fn sentinel_resources() -> serde_json::Value {
+    serde_json::json!({"requests": {"cpu": SENTINEL_CPU, "memory": SENTINEL_MEMORY}, "limits": {"memory": SENTINEL_MEMORY}})
+}
+
+pub(super) fn quantity(bytes: u64) -> String {
+    Quantity::of_bytes(bytes).to_string()
+}
+
+/// Returns how many copies of the data set the disk holds at worst.
+///
+/// A snapshot is written beside the old one. An append-only file doubles before it is rewritten beside itself.
+pub(super) fn copies_on_disk(persistence: PersistenceKind) -> u64 {
+    match persistence {
+        PersistenceKind::None => 0,
+        PersistenceKind::Rdb => 2,
+        PersistenceKind::Aof => 3,
+        PersistenceKind::Both => 4,
+    }
+}
+
+/// Rounds a limit up to a number that people would write, by at most a sixteenth.
+fn round_up(limit: u64) -> u64 {
+    limit.next_multiple_of((limit.next_power_of_two() / 32).max(MIB))
+}

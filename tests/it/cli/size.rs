@@ -1,0 +1,133 @@
+//! `plimsoll size`, and that it, the rules and the HTML page count memory alike.
+
+use std::fs;
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use crate::servers::live::installed;
+use crate::support::command::{Answer, piped, plimsoll};
+use crate::support::left_out::left_out;
+use crate::support::policy::{only, policy_file};
+use crate::support::redis::Redis;
+use crate::support::releases::documents;
+use crate::support::statefulset::statefulset;
+
+const MIB: u64 = 1 << 20;
+
+fn size(options: &str) -> Answer {
+    plimsoll(&["size"].into_iter().chain(options.split(' ')).collect::<Vec<_>>())
+}
+
+#[test]
+fn the_sum_is_shown_and_the_limit_holds_it() {
+    let sizes = size("--data 800Mi --writes 2000 --topology sentinel -o json").json();
+    let sum = json!({
+        "maxmemoryBytes": 1000 * MIB, "overheadBytes": 112 * MIB, "forkBytes": 2000 * 30 * 6144,
+        "replicaBufferBytes": 256 * MIB, "peakBytes": 1368 * MIB + 2000 * 30 * 6144,
+    });
+    assert_eq!(sizes["sum"], sum);
+    assert_eq!(sizes["resources"]["limits"]["memory"], "1728Mi");
+    assert_eq!((&sizes["pods"], &sizes["claim"]), (&json!(3), &json!("4Gi")));
+    let cache = size("--data 768Mi --growth 0 --persistence none -o json").json();
+    assert_eq!((&cache["limitBytes"], &cache["claim"]), (&json!(1024 * MIB), &Value::Null));
+}
+
+#[test]
+fn wrong_numbers_say_what_to_do() {
+    for (options, says) in [
+        ("--writes 5", "--data"),
+        ("--data 4", "with its unit"),
+        ("--data 99999Ti", "check its unit"),
+        ("--data 4Gi --shards 3", "--topology cluster"),
+        ("--data 4Gi --topology cluster --shards 0", "at least 3 masters"),
+        ("--data 4Gi --topology sentinel --replicas 1", "at least 2"),
+        ("--data 4Gi -o values", "--chart"),
+        ("--data 4Gi --chart redis", "bitnami-redis, "),
+        ("--data 4Gi --chart redis-ha", "--topology sentinel"),
+        ("--info Cargo.toml", "redis-cli info"),
+        ("--live-address redis://:hunter2@localhost:1", "HOST:PORT"),
+    ] {
+        let answer = size(options);
+        assert!(
+            answer.code == 2 && answer.err.contains(says) && !answer.err.contains("hunter2"),
+            "{options}: {}",
+            answer.err
+        );
+    }
+    assert_eq!(size("--data 64Ti --growth 1000 --writes 4294967295 --snapshot-seconds 4294967295").code, 0);
+}
+
+#[test]
+fn values_have_the_keys_that_the_chart_reads_in_that_topology() {
+    let values = |options: &str| documents(&size(&format!("--data 1Gi {options}")).out).remove(0);
+    let lines = "maxmemory 1280mb\nmaxmemory-policy noeviction\n";
+    let sentinel = values("--chart bitnami/redis --topology sentinel --replicas 4");
+    assert_eq!((&sentinel["replica"]["configuration"], sentinel.get("master")), (&json!(lines), None));
+    assert_eq!((&sentinel["replica"]["replicaCount"], &sentinel["sentinel"]["quorum"]), (&json!(5), &json!(3)));
+    let pair = values("--chart bitnami-valkey --topology replication");
+    assert_eq!([&pair["primary"]["configuration"], &pair["replica"]["configuration"]], [lines, lines]);
+    assert_eq!(values("--chart redis-ha --topology sentinel")["redis"]["config"]["maxmemory"], "1280mb");
+    assert_eq!(values("--chart cloudpirates-valkey")["config"]["maxMemoryPolicy"], "noeviction");
+}
+
+#[test]
+fn a_running_server_is_measured() {
+    let Some((_, program)) = installed() else {
+        left_out("a_running_server_is_measured", "no redis-server is installed");
+        return;
+    };
+    let master = Redis::start(&program, "save \"\"\nappendonly yes\nmaxmemory-policy volatile-ttl");
+    let benchmark =
+        ["-p", &master.port.to_string(), "-t", "set", "-n", "1000", "-r", "100000000", "-d", "100000", "-q"];
+    assert!(Command::new("redis-benchmark").args(benchmark).output().unwrap().status.success());
+    let asked = size(&format!("--live-address {} -o json", master.address())).json();
+    let saved = piped(&["size", "--info", "-", "-o", "json"], master.cli(&["info"])).json();
+    for sizes in [&asked, &saved] {
+        assert!((95 * MIB..140 * MIB).contains(&sizes["load"]["dataBytes"].as_u64().unwrap()), "{sizes}");
+        assert_eq!([&sizes["load"]["persistence"], &sizes["maxmemoryPolicy"]], ["aof", "volatile-ttl"]);
+    }
+    master.cli(&["config", "set", "requirepass", "hunter2"]);
+    let refused = size(&format!("--live-address {}", master.address()));
+    assert!(refused.code == 1 && refused.err.contains("--live-password-file"), "{}", refused.err);
+    let file = master.folder.join("password");
+    fs::write(&file, "hunter2\n").unwrap();
+    let options = format!(
+        "--live-address {} --live-password-file {} --topology sentinel -o json",
+        master.address(),
+        file.display()
+    );
+    assert_eq!(size(&options).json()["pods"], 3);
+}
+
+/// Runs `check` with `fork-headroom-thin` alone on the guide's 768mb in 1Gi.
+fn check_guides_share(args: &[&str], spec: &str, format: &str) -> Answer {
+    let set = statefulset("cart").args(&[&["--maxmemory", "768mb"], args].concat()).limit("1Gi").request("1Gi").build();
+    let name: String = spec.chars().filter(char::is_ascii_alphanumeric).collect();
+    let policy = policy_file(&format!("headroom-{name}"), &only("production", &["fork-headroom-thin"], spec));
+    piped(&["check", "-", "--policy", &policy, "-o", format], set.to_string())
+}
+
+#[test]
+fn the_page_and_the_rule_agree_on_the_guides_share() {
+    let replica = ["--replicaof", "master", "6379"];
+    let page = check_guides_share(&replica, "", "html").out;
+    assert!(!page.contains("is killed") && !page.contains("nothing found"), "{page}");
+    assert!(page.contains("holds its data and a snapshot") && page.contains("its peak may reach 1148Mi"), "{page}");
+    let page = check_guides_share(&[], "", "html").out;
+    assert!(page.contains("holds even its peak") && page.contains("nothing found"), "{page}");
+}
+
+#[test]
+fn the_policys_write_rate_counts_for_the_page_and_the_rule() {
+    let busy = "maxmemory: {writesPerSecond: 5000}";
+    let report = check_guides_share(&[], busy, "json").json();
+    assert_eq!(report["findings"][0]["severity"], "high");
+    assert!(
+        report["findings"][0]["message"].as_str().unwrap().contains("768Mi for a snapshot (5000 writes/s"),
+        "{report}"
+    );
+    assert!(check_guides_share(&[], busy, "html").out.contains("counted with 5000 writes a second"));
+    let report = check_guides_share(&[], "maxmemory: {derive: headroom, writesPerSecond: 1000}", "json").json();
+    assert_eq!(report["findings"][0]["fix"]["applicability"], "safe", "{report}");
+}
