@@ -48,3 +48,4 @@ spec:
     alerts-missing: warn
     client-bypasses-sentinel: warn
     client-single-node-of-cluster: warn
+    operator-refuses-resource: deny

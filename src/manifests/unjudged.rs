@@ -105,7 +105,7 @@ pub(crate) fn name_unjudged(unjudged: &[Unjudged]) -> Vec<Diagnostic> {
             }
             Reason::Job => format!("{name}{more}: runs a Redis server, but a {} is not judged", name.kind),
             Reason::Operator => {
-                format!("{name}{more}: what a Redis operator makes of it is not looked into yet")
+                format!("{name}{more}: not judged: its Redis operator ({}) is not supported", name.group())
             }
             Reason::Former(now) => format!("{name}{more}: no API server serves {version} any more; judged as {now}"),
         };

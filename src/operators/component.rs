@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::field_map::FieldMap;
 use super::made::{MadeInventory, WithMade};
+use super::switch::Switch;
 use crate::kubernetes::{Inventory, ObjectRef, Place, Pointer, text};
 use crate::workload::{FactName, Needs, Role, Surroundings, Topology, Workload};
 
@@ -30,8 +31,8 @@ pub(crate) struct Component {
     pub(crate) is_twin: bool,
     /// The field that takes directives of redis.conf; `None` for Sentinels.
     pub(crate) directives: Option<Pointer>,
-    /// The field and the value that make the operator create a PodDisruptionBudget; `None` if it does, or cannot.
-    pub(crate) budget_switch: Option<(Pointer, &'static str)>,
+    /// The features that it lacks and that a field of the resource turns on.
+    pub(crate) switches: Vec<Switch>,
     /// The ConfigMaps, Services, claims and PodDisruptionBudgets that the operator makes with it.
     pub(super) made: Vec<Arc<Value>>,
     pub(super) fields: FieldMap,

@@ -7,11 +7,15 @@ use serde_json::{Map, Value, json};
 use super::component::{CONTAINER, Component, Facts};
 use super::field_map::FieldMap;
 use super::resource::Resource;
+use super::switch::{Feature, Switch};
 use crate::kubernetes::{ObjectRef, Pointer, json, list};
 use crate::workload::Role;
 
 /// The Pod's spec in every component.
 pub(super) const POD: &str = "/spec/template/spec";
+
+/// Lines of one file that map to a field of their own. Later ones map to the component's block.
+const MAX_MAPPED_LINES: u32 = 1024;
 
 /// A component under construction. `at` is a place in the workload, `field` one in the resource.
 pub(super) struct Draft<'a> {
@@ -19,8 +23,7 @@ pub(super) struct Draft<'a> {
     pub(super) facts: Facts,
     /// See [`Component::directives`].
     pub(super) directives: Option<&'static str>,
-    /// See [`Component::budget_switch`].
-    pub(super) budget_switch: Option<(String, &'static str)>,
+    switches: Vec<Switch>,
     name: String,
     role: Role,
     home: Pointer,
@@ -57,7 +60,7 @@ impl<'a> Draft<'a> {
             resource,
             facts: Facts::default(),
             directives: None,
-            budget_switch: None,
+            switches: Vec::new(),
             name: name.to_owned(),
             role,
             home: Pointer::new(home),
@@ -157,7 +160,7 @@ impl<'a> Draft<'a> {
         for line in lines.iter().flat_map(|line| line.text.split('\n').map(move |part| (part, &line.field))) {
             number += 1;
             text.extend([line.0, "\n"]);
-            if let Some(field) = line.1 {
+            if let Some(field) = line.1.as_ref().filter(|_| number <= MAX_MAPPED_LINES) {
                 self.fields.add_made(name.clone(), Some(number), field);
             }
         }
@@ -195,6 +198,11 @@ impl<'a> Draft<'a> {
         self.made.push(Arc::new(object));
     }
 
+    /// Records that the component lacks a feature until `field` has this value.
+    pub(super) fn lacks(&mut self, feature: Feature, field: &str, value: &'static str) {
+        self.switches.push(Switch { feature, field: Pointer::new(field), value });
+    }
+
     /// Gives the server a password from a Secret. `field` names the Secret.
     pub(super) fn require_password(&mut self, (secret, key): (&str, &str), field: &str) {
         let source = json!({"secretKeyRef": {"name": secret, "key": key}});
@@ -215,7 +223,7 @@ impl<'a> Draft<'a> {
             twins: Vec::new(),
             is_twin: false,
             directives: self.directives.map(Pointer::new),
-            budget_switch: self.budget_switch.map(|(field, value)| (Pointer::new(&field), value)),
+            switches: self.switches,
             made: self.made,
             fields: self.fields,
             home: self.home,

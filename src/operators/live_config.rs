@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::component::CONTAINER;
 use super::draft::Draft;
 use crate::kubernetes::{Pointer, plain};
-use crate::redis::{Server, SetAnswer, config_set, directive_name};
+use crate::redis::{HIDDEN, Server, SetAnswer, config_set, directive_name, is_secret_directive};
 
 /// Lines of one list that are read. No real resource has as many.
 pub(super) const MAX_LINES: usize = 512;
@@ -37,7 +37,8 @@ pub(super) fn apply(draft: &mut Draft, lines: &[LiveLine]) -> Option<Refusal> {
         let name = line.name.to_ascii_lowercase();
         if !takes_options {
             let name = directive_name(&name).to_owned();
-            draft.facts.set_later.push((name, words.join(" "), Pointer::new(&line.field)));
+            let value = if is_secret_directive(&name) { HIDDEN.to_owned() } else { words.join(" ") };
+            draft.facts.set_later.push((name, value, Pointer::new(&line.field)));
             continue;
         }
         let args = format!("{CONTAINER}/args");

@@ -16,6 +16,7 @@ mod made;
 mod opstree;
 mod resource;
 mod spotahome;
+mod switch;
 mod table;
 mod valkey;
 
@@ -23,4 +24,5 @@ pub(crate) use self::component::{CONTAINER, Component};
 pub(crate) use self::expansion::{Expansion, Note, NoteKind, OperatorName};
 pub(crate) use self::field_map::field_name;
 pub(crate) use self::made::{MadeInventory, WithMade};
+pub(crate) use self::switch::{Feature, Switch};
 pub(crate) use self::table::{expand, expand_with_twins, resource_of};

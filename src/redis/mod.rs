@@ -41,6 +41,7 @@ pub use self::loaded::{
 };
 pub use self::memory::{BadSize, Bytes};
 pub(crate) use self::passwords::{Anonymous, Password, anonymous_rights, read_acl_file};
+pub(crate) use self::redacted::{HIDDEN, is_secret_directive};
 pub use self::redacted::{Redacted, may_hold_secret};
 pub use self::refused::has_placeholder;
 pub use self::sentinel::Monitor;

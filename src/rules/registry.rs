@@ -10,6 +10,7 @@ use super::finding::{Finding, Identity};
 use super::info::RuleInfo;
 use super::scene::Scene;
 use crate::kubernetes::{ObjectRef, Place};
+use crate::operators::Feature;
 use crate::workload::Workload;
 
 /// What is known of a rule; `rule!` implements it.
@@ -109,6 +110,8 @@ pub struct Entry {
     build: Build,
     schema: fn(&mut SchemaGenerator) -> Schema,
     in_values: Option<InValues>,
+    /// The feature of an operator that fixes its findings.
+    pub(crate) feature: Option<Feature>,
 }
 
 type Build = fn(Option<&Value>) -> Result<Box<dyn Check>, ParamError>;
@@ -117,17 +120,22 @@ impl Entry {
     /// The line of a rule.
     #[must_use]
     pub const fn new<R: Rule>() -> Self {
-        Self { info: &R::INFO, build: build::<R>, schema: R::json_schema, in_values: None }
+        Self { info: &R::INFO, build: build::<R>, schema: R::json_schema, in_values: None, feature: None }
     }
 
     /// Returns the line of a rule that reads a [`Scene`].
     pub(crate) const fn with_scene<R: SceneRule>() -> Self {
-        Self { info: &R::INFO, build: build_with_scene::<R>, schema: R::json_schema, in_values: None }
+        Self { info: &R::INFO, build: build_with_scene::<R>, schema: R::json_schema, in_values: None, feature: None }
     }
 
     /// Adds the function that puts the rule's fix into the values of a chart.
     pub(crate) const fn with_values(self, in_values: InValues) -> Self {
         Self { in_values: Some(in_values), ..self }
+    }
+
+    /// Names the feature of an operator that fixes the rule's findings on a resource.
+    pub(crate) const fn fixed_by(self, feature: Feature) -> Self {
+        Self { feature: Some(feature), ..self }
     }
 
     /// Returns the values that fix a finding of this rule.

@@ -1,7 +1,7 @@
 //! Findings on a component, moved to the operator's resource and worded in its fields.
 
-use crate::kubernetes::{Kind, Place, Pointer, plain};
-use crate::operators::{Component, field_name};
+use crate::kubernetes::{Place, Pointer, plain};
+use crate::operators::{CONTAINER, Component, Switch, field_name};
 use crate::rules::{self, Edit, Finding, Fix};
 
 /// Moves a finding's identity and places to the resource. The edits of its fix stay in the component's terms.
@@ -22,13 +22,13 @@ pub(crate) fn move_to_resource(mut finding: Finding, component: &Component) -> F
 /// Returns the fix as advice that names the resource's fields. Call it before [`move_to_resource`].
 pub(crate) fn advise(finding: &Finding, component: &Component) -> Option<Fix> {
     let fix = finding.fix.as_ref()?;
-    if let Some((field, value)) = budget_switch(finding, component) {
+    if let Some(Switch { field, value, .. }) = find_switch(finding, component) {
         return Some(Fix::display(&format!("set {} to {value}", field_name(field))));
     }
     let steps: Option<Vec<String>> = fix.edits.iter().map(|edit| describe_edit(edit, component)).collect();
     let description = match steps.filter(|steps| !steps.is_empty()) {
         Some(steps) => steps.join(", and "),
-        None => fix.description.clone(),
+        None => name_fields(&fix.description, component),
     };
     Some(Fix { needs: fix.needs.clone(), ..Fix::display(&description) })
 }
@@ -47,8 +47,8 @@ fn describe_edit(edit: &Edit, component: &Component) -> Option<String> {
 
 fn locate(finding: &Finding, component: &Component) -> Place {
     let in_resource = |field: &Pointer| Place::new(component.resource.clone(), field.clone());
-    if let Some((field, _)) = budget_switch(finding, component) {
-        return in_resource(field);
+    if let Some(switch) = find_switch(finding, component) {
+        return in_resource(&switch.field);
     }
     let place = component.locate(&finding.at);
     let adds_directive = rules::entry(&finding.rule).is_some_and(|entry| entry.info.adds_directive.is_some())
@@ -59,11 +59,18 @@ fn locate(finding: &Finding, component: &Component) -> Place {
     }
 }
 
-/// The field that makes the operator create a PodDisruptionBudget, if the finding is about the lack of one.
-fn budget_switch<'c>(finding: &Finding, component: &'c Component) -> Option<(&'c Pointer, &'static str)> {
-    let needs = rules::entry(&finding.rule)?.info.needs;
-    let (field, value) = component.budget_switch.as_ref()?;
-    (needs == [Kind::POD_DISRUPTION_BUDGET.name] && finding.at.object == finding.workload).then_some((field, *value))
+/// The field that turns on what the finding misses, if the operator can provide that.
+fn find_switch<'c>(finding: &Finding, component: &'c Component) -> Option<&'c Switch> {
+    let feature = rules::entry(&finding.rule)?.feature?;
+    component.switches.iter().find(|switch| switch.feature == feature)
+}
+
+/// Spells out the fields that a rule names relative to the container.
+fn name_fields(description: &str, component: &Component) -> String {
+    match component.field_of(&Pointer::new(CONTAINER).key("resources")) {
+        Some(field) => description.replace(" resources.", &format!(" {}.", field_name(&field))),
+        None => description.to_owned(),
+    }
 }
 
 /// Begins the message with the component and the field, in place of a container that the user never named.

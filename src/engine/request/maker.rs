@@ -8,6 +8,7 @@ use std::borrow::Cow;
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, controller};
+use crate::operators::resource_of;
 use crate::workload::{CustomOwner, Needs, Workload};
 
 /// The controller or operator that creates an object from another.
@@ -80,6 +81,10 @@ pub(crate) fn as_its_maker_leaves_it<'w>(workload: &'w Workload, object: &Value)
     };
     let mut open = workload.clone();
     open.leave_configuration_open(&Needs::answer("what its {} says").with(kind));
+    // Some operators name a Service that they never make, and reach their Pods by address.
+    if resource_of(object).is_some() {
+        open.governing.take_if(|governing| governing.service.is_unset());
+    }
     Cow::Owned(open)
 }
 

@@ -9,10 +9,12 @@ use crate::operators::draft::{Draft, Line, POD};
 use crate::operators::expansion::Note;
 use crate::operators::live_config::{self, LiveLine, MAX_LINES};
 use crate::operators::resource::Resource;
+use crate::operators::switch::Feature;
 
 pub(super) const PERCENT: &str = "/spec/redisConfig/maxMemoryPercentOfLimit";
 pub(super) const GATE: &str = "GenerateConfigInInitContainer";
 const DYNAMIC: &str = "/spec/redisConfig/dynamicConfig";
+const PERSISTENCE: &str = "/spec/persistenceEnabled";
 const MOUNTS: &str = "/spec/storage/volumeMount/mountPath";
 const VOLUMES: &str = "/spec/storage/volumeMount/volume";
 const FOLDER: &str = "/etc/redis/external.conf.d";
@@ -58,6 +60,10 @@ pub(super) fn configure(draft: &mut Draft, set: &Set, gate: Gate, notes: &mut Ve
         draft.copy(&at, CLAIM);
         draft.set(&format!("{at}/metadata/name"), set.name.as_str());
         draft.mount(&set.name, "/data", "/spec/storage");
+    } else if set.setup != "cluster" || resource.is_true(PERSISTENCE) {
+        draft.lacks(Feature::Claim, CLAIM, "a claim template");
+    } else {
+        draft.lacks(Feature::Claim, PERSISTENCE, "true, with a claim template in spec.storage.volumeClaimTemplate");
     }
     if let Some(bytes) = share_of_limit(draft).filter(|_| gate == Gate::On) {
         lines.push(Line::from_field(format!("maxmemory {bytes}"), PERCENT));
@@ -79,7 +85,7 @@ pub(super) fn configure(draft: &mut Draft, set: &Set, gate: Gate, notes: &mut Ve
 }
 
 fn is_persistent(resource: &Resource, set: &Set) -> bool {
-    resource.has(&format!("{CLAIM}/spec")) && (set.setup != "cluster" || resource.is_true("/spec/persistenceEnabled"))
+    resource.has(&format!("{CLAIM}/spec")) && (set.setup != "cluster" || resource.is_true(PERSISTENCE))
 }
 
 /// The maxmemory that the percentage gives; `None` without a percentage or a limit.

@@ -1,16 +1,20 @@
 //! The parts that all of OpsTree's StatefulSets have in common.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
 use crate::kubernetes::{json, said};
 use crate::operators::component::CONTAINER;
 use crate::operators::draft::{Draft, POD, ping_probe};
 use crate::operators::resource::Resource;
+use crate::operators::switch::Feature;
 use crate::workload::Role;
 
 pub(super) const KUBERNETES_CONFIG: &str = "/spec/kubernetesConfig";
 pub(super) const CLAIM: &str = "/spec/storage/volumeClaimTemplate";
 
+const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 const HANDLERS: [&str; 4] = ["exec", "httpGet", "tcpSocket", "grpc"];
 const SCHEDULING: [&str; 5] =
     ["affinity", "tolerations", "nodeSelector", "topologySpreadConstraints", "terminationGracePeriodSeconds"];
@@ -61,6 +65,8 @@ impl Set {
             let at = draft.push(&format!("{POD}/containers"), json!({"name": "redis-exporter"}));
             draft.map(&at, "/spec/redisExporter");
             draft.copy_each(&at, "/spec/redisExporter", &["image", "resources", "env"]);
+        } else {
+            draft.lacks(Feature::Exporter, "/spec/redisExporter/enabled", "true, and give its image");
         }
         for index in 0..resource.list("/spec/sidecars").len() {
             let (at, field) = (draft.push(&format!("{POD}/containers"), json!({})), format!("/spec/sidecars/{index}"));
@@ -77,7 +83,7 @@ impl Set {
             return;
         }
         if !resource.is_true(&format!("{pdb}/enabled")) {
-            draft.budget_switch = Some((format!("{pdb}/enabled"), "true"));
+            draft.lacks(Feature::DisruptionBudget, &format!("{pdb}/enabled"), "true");
             return;
         }
         let given = ["maxUnavailable", "minAvailable"]
@@ -96,10 +102,8 @@ fn copy_annotations(draft: &mut Draft) {
     let Some(mut annotations) = resource.get("/metadata/annotations").and_then(Value::as_object).cloned() else {
         return;
     };
-    annotations.shift_remove("kubectl.kubernetes.io/last-applied-configuration");
-    for key in said(resource.object, "/spec/kubernetesConfig/ignoreAnnotations") {
-        annotations.shift_remove(&*key);
-    }
+    let ignored: BTreeSet<_> = said(resource.object, "/spec/kubernetesConfig/ignoreAnnotations").collect();
+    annotations.retain(|key, _| key != LAST_APPLIED && !ignored.contains(key.as_str()));
     draft.map(AT, "/metadata/annotations");
     if !annotations.is_empty() {
         draft.set(AT, annotations);

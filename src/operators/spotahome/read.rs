@@ -12,6 +12,8 @@ use crate::operators::draft::{Draft, Line, POD, ping_probe};
 use crate::operators::expansion::{Expansion, Note, OperatorName};
 use crate::operators::live_config::{self, LiveLine, MAX_LINES, Refusal};
 use crate::operators::resource::Resource;
+use crate::operators::switch::Feature;
+use crate::redis::HIDDEN;
 use crate::workload::Role;
 
 const REDIS: &str = "/spec/redis";
@@ -130,7 +132,7 @@ fn servers<'a>(resource: &'a Resource<'a>, notes: &mut Vec<Note>) -> Draft<'a> {
     if !secret.is_empty() && live_config::takes_options(&draft) {
         draft.require_password((secret, "password"), "/spec/auth/secretPath");
     } else if !secret.is_empty() {
-        draft.facts.set_later.push(("requirepass".into(), "(redacted)".into(), Pointer::new("/spec/auth")));
+        draft.facts.set_later.push(("requirepass".into(), HIDDEN.into(), Pointer::new("/spec/auth")));
     }
     draft
 }
@@ -166,6 +168,7 @@ fn add_storage(draft: &mut Draft) {
     } else {
         let at = draft.push(&format!("{POD}/volumes"), json!({"name": "redis-data", "emptyDir": {}}));
         draft.derive(&at, STORAGE);
+        draft.lacks(Feature::Claim, CLAIM, "a claim template");
         draft.copy(&format!("{at}/emptyDir"), "/spec/redis/storage/emptyDir");
         draft.mount("redis-data", "/data", STORAGE);
     }
@@ -246,7 +249,7 @@ fn add_common(draft: &mut Draft, (block, component): (&str, &str), arguments: &[
     add_custom_probes(draft, block, notes);
     add_pod(draft, block);
     if resource.is_true(&field("disablePodDisruptionBudget")) {
-        draft.budget_switch = Some((field("disablePodDisruptionBudget"), "false"));
+        draft.lacks(Feature::DisruptionBudget, &field("disablePodDisruptionBudget"), "false");
     } else {
         // The Sentinels' budget follows the number of servers too.
         let available = if replicas(resource, REDIS).is_some_and(|servers| servers <= 2) { 1 } else { 2 };
@@ -303,6 +306,8 @@ fn add_pod(draft: &mut Draft, block: &str) {
             draft.push(&format!("{POD}/containers"), json!({"name": name, "image": image, "resources": resources}));
         draft.derive(&at, &format!("{block}/exporter"));
         draft.copy_each(&at, &format!("{block}/exporter"), &["image", "resources", "args", "env"]);
+    } else {
+        draft.lacks(Feature::Exporter, &format!("{block}/exporter/enabled"), "true");
     }
     draft.append(&format!("{POD}/containers"), &format!("{block}/extraContainers"));
     draft.append(&format!("{POD}/initContainers"), &format!("{block}/initContainers"));

@@ -4,17 +4,22 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use crate::kubernetes::{ObjectRef, Pointer, controller, field, plain, text};
+use crate::kubernetes::{ObjectRef, Pointer, controller, field, json, plain, text};
 use crate::operators::adapter::Adapter;
 use crate::operators::component::{CONTAINER, Component};
 use crate::operators::draft::{Draft, Line, POD, metadata, ping_probe};
 use crate::operators::expansion::{Expansion, Note, OperatorName};
+use crate::operators::live_config::{self, LiveLine};
 use crate::operators::resource::{Resource, Twins};
+use crate::operators::switch::Feature;
 use crate::workload::Role;
 
 const CLUSTER_LABEL: &str = "valkey.io/cluster";
 /// Nodes that are named. A cluster is not meant to have more.
 const MAX_NODES: usize = 1000;
+/// The memory for the copies of one resource in its nodes, in bytes. It bounds the nodes that are built.
+const MAX_COPIED_BYTES: usize = 16 << 20;
+const PROBES: [&str; 3] = ["livenessProbe", "readinessProbe", "startupProbe"];
 
 /// The operator's own directives. They end the file, and so win.
 const OWN_DIRECTIVES: [(&str, &str); 8] = [
@@ -44,7 +49,11 @@ impl Adapter for Valkey {
         let twins = others.iter().map(|(shard, index)| format!("{cluster}-{shard}-{index}")).collect();
         let mut notes = Vec::new();
         let mut components = vec![Component { twins, ..node(resource, &cluster, (0, 0), &mut notes).finish() }];
-        for other in others.into_iter().filter(|_| resource.twins == Twins::Built) {
+        let built = match resource.twins {
+            Twins::Named => 0,
+            Twins::Built => MAX_COPIED_BYTES / json::size(resource.object).max(1),
+        };
+        for other in others.into_iter().take(built) {
             components.push(Component { is_twin: true, ..node(resource, &cluster, other, &mut Vec::new()).finish() });
         }
         Expansion::new(OperatorName::Valkey, components, notes)
@@ -89,6 +98,9 @@ fn node<'a>(resource: &'a Resource<'a>, cluster: &str, (shard, index): (u64, u64
         "livenessProbe": probe(5, 5), "readinessProbe": probe(2, 5), "startupProbe": probe(5, 20),
     });
     draft.set(CONTAINER, server);
+    for probe in PROBES {
+        draft.derive(&format!("{CONTAINER}/{probe}"), "/spec/containers");
+    }
     draft.map(&format!("{CONTAINER}/image"), "/spec/image");
     draft.copy(&format!("{CONTAINER}/resources"), "/spec/resources");
     draft.copy(&format!("{POD}/securityContext"), "/spec/podSecurityContext");
@@ -102,8 +114,11 @@ fn node<'a>(resource: &'a Resource<'a>, cluster: &str, (shard, index): (u64, u64
         let at = draft.push(&format!("{POD}/containers"), exporter);
         draft.derive(&at, "/spec/exporter");
         draft.copy_each(&at, "/spec/exporter", &["image", "resources", "args", "securityContext"]);
+    } else {
+        draft.lacks(Feature::Exporter, "/spec/exporter/enabled", "true");
     }
     merge_containers(&mut draft);
+    apply_live_keys(&mut draft);
     if resource.text("/spec/podDisruptionBudget/mode") != "Disabled" {
         let selector = json!({"matchLabels": {CLUSTER_LABEL: resource.name.name}});
         draft.protect(cluster, json!({"maxUnavailable": 1, "selector": selector}), "/spec/podDisruptionBudget");
@@ -134,6 +149,7 @@ fn add_storage(draft: &mut Draft) {
     draft.mount("data", "/data", PERSISTENCE);
     if resource.get(PERSISTENCE).is_none() {
         draft.push_from(&format!("{POD}/volumes"), json!({"name": "data", "emptyDir": {}}), PERSISTENCE);
+        draft.lacks(Feature::Claim, "/spec/persistence/size", "the size of each node's claim (only on a new cluster)");
         return;
     }
     let name = format!("{}-data", draft.name());
@@ -157,6 +173,21 @@ fn add_storage(draft: &mut Draft) {
     draft.make(claim, "/spec/persistence/size");
 }
 
+/// The operator also sends three keys by `CONFIG SET`, so they win over a command line that `containers` changes.
+fn apply_live_keys(draft: &mut Draft) {
+    let resource = draft.resource;
+    let mut servers = resource.list("/spec/containers").iter().filter(|entry| text(entry, "/name") == "server");
+    if !servers.any(|entry| entry.get("command").or_else(|| entry.get("args")).is_some()) {
+        return;
+    }
+    for name in ["maxmemory", "maxmemory-policy", "maxclients"] {
+        let field = format!("/spec/config/{name}");
+        if let Some(value) = resource.get(&field).map(plain) {
+            live_config::apply(draft, &[LiveLine { name: name.to_owned(), value, field }]);
+        }
+    }
+}
+
 /// An entry of `containers` is merged over the operator's container of its name; any other is added.
 fn merge_containers(draft: &mut Draft) {
     let containers = format!("{POD}/containers");
@@ -170,7 +201,7 @@ fn merge_containers(draft: &mut Draft) {
             continue;
         };
         let at = Pointer::new(&containers).key(position);
-        for probe in ["livenessProbe", "readinessProbe", "startupProbe"] {
+        for probe in PROBES {
             draft.map(at.key(probe).as_str(), field.key(probe).as_str());
         }
         merge(draft, &at, &field, entry);
@@ -186,6 +217,8 @@ fn merge(draft: &mut Draft, at: &Pointer, field: &Pointer, patch: &Value) {
             Value::Array(_) if ["env", "volumeMounts", "ports"].contains(&key.as_str()) => {
                 draft.append(at.as_str(), field.as_str());
             }
+            // The operator's types drop a zero, so it overrides nothing.
+            Value::Number(number) if number.as_u64() == Some(0) && key.ends_with("Seconds") => {}
             Value::Null => {}
             _ => draft.copy(at.as_str(), field.as_str()),
         }

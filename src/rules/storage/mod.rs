@@ -8,10 +8,13 @@ mod volume_not_ssd;
 pub(crate) mod volume_too_small;
 
 use super::registry::Entry;
+use crate::operators::Feature;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::new::<storage_ephemeral::StorageEphemeral>().with_values(storage_ephemeral::in_values),
+    Entry::new::<storage_ephemeral::StorageEphemeral>()
+        .with_values(storage_ephemeral::in_values)
+        .fixed_by(Feature::Claim),
     Entry::new::<dir_off_volume::DirOffVolume>(),
     Entry::new::<volume_too_small::VolumeTooSmall>().with_values(volume_too_small::in_values),
     Entry::new::<save_cannot_write::SaveCannotWrite>(),

@@ -41,9 +41,8 @@ fn saved_nodes_count_where_all_namespaces_were_saved() {
 
 #[test]
 fn what_is_saved_and_not_judged_is_named() {
-    let answer =
-        plimsoll(&["audit", "--strict", "--from-dump", "tests/fixtures/cases/operators/opstree-replication.yaml"]);
-    assert!(answer.code == 1 && answer.err.contains("not looked into yet"), "{}", answer.err);
+    let answer = plimsoll(&["audit", "--strict", "--from-dump", "tests/fixtures/cases/operators/other-operator.yaml"]);
+    assert!(answer.code == 1 && answer.err.contains("is not supported"), "{}", answer.err);
 }
 
 #[test]

@@ -34,11 +34,10 @@ fn what_is_not_judged_as_it_stands_is_named_once() {
         ("kinds/apps-v1beta1.yaml", "no API server serves apps/v1beta1 any more; judged as apps/v1"),
         ("kinds/extensions-deployment.yaml", "no API server serves extensions/v1beta1 any more; judged as apps/v1"),
         (
-            "operators/opstree-replication.yaml",
-            "RedisReplication shop/cart: what a Redis operator makes of it is not looked into",
+            "operators/other-operator.yaml",
+            "Valkey shop/cart: not judged: its Redis operator (hyperspike.io) is not supported",
         ),
         ("kinds/kustomization.yaml", "a Kustomization is not judged: build it first"),
-        ("operators/spotahome-one-sentinel.yaml", "what a Redis operator makes of it is not looked into yet"),
     ] {
         for command in ["check", "inspect", "try"] {
             let answer = run(command, case);

@@ -10,6 +10,7 @@ mod impact;
 mod inspect;
 mod kinds;
 mod neighbours;
+mod operators;
 mod page;
 mod policy;
 mod report;
