@@ -98,6 +98,40 @@ webhooks:
           [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && (size(l) > 100 ||
           l.exists(a, a != null && string(a).contains('-se') &&
           ['redis', 'valkey', 'keydb'].exists(n, a.contains(n + '-server') || a.contains(n + '-sentinel'))))))
+  # Operators' resources. A rule for a kind that is not installed matches nothing. `/status` carries a blanked spec.
+  - name: resources.mutate.plimsoll.dev
+    clientConfig:
+      service: {namespace: plimsoll-system, name: plimsoll, path: /mutate, port: 443}
+    rules:
+      - apiGroups: [redis.redis.opstreelabs.in]
+        apiVersions: [v1beta2]
+        resources: [redis, redisreplications, redissentinels, redisclusters]
+        operations: [CREATE, UPDATE]
+        scope: Namespaced
+      - apiGroups: [databases.spotahome.com]
+        apiVersions: [v1]
+        resources: [redisfailovers]
+        operations: [CREATE, UPDATE]
+        scope: Namespaced
+      - apiGroups: [valkey.io]
+        apiVersions: [v1alpha1]
+        resources: [valkeyclusters]
+        operations: [CREATE, UPDATE]
+        scope: Namespaced
+    failurePolicy: Ignore
+    timeoutSeconds: 3
+    sideEffects: None
+    admissionReviewVersions: [v1]
+    matchPolicy: Equivalent
+    reinvocationPolicy: IfNeeded
+    namespaceSelector:
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, plimsoll-system]}
+        - {key: plimsoll.dev/mode, operator: NotIn, values: ["off"]}
+    matchConditions:
+      # Denying the removal of a finalizer would hang the deletion.
+      - name: not-being-deleted
+        expression: "!has(object.metadata.deletionTimestamp)"
   - name: services.mutate.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /mutate, port: 443}
@@ -363,6 +397,39 @@ webhooks:
           (!a.matches('(wait|check|ping|ready)[^ /]*[.]sh') || a.matches('(start|run)[-_](redis|valkey|keydb|sentinel)'))))) ||
           c.?env.orValue([]).exists(e,
           (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) && e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))
+  # Operators' resources. A rule for a kind that is not installed matches nothing. `/status` carries a blanked spec.
+  - name: resources.validate.plimsoll.dev
+    clientConfig:
+      service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
+    rules:
+      - apiGroups: [redis.redis.opstreelabs.in]
+        apiVersions: [v1beta2]
+        resources: [redis, redisreplications, redissentinels, redisclusters]
+        operations: [CREATE, UPDATE]
+        scope: Namespaced
+      - apiGroups: [databases.spotahome.com]
+        apiVersions: [v1]
+        resources: [redisfailovers]
+        operations: [CREATE, UPDATE]
+        scope: Namespaced
+      - apiGroups: [valkey.io]
+        apiVersions: [v1alpha1]
+        resources: [valkeyclusters]
+        operations: [CREATE, UPDATE]
+        scope: Namespaced
+    failurePolicy: Fail
+    timeoutSeconds: 3
+    sideEffects: None
+    admissionReviewVersions: [v1]
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, plimsoll-system]}
+        - {key: plimsoll.dev/mode, operator: NotIn, values: ["off"]}
+    matchConditions:
+      # Denying the removal of a finalizer would hang the deletion.
+      - name: not-being-deleted
+        expression: "!has(object.metadata.deletionTimestamp)"
   - name: scale.validate.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}

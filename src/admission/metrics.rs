@@ -26,7 +26,7 @@ const BUCKETS: [f64; 14] =
     [0.000_05, 0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.1, 0.5, 1.0, 3.0, 10.0];
 
 /// The kinds that are distinguished; the rest is `other`.
-const KINDS: [&str; 14] = [
+const KINDS: [&str; 19] = [
     "StatefulSet",
     "Deployment",
     "DaemonSet",
@@ -38,7 +38,12 @@ const KINDS: [&str; 14] = [
     "Service",
     "PersistentVolumeClaim",
     "Scale",
+    "Redis",
+    "RedisReplication",
+    "RedisSentinel",
+    "RedisCluster",
     "RedisFailover",
+    "ValkeyCluster",
     "RedisPolicy",
     "RedisPolicyException",
 ];

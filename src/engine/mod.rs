@@ -8,6 +8,7 @@
 //! | `capacity/` | whether a namespace holds the memory that a fix or an update asks for |
 //! | `mutate/` | the patch |
 //! | `validate/` | denials and warnings: the caps of each door, the ratchet |
+//! | `operator/` | both for an operator's resource |
 //! | `message/` | what a user reads of it |
 //! | `decide`, `resolve` | from a review to its verdict; and there in rounds of look-ups: [`Resolution`] |
 //! | `simulate` | both hooks asked about one object, as the API server asks |
@@ -21,6 +22,7 @@ mod findings;
 mod judge;
 mod message;
 mod mutate;
+mod operator;
 mod request;
 mod resolve;
 mod simulate;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::operator::review::ResourceReview;
 use super::request::kind::RequestKind;
 use super::request::related;
 use super::request::review::{Earlier, Review};
@@ -74,17 +75,10 @@ impl Resolution {
     /// The next step. After the last round of look-ups it decides by what was seen.
     pub fn advance(&mut self) -> Step {
         loop {
-            self.seek_candidates();
-            let earlier =
-                Earlier { candidates: self.candidates.as_deref(), update: self.update.take(), now: self.policies.now };
-            let surroundings = Surroundings::new(&self.seen, &self.cache.0).with_aliases(self.policies.image_aliases());
-            let mut review = Review::read(self.hook, &self.request, surroundings, earlier);
-            review.is_dry_run = self.is_dry_run;
-            let mut missing = self.rounds.begin(review.missing(&self.policies), &self.seen);
-            if missing.is_empty() {
-                return Step::Done(Box::new(review.decide(&self.policies)));
-            }
-            self.update = review.update;
+            let mut missing = match self.review() {
+                Step::LookUp(missing) => missing,
+                done @ Step::Done(_) => return done,
+            };
             self.refuse_foreign(&mut missing);
             if !missing.is_empty() {
                 return Step::LookUp(missing);
@@ -116,6 +110,29 @@ impl Resolution {
     #[must_use]
     pub fn into_seen(self) -> Snapshot {
         self.seen
+    }
+
+    /// Reads the request with what was seen so far, and decides unless something is missing.
+    fn review(&mut self) -> Step {
+        self.seek_candidates();
+        let surroundings = Surroundings::new(&self.seen, &self.cache.0).with_aliases(self.policies.image_aliases());
+        if let Some(review) = ResourceReview::read(&self.policies, self.hook, &self.request, surroundings) {
+            let missing = self.rounds.begin(review.missing(), &self.seen);
+            if missing.is_empty() {
+                return Step::Done(Box::new(review.decide(self.is_dry_run)));
+            }
+            return Step::LookUp(missing);
+        }
+        let earlier =
+            Earlier { candidates: self.candidates.as_deref(), update: self.update.take(), now: self.policies.now };
+        let mut review = Review::read(self.hook, &self.request, surroundings, earlier);
+        review.is_dry_run = self.is_dry_run;
+        let missing = self.rounds.begin(review.missing(&self.policies), &self.seen);
+        if missing.is_empty() {
+            return Step::Done(Box::new(review.decide(&self.policies)));
+        }
+        self.update = review.update;
+        Step::LookUp(missing)
     }
 
     fn seek_candidates(&mut self) {

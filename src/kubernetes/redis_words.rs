@@ -3,7 +3,8 @@
 use memchr::memmem;
 
 /// No object that concerns us is without all of these.
-const WORDS: [&str; 8] = ["redis", "valkey", "keydb", "sentinel", "6379", "maxmemory", "appendonly", "plimsoll.dev"];
+const WORDS: [&str; 9] =
+    ["redis", "spotahome", "valkey", "keydb", "sentinel", "6379", "maxmemory", "appendonly", "plimsoll.dev"];
 
 /// Whether an object may concern us, given its text.
 pub(crate) fn may_concern_redis(text: &[u8]) -> bool {

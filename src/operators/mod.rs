@@ -19,6 +19,7 @@ mod spotahome;
 mod switch;
 mod table;
 mod valkey;
+mod write;
 
 pub(crate) use self::component::{CONTAINER, Component};
 pub(crate) use self::expansion::{Expansion, Note, NoteKind, OperatorName};
@@ -26,3 +27,7 @@ pub(crate) use self::field_map::field_name;
 pub(crate) use self::made::{MadeInventory, WithMade};
 pub(crate) use self::switch::{Feature, Switch};
 pub(crate) use self::table::{expand, expand_with_twins, resource_of};
+pub(crate) use self::write::field::Field;
+pub(crate) use self::write::meaning::same_meaning;
+pub(crate) use self::write::writer::{Writer, choose_field};
+pub(crate) use self::write::writer_of;

@@ -10,6 +10,7 @@ mod diff;
 mod edit;
 mod fixpoint;
 pub mod ownership;
+pub(crate) mod resource;
 
 pub(crate) use self::container_path::container as container_at;
 pub use self::container_path::{key_of, starts_alike};

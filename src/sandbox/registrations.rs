@@ -265,6 +265,18 @@ mod tests {
     }
 
     #[test]
+    fn each_operators_resource_has_both_webhooks() {
+        for kind in Kind::all().iter().filter(|kind| kind.is_operator_resource()) {
+            let mut resource = object(kind.name, "a");
+            resource["apiVersion"] = kind.api_version.into();
+            for is_update in [false, true] {
+                assert_eq!(called(Stage::Mutate, &resource, is_update, &[]), yes("resources.mutate.plimsoll.dev"));
+                assert_eq!(called(Stage::Validate, &resource, is_update, &[]), yes("resources.validate.plimsoll.dev"));
+            }
+        }
+    }
+
+    #[test]
     fn what_cannot_be_redis_is_kept_away() {
         let away = Called::KeptAway("the match condition may-be-redis does not hold".to_owned());
         for kind in ["StatefulSet", "ConfigMap", "Service", "Pod"] {

@@ -14,17 +14,20 @@ use crate::report::{ApplyResult, ObjectChange, Trial, TrialEvent, TrialInput, Tr
 use crate::sandbox::{AppliedObject, Cluster, SandboxError, helm_order};
 
 const RELEASE: &str = include_str!("release.yaml");
+/// An operator's resource, for the first act.
+const RESOURCE: &str = include_str!("resource.yaml");
 /// The file that kubectl would name.
 const FILE: &str = "release.yaml";
 
 /// Tries all three. The policies are for the first.
 pub(crate) async fn try_release(trial: &mut Trial, policies: Policies, by: &str) -> Result<(), SandboxError> {
-    let (release, mut tally) = (read_release(), Tally::default());
+    let (release, mut tally) = (read_objects(RELEASE), Tally::default());
     let mut cluster = Cluster::start(policies, BTreeMap::new()).await?;
     trial.add(TrialEvent::WebhookStarted(cluster.address()));
     trial.add(TrialEvent::Stage(TrialStage::Release(by.to_owned())));
     let first = apply_all(&mut cluster, &mut tally, &release).await?;
-    for applied in &first {
+    let resources = apply_all(&mut cluster, &mut tally, &read_objects(RESOURCE)).await?;
+    for applied in first.iter().chain(&resources) {
         trial.object(verdict::describe(FILE, applied));
     }
 
@@ -82,9 +85,9 @@ fn load_production_policies() -> Result<Policies, SandboxError> {
     Policies::profile("production").map_err(|_| SandboxError::NotLoaded("the profile production"))
 }
 
-/// Its objects, in order.
-fn read_release() -> Vec<Value> {
-    let manifests = Manifests::parse(FILE, RELEASE);
+/// Reads the objects of a built-in file, in Helm's order.
+fn read_objects(text: &str) -> Vec<Value> {
+    let manifests = Manifests::parse(FILE, text);
     let mut objects: Vec<Value> =
         manifests.documents.into_iter().map(|document| Arc::unwrap_or_clone(document.into_value())).collect();
     objects.sort_by_key(|object| helm_order::rank(&ObjectRef::of(object).kind));

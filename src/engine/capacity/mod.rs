@@ -2,7 +2,7 @@
 //! refuses is a lost replica, so such a fix is withheld and the user sees the numbers.
 
 pub(super) mod lookups;
-mod namespace;
+pub(super) mod namespace;
 pub(super) mod running;
 pub(super) mod shortage;
 

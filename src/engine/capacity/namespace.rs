@@ -150,7 +150,7 @@ impl<'a> Namespace<'a> {
 }
 
 /// What bounds the memory of a namespace. The workloads, of which some may wait for their Pods, matter only beside a quota.
-pub(super) fn namespace_lookups(namespace: &str, inventory: &dyn Inventory) -> Vec<Lookup> {
+pub(crate) fn namespace_lookups(namespace: &str, inventory: &dyn Inventory) -> Vec<Lookup> {
     let quotas = Lookup::All(&Kind::RESOURCE_QUOTA, namespace.to_owned());
     let mut lookups = Vec::new();
     if !read_quotas(inventory.look(&quotas)).is_empty() {

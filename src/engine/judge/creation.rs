@@ -16,9 +16,10 @@ use crate::rules::{self, Finding, Lifecycle, RuleInfo, Strongest};
 use crate::workload::{Surroundings, Workload};
 
 /// The verdicts of both hooks.
+#[derive(Default)]
 pub(crate) struct Creation {
-    mutated: Verdict,
-    validated: Verdict,
+    pub(crate) mutated: Verdict,
+    pub(crate) validated: Verdict,
 }
 
 impl Creation {

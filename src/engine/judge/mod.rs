@@ -1,10 +1,10 @@
 //! Judging what nobody is applying: manifests, and objects as a cluster has them.
 
-mod creation;
+pub(super) mod creation;
 pub(super) mod exceptions;
 pub(super) mod ignore;
 pub(super) mod resource;
-mod unapplied;
+pub(super) mod unapplied;
 
 use std::collections::BTreeMap;
 

@@ -5,7 +5,7 @@ pub(super) mod config_map;
 mod fixes;
 mod kept;
 mod owned;
-mod patched;
+pub(super) mod patched;
 mod pod;
 mod record;
 mod repeated;

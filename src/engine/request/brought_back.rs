@@ -39,8 +39,7 @@ impl BroughtBack {
         if request.operation != Operation::Create || RequestKind::of(request) != RequestKind::Workload {
             return None;
         }
-        let is_by_velero = is_velero(&request.user) && has_key(&request.object, &RESTORE_KEYS);
-        if is_by_velero { Some(Self::Restored) } else { Self::of_object(&request.object) }
+        if is_restored_by_velero(request) { Some(Self::Restored) } else { Self::of_object(&request.object) }
     }
 
     /// Recognises a Pod or ReplicaSet of such a tool, whoever sends it.
@@ -60,6 +59,11 @@ impl BroughtBack {
             Self::Synced => "it is synced from another cluster",
         }
     }
+}
+
+/// Returns true if Velero creates the object from a backup.
+pub(crate) fn is_restored_by_velero(request: &Request) -> bool {
+    request.operation == Operation::Create && is_velero(&request.user) && has_key(&request.object, &RESTORE_KEYS)
 }
 
 /// Whether an object is a Pod from a backup. It is never patched: it holds what it ran with.

@@ -246,7 +246,7 @@ impl<'a> Review<'a> {
 }
 
 /// Whether an UPDATE has to pass whatever it holds: denying the removal of a finalizer would hang the deletion.
-fn is_part_of_deletion(request: &Request) -> bool {
+pub(crate) fn is_part_of_deletion(request: &Request) -> bool {
     request.operation == Operation::Update
         && request.old.iter().chain([&request.object]).any(|one| is_being_deleted(one))
 }

@@ -12,7 +12,7 @@ use crate::rules::Finding;
 const MAX_DENIAL_LINES: usize = 50;
 
 /// The verdict on `target`. `more_warnings` come after those of the findings.
-pub(super) fn build_verdict(judged: Vec<Judged>, more_warnings: Vec<String>, target: &ObjectRef) -> Verdict {
+pub(crate) fn build_verdict(judged: Vec<Judged>, more_warnings: Vec<String>, target: &ObjectRef) -> Verdict {
     let mut warnings = message::warnings(&select_findings(&judged, Action::Warn), target);
     warnings.extend(more_warnings);
     Verdict {

@@ -13,7 +13,7 @@ use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::request::sentinels::OtherWorkloads;
 use crate::engine::verdict::Judged;
-use crate::kubernetes::{Kind, Layered, Lookup, Seen, Snapshot};
+use crate::kubernetes::{Inventory, Kind, Layered, Lookup, Seen, Snapshot};
 use crate::patch::ownership;
 use crate::policy::{Action, Policies, Target};
 use crate::rules::{Context, Door, Finding, Scene};
@@ -36,6 +36,11 @@ pub(super) fn defer_denials(policies: &Policies, review: &Review, judged: &mut [
             rules.insert(judged.finding.rule.to_string());
         }
     }
+    describe_deferred(rules)
+}
+
+/// Words the warning for the rules whose denials were deferred; `None` if there are none.
+pub(crate) fn describe_deferred(rules: BTreeSet<String>) -> Option<String> {
     let rules = Vec::from_iter(rules).join(", ");
     (!rules.is_empty()).then(|| {
         format!(
@@ -52,7 +57,7 @@ fn is_denied(judged: &Judged) -> bool {
 /// Judges the workload under review with all other objects unknown.
 fn denials_of_workload_alone(policies: &Policies, review: &Review) -> Vec<Finding> {
     let object = &review.request.object;
-    let (Some(new), Some(alone)) = (&review.new, policies.read_workload(object, &hide_objects(review))) else {
+    let (Some(new), Some(alone)) = (&review.new, policies.read_workload(object, &hide_surroundings(review))) else {
         return Vec::new();
     };
     let mut alone = Arc::new(alone);
@@ -94,20 +99,23 @@ fn find_denials(
     let context = Context::new(Door::Admission, review.lifecycle, derivation_for(policy, object))
         .owned(ownership::owned_values(object))
         .old(review.old.as_deref());
-    let mut findings = evaluate(policy, &Scene::new(&context, variant, object, &hide_objects(review)));
+    let mut findings = evaluate(policy, &Scene::new(&context, variant, object, &hide_surroundings(review)));
     findings.retain(|finding| action_without_fix(policy, finding) == Action::Deny);
     findings
 }
 
+fn hide_surroundings(review: &Review) -> Snapshot {
+    hide_objects(review.surroundings.inventory, &review.request.target.namespace)
+}
+
 /// Returns an inventory in which every object is unknown. A namespace without LimitRanges stays so: else no dry run could
 /// deny a missing limit.
-fn hide_objects(review: &Review) -> Snapshot {
-    let inventory = review.surroundings.inventory;
+pub(crate) fn hide_objects(inventory: &dyn Inventory, namespace: &str) -> Snapshot {
     let mut hidden = Snapshot::new();
     if let Some(budget) = inventory.budget() {
         hidden.draw_on(budget.clone());
     }
-    let limit_ranges = Lookup::All(&Kind::LIMIT_RANGE, review.request.target.namespace.clone());
+    let limit_ranges = Lookup::All(&Kind::LIMIT_RANGE, namespace.to_owned());
     if inventory.first(&limit_ranges) == Seen::Absent {
         hidden.insert(limit_ranges, Seen::Absent);
     }

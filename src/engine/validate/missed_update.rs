@@ -12,7 +12,7 @@ use crate::engine::mutate::bounds::bound_of;
 use crate::engine::mutate::config_map::{choose_policy, patch_config_map};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::{Earlier, Review};
-use crate::engine::verdict::{Hook, Verdict};
+use crate::engine::verdict::{Hook, Request, Verdict};
 use crate::kubernetes::{field, printable};
 use crate::patch::ownership::{self, Record};
 use crate::patch::{self, MARK_ANNOTATION, Mark};
@@ -21,22 +21,27 @@ use crate::rules::maxmemory::size::MAXMEMORY;
 
 /// Refuses an update that would drop owned values; under `warn` it only warns. The findings of a refused update are left
 /// out: the retry has others.
-pub(super) fn refuse_dropped_values(policies: &Policies, review: &Review, mut verdict: Verdict) -> Verdict {
+pub(super) fn refuse_dropped_values(policies: &Policies, review: &Review, verdict: Verdict) -> Verdict {
     let request = review.request;
-    let (policy, mut dropped) = match (review.kind, &review.new) {
+    let (policy, dropped) = match (review.kind, &review.new) {
         (RequestKind::Workload, Some(new)) => {
             (policies.of(&Target::workload(new, &request.object)), dropped_values(policies, review))
         }
         (RequestKind::ConfigMap, _) => (choose_policy(policies, review), dropped_lines(policies, review)),
         _ => return verdict,
     };
+    answer_dropped(policies.mode(policy), request, dropped, verdict)
+}
+
+/// Returns the verdict on an update that would drop the values of these names.
+pub(crate) fn answer_dropped(mode: Mode, request: &Request, mut dropped: Vec<String>, mut verdict: Verdict) -> Verdict {
     if dropped.is_empty() {
         return verdict;
     }
     dropped.sort_unstable();
     dropped.dedup();
     let dropped = dropped.join(", ");
-    match policies.mode(policy) {
+    match mode {
         Mode::Enforce => {
             let denial = format!(
                 "try again: the mutating webhook gave no answer, so this update would drop what Plimsoll wrote ({dropped}). \

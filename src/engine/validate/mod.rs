@@ -1,11 +1,11 @@
 //! Denials and warnings: the policy's action, capped by mode and door, then the ratchet.
 
 pub(super) mod action;
-mod answer;
-mod caps;
-mod dry_run;
+pub(super) mod answer;
+pub(super) mod caps;
+pub(super) mod dry_run;
 mod missed_mutation;
-mod missed_update;
+pub(super) mod missed_update;
 mod neighbours;
 pub(super) mod next_rollout;
 pub(super) mod ratchet;

@@ -4,7 +4,10 @@ use serde_json::Value;
 
 use super::mark::{self, Entry, Key, Mark};
 use super::owned::still_owned;
-use crate::patch::container_path;
+use crate::kubernetes::capacity::bytes;
+use crate::kubernetes::{Snapshot, json};
+use crate::operators::{CONTAINER, Field, expand, writer_of};
+use crate::patch::{container_path, resource};
 
 /// A value that we applied, and what is there now.
 #[derive(Debug, Clone, PartialEq)]
@@ -24,6 +27,9 @@ pub struct AppliedValue {
 /// All values in an object's mark.
 #[must_use]
 pub fn applied_values(object: &Value) -> Vec<AppliedValue> {
+    if writer_of(object).is_some() {
+        return applied_to_resource(object);
+    }
     let owned = still_owned(object);
     let value = |key: &Key| container_path::of_key(object, key)?.find(object).cloned();
     let mut values = Vec::new();
@@ -38,6 +44,31 @@ pub fn applied_values(object: &Value) -> Vec<AppliedValue> {
         });
     }
     values
+}
+
+/// The same for an operator's resource, whose keys name a block of its spec in place of a container.
+fn applied_to_resource(resource: &Value) -> Vec<AppliedValue> {
+    let mut values = Vec::new();
+    for (key, entry) in Mark::of(resource).entries {
+        let Some(field) = Field::parse(&key.container, &key.path, entry.via.as_deref()) else { continue };
+        values.push(AppliedValue {
+            holds: resource::holds(resource, &field, &entry),
+            now: field.get(resource).filter(|_| entry.via.is_none()),
+            limit: lowest_limit(resource, &field),
+            key,
+            entry,
+        });
+    }
+    values
+}
+
+/// Returns the lowest memory limit of the components that read a field.
+fn lowest_limit(resource: &Value, field: &Field) -> Option<Value> {
+    let writer = writer_of(resource)?;
+    let components = expand(resource, &Snapshot::new())?.components;
+    let readers = components.iter().filter(|component| writer.reads(resource, &component.name, field));
+    let at = format!("{CONTAINER}/resources/limits/memory");
+    readers.filter_map(|component| json::at(&component.object, &at)).min_by_key(|limit| bytes(limit)).cloned()
 }
 
 impl AppliedValue {

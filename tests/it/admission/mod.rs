@@ -13,6 +13,7 @@ mod hostile;
 mod kinds;
 mod lives;
 mod looked_up;
+mod operators;
 mod pods;
 mod quotas;
 mod ratchet;

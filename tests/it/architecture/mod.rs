@@ -21,7 +21,7 @@ const MAY_IMPORT: [(&str, &[&str]); 23] = [
     ("workload", &["shell", "needs", "redis", "kubernetes", "budget"]),
     ("operators", &["workload", "redis", "kubernetes", "budget"]),
     ("rules", &["operators", "workload", "shell", "redis", "kubernetes"]),
-    ("patch", &["rules", "workload", "redis", "kubernetes"]),
+    ("patch", &["operators", "rules", "workload", "redis", "kubernetes"]),
     ("policy", &["rules", "workload", "kubernetes", "yaml", "cel"]),
     ("engine", &["operators", "policy", "patch", "rules", "workload", "kubernetes"]),
     ("report", &["impact", "engine", "policy", "patch", "rules", "workload", "redis", "kubernetes", "yaml"]),

@@ -19,6 +19,7 @@ mod mutated;
 mod neighbours;
 mod nodes;
 mod observing;
+mod operators;
 mod orphans;
 mod other_hook;
 mod policy_objects;

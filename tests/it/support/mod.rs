@@ -8,6 +8,7 @@ pub(crate) mod floods;
 pub(crate) mod growths;
 pub(crate) mod left_out;
 pub(crate) mod namespace;
+pub(crate) mod operators;
 pub(crate) mod plain;
 pub(crate) mod policy;
 pub(crate) mod redis;

@@ -58,8 +58,8 @@ fn write_stage(page: &mut Page<'_>, stage: &TrialStage) -> io::Result<()> {
             write_heading(page, &format!("1. A release that looks reasonable ({by})"))?;
             write_text(
                 page,
-                "Two Redis with a Sentinel beside each, in the order that Helm applies them. A Warning is what kubectl and \
-                 helm print; the diff is what the webhook changes before the object is stored.",
+                "Two Redis with a Sentinel beside each, in the order that Helm applies them, then an operator's resource. \
+                 A Warning is what kubectl and helm print; the diff is what the webhook changes before the object is stored.",
             )
         }
         TrialStage::Production => {

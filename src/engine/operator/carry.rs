@@ -1,0 +1,108 @@
+//! Carries owned values into a request, and finds the components that it restarts. An update that restarts none gets nothing
+//! else.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::state::State;
+use crate::kubernetes::{Snapshot, json};
+use crate::operators::{CONTAINER, Component, Field, Writer, expand, same_meaning};
+use crate::patch::resource::{Draft, Marked, has_original, holds};
+use crate::patch::{Entry, Mark};
+
+/// The timings of a probe that Kubernetes fills in.
+const PROBE_DEFAULTS: [(&str, u64); 4] =
+    [("timeoutSeconds", 1), ("periodSeconds", 10), ("successThreshold", 1), ("failureThreshold", 3)];
+
+/// A request with the owned values put back.
+pub(super) struct Carried {
+    pub(super) draft: Draft,
+    /// The mark of the stored resource; on a create, the one that the request brings.
+    pub(super) before: Marked,
+    /// The components that are new, or that the user's change restarts.
+    pub(super) rolling: BTreeSet<String>,
+    /// All components.
+    names: Vec<String>,
+}
+
+impl Carried {
+    pub(super) fn new(state: &State, received: &Value) -> Self {
+        let mut before = Marked::of(state.stored.unwrap_or(received));
+        if state.stored.is_none() {
+            before.waiting.clear();
+        }
+        let mut draft = Draft::new(state.writer, received.clone());
+        draft.marked.waiting.clone_from(&before.waiting);
+        let bare = draft.clone().without(&before.owned).object;
+        let names: Vec<String> = read_templates(&bare).into_iter().map(|template| template.name).collect();
+        for (field, entry) in &before.owned {
+            let is_read = names.iter().any(|name| state.writer.reads(&bare, name, field));
+            carry(&mut draft, field, entry, is_read);
+        }
+        let rolling = match state.stored {
+            Some(stored) => {
+                draft.restore_order(stored);
+                find_restarted(state.writer, stored, &draft.object)
+            }
+            None => names.iter().cloned().collect(),
+        };
+        Self { draft, before, rolling, names }
+    }
+
+    /// Returns true if a change of the field restarts no Pod that would stay.
+    pub(super) fn may_change(&self, writer: &'static dyn Writer, field: &Field) -> bool {
+        self.names.iter().all(|name| self.rolling.contains(name) || !writer.reads(&self.draft.object, name, field))
+    }
+}
+
+/// Keeps an owned value in the draft, or puts it back, unless the user has set another.
+fn carry(draft: &mut Draft, field: &Field, entry: &Entry, is_read: bool) {
+    let is_held = holds(&draft.object, field, entry);
+    // The operator would send both lines at each pass, and the lower one would evict.
+    let is_doubled = field.is_live() && entry.was.is_none() && field.values(&draft.object).len() > 1;
+    if is_held && is_read && !is_doubled {
+        draft.marked.owned.insert(field.clone(), entry.clone());
+        return;
+    }
+    if !is_held && is_read && has_original(&draft.object, field, entry) && draft.put_back(field, entry) {
+        return;
+    }
+    draft.take_out(field, entry);
+    if entry.is_directive() {
+        draft.marked.waiting.insert(field.clone(), entry.clone());
+    }
+}
+
+/// Expands a resource by itself: other objects change no image, resources or probe.
+fn read_templates(resource: &Value) -> Vec<Component> {
+    expand(resource, &Snapshot::new()).map_or_else(Vec::new, |expansion| expansion.components)
+}
+
+/// Names the components of `new` that `stored` lacks, or whose Pod template surely differs.
+fn find_restarted(writer: &dyn Writer, stored: &Value, new: &Value) -> BTreeSet<String> {
+    let [stored, new] = [stored, new].map(|resource| {
+        let mut resource = resource.clone();
+        Mark::remove(&mut resource);
+        resource
+    });
+    let old = read_templates(&stored);
+    let mut restarted = BTreeSet::new();
+    for template in read_templates(&new) {
+        let before = old.iter().find(|old| old.name == template.name).map(|old| fingerprint(writer, &stored, old));
+        if !before.is_some_and(|before| same_meaning(&before, &fingerprint(writer, &new, &template))) {
+            restarted.insert(template.name);
+        }
+    }
+    restarted
+}
+
+/// Collects what is known to go into a Pod template.
+fn fingerprint(writer: &dyn Writer, resource: &Value, template: &Component) -> Value {
+    let container = json::at(&template.object, CONTAINER).unwrap_or(&Value::Null);
+    let mut probes = ["/livenessProbe", "/readinessProbe", "/startupProbe"].map(|at| json::at(container, at).cloned());
+    for probe in probes.iter_mut().flatten().filter_map(Value::as_object_mut) {
+        probe.retain(|name, value| !PROBE_DEFAULTS.iter().any(|(key, default)| key == name && value == default));
+    }
+    json!([container["image"], container["resources"], probes, writer.template_inputs(resource, &template.name)])
+}

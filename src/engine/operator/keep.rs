@@ -1,0 +1,102 @@
+//! Keeps the owned values that no fix has written again: under `warn` and `observe`, where the fix is withheld, and where
+//! the configuration can't be seen.
+
+use super::found::Found;
+use super::live::derive_lowest;
+use super::part::{Part, read_parts};
+use super::state::State;
+use crate::kubernetes::capacity::bytes;
+use crate::operators::Field;
+use crate::patch::Entry;
+use crate::patch::resource::{Draft, Entries, has_original};
+use crate::rules::is_unbounded;
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::workload::Fact;
+
+const REQUEST: &str = "resources.requests.memory";
+const LIMIT: &str = "resources.limits.memory";
+
+/// Puts back the `released` values that are still needed. `left` are the findings on the draft.
+pub(super) fn keep_released(state: &State, draft: &mut Draft, released: &Entries, left: &[Found]) {
+    let (directives, values): (Vec<_>, Vec<_>) = released
+        .iter()
+        .filter(|(field, _)| !draft.marked.owned.contains_key(field))
+        .partition(|(_, entry)| entry.is_directive());
+    if directives.is_empty() && values.is_empty() {
+        return;
+    }
+    let parts = read_parts(&draft.object, state.surroundings);
+    for (field, entry) in values {
+        let readers = state.readers(&draft.object, &parts, field);
+        // A limit that can't hold the user's own maxmemory would kill the server.
+        let is_too_low =
+            field.name() == LIMIT && readers.iter().any(|(_, part)| maxmemory_of(part) >= bytes(&entry.set));
+        if !is_too_low && has_original(&draft.object, field, entry) && is_wanted(state, draft, (field, &readers), left)
+        {
+            draft.put_back(field, entry);
+        }
+    }
+    fit_amounts(draft);
+    let parts = read_parts(&draft.object, state.surroundings);
+    for (field, entry) in directives {
+        keep_directive(state, draft, &parts, (field, entry), left);
+    }
+}
+
+fn keep_directive(state: &State, draft: &mut Draft, parts: &[Part], (field, entry): (&Field, &Entry), left: &[Found]) {
+    // It went to another field.
+    if draft.marked.owned.keys().any(|other| other.via().is_some() && other.name() == field.name()) {
+        return;
+    }
+    let readers = state.readers(&draft.object, parts, field);
+    let (mut is_set, mut is_unknown) = (false, false);
+    for server in readers.iter().filter_map(|(_, part)| part.server()) {
+        match server.config.as_ref().map(|config| config.directive(field.name())) {
+            Some(Fact::Set(_)) => is_set |= field.name() != MAXMEMORY || !is_unbounded(server),
+            Some(Fact::Unset) => {}
+            Some(Fact::Unknown(_)) | None => is_unknown = true,
+        }
+    }
+    // A value that replaced the user's own is kept while that one is unchanged.
+    let replaced = field.get(&draft.object).is_some();
+    if (is_set && !replaced) || !has_original(&draft.object, field, entry) {
+        draft.marked.waiting.insert(field.clone(), entry.clone());
+        return;
+    }
+    if !is_unknown && !is_wanted(state, draft, (field, &readers), left) {
+        return;
+    }
+    let derivation = readers.first().map(|(_, part)| state.policy_of(&draft.object, part).derivation);
+    let is_lowered = field.name() == MAXMEMORY && state.lowers_limit((&draft.object, parts), field);
+    let lower = derivation.filter(|_| is_lowered).and_then(|derivation| derive_lowest(&readers, derivation, field));
+    match lower.filter(|lower| lower.maxmemory() < entry.maxmemory_bytes()) {
+        Some(lower) => draft.put(field, &lower.value, lower.derived.as_ref()),
+        None => draft.put_back(field, entry),
+    };
+}
+
+/// Returns true if no rule is applied to a field's readers, or one still asks for a value there.
+fn is_wanted(state: &State, draft: &Draft, (field, readers): (&Field, &[(usize, &Part)]), left: &[Found]) -> bool {
+    readers.iter().any(|(index, part)| {
+        let mut own = left.iter().filter(|one| one.part == *index && one.is_wanted(state.policies));
+        !state.enforces(state.policy_of(&draft.object, part))
+            || own.any(|one| one.writes_to(field) || one.added_directive() == Some(field.name()))
+    })
+}
+
+fn maxmemory_of(part: &Part) -> Option<u64> {
+    Some(part.server()?.config.as_ref()?.maxmemory.value()?.value)
+}
+
+/// Moves an owned amount where the request would be above the limit, which Kubernetes refuses.
+pub(super) fn fit_amounts(draft: &mut Draft) {
+    for field in Vec::from_iter(draft.marked.owned.keys().cloned()) {
+        let [request, limit] = [REQUEST, LIMIT].map(|name| field.sibling(name).get(&draft.object));
+        let Some((request, limit)) = request.zip(limit).filter(|(_, limit)| bytes(limit) > Some(0)) else { continue };
+        match field.name() {
+            REQUEST if bytes(&request) > bytes(&limit) => draft.put(&field, &limit, None),
+            LIMIT if bytes(&request) > bytes(&limit) => draft.put(&field, &request, None),
+            _ => continue,
+        };
+    }
+}

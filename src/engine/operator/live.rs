@@ -1,0 +1,126 @@
+//! Bounds on fields that the operator applies to running servers. A lower maxmemory evicts at once, and a higher one reaches
+//! the old Pods before their limit is raised.
+
+use serde_json::Value;
+
+use super::found::{Found, Write};
+use super::part::Part;
+use super::state::State;
+use crate::engine::mutate::bounds::bound_of;
+use crate::kubernetes::capacity::{bytes, count_updated};
+use crate::kubernetes::{Lookup, ObjectRef, json};
+use crate::operators::Field;
+use crate::patch;
+use crate::patch::resource::Marked;
+use crate::rules::maxmemory::size::{self, MAXMEMORY};
+use crate::rules::{Derivation, Derived};
+
+impl State<'_> {
+    /// Bounds the fix of a finding by what runs, or withholds it.
+    pub(super) fn bound_live_field(&self, one: &mut Found, resource: &Value, parts: &[Part], marked: &Marked) {
+        let Some(write) = one.writes.first().filter(|write| write.field.is_live() && !self.is_new()).cloned() else {
+            return;
+        };
+        if !one.is_safe() {
+            if let Some(withheld) = one.finding.fix.as_mut().and_then(|fix| fix.withheld.as_mut()) {
+                withheld.is_adoptable = false;
+            }
+            return;
+        }
+        let bounded = match write.maxmemory() {
+            Some(_) => self.bound_maxmemory(&write, (resource, parts), one.policy.derivation, marked),
+            None => {
+                self.stored.filter(|old| write.field.get(old).as_ref() == Some(&write.value)).map(|_| write.clone())
+            }
+        };
+        let Some(bounded) = bounded.filter(|bounded| write.field.get(resource).as_ref() != Some(&bounded.value)) else {
+            one.withhold("it would reach running servers at once".to_owned());
+            return;
+        };
+        if let Some((kept, wanted)) = bounded.maxmemory().zip(write.maxmemory()).filter(|(kept, wanted)| kept < wanted)
+        {
+            let [kept, wanted] = [kept, wanted].map(size::directive);
+            one.held_back = Some(format!(
+                "maxmemory is {kept}, not {wanted}: {} reaches the old Pods at once. Raise it when all Pods have the new \
+                 limit, or leave that to Plimsoll at the next rollout",
+                write.field.path()
+            ));
+        }
+        one.writes = vec![bounded];
+    }
+
+    /// Lists the workloads that tell whether an owned maxmemory may catch up with a limit that was raised earlier.
+    pub(super) fn lookups_for_live(&self, marked: &Marked) -> Vec<Lookup> {
+        let Some(stored) = self.stored else { return Vec::new() };
+        let mut lookups = Vec::new();
+        for (field, entry) in marked.owned.iter().filter(|(field, _)| field.is_live() && field.name() == MAXMEMORY) {
+            let readers = self.readers(stored, &self.old, field);
+            if lowest_limit(&readers) > entry.limit_bytes() {
+                lookups.extend(readers.iter().flat_map(|(_, part)| part.children()).map(Lookup::Object));
+            }
+        }
+        lookups
+    }
+
+    /// Returns true if an update lowers the memory limit under which a field's directive runs.
+    pub(super) fn lowers_limit(&self, (resource, parts): (&Value, &[Part]), field: &Field) -> bool {
+        let before = self.stored.and_then(|stored| lowest_limit(&self.readers(stored, &self.old, field)));
+        lowest_limit(&self.readers(resource, parts, field)).is_some_and(|now| before.is_none_or(|before| now < before))
+    }
+
+    /// Returns the maxmemory nearest to `write` that is safe for running servers; `None` if they have none.
+    fn bound_maxmemory(
+        &self,
+        write: &Write,
+        new: (&Value, &[Part]),
+        derivation: Derivation,
+        marked: &Marked,
+    ) -> Option<Write> {
+        let (field, wanted) = (&write.field, write.maxmemory()?);
+        let old = self.readers(self.stored?, &self.old, field);
+        let bounds: Option<Vec<u64>> =
+            old.iter().map(|(_, part)| Some(bound_of(Some(&part.model), &part.server()?.name)?.0)).collect();
+        let running = bounds?.into_iter().max()?;
+        if wanted == running || (wanted < running && self.lowers_limit(new, field)) {
+            return Some(write.clone());
+        }
+        let is_settled =
+            old.iter().all(|(_, part)| part.children().iter().all(|child| self.is_rolled_out(part, child)));
+        let held = derive_lowest(&old, derivation, field).filter(|held| is_settled && held.maxmemory() > Some(running));
+        match held.filter(|_| wanted > running) {
+            Some(held) if held.maxmemory() < Some(wanted) => Some(held),
+            Some(_) => Some(write.clone()),
+            None => {
+                let entry = marked.owned.get(field);
+                let derived =
+                    entry.and_then(|entry| Some(Derived { limit: entry.limit.clone()?, by: entry.derive.clone()? }));
+                Some(Write { field: field.clone(), value: size::directive(running).into(), derived })
+            }
+        }
+    }
+
+    /// Returns true if all Pods of a workload are known to have the memory limit of its stored component.
+    fn is_rolled_out(&self, part: &Part, child: &ObjectRef) -> bool {
+        let Some(child) = self.surroundings.inventory.object(child).found() else { return false };
+        let Some(server) = part.server() else { return false };
+        let limit = patch::container_at(child, &server.name).map(|at| at.join("resources/limits/memory"));
+        limit.and_then(|at| bytes(at.find(child)?)) == server.memory.limit_bytes()
+            && json::at(child, "/status/replicas").and_then(Value::as_u64) == Some(count_updated(child))
+    }
+}
+
+fn lowest_limit(readers: &[(usize, &Part)]) -> Option<u64> {
+    readers.iter().filter_map(|(_, part)| part.server()?.memory.limit_bytes()).min()
+}
+
+/// Derives the maxmemory that the limits of all these components hold.
+pub(super) fn derive_lowest(readers: &[(usize, &Part)], derivation: Derivation, field: &Field) -> Option<Write> {
+    let mut writes = Vec::new();
+    for (_, part) in readers {
+        let server = part.server()?;
+        let bytes = derivation.maxmemory_for(&part.model, server, server.memory.limit_bytes()?)?;
+        let derived = Some(Derived { limit: server.memory.limit_text()?, by: derivation.name() });
+        writes.push(Write { field: field.clone(), value: size::directive(bytes).into(), derived });
+    }
+    writes.into_iter().min_by_key(Write::maxmemory)
+}

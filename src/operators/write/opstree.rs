@@ -1,0 +1,107 @@
+//! Writing to OpsTree's `Redis`, `RedisReplication`, `RedisSentinel` and `RedisCluster`.
+
+use serde_json::{Value, json};
+
+use super::field::{Field, Form, is_amount, is_timing, split_probe};
+use super::writer::{Writer, pick};
+use crate::kubernetes::{json, list, text};
+
+const IGNORED: &str = "/spec/kubernetesConfig/ignoreAnnotations";
+/// Annotations that the operator never copies.
+const NEVER_COPIED: [&str; 2] = ["kubectl.kubernetes.io/last-applied-configuration", "banzaicloud.com/last-applied"];
+/// Inputs of the Pod template that a cluster has for each role, and embedded Sentinels for themselves.
+const PLACEMENT: [&str; 4] = ["affinity", "tolerations", "nodeSelector", "securityContext"];
+/// Inputs that all servers of a resource share.
+const SHARED: [&str; 6] = ["env", "sidecars", "priorityClassName", "podSecurityContext", "TLS", "acl"];
+
+pub(super) struct OpsTree;
+
+/// The part of a resource that a component is made from.
+enum Part {
+    /// The spec itself.
+    Whole,
+    /// The block of a cluster's role.
+    Role(&'static str),
+    /// The Sentinels that are embedded in a `RedisReplication`.
+    Sentinels,
+}
+
+impl Part {
+    fn of(resource: &Value, component: &str) -> Self {
+        match (text(resource, "/kind"), component.strip_prefix(text(resource, "/metadata/name"))) {
+            ("RedisCluster", Some("-leader")) => Self::Role("redisLeader"),
+            ("RedisCluster", _) => Self::Role("redisFollower"),
+            ("RedisReplication", Some("-s")) => Self::Sentinels,
+            _ => Self::Whole,
+        }
+    }
+}
+
+impl Writer for OpsTree {
+    fn value_fields(&self, resource: &Value, component: &str, path: &str) -> Vec<Field> {
+        let is_probe = split_probe(path).is_some_and(|(probe, _)| probe != "startupProbe");
+        let block = match (Part::of(resource, component), is_amount(path)) {
+            (Part::Sentinels, true) => "spec.sentinel".to_owned(),
+            // A role's block replaces the shared one whole, so it is never created.
+            (Part::Role(role), true) if has_resources(resource, role) => format!("spec.{role}"),
+            (_, true) => "spec.kubernetesConfig".to_owned(),
+            (Part::Role(role), false) if is_probe => format!("spec.{role}"),
+            (Part::Whole, false) if is_probe => "spec".to_owned(),
+            (_, false) => return Vec::new(),
+        };
+        let field = Field::new(&block, Form::Plain, path);
+        Vec::from_iter((is_amount(path) || is_timing(path) || field.get(resource).is_some()).then_some(field))
+    }
+
+    fn directive_fields(&self, resource: &Value, component: &str, name: &str) -> Vec<Field> {
+        if text(resource, "/kind") == "RedisSentinel" || matches!(Part::of(resource, component), Part::Sentinels) {
+            return Vec::new();
+        }
+        vec![Field::new("spec.redisConfig", Form::Lines("dynamicConfig"), name)]
+    }
+
+    fn template_inputs(&self, resource: &Value, component: &str) -> Value {
+        let spec = resource.get("spec");
+        let own = match Part::of(resource, component) {
+            Part::Sentinels => return pick(json::at(resource, "/spec/sentinel"), &PLACEMENT),
+            Part::Role(role) => spec.and_then(|spec| spec.get(role)),
+            Part::Whole => spec,
+        };
+        let exporter = json::at(resource, "/spec/redisExporter").filter(|exporter| exporter["enabled"] == true);
+        json!({
+            "annotations": copied_annotations(resource),
+            "placement": pick(own, &PLACEMENT),
+            "shared": pick(spec, &SHARED),
+            "exporter": pick(exporter, &["enabled", "image", "resources", "env"]),
+            "secret": json::at(resource, "/spec/kubernetesConfig/redisSecret"),
+            "percent": json::at(resource, "/spec/redisConfig/maxMemoryPercentOfLimit"),
+            "file": own.and_then(|own| json::at(own, "/redisConfig/additionalRedisConfig")),
+        })
+    }
+
+    fn condition(&self, resource: &Value, field: &Field) -> Option<&'static str> {
+        match text(resource, "/kind") {
+            _ if !field.is_live() => None,
+            "RedisCluster" => Some("it is applied only when the cluster becomes Ready"),
+            _ => Some("operators before v0.26.0 ignore it"),
+        }
+    }
+
+    fn ignored_annotations(&self) -> Option<&'static str> {
+        Some(IGNORED)
+    }
+}
+
+fn has_resources(resource: &Value, role: &str) -> bool {
+    json::at(resource, &format!("/spec/{role}/resources")).is_some_and(Value::is_object)
+}
+
+/// Collects the annotations of a resource that the operator copies into Pod templates.
+fn copied_annotations(resource: &Value) -> Value {
+    let mut copied =
+        json::at(resource, "/metadata/annotations").and_then(Value::as_object).cloned().unwrap_or_default();
+    for key in list(resource, IGNORED).iter().filter_map(Value::as_str).chain(NEVER_COPIED) {
+        copied.swap_remove(key);
+    }
+    Value::Object(copied)
+}

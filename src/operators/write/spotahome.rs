@@ -1,0 +1,99 @@
+//! Writing to the `RedisFailover` of Spotahome and of its fork by Freshworks.
+
+use serde_json::{Value, json};
+
+use super::field::{Field, Form, PROBES, is_amount, is_timing, split_probe};
+use super::writer::{Writer, pick};
+use crate::kubernetes::{Quantity, json, list, plain, text};
+
+const INPUTS: [&str; 11] = [
+    "podAnnotations",
+    "affinity",
+    "tolerations",
+    "topologySpreadConstraints",
+    "nodeSelector",
+    "priorityClassName",
+    "imagePullSecrets",
+    "initContainers",
+    "extraContainers",
+    "extraVolumes",
+    "extraVolumeMounts",
+];
+const HANDLERS: [&str; 4] = ["exec", "tcpSocket", "httpGet", "grpc"];
+/// The share of the memory request that Freshworks keeps free by default, in percent.
+const RESERVED: u64 = 10;
+
+pub(super) struct Spotahome;
+
+impl Writer for Spotahome {
+    fn value_fields(&self, resource: &Value, component: &str, path: &str) -> Vec<Field> {
+        let part = part_of(component);
+        let block = format!("spec.{part}");
+        if is_amount(path) {
+            return vec![Field::new(&block, Form::Plain, path)];
+        }
+        let Some((custom, rest)) = split_custom_probe(path) else { return Vec::new() };
+        // Timings without a handler are accepted, and then every update of the child fails.
+        let probe = json::at(resource, &format!("/spec/{part}/{custom}"));
+        let has_handler = probe.is_some_and(|probe| HANDLERS.iter().any(|handler| probe[handler].is_object()));
+        let field = Field::new(&block, Form::Plain, &format!("{custom}.{rest}"));
+        Vec::from_iter((has_handler && (is_timing(path) || field.get(resource).is_some())).then_some(field))
+    }
+
+    fn directive_fields(&self, resource: &Value, component: &str, name: &str) -> Vec<Field> {
+        if part_of(component) != "redis" {
+            return Vec::new();
+        }
+        let live = Field::new("spec.redis", Form::Lines("customConfig"), name);
+        let program = list(resource, "/spec/redis/command").first().map(plain);
+        let program = program.as_deref().and_then(|program| program.rsplit('/').next());
+        match program {
+            None | Some("redis-server" | "valkey-server") => vec![Field::new("spec.redis", Form::Options, name), live],
+            Some(_) => vec![live], // A shell would not hand the options on.
+        }
+    }
+
+    fn template_inputs(&self, resource: &Value, component: &str) -> Value {
+        let part = part_of(component);
+        let block = json::at(resource, &format!("/spec/{part}"));
+        let exporter = block.map(|block| &block["exporter"]).filter(|exporter| exporter["enabled"] == true);
+        let command = block.map(|block| &block["command"]).filter(|command| command.get(0).is_some());
+        let default = self.default_command(resource).filter(|_| part == "redis");
+        json!({
+            "command": command.or(default.as_ref()),
+            "inputs": pick(block, &INPUTS),
+            "exporter": pick(exporter, &["enabled", "resources", "args", "env"]),
+        })
+    }
+
+    fn default_command(&self, resource: &Value) -> Option<Value> {
+        let program = if text(resource, "/spec/engine") == "Valkey" { "valkey-server" } else { "redis-server" };
+        Some(json!([program, "/redis/redis.conf"]))
+    }
+
+    fn explain_missing_field(&self, component: &str, path: &str) -> Option<String> {
+        let (custom, _) = split_custom_probe(path)?;
+        Some(format!("write spec.{}.{custom} whole, with its handler", part_of(component)))
+    }
+
+    /// A resource does not always show which of the two operators serves it, so Freshworks' ceiling holds for both.
+    fn ceiling(&self, resource: &Value, field: &Field) -> Option<u64> {
+        let amounts =
+            ["requests", "limits"].map(|kind| json::at(resource, &format!("/spec/redis/resources/{kind}/memory")));
+        let mut amounts =
+            amounts.into_iter().flatten().filter_map(|amount| Quantity::parse(&plain(amount)).ok()?.bytes());
+        let memory = amounts.find(|bytes| *bytes > 0).filter(|_| field.is_live())?;
+        let reserved = json::at(resource, "/spec/redis/reservedPodMemoryPercent").and_then(Value::as_u64);
+        Some(memory / 100 * 100_u64.saturating_sub(reserved.filter(|percent| *percent > 0).unwrap_or(RESERVED)))
+    }
+}
+
+fn part_of(component: &str) -> &'static str {
+    if component.starts_with("rfs-") { "sentinel" } else { "redis" }
+}
+
+/// Splits a container path into the resource's name for the probe and the path within it.
+fn split_custom_probe(path: &str) -> Option<(&'static str, &str)> {
+    let (probe, rest) = split_probe(path)?;
+    PROBES.iter().find(|(name, _)| *name == probe).map(|(_, custom)| (*custom, rest))
+}

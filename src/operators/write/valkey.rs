@@ -1,0 +1,42 @@
+//! Writing to valkey-operator's `ValkeyCluster`. All nodes are made from the same fields.
+
+use serde_json::{Value, json};
+
+use super::field::{Field, Form, is_amount, is_timing, split_probe};
+use super::writer::{Writer, pick};
+use crate::kubernetes::{json, list, text};
+
+/// The entry of `containers` that is merged over the operator's server container.
+const SERVER: &str = "spec.containers.server";
+/// The keys of `config` that change without a rollout.
+const LIVE: [&str; 3] = ["maxmemory", "maxmemory-policy", "maxclients"];
+
+pub(super) struct Valkey;
+
+impl Writer for Valkey {
+    fn value_fields(&self, resource: &Value, _: &str, path: &str) -> Vec<Field> {
+        let merged = Field::new(SERVER, Form::Plain, path);
+        if is_amount(path) {
+            return vec![Field::new("spec", Form::Plain, path), merged];
+        }
+        let is_written = split_probe(path).is_some() && merged.get(resource).is_some();
+        Vec::from_iter((is_timing(path) || is_written).then_some(merged))
+    }
+
+    fn directive_fields(&self, _: &Value, _: &str, name: &str) -> Vec<Field> {
+        vec![Field::new("spec", Form::Config, name)]
+    }
+
+    fn template_inputs(&self, resource: &Value, _: &str) -> Value {
+        let mut config = json::at(resource, "/spec/config").and_then(Value::as_object).cloned().unwrap_or_default();
+        config.retain(|key, _| !LIVE.contains(&key.as_str()));
+        let (servers, sidecars): (Vec<&Value>, Vec<&Value>) =
+            list(resource, "/spec/containers").iter().partition(|entry| text(entry, "/name") == "server");
+        json!({
+            "config": config,
+            "sidecars": sidecars,
+            "server": pick(servers.first().copied(), &["env", "args"]),
+            "scheduling": pick(json::at(resource, "/spec/scheduling"), &["affinity", "tolerations", "nodeSelector"]),
+        })
+    }
+}

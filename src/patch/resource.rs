@@ -1,0 +1,172 @@
+//! Owned values of an operator's resource. One mark names them for all its components, by the field that holds each:
+//!
+//! `{"v":1,"spec.redis/maxmemory":{"via":"command","set":"768mb","limit":"1Gi","derive":"ratio:0.75"},
+//! "spec.redis/resources.requests.memory":{"set":"1Gi","was":"256Mi"}}`. A `was` that is a list is the operator's default
+//! command, which was written in front of the options.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use super::edit;
+use super::ownership::mark::{ANNOTATION, Entry, Key, Mark, same};
+use crate::kubernetes::{Pointer, field as annotation, list};
+use crate::operators::{Field, Writer};
+use crate::rules::Derived;
+
+/// Entries of a resource's mark.
+pub(crate) type Entries = BTreeMap<Field, Entry>;
+
+/// What the mark of a resource says.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Marked {
+    /// The values that the resource holds.
+    pub(crate) owned: Entries,
+    /// Directives that were owned until the user set another value.
+    pub(crate) waiting: Entries,
+}
+
+impl Marked {
+    pub(crate) fn of(resource: &Value) -> Self {
+        let mut marked = Self::default();
+        for (key, entry) in Mark::of(resource).entries {
+            let Some(field) = Field::parse(&key.container, &key.path, entry.via.as_deref()) else { continue };
+            if holds(resource, &field, &entry) {
+                marked.owned.insert(field, entry);
+            } else if entry.is_directive() {
+                marked.waiting.insert(field, entry);
+            }
+        }
+        marked
+    }
+}
+
+/// Returns true if a resource has the value of an entry.
+pub(crate) fn holds(resource: &Value, field: &Field, entry: &Entry) -> bool {
+    field.values(resource).iter().any(|value| same(value, &entry.set))
+}
+
+/// Returns true if a field has what the user wrote before Plimsoll changed it.
+pub(crate) fn has_original(resource: &Value, field: &Field, entry: &Entry) -> bool {
+    match (field.get(resource), original(entry)) {
+        (Some(value), Some(was)) => same(&value, was),
+        (value, was) => value.is_none() && was.is_none(),
+    }
+}
+
+fn original(entry: &Entry) -> Option<&Value> {
+    entry.was.as_ref().filter(|was| !was.is_array())
+}
+
+/// Returns true if the operator copies the mark of this resource into Pod templates.
+pub(crate) fn exposes_mark(writer: &dyn Writer, resource: &Value) -> bool {
+    annotation(resource, "/metadata/annotations", ANNOTATION).is_some()
+        && writer.ignored_annotations().is_some_and(|at| !list(resource, at).contains(&json!(ANNOTATION)))
+}
+
+/// A resource that is being changed, with its future mark.
+#[derive(Clone)]
+pub(crate) struct Draft {
+    writer: &'static dyn Writer,
+    pub(crate) object: Value,
+    pub(crate) marked: Marked,
+}
+
+impl Draft {
+    /// Begins with a resource of which nothing is owned.
+    pub(crate) fn new(writer: &'static dyn Writer, object: Value) -> Self {
+        Self { writer, object, marked: Marked::default() }
+    }
+
+    /// Writes a value and owns it. Returns false if the resource has no place for it.
+    pub(crate) fn put(&mut self, field: &Field, value: &Value, derived: Option<&Derived>) -> bool {
+        let owned = self.marked.owned.get(field).filter(|entry| holds(&self.object, field, entry));
+        let mut was = owned.map_or_else(|| field.get(&self.object), |entry| entry.was.clone());
+        if let Some(command) = field.list().filter(|_| !field.is_live() && was.is_none()) {
+            was = self.default_command(field, &command);
+        }
+        if !field.set(&mut self.object, value) {
+            return false;
+        }
+        let (limit, derive) = derived.map(|derived| (derived.limit.clone(), derived.by.clone())).unzip();
+        let entry = Entry { via: field.via().map(str::to_owned), set: value.clone(), was, limit, derive };
+        self.marked.owned.insert(field.clone(), entry);
+        true
+    }
+
+    /// Writes the default command where the resource has none. Returns it if it was written now, or for another option.
+    fn default_command(&mut self, field: &Field, at: &Pointer) -> Option<Value> {
+        if at.find(&self.object).is_some_and(|command| !command.is_null() && *command != json!([])) {
+            let mut beside = self.marked.owned.iter().filter(|(other, _)| other.list() == field.list());
+            return beside.find_map(|(_, entry)| entry.was.clone().filter(Value::is_array));
+        }
+        let default = self.writer.default_command(&self.object)?;
+        edit::set(&mut self.object, at, default.clone()).ok()?;
+        Some(default)
+    }
+
+    /// Writes the value of an earlier entry again.
+    pub(crate) fn put_back(&mut self, field: &Field, entry: &Entry) -> bool {
+        let derived = entry.limit.clone().zip(entry.derive.clone()).map(|(limit, by)| Derived { limit, by });
+        self.put(field, &entry.set, derived.as_ref())
+    }
+
+    /// Returns a field to what the user wrote, if it holds the value of this entry.
+    pub(crate) fn take_out(&mut self, field: &Field, entry: &Entry) {
+        self.marked.owned.remove(field);
+        if !holds(&self.object, field, entry) {
+            return;
+        }
+        match original(entry) {
+            Some(was) if field.get(&self.object).is_some_and(|value| same(&value, &entry.set)) => {
+                field.set(&mut self.object, was);
+            }
+            _ => field.remove(&mut self.object, &entry.set),
+        }
+        if let Some(at) = field.list().filter(|at| entry.was.is_some() && at.find(&self.object) == entry.was.as_ref()) {
+            edit::remove(&mut self.object, &at);
+            field.remove(&mut self.object, &entry.set); // It prunes the block.
+        }
+    }
+
+    /// Takes out all of these entries.
+    pub(crate) fn without(mut self, entries: &Entries) -> Self {
+        for (field, entry) in entries {
+            self.take_out(field, entry);
+        }
+        self
+    }
+
+    /// Gives the lists of owned directives the order that they have in `stored`, where nothing else differs: another order
+    /// of `command` would restart the Pods.
+    pub(crate) fn restore_order(&mut self, stored: &Value) {
+        let owned = &self.marked.owned;
+        let [new, old] =
+            [&self.object, stored].map(|object| Self::new(self.writer, object.clone()).without(owned).object);
+        for at in owned.keys().filter_map(Field::list).filter(|at| at.find(&new) == at.find(&old)) {
+            if let Some(list) = at.find(stored) {
+                let _ = edit::set(&mut self.object, &at, list.clone()); // The place holds an owned directive.
+            }
+        }
+    }
+
+    /// Returns the resource with its mark.
+    pub(crate) fn into_marked(mut self) -> Value {
+        let mut mark = Mark::default();
+        for (field, entry) in self.marked.waiting.into_iter().chain(self.marked.owned) {
+            mark.entries.insert(Key { container: field.block().to_owned(), path: field.name().to_owned() }, entry);
+        }
+        if mark != Mark::of(&self.object) {
+            mark.write(&mut self.object);
+        }
+        self.object
+    }
+}
+
+/// Keeps the mark of a resource out of its Pod templates, where it would restart the Pods.
+pub(crate) fn hide_mark(writer: &dyn Writer, resource: &mut Value) {
+    let Some(at) = writer.ignored_annotations().filter(|_| exposes_mark(writer, resource)) else { return };
+    let mut ignored = list(resource, at).to_vec();
+    ignored.push(json!(ANNOTATION));
+    let _ = edit::set(resource, &Pointer::new(at), Value::Array(ignored)); // A spec of another shape is refused anyway.
+}

@@ -1,0 +1,190 @@
+//! The fields that a new resource gets, for each operator.
+
+use plimsoll::engine::Hook;
+use plimsoll::patch::MARK_ANNOTATION;
+use plimsoll::policy::Policies;
+use serde_json::{Value, json};
+
+use super::{RULES, Shop};
+use crate::support::operators::{edited, resource};
+use crate::support::policy::{only, policies_with_only};
+
+#[test]
+fn spotahome_gets_options_in_its_command() {
+    let created = Shop::new("cache").create(&resource("failover"));
+    let command = ["redis-server", "/redis/redis.conf", "--maxmemory", "768mb", "--maxmemory-policy", "allkeys-lru"];
+    assert_eq!(*created.at("/spec/redis/command"), json!(command));
+    assert_eq!(created.at("/spec/redis/resources/requests/memory"), "1Gi");
+    assert_eq!(created.at("/spec/sentinel/resources/requests/memory"), "128Mi");
+    assert_eq!(created.at("/spec/redis/customReadinessProbe/timeoutSeconds"), 5);
+    assert!(created.at("/spec/redis/customConfig").is_null() && created.at("/metadata/labels").is_null());
+    created.warns("; fixed: add `--maxmemory 768mb` to spec.redis.command (0.75 of the limit 1Gi)");
+    let mark: Value = serde_json::from_str(created.mark().as_str().unwrap()).unwrap();
+    assert_eq!((&mark["v"], &mark["spec.sentinel/resources.requests.memory"]["was"]), (&json!(1), &json!("64Mi")));
+}
+
+#[test]
+fn the_default_command_follows_the_engine() {
+    let created = Shop::new("baseline").create(&edited(&resource("failover"), "spec: {engine: Valkey}"));
+    assert_eq!(created.at("/spec/redis/command/0"), "valkey-server");
+}
+
+#[test]
+fn a_probe_that_spotahome_writes_itself_gets_advice() {
+    let policy = only("baseline", &RULES, "") + "    probe-timeout-short: {action: mutate, params: {minimum: 8}}\n";
+    let created =
+        Shop::under(Policies::parse(&[("only.yaml".to_owned(), policy)]).unwrap()).create(&resource("failover"));
+    assert_eq!(created.at("/spec/redis/customReadinessProbe/timeoutSeconds"), 8);
+    assert!(created.at("/spec/redis/customLivenessProbe").is_null());
+    created.warns("write spec.redis.customLivenessProbe whole, with its handler");
+}
+
+#[test]
+fn a_shell_command_gets_custom_config_below_the_ceiling_of_freshworks() {
+    let created = Shop::new("baseline").create(&resource("scripted"));
+    assert_eq!(*created.at("/spec/redis/customConfig"), json!(["maxmemory 768mb"]));
+    assert_eq!(*created.at("/spec/redis/command"), resource("scripted")["spec"]["redis"]["command"]);
+    let reserved = edited(&resource("scripted"), "spec: {redis: {reservedPodMemoryPercent: 30}}");
+    let low_request =
+        Shop::under(policies_with_only("baseline", &["maxmemory-missing"], "")).create(&resource("scripted"));
+    for refused in [Shop::new("baseline").create(&reserved), low_request] {
+        assert!(refused.at("/spec/redis/customConfig").is_null());
+        refused.warns("Freshworks' operator refuses over");
+    }
+}
+
+#[test]
+fn opstree_gets_dynamic_config_with_its_condition_and_a_hidden_mark() {
+    let created = Shop::new("baseline").create(&resource("replicated"));
+    assert_eq!(*created.at("/spec/redisConfig/dynamicConfig"), json!(["hz 20", "maxmemory 768mb"]));
+    assert_eq!(created.at("/spec/kubernetesConfig/resources/limits/memory"), "1Gi");
+    assert_eq!(created.at("/spec/sentinel/resources/requests/memory"), "128Mi");
+    assert_eq!(*created.at("/spec/livenessProbe"), json!({"timeoutSeconds": 5, "initialDelaySeconds": 5}));
+    assert_eq!(*created.at("/spec/kubernetesConfig/ignoreAnnotations"), json!(["example.com/owner", MARK_ANNOTATION]));
+    created.warns("(0.75 of the limit 1Gi), but operators before v0.26.0 ignore it");
+}
+
+#[test]
+fn a_cluster_gets_the_maxmemory_of_its_smaller_role_and_no_new_resources_block() {
+    let created = Shop::new("baseline").create(&resource("sharded"));
+    assert_eq!(*created.at("/spec/redisConfig/dynamicConfig"), json!(["maxmemory 768mb"]));
+    assert_eq!(created.at("/spec/redisLeader/resources/requests/memory"), "2Gi");
+    assert_eq!(created.at("/spec/kubernetesConfig/resources/requests/memory"), "1Gi");
+    assert!(created.at("/spec/redisFollower/resources").is_null());
+    assert_eq!(created.at("/spec/redisFollower/readinessProbe/timeoutSeconds"), 5);
+    created.warns("only when the cluster becomes Ready");
+}
+
+#[test]
+fn a_shared_list_does_not_override_the_file_of_one_role() {
+    let file = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "own", "namespace": "shop"},
+        "data": {"redis-additional.conf": "maxmemory 1500mb"}});
+    let cluster = edited(&resource("sharded"), "spec: {redisLeader: {redisConfig: {additionalRedisConfig: own}}}");
+    let created = Shop::new("baseline").with(&[file]).create(&cluster);
+    assert!(created.at("/spec/redisConfig").is_null());
+    created.warns("spec.redisConfig.dynamicConfig would set it for sharded-leader too");
+}
+
+#[test]
+fn a_maxmemory_that_may_be_set_is_not_overridden() {
+    for change in ["{maxMemoryPercentOfLimit: 50}", "{additionalRedisConfig: later}"] {
+        let created =
+            Shop::new("production").create(&edited(&resource("single"), &format!("spec: {{redisConfig: {change}}}")));
+        assert!(created.at("/spec/redisConfig/dynamicConfig").is_null() && created.denial.is_none(), "{created:?}");
+    }
+}
+
+#[test]
+fn a_line_that_would_never_be_sent_is_not_written() {
+    let single = edited(&resource("single"), "spec: {redisConfig: {dynamicConfig: [databases 4]}}");
+    let created = Shop::new("baseline").create(&single);
+    assert_eq!(*created.at("/spec/redisConfig/dynamicConfig"), json!(["databases 4"]));
+    assert!(!created.warnings.contains("fixed: add"), "{}", created.warnings);
+}
+
+#[test]
+fn valkey_gets_config_and_the_entry_that_wins() {
+    let created = Shop::new("baseline").create(&resource("nodes"));
+    assert_eq!(*created.at("/spec/config"), json!({"maxmemory": "768mb"}));
+    assert_eq!(created.at("/spec/resources/requests/memory"), "1Gi");
+    assert_eq!(*created.at("/spec/containers"), json!([{"name": "server", "readinessProbe": {"timeoutSeconds": 5}}]));
+    let merged = "spec: {containers: [{name: server, resources: {requests: {memory: 512Mi}}}]}";
+    let created = Shop::new("baseline").create(&edited(&resource("nodes"), merged));
+    assert_eq!(created.at("/spec/containers/0/resources/requests/memory"), "1Gi");
+    assert_eq!(created.at("/spec/resources/requests/memory"), "256Mi");
+}
+
+#[test]
+fn a_quota_has_to_hold_the_pods_of_all_components() {
+    let request = |name: &str, hard: &str, at: &str| {
+        let status = json!({"hard": {"requests.memory": hard}, "used": {"requests.memory": "0"}});
+        let quota = json!({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "team", "namespace": "shop"},
+            "spec": {"hard": {"requests.memory": hard}}, "status": status});
+        Shop::new("baseline")
+            .with(&[quota])
+            .create(&resource(name))
+            .at(&format!("{at}/resources/requests/memory"))
+            .clone()
+    };
+    assert_eq!([request("nodes", "5Gi", "/spec"), request("nodes", "6Gi", "/spec")], ["256Mi", "1Gi"]);
+    let followers = ["8Gi", "9Gi"].map(|hard| request("sharded", hard, "/spec/kubernetesConfig"));
+    assert_eq!(followers, ["256Mi", "1Gi"]);
+}
+
+#[test]
+fn old_data_gets_no_maxmemory() {
+    let claim = json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "status": {"phase": "Bound"},
+        "metadata": {"name": "single-single-0", "namespace": "shop"}});
+    let stored = "spec: {storage: {volumeClaimTemplate: {spec: {resources: {requests: {storage: 5Gi}}}}}}";
+    let created = Shop::new("baseline").with(&[claim]).create(&edited(&resource("single"), stored));
+    assert!(created.at("/spec/redisConfig").is_null());
+    created.warns("not done, as claim single-single-0 is bound");
+}
+
+#[test]
+fn a_workload_that_outlived_its_resource_is_not_restarted() {
+    let server = json!({"name": "single", "resources": {"requests": {"memory": "256Mi"}, "limits": {"memory": "1Gi"}}});
+    let orphan = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "single", "namespace": "shop"},
+        "spec": {"template": {"spec": {"containers": [server]}}}});
+    let created = Shop::new("production").with(&[orphan]).create(&resource("single"));
+    assert!(!created.is_patched && created.denial.is_none(), "{created:?}");
+}
+
+#[test]
+fn only_enforce_patches_and_a_missed_mutation_is_named() {
+    let warned = Shop::under(policies_with_only("production", &RULES, "mode: warn")).create(&resource("nodes"));
+    assert!(!warned.is_patched && warned.denial.is_none());
+    warned.warns("add `maxmemory 768mb` to spec.config");
+    let missed = Shop::new("production").0.decide(Hook::Validate, &Shop::request(&resource("nodes"), None));
+    assert!(missed.denial.unwrap().contains("not done, as the mutating webhook gave no answer"));
+}
+
+#[test]
+fn an_exception_for_the_resource_keeps_fix_and_denial_away() {
+    let exception = "---\napiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicyException\n\
+        metadata: {name: a, namespace: platform, creationTimestamp: '2027-01-01T00:00:00Z'}\n\
+        spec: {workload: {apiVersion: databases.spotahome.com/v1, kind: RedisFailover, namespace: shop, name: failover}, \
+        rules: [maxmemory-missing], reason: a reason, expires: '2027-01-20'}\n";
+    let text = only("production", &RULES, "exceptions: {namespaces: [platform], maxDays: 30}") + exception;
+    let policies =
+        Policies::parse(&[("only.yaml".to_owned(), text)]).unwrap().at("2027-01-02T00:00:00Z".parse().unwrap());
+    let created = Shop::under(policies).create(&resource("failover"));
+    assert!(created.at("/spec/redis/command").is_null() && created.denial.is_none(), "{created:?}");
+}
+
+#[test]
+fn a_spec_of_any_shape_is_answered() {
+    let mut shop = Shop::new("cache");
+    for (name, block) in
+        [("failover", "redis"), ("single", "redisConfig"), ("sharded", "redisFollower"), ("nodes", "containers")]
+    {
+        let stored = shop.create(&resource(name)).stored;
+        for change in [format!("spec: {{{block}: 7}}"), format!("spec: {{{block}: [a]}}"), "spec: [7]".to_owned()] {
+            let object = edited(&resource(name), &change);
+            let original = object.pointer(&format!("/spec/{block}")).unwrap_or(&Value::Null);
+            for answer in [shop.create(&object), shop.admit(&object, Some(&stored))] {
+                assert!(original.is_array() || answer.at(&format!("/spec/{block}")) == original, "{answer:?}");
+            }
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! Operators' resources on a real API server, with small definitions of their kinds and no operator.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use super::manifests::list;
+use super::webhook::{baseline, production};
+use crate::support::control_plane::{ControlPlane, shared_with_helm};
+use crate::support::operators::{edited, install_definitions, resource, resources_to_fix};
+
+const KINDS: &str = "redis,redisreplications,redisclusters,redisfailovers,valkeyclusters";
+
+fn without_namespace(resource: &Value) -> Value {
+    edited(resource, "metadata: {namespace: null}")
+}
+
+fn manifests() -> String {
+    list(&Vec::from_iter(resources_to_fix().iter().map(without_namespace)))
+}
+
+/// Lists what the operators read of the stored resources: generation, mark and spec.
+fn stored(cluster: &ControlPlane, namespace: &str) -> Vec<Value> {
+    let all: Value =
+        serde_json::from_str(&cluster.kubectl(&["get", KINDS, "-n", namespace, "-o", "json"], "").done()).unwrap();
+    let items = all["items"].as_array().unwrap().iter();
+    items
+        .map(|one| {
+            json!([one["metadata"]["generation"], one["metadata"]["annotations"]["plimsoll.dev/applied"], one["spec"]])
+        })
+        .collect()
+}
+
+#[track_caller]
+fn assert_all_fixed_once(stored: &[Value]) {
+    assert_eq!(stored.len(), resources_to_fix().len());
+    for one in stored {
+        assert!(one[0] == 1 && one[1].is_string() && one[2].to_string().contains("768mb"), "{one}");
+    }
+}
+
+#[test]
+fn resources_are_fixed_once_however_they_are_applied_again() {
+    let Some(webhook) = baseline("resources_are_fixed_once_however_they_are_applied_again") else { return };
+    let cluster = webhook.cluster;
+    install_definitions(cluster);
+    for (name, how) in [("operators-client", &["apply"][..]), ("operators-server", &["apply", "--server-side"])] {
+        let namespace = webhook.namespace(name);
+        let send = |how: &[&str]| cluster.kubectl(&[how, &["-n", &namespace, "-f", "-"]].concat(), &manifests());
+        let created = send(how);
+        assert!(created.stderr.contains("fixed: add `--maxmemory 768mb` to spec.redis.command"), "{}", created.stderr);
+        let first = stored(cluster, &namespace);
+        assert_all_fixed_once(&first);
+        for again in [how, &["replace"]] {
+            let ran = send(again);
+            assert!(ran.ok && !ran.stderr.contains("fixed:"), "{again:?}: {}", ran.stderr);
+            assert_eq!(stored(cluster, &namespace), first, "{how:?}, then {again:?}");
+        }
+    }
+    assert!(webhook.reviews(&[r#"kind="ValkeyCluster""#, r#"result="patched""#]) > 0);
+}
+
+#[test]
+fn a_helm_upgrade_changes_no_resource() {
+    const TEST: &str = "a_helm_upgrade_changes_no_resource";
+    let Some((cluster, webhook)) = shared_with_helm(TEST).zip(baseline(TEST)) else { return };
+    install_definitions(cluster);
+    let (namespace, chart) = (webhook.namespace("operators-helm"), tempfile::tempdir().unwrap());
+    fs::create_dir(chart.path().join("templates")).unwrap();
+    fs::write(chart.path().join("Chart.yaml"), "{apiVersion: v2, name: shop, version: 1.0.0}").unwrap();
+    for (index, resource) in resources_to_fix().iter().enumerate() {
+        let text = serde_json::to_string_pretty(&without_namespace(resource)).unwrap();
+        fs::write(chart.path().join(format!("templates/{index}.yaml")), text).unwrap();
+    }
+    let upgrade = ["upgrade", "--install", "shop", chart.path().to_str().unwrap(), "-n", &namespace];
+    for _ in 0..2 {
+        cluster.helm(&upgrade).done();
+        assert_all_fixed_once(&stored(cluster, &namespace));
+    }
+}
+
+#[test]
+fn a_resource_is_denied_and_its_operator_is_not() {
+    let Some(webhook) = production("a_resource_is_denied_and_its_operator_is_not") else { return };
+    let cluster = webhook.cluster;
+    install_definitions(cluster);
+    let namespace = cluster.namespace("operators-denied");
+    let single = without_namespace(&resource("single"));
+    cluster.apply(&namespace, &single.to_string());
+    webhook.cover(&namespace);
+    let kubectl = |args: &[&str], stdin: &str| cluster.kubectl(&[args, &["-n", &namespace]].concat(), stdin);
+
+    // Its text holds none of the words that tell a Redis.
+    let bare = json!({"apiVersion": "databases.spotahome.com/v1", "kind": "RedisFailover", "metadata": {"name": "a"}, "spec": {}});
+    let denied = kubectl(&["create", "-f", "-"], &bare.to_string());
+    assert!(!denied.ok && denied.stderr.contains("memory-limit-missing"), "{}", denied.stderr);
+
+    let patch = |more: &[&str], change: Value| {
+        let change = change.to_string();
+        kubectl(&[&["patch", "redis", "single", "--type=merge", "-p", &change], more].concat(), "")
+    };
+    let respelled =
+        json!({"kubernetesConfig": {"resources": {"requests": {"cpu": "500m", "memory": "256Mi"}}}, "storage": {}});
+    let own = patch(&[], json!({"metadata": {"finalizers": ["example.com/redis"]}, "spec": respelled}));
+    assert!(own.ok && own.stderr.is_empty(), "{}", own.stderr);
+    let status = patch(&["--subresource=status"], json!({"spec": null, "status": {"state": "Ready"}}));
+    assert!(status.ok && status.stderr.is_empty(), "{}", status.stderr);
+    let worse = patch(&[], json!({"spec": {"redisConfig": {"dynamicConfig": ["maxmemory 2gb"]}}}));
+    assert!(!worse.ok && worse.stderr.contains("maxmemory-above-ratio"), "{}", worse.stderr);
+    assert!(stored(cluster, &namespace)[0][1].is_null(), "it was never patched");
+    kubectl(&["delete", "redis", "single", "--wait=false"], "").done();
+    patch(&[], json!({"metadata": {"finalizers": null}})).done();
+    assert!(stored(cluster, &namespace).is_empty());
+}
