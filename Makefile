@@ -8,6 +8,8 @@
 # What this machine can't run: each test and script adds a line, `make test` prints them last.
 export PLIMSOLL_LEFT_OUT := $(abspath $(or $(CARGO_TARGET_DIR),target)/left-out.txt)
 
+# Many tests wait for a server, so even two processors have room for four.
+test: export RUST_TEST_THREADS ?= $(shell n=$$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN); echo $$((n < 4 ? 4 : n)))
 test: programs
 	@cargo test --no-fail-fast; code=$$?; tests/left-out.sh; exit $$code
 

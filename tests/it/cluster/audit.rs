@@ -10,6 +10,7 @@ use super::webhook::with_controllers;
 use super::{plimsoll, policy_objects};
 use crate::support::command::{Answer, conforms, root};
 use crate::support::control_plane::{ControlPlane, PATIENCE, shared, wait_until};
+use crate::support::left_out::is_test_all;
 use crate::support::releases::{self, corpus_releases, own_releases};
 
 /// Kinds of other people's that the control plane does not serve.
@@ -66,7 +67,8 @@ fn finds_the_same(cluster: &ControlPlane, release: &releases::Release) {
 fn an_audit_finds_what_check_finds_in_the_files() {
     const TEST: &str = "an_audit_finds_what_check_finds_in_the_files";
     let Some(cluster) = shared(TEST) else { return };
-    for release in own_releases().iter().chain(&corpus_releases(TEST)) {
+    let corpus = if is_test_all() { corpus_releases(TEST) } else { Vec::new() };
+    for release in own_releases().iter().chain(&corpus) {
         finds_the_same(cluster, release);
     }
 }

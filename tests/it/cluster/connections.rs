@@ -13,11 +13,14 @@ use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 
 use crate::support::control_plane::{ControlPlane, Identity, PATIENCE, shared, wait_until};
+use crate::support::left_out::is_test_all;
 use crate::support::plain;
 use crate::support::serving::on_loopback;
 
-/// With each of them a connection may be ended.
-const REVIEWS: usize = 1000;
+/// The number of reviews to send. With each of them a connection may be ended.
+fn count_reviews() -> usize {
+    if is_test_all() { 1000 } else { 200 }
+}
 
 /// A webhook in this process that reviews the Secrets of a namespace, until it is dropped.
 struct Hook {
@@ -89,18 +92,20 @@ fn secret(bytes: usize) -> Value {
 #[test]
 fn no_review_is_lost_where_a_connection_ends_for_its_age() {
     let Some(cluster) = shared("no_review_is_lost_where_a_connection_ends_for_its_age") else { return };
+    let reviews = count_reviews();
     let limits = Limits { max_connection_age: Duration::from_millis(3), ..Limits::default() };
-    let lost = Hook::start(cluster, "short-connections", limits).create(&vec![secret(0); REVIEWS]);
-    assert!(lost.is_empty(), "{} of {REVIEWS} reviews were lost: {}", lost.len(), lost[0]);
+    let lost = Hook::start(cluster, "short-connections", limits).create(&vec![secret(0); reviews]);
+    assert!(lost.is_empty(), "{} of {reviews} reviews were lost: {}", lost.len(), lost[0]);
 }
 
 #[test]
 fn no_review_is_lost_behind_one_that_was_refused() {
     let Some(cluster) = shared("no_review_is_lost_behind_one_that_was_refused") else { return };
+    let reviews = count_reviews();
     let hook = Hook::start(cluster, "refused-bodies", Limits { max_body_bytes: 40_000, ..Limits::default() });
-    let objects: Vec<Value> = [secret(30_000), secret(0)].into_iter().cycle().take(REVIEWS).collect();
+    let objects: Vec<Value> = [secret(30_000), secret(0)].into_iter().cycle().take(reviews).collect();
     let (refused, lost): (Vec<String>, Vec<String>) =
         hook.create(&objects).into_iter().partition(|error| error.contains("status code 413"));
-    assert!(lost.is_empty(), "{} of {REVIEWS} reviews were lost: {}", lost.len(), lost[0]);
-    assert_eq!(refused.len(), REVIEWS / 2);
+    assert!(lost.is_empty(), "{} of {reviews} reviews were lost: {}", lost.len(), lost[0]);
+    assert_eq!(refused.len(), reviews / 2);
 }

@@ -14,7 +14,7 @@ use crate::support::command::{conforms, root};
 use crate::support::control_plane::{
     ControlPlane, PATIENCE, Place, Server, free_port, has_controllers, run, tool, wait_until,
 };
-use crate::support::left_out::left_out;
+use crate::support::left_out::{left_out, only_in_test_all};
 use crate::support::plain;
 use crate::support::policy::{all_off_but, file_with_only};
 use crate::support::statefulset::config_map;
@@ -262,6 +262,9 @@ fn what_an_exception_let_through_is_reported_once_it_ends() {
 #[test]
 fn an_api_server_that_restarts_loses_no_report() {
     const TEST: &str = "an_api_server_that_restarts_loses_no_report";
+    if only_in_test_all(TEST) {
+        return;
+    }
     let mut cluster = match ControlPlane::start("restarted", &Place::here()) {
         Ok(cluster) => cluster,
         Err(why) => return left_out(TEST, &format!("no control plane ({why})")),
@@ -280,6 +283,9 @@ fn an_api_server_that_restarts_loses_no_report() {
 
 #[test]
 fn of_two_replicas_one_writes_until_the_other_takes_over() {
+    if only_in_test_all("of_two_replicas_one_writes_until_the_other_takes_over") {
+        return;
+    }
     let Some((cluster, _turn)) = cluster("of_two_replicas_one_writes_until_the_other_takes_over") else { return };
     install(cluster, "reports/openreports.yaml");
     let namespace = cluster.namespace("replicas");

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::manifests::{Release, list, without_namespace};
 use super::rollouts;
 use super::webhook::{Webhook, baseline};
+use crate::support::left_out::first_or_all;
 use crate::support::namespace::without_record;
 
 const CLIENT_SIDE: &[&str] = &["apply"];
@@ -120,7 +121,7 @@ fn words_that_the_user_adds_beside_ours_stay_the_users() {
 #[test]
 fn an_environment_variable_is_shared_with_the_user() {
     let Some(webhook) = baseline("an_environment_variable_is_shared_with_the_user") else { return };
-    for (way, how) in [("client", CLIENT_SIDE), ("server", SERVER_SIDE), ("replace", &["replace"])] {
+    for (way, how) in first_or_all([("server", SERVER_SIDE), ("client", CLIENT_SIDE), ("replace", &["replace"])]) {
         let namespace = webhook.namespace(&format!("shared-env-{way}"));
         let mut objects = without_namespace(EXTRA_FLAGS);
         apply(webhook, CLIENT_SIDE, &namespace, &objects);
@@ -149,7 +150,7 @@ fn an_environment_variable_is_shared_with_the_user() {
 #[test]
 fn a_limit_of_ours_follows_the_request_that_it_came_from() {
     let Some(webhook) = baseline("a_limit_of_ours_follows_the_request_that_it_came_from") else { return };
-    for (way, how) in [("client", CLIENT_SIDE), ("server", SERVER_SIDE), ("replace", &["replace"])] {
+    for (way, how) in first_or_all([("replace", &["replace"][..]), ("client", CLIENT_SIDE), ("server", SERVER_SIDE)]) {
         let namespace = webhook.namespace(&format!("own-limit-{way}"));
         let mut objects = without_namespace(OFFICIAL_CONF);
         apply(webhook, CLIENT_SIDE, &namespace, &objects);
@@ -192,7 +193,7 @@ fn a_configuration_that_comes_after_its_workload_rolls_nothing_out() {
 #[test]
 fn the_overlay_follows_the_users_volume() {
     let Some(webhook) = baseline("the_overlay_follows_the_users_volume") else { return };
-    for (way, how) in [("client", CLIENT_SIDE), ("server", SERVER_SIDE), ("replace", &["replace"])] {
+    for (way, how) in first_or_all([("client", CLIENT_SIDE), ("server", SERVER_SIDE), ("replace", &["replace"])]) {
         let namespace = webhook.namespace(&format!("renamed-{way}"));
         let mut objects = without_namespace(OVERLAID);
         // kubectl takes over from a client-side apply in two steps, which is a rollout more without us too.

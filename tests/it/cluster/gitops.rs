@@ -8,6 +8,7 @@ use super::manifests::{Release, list, without_namespace};
 use super::webhook::{Webhook, with_controllers};
 use super::{generation, rollouts, scrubbed};
 use crate::support::control_plane::{ControlPlane, PATIENCE, wait_until};
+use crate::support::left_out::first_or_all;
 
 const OVERLAID: &str = include_str!("../../fixtures/releases/bitnami-standalone.yaml");
 
@@ -38,7 +39,7 @@ fn a_server_side_dry_run_differs_in_nothing() {
     let Some(cluster) = with_controllers("a_server_side_dry_run_differs_in_nothing") else { return };
     let webhook = Webhook::start(cluster, "dry-run", &["--profile", "baseline"]);
     let plain = Release::new("cart");
-    for manager in MANAGERS {
+    for manager in first_or_all(MANAGERS) {
         for (name, objects) in
             [("cart", vec![plain.service(), plain.set()]), ("ledger-master", without_namespace(OVERLAID))]
         {

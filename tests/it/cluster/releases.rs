@@ -12,7 +12,7 @@ use super::manifests::{list, without_namespace};
 use super::webhook::{baseline, root};
 use super::{rollouts, scrubbed};
 use crate::support::control_plane::ControlPlane;
-use crate::support::left_out::left_out;
+use crate::support::left_out::{left_out, only_in_test_all};
 
 /// Kinds of other people's that the control plane does not serve.
 const NOT_SERVED: [&str; 2] = ["ServiceMonitor", "PrometheusRule"];
@@ -87,6 +87,9 @@ macro_rules! releases_of_the_corpus {
     ($($test:ident: $case:literal,)*) => {$(
         #[test]
         fn $test() {
+            if only_in_test_all(stringify!($test)) {
+                return;
+            }
             let path = root().join("../shared/corpus").join($case).join("objects.yaml");
             if !path.exists() {
                 return left_out(stringify!($test), "../shared/corpus is absent");

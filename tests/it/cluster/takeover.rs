@@ -8,6 +8,7 @@ use super::manifests::{Release, list, without_namespace};
 use super::webhook::{Webhook, with_controllers};
 use super::{generation, plimsoll, rollouts};
 use crate::support::control_plane::ControlPlane;
+use crate::support::left_out::first_or_all;
 
 const OVERLAID: &str = include_str!("../../fixtures/releases/bitnami-standalone.yaml");
 
@@ -64,7 +65,7 @@ fn values_taken_over_stay_when_plimsoll_goes() {
     let Some(cluster) = with_controllers("values_taken_over_stay_when_plimsoll_goes") else { return };
     let webhook = Webhook::start(cluster, "takeover", &["--profile", "baseline"]);
     let plain = Release::new("cart");
-    for how in [&["apply"][..], &["apply", "--server-side", "--force-conflicts"]] {
+    for how in first_or_all([&["apply"][..], &["apply", "--server-side", "--force-conflicts"]]) {
         leaves_without_a_rollout(&webhook, how, &[plain.service(), plain.set()], "cart");
         leaves_without_a_rollout(&webhook, how, &without_namespace(OVERLAID), "ledger-master");
     }

@@ -7,6 +7,7 @@ use super::manifests::{Release, list, without_namespace};
 use super::webhook::{Webhook, baseline, with_controllers};
 use super::{generation, rollouts};
 use crate::support::control_plane::{CHART, ControlPlane, shared_with_helm};
+use crate::support::left_out::first_or_all;
 
 const MARK: &str = "plimsoll.dev/applied";
 const OVERLAID: &str = include_str!("../../fixtures/releases/bitnami-standalone.yaml");
@@ -242,7 +243,7 @@ fn comes_and_goes(webhook: &Webhook, namespace: &str, how: &[&str], objects: &mu
 #[test]
 fn going_and_coming_back_costs_one_rollout() {
     let Some(cluster) = with_controllers("going_and_coming_back_costs_one_rollout") else { return };
-    for (way, how) in [("client", CLIENT_SIDE), ("server", SERVER_SIDE)] {
+    for (way, how) in first_or_all([("client", CLIENT_SIDE), ("server", SERVER_SIDE)]) {
         let webhook = Webhook::start(cluster, &format!("{way}-away"), &["--profile", "baseline"]);
         let plain = Release::new("cart");
         let namespace = cluster.namespace(&format!("{way}-away"));

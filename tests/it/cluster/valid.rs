@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use crate::laws::for_each_workload_and_case;
 use crate::support::control_plane::{ControlPlane, shared};
+use crate::support::left_out::{first_or_all, is_test_all};
 use crate::support::namespace::Namespace;
 
 /// The memory of a whole Pod, which the containers of it must not outgrow; null leaves an object as it is.
@@ -30,11 +31,12 @@ struct Asked {
     patched: Value,
 }
 
-/// All workloads under all profiles, where something is patched, each once.
+/// All workloads, each once for each way in which it is patched; in `make test-all` under all profiles.
 fn patched_workloads() -> Vec<Asked> {
     let mut all: Vec<Asked> = Vec::new();
-    for profile in ["baseline", "production", "cache"] {
-        for memory in POD_MEMORY {
+    let memories = if is_test_all() { &POD_MEMORY[..] } else { &POD_MEMORY[..2] };
+    for profile in first_or_all(["production", "baseline", "cache"]) {
+        for memory in memories {
             let memory: Value = serde_json::from_str(memory).unwrap();
             for_each_workload_and_case(profile, |name, namespace, object| {
                 let mut original = object.clone();

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use plimsoll::engine::Hook;
 use serde_json::{Value, json};
 
+use crate::support::left_out::is_test_all;
 use crate::support::namespace::Namespace;
 use crate::support::statefulset::{StatefulSet, statefulset};
 
@@ -46,7 +47,8 @@ fn so_it_is_where_the_user_wrote_a_maxmemory() {
 
 fn change_all_amounts(set: StatefulSet) {
     let manifests = with_all_amounts(&set.namespace("shop").build());
-    for manifest in &manifests {
+    // `make test` starts from every fourth pair, which still has each request and each limit.
+    for manifest in manifests.iter().step_by(if is_test_all() { 1 } else { 4 }) {
         let mut namespace = Namespace::with_all_rules("baseline");
         let stored = apply_twice(&mut namespace, manifest, None);
         for updated in manifests.iter().chain(&with_all_amounts(&stored)) {

@@ -11,9 +11,10 @@ use plimsoll::workload::{Container, Fact, Workload};
 use serde_json::{Value, json};
 
 use super::{for_each_workload_and_case, is_owned, is_pod};
+use crate::support::left_out::first_or_all;
 use crate::support::namespace::{Namespace, without_record};
 
-const PROFILES: [&str; 3] = ["baseline", "production", "cache"];
+const PROFILES: [&str; 3] = ["production", "baseline", "cache"];
 const MIB: u64 = 1 << 20;
 
 /// The servers of an object, before and after.
@@ -119,7 +120,7 @@ fn rolled_out(object: &Value) -> Value {
 #[test]
 fn an_update_that_is_asked_about_again_keeps_its_patch_and_mark() {
     let mut marked = 0;
-    for profile in PROFILES {
+    for profile in first_or_all(PROFILES) {
         for_each_workload_and_case(profile, |name, namespace, object| {
             if is_pod(object) || is_owned(object) {
                 return;

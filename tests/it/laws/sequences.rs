@@ -11,11 +11,14 @@ use plimsoll::policy::{Mode, Policies};
 use plimsoll::workload::Workload;
 use serde_json::{Value, json};
 
+use crate::support::left_out::is_test_all;
 use crate::support::namespace::Namespace;
 use crate::support::releases::own_releases;
 
 /// Sequences for each workload; the first starts without Plimsoll.
 const SEEDS: u64 = 4;
+/// The first of them, which `make test` walks.
+const QUICK_SEEDS: u64 = 2;
 const STEPS: usize = 16;
 const CONTAINERS: &str = "/spec/template/spec/containers";
 
@@ -318,8 +321,11 @@ fn walk_all(profile: &str, mut random: Random) {
             let Some(subject) = Subject::of(&mut surround(profile, &objects), &objects, manifest) else { continue };
             deliveries.push(subject.via.clone());
             for seed in 0..SEEDS {
-                let mut walk = Walk::start(&subject, surround(profile, &objects), seed == 0);
                 let steps: Vec<(Step, Route)> = (0..STEPS).map(|_| random.step()).collect();
+                if seed >= QUICK_SEEDS && !is_test_all() {
+                    continue;
+                }
+                let mut walk = Walk::start(&subject, surround(profile, &objects), seed == 0);
                 for (index, (step, route)) in steps.iter().enumerate() {
                     if let Err(why) = walk.take(*step, *route) {
                         broken.push(format!("{}, {}: {why}, after {:?}", release.name, subject.via, &steps[..=index]));

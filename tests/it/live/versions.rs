@@ -90,7 +90,7 @@ fn a_server_that_fills_up_is_told() {
     for (name, program) in servers_at_hand(TEST) {
         let server = Redis::start(&program, "save \"\"\nmaxmemory 8mb\nmaxmemory-policy noeviction");
         let value = "x".repeat(100_000);
-        for key in 0..200 {
+        for key in 0..100 {
             server.cli(&["set", &key.to_string(), &value]);
         }
         let answer = audit(&[server.address()], &[]);

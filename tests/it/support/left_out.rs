@@ -16,6 +16,11 @@ pub(crate) fn is_test_all() -> bool {
     std::env::var_os("PLIMSOLL_TEST_ALL").is_some_and(|value| !value.is_empty() && value != "0")
 }
 
+/// Yields all variants of a test under `make test-all`, else only the first.
+pub(crate) fn first_or_all<T>(variants: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
+    variants.into_iter().take(if is_test_all() { usize::MAX } else { 1 })
+}
+
 /// Returns true, and reports it, if a long test is to return at once. It runs under `make test-all`, and when a filter
 /// chose it: `cargo test --test it node::lives`.
 pub(crate) fn only_in_test_all(test: &str) -> bool {

@@ -63,7 +63,8 @@ pub(crate) fn wait_until<T>(what: &str, bound: Duration, mut probe: impl FnMut()
             Err(refusal) => refusal,
         };
         assert!(started.elapsed() < bound, "waited {bound:?} for {what}: {refusal}");
-        std::thread::park_timeout(Duration::from_millis(50));
+        // Most probes start kubectl, which takes the processor from what is waited for.
+        std::thread::park_timeout((started.elapsed() / 5).clamp(Duration::from_millis(50), Duration::from_millis(400)));
     }
 }
 
@@ -273,6 +274,8 @@ impl ControlPlane {
     pub(crate) fn command(&self, program: &str, args: &[&str]) -> Command {
         let mut command = self.place.command(tool(program).unwrap());
         command.args(args).env("KUBECONFIG", self.kubeconfig()).env("HOME", &self.dir);
+        // Collecting garbage takes a third of a short run of kubectl.
+        command.env("GOGC", "off").env("GOMEMLIMIT", "512MiB");
         for name in ["HELM_NAMESPACE", "HELM_DRIVER", "KUBECTL_EXTERNAL_DIFF", "NO_PROXY"] {
             command.env_remove(name);
         }
