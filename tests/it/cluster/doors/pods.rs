@@ -115,8 +115,12 @@ fn a_limit_range_gives_the_limit_and_pods_follow_it() {
 
 #[test]
 fn a_resize_may_not_go_below_what_an_idle_server_needs() {
-    let Some(webhook) = production("a_resize_may_not_go_below_what_an_idle_server_needs") else { return };
+    const TEST: &str = "a_resize_may_not_go_below_what_an_idle_server_needs";
+    let Some(webhook) = production(TEST) else { return };
     let cluster = webhook.cluster;
+    if cluster.is_older_than(33, TEST) {
+        return;
+    }
     let namespace = webhook.namespace("resized");
     let release = Release::new("cart");
     cluster.apply(&namespace, &release.manifest());

@@ -247,6 +247,16 @@ impl ControlPlane {
         Server::start("kube-controller-manager", &controllers, &self.dir)
     }
 
+    /// Returns true, after having said that `test` is left out, if the API server is older than 1.`minor`.
+    pub(crate) fn is_older_than(&self, minor: u32, test: &str) -> bool {
+        let version: Value = serde_json::from_str(&self.kubectl(&["get", "--raw", "/version"], "").done()).unwrap();
+        let served: u32 = version["minor"].as_str().unwrap().trim_end_matches('+').parse().unwrap();
+        if served < minor {
+            left_out(test, &format!("on Kubernetes 1.{served}, since it needs 1.{minor}"));
+        }
+        served < minor
+    }
+
     /// A folder for the files of a test; it goes with the run.
     pub(crate) fn folder(&self) -> &Path {
         &self.dir
@@ -285,7 +295,9 @@ impl ControlPlane {
     /// Applies manifests to a namespace as a user would; they had to be admitted.
     #[track_caller]
     pub(crate) fn apply(&self, namespace: &str, manifests: &str) -> Ran {
-        let ran = self.kubectl(&["apply", "-n", namespace, "-f", "-"], manifests);
+        // kubectl 1.30 takes YAML that begins with a brace for JSON.
+        let marker = if manifests.starts_with("{apiVersion") { "---\n" } else { "" };
+        let ran = self.kubectl(&["apply", "-n", namespace, "-f", "-"], &format!("{marker}{manifests}"));
         assert!(ran.ok, "{}{}", ran.stdout, ran.stderr);
         ran
     }
