@@ -16,4 +16,5 @@ mod tls;
 
 pub(crate) use self::access::{Access, Password, TlsAccess};
 pub(crate) use self::pods::RunningPods;
+pub(crate) use self::refusal::Refusal;
 pub(crate) use self::route::{Asker, Route, ServerToAsk};

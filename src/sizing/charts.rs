@@ -123,6 +123,10 @@ fn add_section(values: &mut Value, section: &Section, sizes: &Sizes) -> Vec<Stri
                 set(values, switch, true.into());
             }
             set(values, key, quantity(claim).into());
+            // Two Pods of a Deployment must not overlap on one claim.
+            if let Some(strategy) = section.strategy {
+                set(values, strategy, "Recreate".into());
+            }
         }
         (Some(claim), None) => remarks.push(format!("The chart has no value for a claim of {}.", quantity(claim))),
         (None, _) => {}

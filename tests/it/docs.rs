@@ -200,7 +200,9 @@ fn the_dump_of_the_audit_page_holds_every_kind_that_is_judged() {
     let named: Vec<&str> = command.split([' ', ',']).collect();
     for kind in Kind::all().iter().filter(|kind| ![KindRole::Revision, KindRole::Policy].contains(&kind.role)) {
         let in_full = format!(" {}.{}", kind.plural, kind.group());
-        let is_named = if kind.group().contains('.') && !kind.group().ends_with(".k8s.io") {
+        let is_named = if kind.group().contains('.')
+            && !["networking.k8s.io", "scheduling.k8s.io", "storage.k8s.io"].contains(&kind.group())
+        {
             page.contains(&in_full)
         } else {
             named.contains(&kind.short) || named.contains(&kind.plural)

@@ -6,7 +6,7 @@ use clap::Args;
 
 use super::cluster::{ClusterArgs, Timeout, block_on, parse_timeout};
 use crate::cli::failure::Failure;
-use crate::live::{Access, Asker, Password, Route, RunningPods, ServerToAsk, TlsAccess};
+use crate::live::{Access, Asker, Password, Refusal, Route, RunningPods, ServerToAsk, TlsAccess};
 use crate::manifests::{ManifestWorkload, read_file};
 use crate::workload::{Answers, Workload};
 
@@ -137,8 +137,9 @@ impl AccessArgs {
         let asker = Asker { access: self.read()?, cluster: None };
         let (server, refusals) = block_on(async { Ok(asker.ask(target).await) })?;
         match refusals.first() {
+            Some(Refusal::Unreachable(why)) => Err(Failure::Run(format!("can't reach {address}: {why}"))),
             Some(refusal) if server.answers == Answers::default() => {
-                Err(Failure::Run(format!("{address} can't be measured; that takes {refusal}")))
+                Err(Failure::Run(format!("measuring {address} requires {refusal}")))
             }
             _ => Ok(server.answers),
         }

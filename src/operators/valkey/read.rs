@@ -92,10 +92,14 @@ fn node<'a>(resource: &'a Resource<'a>, cluster: &str, (shard, index): (u64, u64
             ("failureThreshold", failures),
         ])
     };
+    // Its liveness script accepts a server that loads or has lost its master.
+    let mut liveness = probe(5, 5);
+    let command = ["sh", "-c", "redis-cli ping | grep -E 'PONG|LOADING|MASTERDOWN'"];
+    json_patch::merge(&mut liveness, &json!({"exec": {"command": command}}));
     let server = json!({
         "name": "server", "image": resource.text_or("/spec/image", "valkey/valkey:9.0.0"),
         "command": ["valkey-server", "/config/valkey.conf"],
-        "livenessProbe": probe(5, 5), "readinessProbe": probe(2, 5), "startupProbe": probe(5, 20),
+        "livenessProbe": liveness, "readinessProbe": probe(2, 5), "startupProbe": probe(5, 20),
     });
     draft.set(CONTAINER, server);
     for probe in PROBES {

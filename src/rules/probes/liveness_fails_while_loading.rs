@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::probe_cannot_pass::always_fails;
 use crate::redis::Redacted;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Finding, Fix, Severity};
@@ -87,6 +88,9 @@ impl SceneRule for LivenessFailsWhileLoading {
             if load <= allowed || !script.fails_on_reply("loading") || !script.is_understood() {
                 continue;
             }
+            if always_fails(scene, server, liveness) {
+                continue; // That is the larger fault, and a copy of the command would fail too.
+            }
             let message = format!(
                 "container {}: livenessProbe demands PONG and gives up after {allowed} s, but loading {} takes about {load} s: \
                  a full server is restarted again and again",
@@ -129,6 +133,10 @@ fn startup_window(scene: &Scene, server: &Container) -> Option<u64> {
 fn wait_for_load(scene: &Scene, server: &Container, liveness: &Probe, load: u64) -> Fix {
     let tries = load.saturating_mul(3).div_ceil(PERIOD_SECONDS).min(u64::from(u16::MAX));
     let seconds = tries * PERIOD_SECONDS;
+    if scene.operator_kind().is_some() {
+        let period = u64::try_from(liveness.period_seconds).unwrap_or(PERIOD_SECONDS).max(1);
+        return Fix::display(&format!("raise the livenessProbe's failureThreshold to {}", seconds.div_ceil(period)));
+    }
     let exec = liveness.declared.get("exec").unwrap_or(&Value::Null);
     let may_hold_password = Redacted::probe(&liveness.declared).value().get("exec") != Some(exec);
     if server.probes.startup.is_some() || may_hold_password || exec.to_string().len() > MAX_COMMAND_BYTES {
@@ -214,7 +222,24 @@ mod tests {
     }
 
     #[test]
+    fn a_probe_that_never_passes_has_its_own_rule() {
+        passes::<Rule>(&server("redis-cli -p 7000 ping | grep PONG", ""));
+    }
+
+    #[test]
     fn a_password_is_never_copied() {
         shows::<Rule>(&server("redis-cli -a hunter2 ping | grep PONG", ""));
+    }
+
+    #[test]
+    fn the_probes_of_operators_are_judged_as_they_are() {
+        shows::<Rule>(
+            "{apiVersion: redis.redis.opstreelabs.in/v1beta2, kind: RedisReplication, metadata: {name: a, namespace: shop}, \
+             spec: {clusterSize: 3, kubernetesConfig: {image: redis}, redisConfig: {dynamicConfig: [maxmemory 6gb]}}}",
+        );
+        passes::<Rule>(
+            "{apiVersion: valkey.io/v1alpha1, kind: ValkeyCluster, metadata: {name: a, namespace: shop}, \
+             spec: {shards: 3, replicas: 1, config: {maxmemory: 60gb}}}",
+        );
     }
 }

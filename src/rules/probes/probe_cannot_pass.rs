@@ -19,7 +19,7 @@ rule! {
     ///
     /// `redis-cli ping` alone exits 0 on NOAUTH, so it passes. So does a probe whose container has `REDISCLI_AUTH`
     /// (for Valkey's client also `VALKEYCLI_AUTH`) or may get it by `envFrom`. Scripts that can't be read and ports that a
-    /// sidecar may serve are not judged.
+    /// sidecar may serve are not judged, nor are operators' workloads.
     ///
     /// ## Why it matters
     /// A readiness probe that never passes keeps the Pod out of its Services and stops the rollout. A liveness or startup
@@ -88,7 +88,16 @@ impl SceneRule for ProbeCannotPass {
     }
 }
 
+/// Returns true if a probe fails even on a server that has loaded its data.
+pub(super) fn always_fails(scene: &Scene, redis: &Container, probe: &Probe) -> bool {
+    find_fault(scene, redis, probe).is_some()
+}
+
 fn find_fault(scene: &Scene, redis: &Container, probe: &Probe) -> Option<Fault> {
+    // An operator gives its probes the port and the password by means that a resource does not show.
+    if scene.operator_kind().is_some() {
+        return None;
+    }
     for handler in ["tcpSocket", "httpGet"] {
         if let Some(target) = member(&probe.declared, handler).filter(|target| target.is_object()) {
             return find_socket_fault(scene, redis, probe, target, handler == "httpGet");
@@ -283,5 +292,13 @@ mod tests {
         passes::<Rule>(&ready("args: [--requirepass, a], envFrom: [{secretRef: {name: a}}]", PONG));
         passes::<Rule>(&ready("args: [--requirepass, '']", PONG));
         passes::<Rule>(&ready("args: [--requirepass, a, --user, default, 'on', nopass, +@all]", PONG));
+    }
+
+    #[test]
+    fn an_operator_knows_its_own_password() {
+        passes::<Rule>(
+            "{apiVersion: databases.spotahome.com/v1, kind: RedisFailover, metadata: {name: a, namespace: shop}, \
+             spec: {auth: {secretPath: a}, redis: {port: 7000}}}",
+        );
     }
 }

@@ -58,7 +58,7 @@ rule! {
 impl SceneRule for ProbeMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
-        if workload.operator.is_some() {
+        if scene.operator_kind().is_some() {
             return;
         }
         let role = if workload.servers().next().is_some() { Role::Server } else { Role::Sentinel };

@@ -7,7 +7,7 @@ use crate::rules::maxmemory::disk;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::{SceneRule, rule};
 use crate::rules::scene::{ProbeScript, Scene};
-use crate::workload::{Container, Fact, Topology, tag_numbers};
+use crate::workload::{ChartRelease, Container, Fact, Topology, tag_numbers};
 
 /// The shortest `minReadySeconds` that counts as a pause for the sync.
 const SHORTEST_PAUSE: u64 = 30;
@@ -20,8 +20,8 @@ rule! {
     /// such as `INFO replication` or `ROLE`, passes. So does a test for PONG under `replica-serve-stale-data no` (from Redis
     /// 7.0 on), and a `minReadySeconds` of 30 or more that covers a full sync at 100 MB/s.
     ///
-    /// Redis Cluster, operators' workloads, `OnDelete` and scripts that can't be read are not checked. With Bitnami's own
-    /// probe scripts the finding is info.
+    /// Redis Cluster, operators' workloads, `OnDelete` and scripts that can't be read are not checked. If the probe is that of
+    /// a known chart, the finding is info.
     ///
     /// ## Why it matters
     /// A restarted replica answers PONG while it is still empty or behind. Clients read from it, and a rollout goes on to
@@ -66,7 +66,7 @@ impl SceneRule for ReadinessIgnoresSync {
     fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let rolls_by_itself =
-            workload.operator.is_none() && text(scene.object(), "/spec/updateStrategy/type") != "OnDelete";
+            scene.operator_kind().is_none() && text(scene.object(), "/spec/updateStrategy/type") != "OnDelete";
         let Some(&pods) = workload.replicas.value().filter(|_| rolls_by_itself) else { return };
         if !matches!(workload.topology, Topology::Replication | Topology::Sentinel) {
             return;
@@ -91,11 +91,14 @@ impl SceneRule for ReadinessIgnoresSync {
             };
             let message =
                 format!("container {}: readinessProbe passes before a replica has synced: {outcome}", server.name);
-            let fix = Fix::display(
-                "let the readinessProbe demand `role:master` or `master_link_status:up` in `redis-cli info replication`",
-            );
+            let or_stale =
+                if fails_on_stale_ping(server, &script) { ", or set `replica-serve-stale-data no`" } else { "" };
+            let fix = Fix::display(&format!(
+                "let the readinessProbe demand `role:master` or `master_link_status:up` in `redis-cli info replication`{or_stale}"
+            ));
+            let is_of_chart = script.is_bitnami || ChartRelease::of(scene.object(), &server.name).is_some();
             let finding = Self::finding(workload, &server.name, workload.place(readiness.at.clone()), message);
-            findings.push(finding.severity(if script.is_bitnami { Severity::Info } else { Severity::Low }).fix(fix));
+            findings.push(finding.severity(if is_of_chart { Severity::Info } else { Severity::Low }).fix(fix));
         }
     }
 }
@@ -116,7 +119,12 @@ fn refuses_stale_ping(server: &Container, script: &ProbeScript) -> bool {
         Some(Fact::Unset) => false,
         Some(Fact::Unknown(_)) | None => true,
     };
-    refuses && script.fails_on_reply("masterdown") && tag_numbers(&server.image).next().is_none_or(|major| major >= 7)
+    refuses && fails_on_stale_ping(server, script)
+}
+
+/// Returns true if `replica-serve-stale-data no` makes the probe fail. Before 7.0, PING is answered all the same.
+fn fails_on_stale_ping(server: &Container, script: &ProbeScript) -> bool {
+    script.fails_on_reply("masterdown") && tag_numbers(&server.image).next().is_none_or(|major| major >= 7)
 }
 
 /// Returns true if the startupProbe or `minReadySeconds` holds the rollout back.

@@ -60,7 +60,7 @@ impl SceneRule for TerminationGraceShort {
         let Some(grace) = written.map_or(Some(disk::DEFAULT_GRACE_SECONDS), serde_json::Value::as_u64) else { return };
         for server in workload.servers() {
             // An operator writes its own hook.
-            let sleep = if workload.operator.is_some() { 0 } else { scene.pre_stop_sleep(server) };
+            let sleep = if scene.operator_kind().is_some() { 0 } else { scene.pre_stop_sleep(server) };
             let saved = final_snapshot(scene, server);
             let save = saved.map_or(0, disk::seconds_for);
             let needed = sleep.saturating_add(save);
@@ -78,7 +78,8 @@ impl SceneRule for TerminationGraceShort {
                 ),
             };
             let message = format!("container {} gets {grace} s to stop, but {fault}", server.name);
-            let fix = Fix::display(&format!("set {FIELD} to {}", sleep.saturating_add(disk::grace_seconds_for(save))));
+            let field = scene.resource_field(&format!("spec/{FIELD}")).unwrap_or_else(|| FIELD.to_owned());
+            let fix = Fix::display(&format!("set {field} to {}", sleep.saturating_add(disk::grace_seconds_for(save))));
             let at = if written.is_some() { scene.pod_pointer("spec").key(FIELD) } else { server.at.clone() };
             let finding = Self::finding(workload, &server.name, workload.place(at), message);
             findings.push(finding.gap(share(needed - grace, needed)).fix(fix));

@@ -79,8 +79,17 @@ impl<'a> Scene<'a> {
             budgets.extend(listed.filter(|budget| selects(json::at(budget, "/spec/selector"), labels)));
             budgets.retain(|budget| text(budget, "/apiVersion") == "policy/v1");
         }
-        budgets.retain(|budget| workload.operator.is_none() || controller(budget).is_none());
+        budgets.retain(|budget| !self.is_decided_by_operator(budget));
         budgets.into_iter().map(|object| DisruptionBudget { object }).collect()
+    }
+
+    /// Returns true for a budget whose numbers the user can't write: OpsTree's resources have a `pdb` block, others have none.
+    fn is_decided_by_operator(&self, budget: &Value) -> bool {
+        let Some(component) = self.component else {
+            return self.workload().operator.is_some() && controller(budget).is_some();
+        };
+        let place = Place::new(ObjectRef::of(budget), Pointer::root());
+        component.makes(&place.object) && !component.locate(&place).at.as_str().ends_with("/pdb")
     }
 
     /// Counts the Pods of a budget; `None` if a number is unknown. An autoscaled workload counts with its `minReplicas`.

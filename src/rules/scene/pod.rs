@@ -4,6 +4,7 @@ use serde_json::{Map, Value};
 
 use super::lists::Scene;
 use crate::kubernetes::{Pointer, json};
+use crate::operators::field_name;
 use crate::workload::Container;
 
 impl<'a> Scene<'a> {
@@ -19,6 +20,11 @@ impl<'a> Scene<'a> {
     /// Returns the pointer to a field of the Pod template, such as `spec/affinity`.
     pub(crate) fn pod_pointer(&self, path: &str) -> Pointer {
         self.workload().template.join(path)
+    }
+
+    /// Names the field of an operator's resource that sets a field of the Pod template, such as `spec/affinity`.
+    pub(crate) fn resource_field(&self, path: &str) -> Option<String> {
+        Some(field_name(&self.component?.field_of(&self.pod_pointer(path))?))
     }
 
     /// Returns a container as it is written, or null.

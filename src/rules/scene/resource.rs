@@ -7,6 +7,11 @@ use crate::rules::finding::{Finding, Fix, Identity};
 use crate::rules::info::RuleInfo;
 
 impl Scene<'_> {
+    /// Returns the kind of the resource that an operator makes the workload from.
+    pub(crate) fn operator_kind(&self) -> Option<&str> {
+        self.component.map(|component| component.resource.kind.as_str()).or(self.workload().operator.as_deref())
+    }
+
     /// Returns the adapter's notes of one kind as findings of a rule, on the resource.
     pub(crate) fn note_findings(&self, rule: &RuleInfo, kind: NoteKind) -> Vec<Finding> {
         let Some(component) = self.component else { return Vec::new() };

@@ -19,7 +19,7 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::new::<pdb_missing::PdbMissing>().with_values(pdb_missing::in_values).fixed_by(Feature::DisruptionBudget),
     Entry::new::<deployment_shares_claim::DeploymentSharesClaim>().with_values(deployment_shares_claim::in_values),
     Entry::new::<servers_share_claim::ServersShareClaim>(),
-    Entry::with_scene::<spread_missing::SpreadMissing>(),
+    Entry::with_scene::<spread_missing::SpreadMissing>().with_values(spread_missing::in_values),
     Entry::with_scene::<pdb_allows_quorum_loss::PdbAllowsQuorumLoss>(),
     Entry::with_scene::<pdb_blocks_drain::PdbBlocksDrain>(),
 ];

@@ -147,4 +147,17 @@ mod tests {
         passes::<Rule>(&set("args: [--replicaof, master, '6379']", 3, "maxUnavailable: 3"));
         passes::<Rule>(&set("args: []", 3, "maxUnavailable: 3"));
     }
+
+    #[test]
+    fn a_budget_of_an_operator_counts_if_the_resource_sets_it() {
+        finds::<Rule>(
+            "{apiVersion: redis.redis.opstreelabs.in/v1beta2, kind: RedisCluster, metadata: {name: a, namespace: shop}, spec: \
+             {clusterSize: 3, kubernetesConfig: {image: redis}, redisLeader: {pdb: {enabled: true, maxUnavailable: 2}}}}",
+            "two masters",
+        );
+        passes::<Rule>(
+            "{apiVersion: databases.spotahome.com/v1, kind: RedisFailover, metadata: {name: a, namespace: shop}, \
+             spec: {redis: {replicas: 5}, sentinel: {replicas: 5}}}",
+        );
+    }
 }

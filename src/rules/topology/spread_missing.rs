@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::kubernetes::{json, list, selects, text};
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -65,7 +66,10 @@ rule! {
 impl SceneRule for SpreadMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let (workload, spec) = (scene.workload(), scene.pod_spec());
-        let Some(&pods) = workload.replicas.value().filter(|_| workload.operator.is_none()) else { return };
+        let Some(&pods) = workload.replicas.value() else { return };
+        if scene.operator_kind().is_some() && scene.resource_field("spec/affinity").is_none() {
+            return;
+        }
         let selectors = spread_selectors(spec);
         if pods == 0 || takes_host_port(spec) || selectors.iter().any(|selector| selects(*selector, scene.pod_labels()))
         {
@@ -121,6 +125,9 @@ fn find_master<'a>(scene: &Scene<'a>) -> Option<&'a Value> {
 
 fn add_anti_affinity(scene: &Scene, apart_from: &Value) -> Fix {
     const DESCRIPTION: &str = "add a preferred podAntiAffinity with topologyKey kubernetes.io/hostname";
+    if let Some(field) = scene.resource_field("spec/affinity") {
+        return Fix::display(&format!("{DESCRIPTION} to {field}"));
+    }
     let selector = json::at(apart_from, "/spec/selector");
     let Some(selector) = selector.filter(|selector| selector.get("matchLabels").is_some()) else {
         return Fix::display(DESCRIPTION);
@@ -134,11 +141,17 @@ fn add_anti_affinity(scene: &Scene, apart_from: &Value) -> Fix {
     }
 }
 
+/// Names the value of a chart that holds the affinity: beside `resources`, except in redis-ha.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let section = chart.keys.resources.strip_suffix("resources").filter(|_| chart.release.chart.name != "redis-ha");
+    Some(chart.point_to(&format!("{}affinity", section.unwrap_or_default())))
+}
+
 #[cfg(test)]
 mod tests {
     use super::SpreadMissing as Rule;
     use crate::patch::apply_fix;
-    use crate::rules::testing::{Fixture, finds, passes};
+    use crate::rules::testing::{Fixture, advises, finds, passes};
 
     const TERM: &str = "{topologyKey: topology.kubernetes.io/zone, labelSelector: {matchLabels: {app: cache}}}";
 
@@ -177,5 +190,14 @@ mod tests {
         finds::<Rule>(&pair, "off its master's node");
         passes::<Rule>(&pair.replace("{containers:", &format!("{{topologySpreadConstraints: [{TERM}], containers:")));
         passes::<Rule>(replica);
+    }
+
+    #[test]
+    fn a_resource_is_told_its_own_field() {
+        advises::<Rule>(
+            "{apiVersion: redis.redis.opstreelabs.in/v1beta2, kind: RedisReplication, metadata: {name: a, namespace: shop}, \
+             spec: {clusterSize: 3, kubernetesConfig: {image: redis}}}",
+            "to spec.affinity",
+        );
     }
 }

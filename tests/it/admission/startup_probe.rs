@@ -62,7 +62,7 @@ fn it_survives_an_apply_and_a_rollout_under_any_mode() {
 #[test]
 fn it_never_keeps_a_command_that_the_liveness_probe_has_given_up() {
     let (stored, _) = namespace(NEW).apply(&demanding(), None);
-    let moved = manifest("redis-cli -p 6380 ping | grep -q PONG");
+    let moved = manifest("redis-cli -h localhost ping | grep -q PONG");
     let (rolled, _) = namespace(NEW).apply(&moved, Some(&stored));
     assert_eq!(server(&rolled)["startupProbe"]["exec"], server(&moved)["livenessProbe"]["exec"]);
     let (rolled, _) = namespace("mode: warn").apply(&moved, Some(&stored));

@@ -6,7 +6,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use crate::servers::live::installed;
-use crate::support::command::{Answer, piped, plimsoll};
+use crate::support::command::{Answer, piped, plimsoll, root};
 use crate::support::left_out::left_out;
 use crate::support::policy::{only, policy_file};
 use crate::support::redis::Redis;
@@ -31,6 +31,53 @@ fn the_sum_is_shown_and_the_limit_holds_it() {
     assert_eq!((&sizes["pods"], &sizes["claim"]), (&json!(3), &json!("4Gi")));
     let cache = size("--data 768Mi --growth 0 --persistence none -o json").json();
     assert_eq!((&cache["limitBytes"], &cache["claim"]), (&json!(1024 * MIB), &Value::Null));
+}
+
+/// Returns a well-run release with the sizes of a fragment in place of its own.
+fn resized(release: &str, fragment: &Value) -> String {
+    let pod = &fragment["spec"]["template"]["spec"];
+    let args = &pod["containers"][0]["args"];
+    let text = fs::read_to_string(root().join(format!("tests/fixtures/well-run/{release}.yaml"))).unwrap();
+    let old = text.split("--maxmemory").nth(1).unwrap().split([' ', ',']).find(|word| !word.is_empty()).unwrap();
+    let mut objects = documents(&text.replace(old, args[1].as_str().unwrap()));
+    let set = objects.iter_mut().find(|object| object["spec"]["template"].is_object()).unwrap();
+    let own = &mut set["spec"]["template"]["spec"];
+    own["terminationGracePeriodSeconds"] = pod["terminationGracePeriodSeconds"].clone();
+    for (index, container) in pod["containers"].as_array().unwrap().iter().enumerate() {
+        own["containers"][index]["resources"] = container["resources"].clone();
+    }
+    if let Some(claims) = fragment["spec"].get("volumeClaimTemplates") {
+        set["spec"]["volumeClaimTemplates"] = claims.clone();
+    }
+    objects.iter().map(|object| format!("---\n{object}\n")).collect::<Vec<_>>().concat()
+}
+
+#[test]
+fn the_sizes_pass_the_profile_with_nothing_to_say_of_them() {
+    for (release, profile, shape) in [
+        ("queue", "production", "--persistence both"),
+        ("sentinel", "production", "--persistence both --topology sentinel"),
+        ("cluster", "production", "--persistence both --topology cluster"),
+        ("cache", "cache", "--persistence none"),
+    ] {
+        for load in ["--data 1Mi --writes 0", "--data 300Mi --writes 90000", "--data 4Gi", "--data 90Gi --writes 3000"]
+        {
+            let fragment = documents(&size(&format!("{load} {shape} -o manifest")).out).remove(0);
+            let options = ["check", "-", "--profile", profile, "--ruleset", "0.2", "-o", "json"];
+            let answer = piped(&options, resized(release, &fragment));
+            let report = answer.json();
+            assert_eq!(
+                report["workloads"][0]["servers"][0]["limitBytes"],
+                size(&format!("{load} {shape} -o json")).json()["limitBytes"]
+            );
+            for finding in report["findings"].as_array().unwrap() {
+                let is_about_sizes =
+                    ["memory", "headroom", "cpu"].iter().any(|word| finding["rule"].as_str().unwrap().contains(word));
+                assert!(finding["severity"] == "info" && !is_about_sizes, "{release} {load}: {finding}");
+            }
+            assert_eq!(answer.code, 0, "{release} {load}");
+        }
+    }
 }
 
 #[test]
