@@ -26,6 +26,7 @@ spec:
     maxmemory-policy-unfit: audit
     fork-headroom-thin: audit
     autoscaler-fights-memory: audit
+    replica-smaller-than-master: warn
     cpu-request-low: audit
     cpu-limit-below-one-core: audit
     io-threads-exceed-cpu: audit
@@ -48,12 +49,29 @@ spec:
     spread-missing: audit
     pdb-allows-quorum-loss: audit
     pdb-blocks-drain: audit
+    cluster-too-small: warn
+    no-failover: off
+    servers-split-data: warn
+    parallel-start: audit
+    replication-cannot-authenticate: warn
+    cluster-loses-peers: warn
+    min-replicas-unreachable: warn
+    no-promotable-replica: warn
+    renamed-command-breaks-failover: warn
+    sentinel-monitors-service: warn
+    sentinel-identity-lost: audit
+    no-handover-on-stop: audit
     storage-ephemeral: warn
     dir-off-volume: warn
     volume-too-small: audit
     save-cannot-write: warn
     volume-not-ssd: audit
     backup-missing: off
+    empty-master-wipes-replicas: audit
+    persistence-off: off
+    data-on-memory-volume: warn
+    aof-never-rewritten: warn
+    aof-enabled-over-rdb: warn
     exporter-missing: audit
     monitor-missing: audit
     alerts-missing: audit

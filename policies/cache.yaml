@@ -17,6 +17,8 @@ spec:
     liveness-fails-while-loading: warn
     liveness-depends-on-others: warn
     quorum-not-majority: warn
+    servers-split-data: deny
+    no-promotable-replica: audit
     storage-ephemeral: off
     volume-too-small: off
     volume-not-ssd: off

@@ -38,11 +38,23 @@ spec:
     spread-missing: warn
     pdb-allows-quorum-loss: warn
     pdb-blocks-drain: warn
+    no-failover: warn
+    servers-split-data: deny
+    parallel-start: warn
+    replication-cannot-authenticate: deny
+    min-replicas-unreachable: deny
+    renamed-command-breaks-failover: deny
+    sentinel-monitors-service: deny
+    sentinel-identity-lost: warn
+    no-handover-on-stop: warn
     storage-ephemeral: {action: deny, severities: {low: warn}, params: {evenByDefault: true}}
     dir-off-volume: deny
     volume-too-small: warn
     volume-not-ssd: warn
     backup-missing: warn
+    empty-master-wipes-replicas: deny
+    persistence-off: warn
+    data-on-memory-volume: deny
     exporter-missing: {action: warn, params: {required: true}}
     monitor-missing: warn
     alerts-missing: warn

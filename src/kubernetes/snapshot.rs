@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::fields::text;
 use super::inventory::{Inventory, Seen};
 use super::kinds::Kind;
 use super::lookup::Lookup;
@@ -39,6 +40,15 @@ impl Snapshot {
                 }
             }
             seen.entry(Lookup::Object(name)).or_insert_with(|| Seen::Found(vec![Arc::clone(object)]));
+        }
+        // Rules search this list by name.
+        #[expect(clippy::iter_over_hash_type, reason = "each list is sorted by itself")]
+        for (lookup, listed) in &mut seen {
+            if let (Lookup::All(kind, _), Seen::Found(listed)) = (lookup, listed)
+                && **kind == Kind::REDIS_CANDIDATES
+            {
+                listed.sort_by(|one, other| text(one, "/metadata/name").cmp(text(other, "/metadata/name")));
+            }
         }
         Self { seen, is_complete: true, budget: None }
     }

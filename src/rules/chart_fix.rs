@@ -82,6 +82,16 @@ impl<'a> ChartFix<'a> {
         self.advise(&format!("set {}.requests.memory and {} to {amount}", self.keys.resources, self.limit_key()))
     }
 
+    /// Sets save points, and a claim where the data directory has none. `appendonly yes` is a boolean in some values.
+    pub(super) fn turn_on_snapshots(&self) -> Option<Advice> {
+        let save = self.assignment("save", "900 1")?;
+        let has_claim = self.container.storage.as_ref().is_some_and(|storage| storage.claimed().is_some());
+        Some(match self.keys.persistence.filter(|_| !has_claim) {
+            Some(claim) => self.advise(&format!("set {save}, and {claim}")),
+            None => self.advise(&format!("set {save}")),
+        })
+    }
+
     /// Returns the value that the fix writes at a path with this ending.
     pub(super) fn edited(&self, ending: &str) -> Option<&'a Value> {
         self.fix.edits.iter().find_map(|edit| match edit {

@@ -26,6 +26,8 @@ mod parameters;
 mod probes;
 mod profile;
 mod registry;
+#[cfg(test)]
+mod replication_fixtures;
 mod rule_id;
 mod scene;
 mod security;
@@ -84,8 +86,14 @@ pub fn all() -> Vec<RuleInfo> {
     entries().map(|entry| *entry.info).collect()
 }
 
-/// The rule of this id.
+/// Returns the id that findings carry, for an id or an alias that a user wrote.
+pub(crate) fn resolve_alias(id: &str) -> &str {
+    if id == "deployment-splits-data" { topology::servers_split_data::ServersSplitData::INFO.id } else { id }
+}
+
+/// The rule of this id or alias.
 #[must_use]
 pub fn entry(id: &str) -> Option<&'static Entry> {
+    let id = resolve_alias(id);
     entries().find(|entry| entry.info.id == id)
 }

@@ -59,6 +59,7 @@ impl Fixture {
                 workloads.push((workload, object));
             }
         }
+        self.tie_to_sentinels(&mut workloads);
         let is_update = workloads.len() == 2 && workloads[0].0.object == workloads[1].0.object;
         let (door, lifecycle) = match self.objects.iter().any(|object| object["kind"] == "Namespace") {
             _ if is_update => (Door::Admission, Lifecycle::MayHoldData),
@@ -79,6 +80,19 @@ impl Fixture {
             rule.check_scene(&scene.in_resource(component, &expansion.notes), &mut findings);
         }
         findings
+    }
+
+    /// Tells servers which other workload's Sentinels watch them, as files and audits do.
+    fn tie_to_sentinels(&self, workloads: &mut [(Workload, &Arc<Value>)]) {
+        let peers: Vec<_> = workloads.iter().map(|(workload, _)| workload.peer()).collect();
+        let ties = crate::workload::find_ties(
+            &peers,
+            |server, _, host| peers[server].answers_to(workloads[server].1, host, "shop", &self.inventory),
+            |_, _| false,
+        );
+        for ((workload, _), ties) in workloads.iter_mut().zip(ties).filter(|(_, ties)| ties.watched_by.is_some()) {
+            workload.tie(&ties);
+        }
     }
 }
 

@@ -48,5 +48,5 @@ fn is_known(word: &str) -> bool {
 
 fn read_ignored_ids(object: &Value) -> impl Iterator<Item = &str> {
     let text = json::at(object, "/metadata/annotations").and_then(|annotations| annotations.get(IGNORE)?.as_str());
-    text.unwrap_or_default().split(',').map(str::trim).filter(|word| !word.is_empty())
+    text.unwrap_or_default().split(',').map(str::trim).filter(|word| !word.is_empty()).map(rules::resolve_alias)
 }

@@ -13,6 +13,7 @@ pub(crate) mod memory_limit_missing;
 pub(crate) mod memory_quantity_invalid;
 pub(crate) mod memory_request_below_limit;
 pub(crate) mod memory_request_missing;
+pub(crate) mod replica_smaller_than_master;
 
 use super::registry::Entry;
 
@@ -33,4 +34,6 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<maxmemory_policy_unfit::MaxmemoryPolicyUnfit>().with_values(maxmemory_policy_unfit::in_values),
     Entry::with_scene::<fork_headroom_thin::ForkHeadroomThin>().with_values(fork_headroom_thin::in_values),
     Entry::with_scene::<autoscaler_fights_memory::AutoscalerFightsMemory>(),
+    Entry::with_scene::<replica_smaller_than_master::ReplicaSmallerThanMaster>()
+        .with_values(replica_smaller_than_master::in_values),
 ];

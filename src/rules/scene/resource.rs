@@ -12,6 +12,13 @@ impl Scene<'_> {
         self.component.map(|component| component.resource.kind.as_str()).or(self.workload().operator.as_deref())
     }
 
+    /// Returns the number of shards of a `ValkeyCluster`, on the component of its first node.
+    pub(crate) fn valkey_shards(&self) -> Option<u64> {
+        let first =
+            self.component.filter(|component| component.resource.kind == "ValkeyCluster" && !component.is_twin)?;
+        u64::try_from(1 + first.twins.iter().filter(|name| name.ends_with("-0")).count()).ok()
+    }
+
     /// Returns the adapter's notes of one kind as findings of a rule, on the resource.
     pub(crate) fn note_findings(&self, rule: &RuleInfo, kind: NoteKind) -> Vec<Finding> {
         let Some(component) = self.component else { return Vec::new() };

@@ -1,7 +1,12 @@
 //! Rules on storage: a data set that is written to disk needs a disk that lasts and holds it.
 
+pub(crate) mod aof_enabled_over_rdb;
+pub(crate) mod aof_never_rewritten;
 mod backup_missing;
+pub(crate) mod data_on_memory_volume;
 pub(crate) mod dir_off_volume;
+pub(crate) mod empty_master_wipes_replicas;
+pub(crate) mod persistence_off;
 pub(crate) mod save_cannot_write;
 pub(crate) mod storage_ephemeral;
 mod volume_not_ssd;
@@ -20,4 +25,10 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::new::<save_cannot_write::SaveCannotWrite>(),
     Entry::with_scene::<volume_not_ssd::VolumeNotSsd>(),
     Entry::with_scene::<backup_missing::BackupMissing>(),
+    Entry::with_scene::<empty_master_wipes_replicas::EmptyMasterWipesReplicas>()
+        .with_values(empty_master_wipes_replicas::in_values),
+    Entry::with_scene::<persistence_off::PersistenceOff>().with_values(persistence_off::in_values),
+    Entry::new::<data_on_memory_volume::DataOnMemoryVolume>(),
+    Entry::with_scene::<aof_never_rewritten::AofNeverRewritten>().with_values(aof_never_rewritten::in_values),
+    Entry::with_scene::<aof_enabled_over_rdb::AofEnabledOverRdb>(),
 ];

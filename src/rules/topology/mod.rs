@@ -1,11 +1,23 @@
 //! Rules on topology: enough voters to agree, one writer to a data set.
 
+pub(crate) mod cluster_loses_peers;
+pub(crate) mod cluster_too_small;
 pub(crate) mod deployment_shares_claim;
+pub(crate) mod min_replicas_unreachable;
+pub(crate) mod no_failover;
+pub(crate) mod no_handover_on_stop;
+pub(crate) mod no_promotable_replica;
+pub(crate) mod parallel_start;
 mod pdb_allows_quorum_loss;
 mod pdb_blocks_drain;
 pub(crate) mod pdb_missing;
 pub(crate) mod quorum_not_majority;
+pub(crate) mod renamed_command_breaks_failover;
+pub(crate) mod replication_cannot_authenticate;
+pub(crate) mod sentinel_identity_lost;
+pub(crate) mod sentinel_monitors_service;
 pub(crate) mod servers_share_claim;
+pub(crate) mod servers_split_data;
 mod spread_missing;
 pub(crate) mod too_few_sentinels;
 
@@ -22,4 +34,17 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<spread_missing::SpreadMissing>().with_values(spread_missing::in_values),
     Entry::with_scene::<pdb_allows_quorum_loss::PdbAllowsQuorumLoss>(),
     Entry::with_scene::<pdb_blocks_drain::PdbBlocksDrain>(),
+    Entry::with_scene::<cluster_too_small::ClusterTooSmall>().with_values(cluster_too_small::in_values),
+    Entry::with_scene::<no_failover::NoFailover>(),
+    Entry::with_scene::<servers_split_data::ServersSplitData>(),
+    Entry::with_scene::<parallel_start::ParallelStart>().with_values(parallel_start::in_values),
+    Entry::with_scene::<replication_cannot_authenticate::ReplicationCannotAuthenticate>(),
+    Entry::with_scene::<cluster_loses_peers::ClusterLosesPeers>(),
+    Entry::with_scene::<min_replicas_unreachable::MinReplicasUnreachable>()
+        .with_values(min_replicas_unreachable::in_values),
+    Entry::with_scene::<no_promotable_replica::NoPromotableReplica>().with_values(no_promotable_replica::in_values),
+    Entry::with_scene::<renamed_command_breaks_failover::RenamedCommandBreaksFailover>(),
+    Entry::with_scene::<sentinel_monitors_service::SentinelMonitorsService>(),
+    Entry::with_scene::<sentinel_identity_lost::SentinelIdentityLost>(),
+    Entry::with_scene::<no_handover_on_stop::NoHandoverOnStop>(),
 ];

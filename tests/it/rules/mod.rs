@@ -4,4 +4,5 @@ mod examples;
 mod expected;
 mod generated;
 mod guide;
+mod replication;
 mod well_run;

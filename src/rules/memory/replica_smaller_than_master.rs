@@ -1,0 +1,193 @@
+//! A replica whose memory limit can't hold the master's data set.
+
+use serde_json::Value;
+
+use crate::kubernetes::{Quantity, list, text};
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::gap::share;
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::maxmemory::headroom::floor_of_use;
+use crate::rules::maxmemory::size;
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Scene, StartsAs};
+use crate::workload::{Container, Fact, Workload};
+
+rule! {
+    /// A replica's memory limit can't hold its master's data set
+    ///
+    /// ## What it checks
+    /// A replica whose memory limit is below that of its master in another workload still holds the master's maxmemory
+    /// with its overhead: 1.1 x maxmemory + 12 MiB. Where the master has no maxmemory, the one that the policy derives
+    /// from its limit counts.
+    ///
+    /// The buffer for writes during a full sync is added where the replica sets one: `replica-full-sync-buffer-limit`,
+    /// or the replica output buffer with Valkey's `dual-channel-replication-enabled`.
+    ///
+    /// ## Why it matters
+    /// A replica ignores its own maxmemory and keeps all that the master has. Once that exceeds its limit it is
+    /// OOM-killed, starts a full sync, and is killed again. Each attempt makes the master fork.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--maxmemory, 700mb]
+    /// resources: {limits: {memory: 1Gi}}
+    /// ---
+    /// apiVersion: apps/v1
+    /// kind: Deployment
+    /// metadata: {name: cache-replicas, namespace: shop}
+    /// spec:
+    ///   template:
+    ///     spec:
+    ///       containers:
+    ///         - {name: redis, image: "redis:7.4", args: [--replicaof, cache-0.cache, "6379"], resources: {limits: {memory: 256Mi}}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--maxmemory, 700mb]
+    /// resources: {limits: {memory: 1Gi}}
+    /// ---
+    /// apiVersion: apps/v1
+    /// kind: Deployment
+    /// metadata: {name: cache-replicas, namespace: shop}
+    /// spec:
+    ///   template:
+    ///     spec:
+    ///       containers:
+    ///         - {name: redis, image: "redis:7.4", args: [--replicaof, cache-0.cache, "6379"], resources: {limits: {memory: 1Gi}}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose between a higher limit, which costs memory for each replica, and a lower maxmemory on the
+    /// master.
+    ///
+    /// ## Sources
+    /// redis.conf, `replica-ignore-maxmemory` and `replica-full-sync-buffer-limit`; valkey.conf,
+    /// `dual-channel-replication-enabled`.
+    pub(crate) struct ReplicaSmallerThanMaster = RuleInfo {
+        id: "replica-smaller-than-master",
+        group: "memory",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        doors: Doors::FILES_AND_CLUSTER,
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for ReplicaSmallerThanMaster {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let Some(server) = workload.servers().next() else { return };
+        let (Some(limit), Some(StartsAs::Replica(host))) = (server.memory.limit_bytes(), scene.starts_as()) else {
+            return;
+        };
+        if evicts_by_itself(server) || !scene.workloads_behind(host).iter().any(|other| may_be_larger(other, limit)) {
+            return;
+        }
+        let Some(master) = scene.master_at(host) else { return };
+        let Some(primary) = master.workload.servers().next() else { return };
+        let Some(data) = data_set_of(scene, &master.workload, primary) else { return };
+        let master_limit = primary.memory.limit_bytes();
+        let needed = floor_of_use(data).saturating_add(sync_buffer(server));
+        if limit >= needed.min(master_limit.unwrap_or(u64::MAX)) {
+            return;
+        }
+        let message = format!(
+            "container {}: the memory limit {} can't hold the {} that master {} may keep, and a replica ignores maxmemory",
+            server.name,
+            size::rounded_up(limit),
+            size::about(data),
+            master.workload.object.name
+        );
+        let fix = format!(
+            "raise the memory limit and request to {}",
+            size::rounded_up(needed.max(master_limit.unwrap_or(0)))
+        );
+        let at = server.memory.limit_written().map_or_else(|| server.at.clone(), |written| written.at.clone());
+        let finding = Self::finding(workload, &server.name, workload.place(at), message);
+        findings.push(finding.fix(Fix::display(&fix)).gap(share(needed - limit, needed)));
+    }
+}
+
+/// Returns false if no container of a workload has a larger limit. Its model need not be read then.
+fn may_be_larger(workload: &Value, limit: u64) -> bool {
+    let containers = list(workload, "/spec/template/spec/containers").iter();
+    let mut limits =
+        containers.map(|container| Quantity::parse(text(container, "/resources/limits/memory")).ok()?.bytes());
+    limits.len() == 0 || limits.any(|other| other.is_none_or(|other| other > limit))
+}
+
+/// Returns the master's maxmemory: its own, or the one that it is about to get.
+fn data_set_of(scene: &Scene, workload: &Workload, master: &Container) -> Option<u64> {
+    match &master.config.as_ref()?.maxmemory {
+        Fact::Set(setting) if setting.value > 0 => Some(setting.value),
+        Fact::Set(_) | Fact::Unset => {
+            scene.context().derivation.maxmemory_for(workload, master, master.memory.limit_bytes()?)
+        }
+        Fact::Unknown(_) => None,
+    }
+}
+
+fn evicts_by_itself(replica: &Container) -> bool {
+    let Some(config) = &replica.config else { return false };
+    config.directive("replica-ignore-maxmemory").value().is_some_and(|setting| setting.value == "no")
+}
+
+/// Returns the bytes that a replica was told to buffer while it loads a full sync.
+fn sync_buffer(replica: &Container) -> u64 {
+    let Some(config) = &replica.config else { return 0 };
+    if config.directive("dual-channel-replication-enabled").value().is_some_and(|setting| setting.value == "yes") {
+        return config.replica_buffer_bytes.unwrap_or(0);
+    }
+    let written = config.directive("replica-full-sync-buffer-limit");
+    written.value().and_then(|setting| size::of_directive(&setting.value)).unwrap_or(0)
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    Some(chart.set_memory(chart.fix.description.rsplit(' ').next()?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ReplicaSmallerThanMaster;
+    use crate::rules::replication_fixtures::{server, set, with};
+    use crate::rules::testing::{advises, finds, passes};
+
+    fn pair(master: &str, limit: &str, replica: &str) -> String {
+        let limited =
+            |container: &str, limit: &str| with(container, &format!("resources: {{limits: {{memory: {limit}}}}}"));
+        set("cart", 1, &[limited(&server(master), "1Gi")])
+            + &set("reports", 2, &[limited(&server(&format!("{replica} --replicaof cart-0.cart 6379")), limit)])
+    }
+
+    #[test]
+    fn the_limit_is_compared_with_the_masters_data_set() {
+        finds::<ReplicaSmallerThanMaster>(
+            &pair("--maxmemory 500mb", "512Mi", "--maxmemory 300mb"),
+            "512Mi can't hold the 500mb that master cart",
+        );
+        advises::<ReplicaSmallerThanMaster>(&pair("--maxmemory 500mb", "512Mi", ""), "to 1024Mi");
+        passes::<ReplicaSmallerThanMaster>(&pair("--maxmemory 400mb", "512Mi", ""));
+        passes::<ReplicaSmallerThanMaster>(&pair("--maxmemory 1000mb", "1Gi", ""));
+    }
+
+    #[test]
+    fn a_master_without_maxmemory_gets_the_derived_one() {
+        finds::<ReplicaSmallerThanMaster>(&pair("", "512Mi", ""), "the 768mb");
+        passes::<ReplicaSmallerThanMaster>(&pair("/etc/unknown.conf", "512Mi", ""));
+    }
+
+    #[test]
+    fn the_replicas_own_settings_count() {
+        let buffered = pair("--maxmemory 400mb", "512Mi", "--replica-full-sync-buffer-limit 128mb");
+        finds::<ReplicaSmallerThanMaster>(&buffered.replace("7.4.1", "8.2.1"), "the 400mb");
+        passes::<ReplicaSmallerThanMaster>(&pair("", "512Mi", "--replica-ignore-maxmemory no"));
+    }
+}

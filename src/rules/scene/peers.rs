@@ -1,0 +1,301 @@
+//! The other workloads of one Redis: its master, its replicas, its Sentinels, the other shards of its Cluster.
+//!
+//! Names, labels and texts choose the candidates, and only those are read as models. Admission knows no partners.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::hosts::{pod_labels_of, pod_template_of};
+use super::lists::Scene;
+use super::replication::StartsAs;
+use crate::kubernetes::{ObjectRef, controller, is_being_deleted, json, list, text};
+use crate::redis::has_placeholder;
+use crate::rules::info::Door;
+use crate::workload::{Role, Topology, Workload, split_image};
+
+/// The largest namespace in which all workloads are candidates, for a search that most workloads may start.
+const QUICK_SEARCH: usize = 24;
+/// The same for a search that only a rare setting starts. In larger namespaces a partner's name must begin alike.
+const THOROUGH_SEARCH: usize = 256;
+/// The most models that one search reads.
+const MAX_MODELS: usize = 16;
+
+/// The words by which the names of one Redis' workloads differ.
+const ROLE_WORDS: [&str; 11] =
+    ["master", "primary", "leader", "main", "replica", "slave", "follower", "read", "sentinel", "shard", "node"];
+/// The texts of which a replica's manifest or configuration holds one.
+const REPLICA_SIGNS: [&str; 5] = ["replicaof", "slaveof", "REPLICAOF", "SLAVEOF", "_REPLICATION_MODE"];
+/// The same for a node of a Cluster.
+const CLUSTER_SIGNS: [&str; 3] = ["cluster-enabled", "REDIS_NODES", "SETUP_MODE"];
+
+/// Another workload of the same Redis.
+pub(crate) struct Partner<'a> {
+    pub(crate) workload: Workload,
+    object: &'a Value,
+}
+
+impl<'a> Scene<'a> {
+    /// Returns the scene of a partner.
+    pub(crate) fn of<'b>(&'b self, partner: &'b Partner) -> Scene<'b> {
+        Scene::new(self.context(), &partner.workload, partner.object, self.inventory())
+    }
+
+    /// Returns false at admission, and where the workloads of the namespace could not be listed.
+    pub(crate) fn knows_partners(&self) -> bool {
+        self.context().door != Door::Admission && !self.workloads_at_hand().is_empty()
+    }
+
+    /// Returns true if the name marks the workload as one of several: `cart-master`, `cart-shard1`, `cart-2`.
+    pub(crate) fn is_named_as_part(&self) -> bool {
+        let name = &self.workload().object.name;
+        stem(name) != name || name.rsplit_once('-').is_some_and(|(_, last)| is_index(last))
+    }
+
+    /// Returns true if a workload of Sentinels nearby watches a master that is not written out.
+    pub(crate) fn may_have_unknown_sentinels(&self) -> bool {
+        let candidates = self.candidates(stem(&self.workload().object.name), QUICK_SEARCH);
+        let named = candidates.filter(|other| is_named_sentinel(other) && self.is_partner(other));
+        named.take(MAX_MODELS).filter_map(|other| self.read(other)).any(|other| {
+            let mut masters = other.workload.sentinels.iter().flat_map(|sentinels| &sentinels.masters);
+            other.workload.servers().next().is_none() && masters.all(|master| has_placeholder(master.host.as_bytes()))
+        })
+    }
+
+    /// Lists the other workloads that a host reaches, as they are written.
+    pub(crate) fn workloads_behind(&self, host: &str) -> Vec<&'a Value> {
+        let host = self.resolve_host(host);
+        let own = stem(&self.workload().object.name);
+        let named = host.set.or(host.service.map(|service| text(service, "/metadata/name"))).map(stem);
+        let mut found: Vec<&Value> = Vec::new();
+        for stem in [Some(own), named.filter(|named| *named != own)].into_iter().flatten() {
+            for other in self.candidates(stem, THOROUGH_SEARCH) {
+                let is_new = !found.iter().any(|known| std::ptr::eq(*known, other));
+                if is_new && host.reaches(other) && self.is_partner(other) {
+                    found.push(other);
+                }
+            }
+        }
+        found
+    }
+
+    /// Finds the workload whose master a host reaches.
+    pub(crate) fn master_at(&self, host: &str) -> Option<Partner<'a>> {
+        let mut partners = self.workloads_behind(host).into_iter().take(MAX_MODELS).filter_map(|it| self.read(it));
+        partners.find(|partner| matches!(self.of(partner).starts_as(), Some(StartsAs::Master | StartsAs::Both)))
+    }
+
+    /// Returns true if another workload is known to replicate from this one.
+    pub(crate) fn has_followers(&self) -> bool {
+        let mut candidates = self.may_follow(QUICK_SEARCH).take(MAX_MODELS).filter_map(|other| self.read(other));
+        candidates.any(|other| self.is_followed_by(&other) == Some(true))
+    }
+
+    /// Lists all workloads that replicate from this one; `None` if there may be more.
+    pub(crate) fn followers(&self) -> Option<Vec<Partner<'a>>> {
+        let own = stem(&self.workload().object.name);
+        let candidates = self.may_follow(THOROUGH_SEARCH);
+        // Another Redis has replicas too; they count only if they name this one.
+        let alike: Vec<&Value> = candidates.filter(|it| stem(name_of(it)) == own || self.is_named_by(it)).collect();
+        if !self.knows_partners() || alike.len() > MAX_MODELS {
+            return None;
+        }
+        let mut followers = Vec::new();
+        for other in alike.into_iter().filter_map(|other| self.read(other)) {
+            if self.is_followed_by(&other)? {
+                followers.push(other);
+            }
+        }
+        Some(followers)
+    }
+
+    /// Lists the other workloads whose Sentinels watch these servers, or the master that they follow.
+    pub(crate) fn sentinel_partners(&self) -> Vec<Partner<'a>> {
+        if !self.knows_partners() {
+            return Vec::new();
+        }
+        if let Some(name) = &self.workload().watched_by {
+            return Vec::from_iter(self.inventory().object(name).found().and_then(|object| self.read(object)));
+        }
+        let Some(StartsAs::Replica(host)) = self.starts_as() else { return Vec::new() };
+        let masters = self.workloads_behind(host);
+        let candidates = self.candidates(stem(&self.workload().object.name), QUICK_SEARCH);
+        let candidates = candidates.filter(|other| json::mentions(other, "sentinel") && self.is_partner(other));
+        let mut partners: Vec<Partner> = candidates.take(MAX_MODELS).filter_map(|other| self.read(other)).collect();
+        partners.retain(|partner| {
+            let mut watched = partner.workload.sentinels.iter().flat_map(|sentinels| &sentinels.masters);
+            watched.any(|master| masters.iter().any(|object| self.resolve_host(&master.host).reaches(object)))
+        });
+        partners
+    }
+
+    /// Counts the nodes of a Cluster over all its workloads, and stops at `enough`. `None` if a number is unknown.
+    ///
+    /// Nodes meet at run time, so every Cluster workload with the same image and a common label or name counts.
+    pub(crate) fn count_cluster_nodes(&self, enough: u64) -> Option<u64> {
+        let mut nodes = self.server_count()?;
+        if nodes >= enough {
+            return Some(nodes);
+        }
+        let name = stem(&self.workload().object.name);
+        let shared = name.rsplit_once('-').filter(|(_, last)| is_index(last)).map_or(name, |(shared, _)| shared);
+        for shard in self.candidates(shared, THOROUGH_SEARCH).filter(|other| self.is_shard(other, shared)) {
+            nodes = nodes.saturating_add(count_pods(shard)?);
+            if nodes >= enough {
+                break;
+            }
+        }
+        self.knows_partners().then_some(nodes)
+    }
+
+    /// Lists all workloads of a namespace of at most `limit`; of a larger one, those whose names begin with `stem`.
+    fn candidates<'s>(&self, stem: &'s str, limit: usize) -> impl Iterator<Item = &'a Value> + use<'a, 's> {
+        let mut all: &'a [Arc<Value>] = self.workloads_at_hand();
+        let prefix = if all.len() > limit { stem } else { "" };
+        if !prefix.is_empty() {
+            // The list is sorted by name.
+            all = all.get(all.partition_point(|other| name_of(other) < prefix)..).unwrap_or_default();
+        }
+        let alike = all.iter().map(|other| &**other).take_while(move |other| name_of(other).starts_with(prefix));
+        alike.take(limit).filter(move |other| prefix.is_empty() || ends_word_at(name_of(other), prefix.len()))
+    }
+
+    /// Returns false for the workload itself, for the Pods and ReplicaSets of a controller, and for a namesake in the
+    /// folder of another stage.
+    fn is_partner(&self, other: &Value) -> bool {
+        let name = ObjectRef::of(other);
+        let is_child = matches!(name.kind.as_str(), "Pod" | "ReplicaSet") && controller(other).is_some();
+        name != self.workload().object
+            && !is_child
+            && !is_being_deleted(other)
+            && self.inventory().object(&name).found().is_some_and(|nearest| std::ptr::eq(nearest, other))
+    }
+
+    fn read(&self, object: &'a Value) -> Option<Partner<'a>> {
+        Some(Partner { workload: Workload::read(object, self.inventory())?, object })
+    }
+
+    fn may_follow(&self, limit: usize) -> impl Iterator<Item = &'a Value> {
+        let own = &self.workload().object.name;
+        let others = self.candidates(stem(own), limit).filter(|other| !std::ptr::eq(*other, self.object()));
+        others.filter(|other| self.holds_any(other, &REPLICA_SIGNS) && self.is_partner(other))
+    }
+
+    /// Returns true if a workload or its configuration names this one, or a Service that selects it.
+    fn is_named_by(&self, other: &Value) -> bool {
+        let mut names: Vec<&str> = self.services().iter().map(|service| name_of(service)).collect();
+        names.extend([name_of(self.object()), "_SERVICE_HOST"]);
+        self.holds_any(other, &names)
+    }
+
+    /// Returns whether a workload replicates from this one; `None` if its master is unknown.
+    fn is_followed_by(&self, other: &Partner) -> Option<bool> {
+        if other.workload.containers.iter().any(|container| container.role == Role::Unknown) {
+            return None;
+        }
+        match self.of(other).starts_as() {
+            Some(StartsAs::Replica(host)) => {
+                let is_reached = self.resolve_host(host).reaches(self.object());
+                (is_reached || !has_placeholder(host.as_bytes())).then_some(is_reached)
+            }
+            None if other.workload.topology == Topology::Unknown => None,
+            _ => Some(false),
+        }
+    }
+
+    fn is_shard(&self, other: &Value, shared_name: &str) -> bool {
+        let (Some(server), Some(labels)) = (self.workload().servers().next(), self.pod_labels()) else { return false };
+        let mut containers = list(pod_template_of(other), "/spec/containers").iter();
+        let is_related = name_of(other).starts_with(shared_name)
+            || pod_labels_of(other).into_iter().flatten().any(|(key, value)| json::get(labels, key) == Some(value));
+        is_related
+            && containers.any(|container| split_image(text(container, "/image")).0 == split_image(&server.image).0)
+            && (server.image.contains("-cluster") || self.holds_any(other, &CLUSTER_SIGNS))
+            && self.is_partner(other)
+    }
+
+    /// Returns true if a workload's Pod spec, or a ConfigMap that it mounts or takes variables from, holds one of the texts.
+    fn holds_any(&self, workload: &Value, texts: &[&str]) -> bool {
+        let spec = &pod_template_of(workload)["spec"];
+        if texts.iter().any(|wanted| json::mentions(spec, wanted)) {
+            return true;
+        }
+        let mut names = Vec::new();
+        collect_config_maps(spec, &mut names);
+        // One that can't be read may hold anything.
+        names.into_iter().any(|name| self.config_map(name).is_none_or(|config_map| data_holds_any(config_map, texts)))
+    }
+}
+
+fn data_holds_any(config_map: &Value, texts: &[&str]) -> bool {
+    let mut entries = json::at(config_map, "/data").and_then(Value::as_object).into_iter().flatten();
+    entries.any(|(key, value)| texts.iter().any(|wanted| key.contains(wanted) || json::mentions(value, wanted)))
+}
+
+/// Returns the number of a workload's Pods; `None` for a DaemonSet, or a number that is still to be filled in.
+pub(crate) fn count_pods(workload: &Value) -> Option<u64> {
+    match json::at(workload, "/spec/replicas").filter(|replicas| !replicas.is_null()) {
+        Some(replicas) => replicas.as_u64(),
+        None => (text(workload, "/kind") != "DaemonSet").then_some(1),
+    }
+}
+
+/// Returns true if a workload's name, or that of its first container, says that it runs Sentinels.
+fn is_named_sentinel(workload: &Value) -> bool {
+    let first = text(pod_template_of(workload), "/spec/containers/0/name");
+    name_of(workload).contains("sentinel") || first.contains("sentinel")
+}
+
+fn name_of(object: &Value) -> &str {
+    text(object, "/metadata/name")
+}
+
+/// Returns a name up to its first word for a role: `cart` of `cart-replicas` and of `cart-shard2-a`.
+fn stem(name: &str) -> &str {
+    for (dash, _) in name.match_indices('-') {
+        let (before, rest) = name.split_at(dash);
+        let word = rest.split('-').nth(1).unwrap_or_default().trim_end_matches(|it: char| it.is_ascii_digit());
+        if ROLE_WORDS.contains(&word.strip_suffix('s').unwrap_or(word)) {
+            return before;
+        }
+    }
+    name
+}
+
+/// Returns true for the end of a shard's name: `2`, `s2`, `b`.
+fn is_index(word: &str) -> bool {
+    word.len() == 1 || word.ends_with(|letter: char| letter.is_ascii_digit())
+}
+
+fn ends_word_at(name: &str, at: usize) -> bool {
+    name.as_bytes().get(at).is_none_or(|next| *next == b'-')
+}
+
+fn collect_config_maps<'v>(tree: &'v Value, names: &mut Vec<&'v str>) {
+    match tree {
+        Value::Array(values) => values.iter().for_each(|value| collect_config_maps(value, names)),
+        Value::Object(fields) => {
+            for (key, value) in fields {
+                if key.starts_with("configMap") {
+                    names.push(text(value, "/name"));
+                } else {
+                    collect_config_maps(value, names);
+                }
+            }
+        }
+        _ => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::stem;
+
+    #[test]
+    fn a_stem_ends_before_the_role() {
+        for name in ["cart-db", "cart-db-master", "cart-db-replicas", "cart-db-shard2-a", "cart-db-sentinel"] {
+            assert_eq!(stem(name), "cart-db");
+        }
+        assert_eq!(stem("master-cart"), "master-cart");
+    }
+}

@@ -1,0 +1,82 @@
+//! The part that one workload plays in a replication, as far as its own manifest tells.
+
+use super::lists::Scene;
+use super::scripts::Commands;
+use crate::redis::has_placeholder;
+use crate::workload::{Config, Container, Persistence, Topology};
+
+/// The roles in which the servers of a workload start.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum StartsAs<'a> {
+    /// None follows a master.
+    Master,
+    /// All follow this host, which may hold a placeholder.
+    Replica(&'a str),
+    /// One is the master, and the others follow it.
+    Both,
+}
+
+impl<'a> Scene<'a> {
+    /// Returns the number of servers over all Pods; `None` if the workload does not say.
+    pub(crate) fn server_count(&self) -> Option<u64> {
+        let workload = self.workload();
+        let pods = if workload.object.kind == "Pod" { 1 } else { *workload.replicas.value()? };
+        Some(pods.saturating_mul(u64::try_from(workload.servers().count()).ok()?))
+    }
+
+    /// Returns the roles of the servers; `None` for a Cluster, a workload without servers, or an unknown start.
+    pub(crate) fn starts_as(&self) -> Option<StartsAs<'a>> {
+        let workload = self.workload();
+        if matches!(workload.topology, Topology::Cluster | Topology::Unknown) || self.server_count() == Some(0) {
+            return None;
+        }
+        let configs = workload.servers().filter_map(|server| server.config.as_ref());
+        let hosts: Vec<Option<&str>> = configs.flat_map(Config::master_hosts).collect();
+        let has_several = self.server_count().is_some_and(|count| count > 1);
+        let Some(host) = hosts.iter().flatten().next().copied() else {
+            // Servers that don't follow from their start may be told to later, by a script or an operator.
+            let is_joined = has_several && workload.topology != Topology::Standalone;
+            return hosts.first().map(|_| if is_joined { StartsAs::Both } else { StartsAs::Master });
+        };
+        let has_master = hosts.contains(&None) || hosts.iter().flatten().any(|host| self.may_be_own_pod(host));
+        Some(if has_master { StartsAs::Both } else { StartsAs::Replica(host) })
+    }
+
+    /// Returns true if Sentinels may promote the servers, and demote the master.
+    pub(crate) fn is_under_sentinel(&self) -> bool {
+        self.workload().topology == Topology::Sentinel || !self.sentinel_partners().is_empty()
+    }
+
+    /// Returns true if replicas are known to follow a master of this workload, or to follow it after a failover.
+    pub(crate) fn feeds_replicas(&self) -> bool {
+        match self.starts_as() {
+            Some(StartsAs::Both) => self.server_count().is_some_and(|count| count > 1) || self.has_followers(),
+            // A chart's master knows from its scripts that the release has replicas.
+            Some(StartsAs::Master) => self.workload().topology == Topology::Replication || self.has_followers(),
+            Some(StartsAs::Replica(_)) => self.workload().servers().any(is_promotable) && self.is_under_sentinel(),
+            None => false,
+        }
+    }
+
+    /// A `replicaof` line that a script writes for some Pods only reads as a placeholder.
+    fn may_be_own_pod(&self, host: &str) -> bool {
+        let workload = self.workload();
+        if !has_placeholder(host.as_bytes()) {
+            return self.resolve_host(host).set == Some(&workload.object.name);
+        }
+        let first_pod = format!("{}-0", workload.object.name);
+        workload.sentinels.is_some()
+            || (workload.object.kind == "StatefulSet" && self.scripts(Commands::Start).mentions(&first_pod))
+    }
+}
+
+/// Returns true if a server is known to write neither snapshots nor an append-only file.
+pub(crate) fn keeps_nothing(server: &Container) -> bool {
+    server.config.as_ref().is_some_and(|config| config.persistence.value() == Some(&Persistence::None))
+}
+
+fn is_promotable(server: &Container) -> bool {
+    let Some(config) = &server.config else { return false };
+    let priority = config.directive("replica-priority");
+    priority.is_unset() || priority.value().is_some_and(|setting| setting.value != "0")
+}

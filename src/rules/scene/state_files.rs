@@ -1,0 +1,38 @@
+//! The identity that Cluster nodes and Sentinels keep in files of their own, and the addresses that they announce.
+
+use serde_json::Value;
+
+use super::lists::Scene;
+use super::mounts::mount_at;
+use super::scripts::Scripts;
+use super::variables::Variable;
+use crate::kubernetes::{json, list, text};
+use crate::workload::Container;
+
+impl Scene<'_> {
+    /// Returns true if a file of a container is lost with the Pod: it is in no volume, or in one that ends with the Pod.
+    pub(crate) fn ends_with_pod(&self, container: &Container, path: &str) -> bool {
+        let Some((_, mount)) = mount_at(self.container(container), path) else { return true };
+        let mut templates = list(self.object(), "/spec/volumeClaimTemplates").iter();
+        !templates.any(|template| text(template, "/metadata/name") == text(mount, "/name"))
+            && self.volume_of(mount).is_some_and(is_ephemeral)
+    }
+
+    /// Returns true if the announced address is the IP of the Pod, and so is new in each Pod. That is the default.
+    pub(crate) fn announces_pod_ip(&self, container: &Container, announced: Option<&str>, scripts: &Scripts) -> bool {
+        if json::at(self.pod_spec(), "/hostNetwork") == Some(&Value::Bool(true)) {
+            return false;
+        }
+        let Some(announced) = announced else { return true };
+        let Some(name) = announced.strip_prefix("${").and_then(|rest| rest.strip_suffix('}')) else { return false };
+        if name == "unknown" {
+            return scripts.lines().any(|line| line.contains("announce-ip") && line.contains("hostname -i"));
+        }
+        let mut containers = [self.container(container)].into_iter().chain(list(self.pod_spec(), "/initContainers"));
+        containers.any(|container| self.variable(container, name) == Variable::Field("status.podIP"))
+    }
+}
+
+fn is_ephemeral(volume: &Value) -> bool {
+    ["/emptyDir", "/ephemeral"].iter().any(|source| json::at(volume, source).is_some())
+}

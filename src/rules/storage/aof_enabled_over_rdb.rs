@@ -1,0 +1,129 @@
+//! An update that turns the append-only file on over existing snapshots.
+
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{Doors, FixSafety, Strongest};
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Scene, StartsAs, Way};
+use crate::workload::{Container, Persistence, VolumeSource};
+
+rule! {
+    /// Turning the append-only file on by a restart loses the data set
+    ///
+    /// ## What it checks
+    /// An update does not set `appendonly yes` on a server that so far kept only snapshots on a lasting volume. A
+    /// replica of another workload passes: it gets its data back from the master.
+    ///
+    /// The safe way, `CONFIG SET appendonly yes` on the running server first, leaves no trace in the manifest. So this
+    /// rule never denies.
+    ///
+    /// ## Why it matters
+    /// With `appendonly yes` the server loads only the append-only file. If there is none it starts empty, and its next
+    /// snapshot overwrites the old one. Its replicas then copy the empty data set.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--appendonly, "no"]
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set:
+    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    /// ---
+    /// args: [--appendonly, "yes"]
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set:
+    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--appendonly, "yes"]
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set:
+    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    /// ---
+    /// args: [--appendonly, "yes", --save, ""]
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set:
+    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must act on the running servers, before their Pods are replaced.
+    ///
+    /// ## Sources
+    /// Redis, "Redis persistence", "How I can switch to AOF, if I'm currently using dump.rdb snapshots?".
+    pub(crate) struct AofEnabledOverRdb = RuleInfo {
+        id: "aof-enabled-over-rdb",
+        group: "storage",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        doors: Doors { admission: Strongest::Warn, ..Doors::ADMISSION },
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for AofEnabledOverRdb {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let (workload, Some(old)) = (scene.workload(), scene.context().old) else { return };
+        for server in workload.servers() {
+            let Some(before) = old.servers().find(|before| before.name == server.name) else { continue };
+            let is_turned_on = persistence_of(before) == Some(Persistence::Rdb)
+                && matches!(persistence_of(server), Some(Persistence::Aof | Persistence::Both));
+            if !is_turned_on || !has_lasting_volume(before) || matches!(scene.starts_as(), Some(StartsAs::Replica(_))) {
+                continue;
+            }
+            let message = format!(
+                "container {}: appendonly is turned on, so the next start ignores the snapshot and the server comes up empty",
+                server.name
+            );
+            let fix = "first run `CONFIG SET appendonly yes` on each server, and wait until INFO shows aof_rewrite_in_progress:0";
+            let at = Way::all(server)
+                .next()
+                .map_or_else(|| workload.place(server.at.clone()), |way| way.place_of("appendonly"));
+            findings.push(Self::finding(workload, &server.name, at, message).fix(Fix::display(fix)));
+        }
+    }
+}
+
+fn persistence_of(server: &Container) -> Option<Persistence> {
+    server.config.as_ref()?.persistence.value().copied()
+}
+
+fn has_lasting_volume(server: &Container) -> bool {
+    let volume = server.storage.as_ref().and_then(|storage| storage.volume.value());
+    volume.is_some_and(|volume| {
+        !matches!(volume.source, VolumeSource::EmptyDir | VolumeSource::Memory | VolumeSource::EphemeralClaim(_))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::AofEnabledOverRdb;
+    use crate::rules::replication_fixtures::ON_CLAIM;
+    use crate::rules::testing::{finds, passes};
+
+    const AOF: &str = "--appendonly, 'yes'";
+
+    fn update(before: &str, after: &str, volume: &str) -> String {
+        format!("args: [{before}]\n{volume}\n---\nargs: [{after}]\n{volume}")
+    }
+
+    #[test]
+    fn only_kept_snapshots_are_lost() {
+        finds::<AofEnabledOverRdb>(&update("--save, '60 1'", AOF, ON_CLAIM), "comes up empty");
+        passes::<AofEnabledOverRdb>(&update("--save, ''", AOF, ON_CLAIM));
+        passes::<AofEnabledOverRdb>(&update("--save, '60 1'", AOF, ""));
+        passes::<AofEnabledOverRdb>(&update("/etc/unknown.conf", AOF, ON_CLAIM));
+        passes::<AofEnabledOverRdb>(&format!("args: [{AOF}]\n{ON_CLAIM}"));
+    }
+
+    #[test]
+    fn a_replica_syncs_again() {
+        let follows = "--replicaof, master, '6379'";
+        passes::<AofEnabledOverRdb>(&update(follows, &format!("{follows}, {AOF}"), ON_CLAIM));
+    }
+}

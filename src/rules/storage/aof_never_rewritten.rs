@@ -1,0 +1,139 @@
+//! An append-only file that grows without end.
+
+use serde_json::Value;
+
+use crate::kubernetes::{Client, Kind, NamedClient, json, list, text};
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Commands, Scene};
+use crate::workload::{Container, Fact, Persistence, VolumeSource};
+
+rule! {
+    /// The append-only file is never rewritten
+    ///
+    /// ## What it checks
+    /// A server with `appendonly yes` on a claim does not set `auto-aof-rewrite-percentage` to 0, unless a script of
+    /// its Pod, or a CronJob of the namespace, runs `BGREWRITEAOF`.
+    ///
+    /// ## Why it matters
+    /// The file records every write, however small the data set stays. It fills the claim, and the server then refuses
+    /// all writes. Each start replays the whole file.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--appendonly, "yes", --auto-aof-rewrite-percentage, "0"]
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set:
+    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--appendonly, "yes", --auto-aof-rewrite-percentage, "100"]
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set:
+    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: rewrites may be off on purpose, since each one forks.
+    ///
+    /// ## Sources
+    /// redis.conf, `auto-aof-rewrite-percentage`; Redis, "Redis persistence", log rewriting.
+    pub(crate) struct AofNeverRewritten = RuleInfo {
+        id: "aof-never-rewritten",
+        group: "storage",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        doors: Doors::FILES_AND_CLUSTER,
+        needs: &["CronJob"],
+        since: (0, 2),
+    }
+}
+
+const DIRECTIVE: &str = "auto-aof-rewrite-percentage";
+
+impl SceneRule for AofNeverRewritten {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for server in workload.servers().filter(|server| appends_to_claim(server)) {
+            let Some(Fact::Set(setting)) = server.config.as_ref().map(|config| config.directive(DIRECTIVE)) else {
+                continue;
+            };
+            if setting.value != "0" || may_be_rewritten(scene) {
+                continue;
+            }
+            let message = format!(
+                "container {}: {DIRECTIVE} is 0, so the append-only file grows until the claim is full and writes fail",
+                server.name
+            );
+            let fix = Fix::display(&format!("set {DIRECTIVE} to 100, or run BGREWRITEAOF on a schedule"));
+            findings.push(Self::finding(workload, &server.name, setting.origin, message).fix(fix));
+        }
+    }
+}
+
+fn appends_to_claim(server: &Container) -> bool {
+    let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
+    let source = server.storage.as_ref().and_then(|storage| storage.volume.value()).map(|volume| &volume.source);
+    matches!(persistence, Some(Persistence::Aof | Persistence::Both))
+        && matches!(
+            source,
+            Some(VolumeSource::ClaimTemplate(_) | VolumeSource::Claim(..) | VolumeSource::EphemeralClaim(_))
+        )
+}
+
+fn may_be_rewritten(scene: &Scene) -> bool {
+    scene.list(&Kind::CRON_JOB).is_none_or(|jobs| jobs.iter().any(|job| may_rewrite(scene, job)))
+        || !scene.scripts(Commands::All).lack(&["bgrewriteaof"])
+}
+
+fn may_rewrite(scene: &Scene, job: &Value) -> bool {
+    // An audit keeps only the hosts of a CronJob.
+    if Client::is_summary(job) {
+        let client = NamedClient::read(job).client;
+        return !client.is_backup && !client.mentions.is_empty();
+    }
+    let volumes = list(job, "/spec/jobTemplate/spec/template/spec/volumes").iter();
+    let mut holders = volumes.filter_map(|volume| scene.config_map(text(volume, "/configMap/name"))).chain([job]);
+    holders.any(|holder| json::mentions(holder, "bgrewriteaof") || json::mentions(holder, "BGREWRITEAOF"))
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    Some(chart.advise(&format!("set {}", chart.assignment(DIRECTIVE, "100")?)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::AofNeverRewritten;
+    use crate::rules::replication_fixtures::ON_CLAIM;
+    use crate::rules::testing::{finds, passes};
+
+    const NEVER: &str = "args: [--appendonly, 'yes', --auto-aof-rewrite-percentage, '0']";
+
+    #[test]
+    fn only_a_file_on_a_claim_is_reported() {
+        finds::<AofNeverRewritten>(&format!("{NEVER}\n{ON_CLAIM}"), "grows until the claim is full");
+        passes::<AofNeverRewritten>(&format!("{}\n{ON_CLAIM}", NEVER.replace("'yes'", "'no'")));
+        passes::<AofNeverRewritten>(NEVER);
+    }
+
+    #[test]
+    fn a_script_may_rewrite_it() {
+        let hook = "lifecycle: {preStop: {exec: {command: [redis-cli, BGREWRITEAOF]}}}";
+        passes::<AofNeverRewritten>(&format!("{NEVER}\n{ON_CLAIM}\n{hook}"));
+        let job = "{apiVersion: batch/v1, kind: CronJob, metadata: {name: compact, namespace: shop}, spec: {jobTemplate: \
+                   {spec: {template: {spec: {containers: [{args: [redis-cli, -h, cache, BGREWRITEAOF]}]}}}}}}";
+        passes::<AofNeverRewritten>(&format!("{NEVER}\n{ON_CLAIM}\n---\n{job}"));
+        let other = job.replace("BGREWRITEAOF", "BGSAVE");
+        finds::<AofNeverRewritten>(&format!("{NEVER}\n{ON_CLAIM}\n---\n{other}"), "is 0");
+    }
+}

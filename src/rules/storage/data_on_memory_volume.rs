@@ -1,0 +1,95 @@
+//! Snapshots or an append-only file on a volume in memory.
+
+use crate::rules::context::Context;
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{DENY, Profiles, WARN};
+use crate::rules::registry::{Rule, rule};
+use crate::workload::{Persistence, Workload};
+
+rule! {
+    /// The data files are in memory and count against the limit
+    ///
+    /// ## What it checks
+    /// The data directory of a server with save points, also those that it has by default, or an append-only file is
+    /// not on an emptyDir with `medium: Memory`.
+    ///
+    /// ## Why it matters
+    /// Files on such a volume are charged to the container's memory limit and can't be evicted. During a save the old
+    /// and the new file lie beside the data set, so the server is OOM-killed well below its maxmemory. The files
+    /// outlive the container, so it may be killed again at each start.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// pod: {volumes: [{name: data, emptyDir: {medium: Memory}}]}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set:
+    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose between a volume on disk and no persistence.
+    ///
+    /// ## Sources
+    /// Kubernetes, "Volumes", emptyDir; "Resource Management for Pods and Containers", memory-backed emptyDir volumes.
+    pub(crate) struct DataOnMemoryVolume = RuleInfo {
+        id: "data-on-memory-volume",
+        group: "storage",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).production(DENY),
+        since: (0, 2),
+    }
+}
+
+impl Rule for DataOnMemoryVolume {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+        for server in workload.servers() {
+            let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
+            let Some(storage) = server.storage.as_ref().filter(|storage| storage.is_in_memory()) else { continue };
+            let (Some(volume), Some(persistence)) = (storage.volume.value(), persistence) else { continue };
+            if *persistence == Persistence::None {
+                continue;
+            }
+            let message = format!(
+                "container {}: volume {} is in memory, so the data files count against the limit and a save may be OOM-killed",
+                server.name, volume.name
+            );
+            let fix = Fix::display("use a volume on disk, or turn persistence off (save \"\", appendonly no)");
+            findings
+                .push(Self::finding(workload, &server.name, workload.place(volume.mount.clone()), message).fix(fix));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::DataOnMemoryVolume;
+    use crate::rules::testing::{finds, passes};
+
+    fn mounting(args: &str, path: &str, source: &str) -> String {
+        format!(
+            "args: [{args}]\nvolumeMounts: [{{name: v, mountPath: {path}}}]\npod: {{volumes: [{{name: v, emptyDir: {source}}}]}}"
+        )
+    }
+
+    #[test]
+    fn only_data_files_in_memory_are_reported() {
+        let memory = "{medium: Memory}";
+        finds::<DataOnMemoryVolume>(
+            &mounting("--appendonly, 'yes', --dir, /ram/db", "/ram", memory),
+            "volume v is in memory",
+        );
+        passes::<DataOnMemoryVolume>(&mounting("--save, ''", "/data", memory));
+        passes::<DataOnMemoryVolume>(&mounting("--appendonly, 'yes'", "/tmp", memory));
+        passes::<DataOnMemoryVolume>(&mounting("--appendonly, 'yes'", "/data", "{}"));
+    }
+}

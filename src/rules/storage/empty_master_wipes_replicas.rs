@@ -1,0 +1,124 @@
+//! A master without persistence, whose replicas copy its empty data set.
+
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{AUDIT, DENY, Profiles};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Scene, StartsAs, Way, keeps_nothing};
+
+rule! {
+    /// A master without persistence empties its replicas when it restarts
+    ///
+    /// ## What it checks
+    /// A master with replicas writes snapshots or an append-only file. So does a replica that Sentinels may promote;
+    /// one that nothing promotes passes.
+    ///
+    /// Replicas in other workloads of the namespace count, except at admission. `storage-ephemeral` reports files that
+    /// are written but lost.
+    ///
+    /// ## Why it matters
+    /// Kubernetes restarts a crashed or OOM-killed container within seconds. The master comes back empty, and its
+    /// replicas drop their data to copy it. Sentinel does not prevent that: the master is back before it counts as
+    /// down.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// command: [sh, -c]
+    /// args:
+    ///   - |
+    ///     if [ "$HOSTNAME" = cache-0 ]; then exec redis-server --save ""; fi
+    ///     exec redis-server --save "" --replicaof cache-0.cache 6379
+    /// set: {replicas: 3}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// command: [sh, -c]
+    /// args:
+    ///   - |
+    ///     if [ "$HOSTNAME" = cache-0 ]; then exec redis-server --appendonly yes; fi
+    ///     exec redis-server --save "" --replicaof cache-0.cache 6379
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set:
+    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    ///   replicas: 3
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: persistence takes a claim, and memory for the fork. A cache that may be emptied belongs
+    /// under the profile `cache`.
+    ///
+    /// ## Sources
+    /// Redis, "Redis replication", safety of replication when master has persistence turned off. Tried on Redis 7.0,
+    /// 8.8 and Valkey 9.1.
+    pub(crate) struct EmptyMasterWipesReplicas = RuleInfo {
+        id: "empty-master-wipes-replicas",
+        group: "storage",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(DENY),
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for EmptyMasterWipesReplicas {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let Some(server) = workload.servers().find(|server| keeps_nothing(server)) else { return };
+        if !scene.feeds_replicas() {
+            return;
+        }
+        let when = if matches!(scene.starts_as(), Some(StartsAs::Replica(_))) { "once it is promoted, " } else { "" };
+        let message = format!(
+            "container {}: persistence is off, so {when}a restarted master is empty and its replicas drop their data too",
+            server.name
+        );
+        let at = Way::all(server).next().map_or_else(|| workload.place(server.at.clone()), |way| way.place_of("save"));
+        let fix = Fix::display("set `appendonly yes` or save points, with a claim at the data directory");
+        findings.push(Self::finding(workload, &server.name, at, message).fix(fix));
+    }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    chart.turn_on_snapshots()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::EmptyMasterWipesReplicas;
+    use crate::rules::replication_fixtures::{replicas, server, set, trio, watchers};
+    use crate::rules::testing::{finds, passes};
+
+    const OFF: &str = "--save ''";
+
+    #[test]
+    fn a_master_with_replicas_is_reported_once() {
+        finds::<EmptyMasterWipesReplicas>(&trio(OFF, ""), "a restarted master is empty");
+        finds::<EmptyMasterWipesReplicas>(
+            &(set("cart", 1, &[server(OFF)]) + &replicas(2, OFF)),
+            "a restarted master is empty",
+        );
+        passes::<EmptyMasterWipesReplicas>(&trio("", ""));
+    }
+
+    #[test]
+    fn a_master_without_replicas_passes() {
+        let master = set("cart", 1, &[server(OFF)]);
+        passes::<EmptyMasterWipesReplicas>(&master);
+        passes::<EmptyMasterWipesReplicas>(&(master.clone() + &replicas(0, OFF)));
+        passes::<EmptyMasterWipesReplicas>(&(master + &replicas(2, OFF).replace("cart-0.cart", "orders-0.orders")));
+    }
+
+    #[test]
+    fn a_replica_counts_only_if_it_may_be_promoted() {
+        let master = set("cart", 1, &[server("--appendonly yes")]);
+        passes::<EmptyMasterWipesReplicas>(&(master.clone() + &replicas(2, OFF)));
+        finds::<EmptyMasterWipesReplicas>(&(master.clone() + &replicas(2, OFF) + &watchers("")), "once it is promoted");
+        passes::<EmptyMasterWipesReplicas>(&(master + &replicas(2, "--save '' --replica-priority 0") + &watchers("")));
+    }
+}

@@ -1,0 +1,99 @@
+//! A server that writes its data set nowhere.
+
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{OFF, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Scene, StartsAs, Way, keeps_nothing};
+
+rule! {
+    /// The server writes neither snapshots nor an append-only file
+    ///
+    /// ## What it checks
+    /// A server has save points or `appendonly yes`. A replica of another workload passes, since it gets its data back
+    /// from the master. For a master with replicas `empty-master-wipes-replicas` speaks instead.
+    ///
+    /// ## Why it matters
+    /// Every restart, rollout and drain loses all keys. That is right for a cache, which belongs under the profile
+    /// `cache`, but not for queues, sessions or counters.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--save, "", --appendonly, "no"]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--save, "", --appendonly, "yes"]
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set:
+    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: persistence takes a claim, and memory for the fork.
+    ///
+    /// ## Sources
+    /// Redis, "Redis persistence".
+    pub(crate) struct PersistenceOff = RuleInfo {
+        id: "persistence-off",
+        group: "storage",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(OFF).production(WARN),
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for PersistenceOff {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for server in workload.servers().filter(|server| keeps_nothing(server)) {
+            let is_replica = matches!(scene.starts_as(), Some(StartsAs::Replica(_)));
+            if is_replica || scene.server_count() == Some(0) || scene.feeds_replicas() {
+                return;
+            }
+            let message = format!("container {}: persistence is off, so each restart loses all keys", server.name);
+            let at =
+                Way::all(server).next().map_or_else(|| workload.place(server.at.clone()), |way| way.place_of("save"));
+            let fix =
+                "set `appendonly yes` or save points, with a claim at the data directory; or use the profile cache";
+            findings.push(Self::finding(workload, &server.name, at, message).fix(Fix::display(fix)));
+        }
+    }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    chart.turn_on_snapshots()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::PersistenceOff;
+    use crate::rules::replication_fixtures::{replicas, server, set, trio};
+    use crate::rules::testing::{finds, passes};
+
+    #[test]
+    fn either_kind_of_persistence_is_enough() {
+        finds::<PersistenceOff>("args: [--save, '']", "each restart loses all keys");
+        finds::<PersistenceOff>("{args: [--save, '', --cluster-enabled, 'yes'], set: {replicas: 6}}", "loses all keys");
+        finds::<PersistenceOff>(
+            "{image: 'bitnami/redis:7.4.1', env: [{name: REDIS_AOF_ENABLED, value: 'no'}]}",
+            "loses all keys",
+        );
+        for container in ["{}", "image: bitnami/redis:7.4.1", "args: [/etc/unknown.conf]"] {
+            passes::<PersistenceOff>(container);
+        }
+    }
+
+    #[test]
+    fn replication_is_left_to_the_other_rule() {
+        passes::<PersistenceOff>(&trio("--save ''", ""));
+        passes::<PersistenceOff>(&(set("cart", 1, &[server("--save ''")]) + &replicas(2, "--save ''")));
+    }
+}

@@ -1,0 +1,195 @@
+//! Cluster nodes that don't find each other again after a restart.
+
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Commands, Scene, Scripts, Way, Written};
+use crate::workload::{Container, Topology};
+
+rule! {
+    /// Cluster nodes lose each other when their Pods are replaced
+    ///
+    /// ## What it checks
+    /// The `nodes.conf` of a Cluster node is on a volume that outlives the Pod, and something mends the addresses in
+    /// it:
+    /// - a script of the Pod that runs `CLUSTER MEET` or edits the file, as Bitnami's image does;
+    /// - an address that each Pod keeps (`cluster-announce-ip` of a Service for each Pod, or `hostNetwork`);
+    /// - or an operator.
+    ///
+    /// Announcing the Pod's IP or its host name mends nothing: the cluster bus dials the addresses that it has stored.
+    ///
+    /// ## Why it matters
+    /// Without `nodes.conf` a node starts with a new identity, outside the Cluster. With it, one node that has moved is
+    /// found again, since it still reaches the others. Once all Pods have new IPs at the same time, the Cluster stays
+    /// failed until somebody runs `CLUSTER MEET`.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes"]
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set:
+    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    ///   replicas: 6
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes"]
+    /// lifecycle:
+    ///   postStart:
+    ///     exec:
+    ///       command:
+    ///         - sh
+    ///         - -c
+    ///         - |
+    ///           until redis-cli ping; do sleep 1; done
+    ///           for IP in $(getent hosts cache | cut -d ' ' -f 1); do redis-cli cluster meet "$IP" 6379; done
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set:
+    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    ///   replicas: 6
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose between a script, a Service for each Pod and an operator.
+    ///
+    /// ## Sources
+    /// "Redis cluster specification", cluster node attributes; redis.conf, `cluster-config-file`. Tried on Redis 7.0,
+    /// 8.8 and Valkey 9.1.
+    pub(crate) struct ClusterLosesPeers = RuleInfo {
+        id: "cluster-loses-peers",
+        group: "topology",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        doors: Doors::WARN_AT_ADMISSION,
+        since: (0, 2),
+    }
+}
+
+/// The commands that introduce a node to others.
+const MEETING: [&str; 3] = ["cluster meet", "add-node", "cluster_meet"];
+
+impl SceneRule for ClusterLosesPeers {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        if workload.topology != Topology::Cluster || scene.operator_kind().is_some() {
+            return;
+        }
+        let Some((server, way)) = workload.servers().find_map(|server| Some((server, Way::all(server).next()?))) else {
+            return;
+        };
+        let file = match way.value("cluster-config-file") {
+            Written::Unset => "nodes.conf",
+            Written::Text(file) => file,
+            Written::Open(_) | Written::Unknown => return,
+        };
+        let Some(is_lost) = is_lost_with_pod(scene, server, file) else { return };
+        // Bitnami's start script puts the new addresses into the file.
+        if (!is_lost && workload.flavour.name() == "bitnami-cluster")
+            || scene.count_cluster_nodes(2).is_none_or(|nodes| nodes < 2)
+        {
+            return;
+        }
+        let scripts = scene.scripts(Commands::All);
+        let (why, fix) = if !scripts.lack(&MEETING) || edits_file(&scripts, file) {
+            return;
+        } else if is_lost {
+            (
+                "nodes.conf ends with the Pod, so its successor starts with a new identity, outside the Cluster",
+                "keep nodes.conf on a claim: mount one at the data directory, or point cluster-config-file into one",
+            )
+        } else if has_changing_address(scene, server, way, &scripts) {
+            (
+                "nodes.conf holds Pod IPs that nothing updates, so the Cluster stays down after all Pods were replaced at once",
+                "run CLUSTER MEET with the other Pods' IPs after each start, or announce the IP of a Service for each Pod",
+            )
+        } else {
+            return;
+        };
+        let message = format!("container {}: {why}", server.name);
+        let finding = Self::finding(workload, &server.name, way.place_of("cluster-enabled"), message);
+        findings.push(finding.fix(Fix::display(fix)));
+    }
+}
+
+/// Returns whether the file ends with the Pod; `None` if its place is unknown.
+fn is_lost_with_pod(scene: &Scene, server: &Container, file: &str) -> Option<bool> {
+    if file.starts_with('/') {
+        return Some(scene.ends_with_pod(server, file));
+    }
+    let storage = server.storage.as_ref().filter(|storage| storage.volume.is_known())?;
+    match storage.directory.value() {
+        Some(directory) => Some(scene.ends_with_pod(server, &format!("{directory}/{file}"))),
+        None => storage.volume.is_unset().then_some(true),
+    }
+}
+
+fn edits_file(scripts: &Scripts, file: &str) -> bool {
+    let name = file.rsplit('/').next().unwrap_or(file).to_ascii_lowercase();
+    scripts.lines().any(|line| line.contains(&name) && !line.contains("cluster-config-file"))
+}
+
+fn has_changing_address(scene: &Scene, server: &Container, way: Way, scripts: &Scripts) -> bool {
+    let announced = match way.value("cluster-announce-ip") {
+        Written::Unset => None,
+        Written::Text(address) | Written::Open(address) => Some(address),
+        Written::Unknown => return false,
+    };
+    // The others store the IP that a Pod's name has at the time.
+    let domain = scene.workload().governing.as_ref().map(|service| format!("}}.{}", service.name));
+    announced.zip(domain).is_some_and(|(address, domain)| address.contains(&domain))
+        || scene.announces_pod_ip(server, announced, scripts)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ClusterLosesPeers;
+    use crate::rules::replication_fixtures::ON_CLAIM;
+    use crate::rules::testing::{finds, passes};
+
+    const POD_IP: &str = "env: [{name: IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}]";
+
+    fn nodes(before: &str, options: &str, fields: &str) -> String {
+        let claim = ON_CLAIM.replace("set: {", "set: {replicas: 6, ");
+        let start = serde_json::json!(format!("{before}\nexec redis-server --cluster-enabled yes {options}"));
+        format!("command: [sh, -c, {start}]\n{claim}\n{fields}")
+    }
+
+    #[test]
+    fn a_file_that_ends_with_the_pod_is_a_new_identity() {
+        finds::<ClusterLosesPeers>("{args: [--cluster-enabled, 'yes'], set: {replicas: 6}}", "new identity");
+        finds::<ClusterLosesPeers>(&nodes("", "--cluster-config-file /tmp/nodes.conf", ""), "new identity");
+        finds::<ClusterLosesPeers>("{image: 'bitnami/redis-cluster:8.2.1', set: {replicas: 6}}", "new identity");
+        passes::<ClusterLosesPeers>("args: [--cluster-enabled, 'yes']");
+    }
+
+    #[test]
+    fn announcing_the_pod_mends_nothing() {
+        for options in [
+            "",
+            "--cluster-announce-ip $IP",
+            "--cluster-announce-ip $(hostname -i)",
+            "--cluster-announce-hostname $HOSTNAME.cache",
+        ] {
+            finds::<ClusterLosesPeers>(&nodes("", options, POD_IP), "holds Pod IPs");
+        }
+    }
+
+    #[test]
+    fn a_script_or_a_lasting_address_mends_it() {
+        passes::<ClusterLosesPeers>(&nodes("sed -i \"s/$OLD/$IP/\" /data/nodes.conf", "", POD_IP));
+        passes::<ClusterLosesPeers>(&nodes(
+            "",
+            "--cluster-announce-ip $(getent hosts $HOSTNAME-svc | cut -d ' ' -f 1)",
+            "",
+        ));
+        passes::<ClusterLosesPeers>(&nodes("", "", "pod: {hostNetwork: true}"));
+        passes::<ClusterLosesPeers>(&nodes("", "", "lifecycle: {postStart: {exec: {command: [/scripts/unknown]}}}"));
+        finds::<ClusterLosesPeers>(&nodes("# CLUSTER MEET by hand", "", ""), "holds Pod IPs");
+    }
+}

@@ -1,0 +1,148 @@
+//! A Redis Cluster whose masters are too few to agree on a failover.
+
+use crate::kubernetes::Pointer;
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::gap::share;
+use crate::rules::info::{Door, Doors, FixSafety, Strongest};
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Commands, Scene};
+use crate::workload::Topology;
+
+rule! {
+    /// A Cluster has fewer than three masters
+    ///
+    /// ## What it checks
+    /// A Redis Cluster has at least three masters. Where the Pod's scripts or variables ask for replicas
+    /// (`--cluster-replicas`, `REDIS_CLUSTER_REPLICAS`), the nodes suffice for three masters with their replicas: six
+    /// for one replica each.
+    ///
+    /// Shards in other workloads of the namespace count. Admission does not look these up, and leaves out a workload
+    /// whose name marks it as one part (`cart-shard1`, `cart-2`).
+    ///
+    /// ## Why it matters
+    /// A replica is promoted only if a majority of the masters agrees. Of one or two masters none is left over to form
+    /// one, so the first master that fails stops the Cluster. `redis-cli --cluster create` refuses fewer than three.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes"]
+    /// set: {replicas: 2}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes"]
+    /// set: {replicas: 6}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: new nodes have to join the Cluster, and slots have to move to them.
+    ///
+    /// ## Sources
+    /// Redis, "Scale with Redis Cluster"; "Redis cluster specification", replica election.
+    pub(crate) struct ClusterTooSmall = RuleInfo {
+        id: "cluster-too-small",
+        group: "topology",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        // Other shards may be applied later.
+        doors: Doors::WARN_AT_ADMISSION,
+        at_scale: Strongest::Warn,
+        since: (0, 2),
+    }
+}
+
+const MIN_MASTERS: u64 = 3;
+
+impl SceneRule for ClusterTooSmall {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let Some(server) = workload.servers().next().filter(|_| workload.topology == Topology::Cluster) else { return };
+        let Some(own) = scene.server_count().filter(|own| *own > 0) else { return };
+        let replicas = scene.scripts(Commands::Start).cluster_replicas().unwrap_or(0);
+        let needed = replicas.saturating_add(1).saturating_mul(MIN_MASTERS);
+        let Some(nodes) = count_nodes(scene, own, needed).filter(|nodes| *nodes < needed) else { return };
+        let counted = if nodes == 1 { "1 node".to_owned() } else { format!("{nodes} nodes") };
+        let (message, fix) = if scene.operator_kind().is_some() {
+            (
+                format!("the Cluster has {nodes} of the 3 masters that it takes to agree on a failover"),
+                "run 3 shards".to_owned(),
+            )
+        } else if replicas == 0 {
+            (
+                format!("the Cluster has {counted}: fewer than 3 masters can't agree on a failover"),
+                "run 6 nodes: 3 masters, each with a replica".to_owned(),
+            )
+        } else {
+            (
+                format!("the Cluster has {counted}, but 3 masters and their replicas ({replicas} each) take {needed}"),
+                format!("run at least {needed} nodes"),
+            )
+        };
+        let finding = Self::finding(workload, &server.name, workload.place(Pointer::new("/spec/replicas")), message);
+        findings.push(finding.fix(Fix::display(&fix)).gap(share(needed - nodes, needed)));
+    }
+}
+
+fn count_nodes(scene: &Scene, own: u64, needed: u64) -> Option<u64> {
+    let workload = scene.workload();
+    if scene.operator_kind().is_some() {
+        // OpsTree's operator has all masters in one workload.
+        return scene.valkey_shards().or(workload.object.name.ends_with("-leader").then_some(own));
+    }
+    let is_whole = scene.context().door == Door::Admission && !scene.is_named_as_part();
+    if is_whole { Some(own) } else { scene.count_cluster_nodes(needed) }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    matches!(chart.release.chart.name, "redis-cluster" | "valkey-cluster").then(|| chart.point_to("cluster.nodes"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ClusterTooSmall;
+    use crate::rules::replication_fixtures::{at_admission, server, set};
+    use crate::rules::testing::{finds, passes};
+
+    fn shard(name: &str, nodes: u64) -> String {
+        set(name, nodes, &[server("--cluster-enabled yes")])
+    }
+
+    #[test]
+    fn three_masters_are_enough() {
+        finds::<ClusterTooSmall>(&shard("cart", 1), "has 1 node:");
+        for nodes in [0, 3, 4, 6] {
+            passes::<ClusterTooSmall>(&shard("cart", nodes));
+        }
+        passes::<ClusterTooSmall>(&set("cart", 1, &[server("")]));
+    }
+
+    #[test]
+    fn wanted_replicas_take_nodes() {
+        let bitnami = |nodes: u64, each: u64| {
+            format!(
+                "image: bitnami/redis-cluster:8.2.1\nenv: [{{name: REDIS_CLUSTER_REPLICAS, value: '{each}'}}]\nset: {{replicas: {nodes}}}"
+            )
+        };
+        finds::<ClusterTooSmall>(&bitnami(4, 1), "(1 each) take 6");
+        finds::<ClusterTooSmall>(&bitnami(6, 2), "take 9");
+        passes::<ClusterTooSmall>(&bitnami(6, 1));
+        passes::<ClusterTooSmall>(&bitnami(3, 0));
+    }
+
+    #[test]
+    fn shards_in_other_workloads_count() {
+        passes::<ClusterTooSmall>(&["cart-a", "cart-b", "cart-c"].map(|name| shard(name, 2)).concat());
+        passes::<ClusterTooSmall>(&["cart-shard1", "cart-shard2", "cart-shard3"].map(|name| shard(name, 1)).concat());
+        finds::<ClusterTooSmall>(&(shard("cart", 2) + &shard("orders", 6)), "has 2 nodes");
+        finds::<ClusterTooSmall>(&(shard("cart-a", 2) + &set("cart-b", 4, &[server("")])), "has 2 nodes");
+        passes::<ClusterTooSmall>(&at_admission(&shard("cart-a", 2)));
+    }
+}

@@ -1,0 +1,189 @@
+//! A master that demands more replicas for a write than it has.
+
+use crate::kubernetes::Place;
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::gap::share;
+use crate::rules::info::{Doors, FixSafety, Strongest};
+use crate::rules::profile::{DENY, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Commands, Scene, StartsAs};
+use crate::workload::{Container, Fact, Topology};
+
+rule! {
+    /// The master demands more replicas than it can have
+    ///
+    /// ## What it checks
+    /// `min-replicas-to-write` (or `min-slaves-to-write`) is below the number of replicas, in this workload and in
+    /// others of the namespace that follow it. High above that number, medium when equal. `min-replicas-max-lag 0`
+    /// turns the setting off, and passes.
+    ///
+    /// Admission does not look up other workloads: it judges only one that holds both the master and replicas, and
+    /// never denies.
+    ///
+    /// ## Why it matters
+    /// With too few replicas the master answers every write with `NOREPLICAS`. With exactly as many, it does so during
+    /// each restart of a replica, and after a failover until the old master is back.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--min-replicas-to-write, "1"]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--min-replicas-to-write, "0"]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose between more replicas and a weaker guarantee.
+    ///
+    /// ## Sources
+    /// redis.conf, `min-replicas-to-write`. Tried on Redis 7.0, 8.8 and Valkey 9.1.
+    pub(crate) struct MinReplicasUnreachable = RuleInfo {
+        id: "min-replicas-unreachable",
+        group: "topology",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).production(DENY),
+        // The replicas may be applied later.
+        doors: Doors::WARN_AT_ADMISSION,
+        at_scale: Strongest::Warn,
+        since: (0, 2),
+    }
+}
+
+const DIRECTIVE: &str = "min-replicas-to-write";
+/// The masters of the smallest Cluster.
+const CLUSTER_MASTERS: u64 = 3;
+
+impl SceneRule for MinReplicasUnreachable {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let Some((server, (wanted, at))) = workload.servers().find_map(|it| Some((it, read_wanted(it)?))) else {
+            return;
+        };
+        let Some(replicas) = count_replicas(scene, wanted).filter(|replicas| *replicas <= wanted) else { return };
+        let (severity, outcome) = if replicas < wanted {
+            (Severity::High, "every write fails")
+        } else {
+            (Severity::Medium, "writes fail whenever one of them is away")
+        };
+        let noun = if replicas == 1 { "replica" } else { "replicas" };
+        let message = format!(
+            "container {}: {DIRECTIVE} is {wanted} and the master has {replicas} {noun}, so {outcome} (NOREPLICAS)",
+            server.name
+        );
+        let fix = format!("run {} replicas, or lower {DIRECTIVE} to {}", wanted + 1, replicas.saturating_sub(1));
+        let finding = Self::finding(workload, &server.name, at, message).severity(severity);
+        findings.push(finding.fix(Fix::display(&fix)).gap(share(wanted + 1 - replicas, wanted + 1)));
+    }
+}
+
+/// Returns the number of replicas that a write takes, with its place; `None` if that is off or unknown.
+fn read_wanted(server: &Container) -> Option<(u64, Place)> {
+    let config = server.config.as_ref()?;
+    let Fact::Set(setting) = config.directive(DIRECTIVE) else { return None };
+    let wanted: u32 = setting.value.parse().ok().filter(|wanted| *wanted > 0)?;
+    let lag = config.directive("min-replicas-max-lag");
+    let is_on = lag.is_unset() || lag.value().is_some_and(|lag| lag.value != "0");
+    is_on.then(|| (u64::from(wanted), setting.origin))
+}
+
+/// Counts the replicas that a master of the workload can have, at least until they are more than `wanted`.
+fn count_replicas(scene: &Scene, wanted: u64) -> Option<u64> {
+    let workload = scene.workload();
+    let servers = scene.server_count().filter(|servers| *servers > 0)?;
+    if workload.topology == Topology::Cluster {
+        if let Some(each) = scene.scripts(Commands::Start).cluster_replicas() {
+            return Some(each);
+        }
+        let nodes =
+            scene.count_cluster_nodes((wanted + 2) * CLUSTER_MASTERS).filter(|_| scene.operator_kind().is_none())?;
+        return (nodes / CLUSTER_MASTERS).checked_sub(1);
+    }
+    let mut replicas = match scene.starts_as()? {
+        StartsAs::Replica(_) => return None,
+        StartsAs::Master => 0,
+        StartsAs::Both => servers - 1,
+    };
+    if replicas > wanted || (replicas > 0 && !scene.knows_partners()) {
+        return Some(replicas);
+    }
+    let followers = scene.followers()?;
+    // A chart's master knows of replicas, which are then missing from these files.
+    if followers.is_empty() && workload.topology == Topology::Replication && scene.starts_as() == Some(StartsAs::Master)
+    {
+        return None;
+    }
+    for follower in &followers {
+        replicas = replicas.saturating_add(scene.of(follower).server_count()?);
+    }
+    Some(replicas)
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    Some(chart.point_to(&chart.source_of(&chart.finding.at)?.key(DIRECTIVE)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::MinReplicasUnreachable;
+    use crate::rules::finding::Severity;
+    use crate::rules::replication_fixtures::{at_admission, replicas, server, service, set, trio};
+    use crate::rules::testing::{Fixture, finds, passes};
+
+    fn master(options: &str) -> String {
+        set("cart", 1, &[server(options)])
+    }
+
+    #[test]
+    fn replicas_of_all_workloads_count() {
+        let wants_two = master("--min-slaves-to-write 2");
+        finds::<MinReplicasUnreachable>(&wants_two, "has 0 replicas, so every write fails");
+        finds::<MinReplicasUnreachable>(&(wants_two.clone() + &replicas(1, "")), "has 1 replica, so every write fails");
+        passes::<MinReplicasUnreachable>(&(wants_two.clone() + &replicas(3, "--min-replicas-to-write 2")));
+        let by_service = set("reports", 3, &[server("--replicaof writes.shop.svc 6379")]);
+        passes::<MinReplicasUnreachable>(
+            &(wants_two.clone() + &by_service + &service("writes", "selector: {app: cart}")),
+        );
+        finds::<MinReplicasUnreachable>(
+            &(wants_two + &by_service + &service("writes", "selector: {app: other}")),
+            "has 0 replicas",
+        );
+    }
+
+    #[test]
+    fn as_many_as_it_has_is_medium() {
+        let found = Fixture::new(&trio("--min-replicas-to-write 2", "")).findings_of(MinReplicasUnreachable {});
+        assert_eq!(found.iter().map(|finding| finding.severity).collect::<Vec<_>>(), [Severity::Medium]);
+        passes::<MinReplicasUnreachable>(&trio("--min-replicas-to-write 1", ""));
+        finds::<MinReplicasUnreachable>(
+            &set("cart", 6, &[server("--cluster-enabled yes --min-replicas-to-write 1")]),
+            "has 1 replica",
+        );
+    }
+
+    #[test]
+    fn a_setting_that_is_off_and_unknown_replicas_pass() {
+        let wants_one = master("--min-replicas-to-write 1");
+        passes::<MinReplicasUnreachable>(&master("--min-replicas-to-write 1 --min-slaves-max-lag 0"));
+        passes::<MinReplicasUnreachable>(&at_admission(&wants_one));
+        passes::<MinReplicasUnreachable>(
+            &(wants_one + &set("cart-replicas", 2, &[server("--replicaof \"$(cat /etc/master)\" 6379")])),
+        );
+    }
+
+    #[test]
+    fn a_large_namespace_is_searched_by_name() {
+        let others: Vec<String> = (0..300).map(|index| set(&format!("cart{index}"), 1, &[server("")])).collect();
+        finds::<MinReplicasUnreachable>(
+            &(replicas(1, "") + &others.concat() + &master("--min-replicas-to-write 2")),
+            "has 1 replica,",
+        );
+    }
+}

@@ -1,0 +1,166 @@
+//! A master that stops without handing over to a replica.
+
+use crate::kubernetes::json;
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Commands, Scene};
+use crate::workload::Topology;
+
+rule! {
+    /// The master does not hand over before it stops
+    ///
+    /// ## What it checks
+    /// A Pod whose master Sentinels watch has a preStop hook that starts a failover, in any of its containers. Its
+    /// grace period is at least 5 seconds, and as long as the hook's longest `sleep`.
+    ///
+    /// A hook that can't be read passes, and so do the workloads of an operator. `termination-grace-short` reports a
+    /// `sleep` in the server's own hook that is too long.
+    ///
+    /// ## Why it matters
+    /// Without a handover every rollout and every drain is a failure of the master: writes fail for
+    /// `down-after-milliseconds`, 30 seconds by default, before the Sentinels even begin.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// set: {replicas: 3}
+    /// pod:
+    ///   containers:
+    ///     - {name: redis, image: "redis:7.4", args: [--appendonly, "yes"]}
+    ///     - name: sentinel
+    ///       image: redis:7.4
+    ///       command: [sh, -c]
+    ///       args:
+    ///         - |
+    ///           echo 'sentinel monitor main 10.0.0.7 6379 2' > /tmp/s.conf
+    ///           exec redis-sentinel /tmp/s.conf
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// set: {replicas: 3}
+    /// pod:
+    ///   containers:
+    ///     - {name: redis, image: "redis:7.4", args: [--appendonly, "yes"]}
+    ///     - name: sentinel
+    ///       image: redis:7.4
+    ///       command: [sh, -c]
+    ///       args:
+    ///         - |
+    ///           echo 'sentinel monitor main 10.0.0.7 6379 2' > /tmp/s.conf
+    ///           exec redis-sentinel /tmp/s.conf
+    ///       lifecycle:
+    ///         preStop:
+    ///           exec:
+    ///             command:
+    ///               - sh
+    ///               - -c
+    ///               - redis-cli role | grep -q master && redis-cli -p 26379 sentinel failover main && sleep 10
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must write the hook: it depends on ports, passwords and the master's name.
+    ///
+    /// ## Sources
+    /// Redis, "High availability with Redis Sentinel", `SENTINEL FAILOVER`; Kubernetes, "Container Lifecycle Hooks".
+    pub(crate) struct NoHandoverOnStop = RuleInfo {
+        id: "no-handover-on-stop",
+        group: "topology",
+        severity: Severity::Low,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN),
+        since: (0, 2),
+    }
+}
+
+/// The seconds that a forced failover takes, with the Sentinels' own delays.
+const FAILOVER_SECONDS: u64 = 5;
+const DEFAULT_GRACE_SECONDS: u64 = 30;
+
+impl SceneRule for NoHandoverOnStop {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let Some(server) = workload.servers().next() else { return };
+        if workload.topology != Topology::Sentinel || scene.operator_kind().is_some() || !scene.feeds_replicas() {
+            return;
+        }
+        let hooks = scene.scripts(Commands::Stop);
+        let finding = if hooks.mentions("failover") {
+            let grace = scene.pod_spec()["terminationGracePeriodSeconds"].as_u64().unwrap_or(DEFAULT_GRACE_SECONDS);
+            let needed = hooks.numbers_after("sleep").fold(FAILOVER_SECONDS, u64::max);
+            if grace >= needed || scene.pre_stop_sleep(server) > grace {
+                return;
+            }
+            let message =
+                format!("the grace period of {grace} s ends before the preStop failover, which takes {needed} s");
+            let at = workload.place(scene.pod_pointer("spec/terminationGracePeriodSeconds"));
+            let fix = format!("set terminationGracePeriodSeconds to {}", needed.saturating_add(DEFAULT_GRACE_SECONDS));
+            Self::finding(workload, &server.name, at, message).fix(Fix::display(&fix))
+        } else if hooks.is_complete && !may_hand_over_otherwise(scene) {
+            let message = format!(
+                "container {}: the master stops without a failover, so writes fail at each rollout until the Sentinels notice",
+                server.name
+            );
+            let fix = "add a preStop hook that runs SENTINEL FAILOVER on the master, and waits until it is a replica";
+            let at = workload.place(server.at.join("lifecycle"));
+            Self::finding(workload, &server.name, at, message).fix(Fix::display(fix))
+        } else {
+            return;
+        };
+        findings.push(finding);
+    }
+}
+
+/// Returns true for a hook that calls an agent, and for a start script that fails over when it gets a signal.
+fn may_hand_over_otherwise(scene: &Scene) -> bool {
+    let scripts = scene.scripts(Commands::All);
+    scene.all_containers().any(|container| json::at(container, "/lifecycle/preStop/httpGet").is_some())
+        || (scripts.mentions("trap ") && scripts.mentions("sentinel failover"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::NoHandoverOnStop;
+    use crate::rules::replication_fixtures::{by_ordinal, sentinel, set, trio, watchers, with};
+    use crate::rules::testing::{finds, passes};
+
+    fn hooked(hook: &str) -> String {
+        let server = with(&by_ordinal("", ""), &format!("lifecycle: {{preStop: {hook}}}"));
+        set("cart", 3, &[server, sentinel("cart-0.cart", "")])
+    }
+
+    const FAILOVER: &str = "{exec: {command: [sh, -c, 'redis-cli -p 26379 SENTINEL FAILOVER main; sleep 20']}}";
+
+    #[test]
+    fn a_hook_counts_if_it_may_fail_over() {
+        finds::<NoHandoverOnStop>(&trio("", ""), "stops without a failover");
+        finds::<NoHandoverOnStop>(
+            &hooked("{exec: {command: [/bin/sh, -c, 'sleep 5; redis-cli save']}}"),
+            "without a failover",
+        );
+        finds::<NoHandoverOnStop>(&hooked("{sleep: {seconds: 5}}"), "without a failover");
+        for hook in [FAILOVER, "{exec: {command: [sh, /hooks/stop.sh]}}", "{httpGet: {port: 8080}}"] {
+            passes::<NoHandoverOnStop>(&hooked(hook));
+        }
+    }
+
+    #[test]
+    fn the_grace_period_has_to_hold_it() {
+        let grace = "terminationGracePeriodSeconds: 10, containers:";
+        passes::<NoHandoverOnStop>(&hooked(FAILOVER).replace("containers:", grace));
+        let sentinel = with(&sentinel("cart-0.cart", ""), &format!("lifecycle: {{preStop: {FAILOVER}}}"));
+        let short = set("cart", 3, &[by_ordinal("", ""), sentinel]).replace("containers:", grace);
+        finds::<NoHandoverOnStop>(&short, "of 10 s ends before the preStop failover, which takes 20 s");
+    }
+
+    #[test]
+    fn only_a_master_with_sentinels_and_replicas_can_hand_over() {
+        passes::<NoHandoverOnStop>(&set("cart", 3, &[by_ordinal("", "")]));
+        passes::<NoHandoverOnStop>(&watchers(""));
+        finds::<NoHandoverOnStop>(&(set("cart", 3, &[by_ordinal("", "")]) + &watchers("")), "without a failover");
+    }
+}

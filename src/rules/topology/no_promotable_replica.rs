@@ -1,0 +1,153 @@
+//! Sentinels that may promote none of the replicas.
+
+use crate::kubernetes::Place;
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Scene, StartsAs, Way};
+use crate::workload::{Topology, Workload};
+
+rule! {
+    /// Every replica has priority 0, so Sentinel promotes none
+    ///
+    /// ## What it checks
+    /// Among the replicas of a master that Sentinels watch, at least one has a `replica-priority` (or `slave-priority`)
+    /// other than 0. Replicas in other workloads of the namespace count; a replica for backups or reports may well have
+    /// 0.
+    ///
+    /// ## Why it matters
+    /// Sentinel never promotes a replica with priority 0. If all have it, each failover ends with "no good slave", and
+    /// writes fail until the old master is back.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// set: {replicas: 3}
+    /// pod:
+    ///   containers:
+    ///     - {name: redis, image: "redis:7.4", args: [--replica-priority, "0"]}
+    ///     - name: sentinel
+    ///       image: redis:7.4
+    ///       command: [sh, -c]
+    ///       args:
+    ///         - |
+    ///           echo 'sentinel monitor main 10.0.0.7 6379 2' > /tmp/s.conf
+    ///           exec redis-sentinel /tmp/s.conf
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// set: {replicas: 3}
+    /// pod:
+    ///   containers:
+    ///     - {name: redis, image: "redis:7.4", args: [--replica-priority, "100"]}
+    ///     - name: sentinel
+    ///       image: redis:7.4
+    ///       command: [sh, -c]
+    ///       args:
+    ///         - |
+    ///           echo 'sentinel monitor main 10.0.0.7 6379 2' > /tmp/s.conf
+    ///           exec redis-sentinel /tmp/s.conf
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose which replicas may become the master.
+    ///
+    /// ## Sources
+    /// Redis, "High availability with Redis Sentinel", replica selection and priority. Tried on Redis 7.0, 8.8 and
+    /// Valkey 9.1.
+    pub(crate) struct NoPromotableReplica = RuleInfo {
+        id: "no-promotable-replica",
+        group: "topology",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).cache(AUDIT),
+        doors: Doors::WARN_AT_ADMISSION,
+        since: (0, 2),
+    }
+}
+
+const DIRECTIVE: &str = "replica-priority";
+
+impl SceneRule for NoPromotableReplica {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let Some(server) = workload.servers().next().filter(|_| workload.topology == Topology::Sentinel) else {
+            return;
+        };
+        let Some(at) = find_priority(scene) else { return };
+        let message = format!("every replica has {DIRECTIVE} 0, so the Sentinels can't fail over");
+        let fix = Fix::display(&format!("set {DIRECTIVE} to 100 on the replicas that may become the master"));
+        findings.push(Self::finding(workload, &server.name, at, message).fix(fix));
+    }
+}
+
+/// Returns the place of a priority of 0, if the master has replicas and all of them have that priority.
+fn find_priority(scene: &Scene) -> Option<Place> {
+    let mut at = None;
+    match scene.starts_as()? {
+        StartsAs::Replica(_) => return None,
+        StartsAs::Both if scene.server_count()? > 1 => at = Some(find_zero(scene.workload())?),
+        StartsAs::Both | StartsAs::Master => {}
+    }
+    if scene.knows_partners() {
+        for follower in scene.followers()? {
+            at = at.or(Some(find_zero(&follower.workload)?));
+        }
+    }
+    at
+}
+
+/// Returns the place of a priority of 0, if every way to start a replica has it.
+fn find_zero(workload: &Workload) -> Option<Place> {
+    let server = workload.servers().next()?;
+    let mut ways: Vec<(Way, Option<&str>)> = Way::all(server).zip(server.config.as_ref()?.master_hosts()).collect();
+    if ways.iter().any(|(_, host)| host.is_some()) {
+        ways.retain(|(_, host)| host.is_some());
+    }
+    let (first, _) = ways.first()?;
+    ways.iter().all(|(way, _)| way.value(DIRECTIVE).is("0")).then(|| first.place_of(DIRECTIVE))
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    Some(chart.advise(&format!("set {}", chart.assignment(DIRECTIVE, "100")?)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::NoPromotableReplica;
+    use crate::rules::replication_fixtures::{by_ordinal, replicas, sentinel, server, set, trio, watchers};
+    use crate::rules::testing::{finds, passes};
+
+    const NEVER: &str = "--slave-priority 0";
+
+    #[test]
+    fn the_masters_own_priority_does_not_help() {
+        finds::<NoPromotableReplica>(&trio(NEVER, ""), "can't fail over");
+        finds::<NoPromotableReplica>(
+            &set("cart", 3, &[by_ordinal("", NEVER), sentinel("cart-0.cart", "")]),
+            "can't fail over",
+        );
+        finds::<NoPromotableReplica>(
+            &(set("cart", 1, &[server("")]) + &replicas(2, NEVER) + &watchers("")),
+            "can't fail over",
+        );
+    }
+
+    #[test]
+    fn one_promotable_replica_is_enough() {
+        passes::<NoPromotableReplica>(&(trio("", "") + &replicas(1, NEVER)));
+        passes::<NoPromotableReplica>(&(trio(NEVER, "") + &replicas(1, "")));
+        passes::<NoPromotableReplica>(&trio("--replica-priority \"$(cat /etc/priority)\"", ""));
+    }
+
+    #[test]
+    fn without_sentinels_nothing_is_promoted_anyway() {
+        passes::<NoPromotableReplica>(&set("cart", 3, &[by_ordinal(NEVER, NEVER)]));
+    }
+}

@@ -1,0 +1,124 @@
+//! Pods that start at once, and each make themselves the master.
+
+use crate::kubernetes::{Pointer, text};
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Commands, Scene, StartsAs};
+
+rule! {
+    /// Pods that elect their master by script start in parallel
+    ///
+    /// ## What it checks
+    /// A StatefulSet with `podManagementPolicy: Parallel` has no start script that asks the Sentinels for the master
+    /// and becomes one where none answers, as Bitnami's Sentinel mode does.
+    ///
+    /// A script that falls back on the first Pod passes, and so do a Cluster and the workloads of an operator.
+    ///
+    /// ## Why it matters
+    /// At the first start, and after all Pods were down, no Sentinel answers. Every Pod then starts as a master with a
+    /// Sentinel of its own, and clients write to several data sets, of which all but one are lost in the end.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// command: [sh, -c]
+    /// args:
+    ///   - |
+    ///     MASTER=$(redis-cli -h sentinels -p 26379 sentinel get-master-addr-by-name main | head -1)
+    ///     if [ -z "$MASTER" ]; then exec redis-server; fi
+    ///     exec redis-server --replicaof "$MASTER" 6379
+    /// set: {replicas: 3, podManagementPolicy: Parallel}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// command: [sh, -c]
+    /// args:
+    ///   - |
+    ///     MASTER=$(redis-cli -h sentinels -p 26379 sentinel get-master-addr-by-name main | head -1)
+    ///     if [ -z "$MASTER" ]; then exec redis-server; fi
+    ///     exec redis-server --replicaof "$MASTER" 6379
+    /// set: {replicas: 3, podManagementPolicy: OrderedReady}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: the field is immutable, so the StatefulSet has to be created again (`kubectl delete
+    /// --cascade=orphan` keeps its Pods).
+    ///
+    /// ## Sources
+    /// Kubernetes, "StatefulSets", Pod management policies; bitnami/charts#17047.
+    pub(crate) struct ParallelStart = RuleInfo {
+        id: "parallel-start",
+        group: "topology",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN),
+        since: (0, 2),
+    }
+}
+
+/// The words by which a script tells the first Pod from the others.
+const BY_ORDINAL: [&str; 5] = ["##*-", "*-0", "s/.*-//", "ordinal", "pod_index"];
+
+impl SceneRule for ParallelStart {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let is_parallel = text(scene.object(), "/spec/podManagementPolicy") == "Parallel";
+        let Some(pods) = workload.replicas.value().filter(|pods| is_parallel && **pods > 1) else { return };
+        let Some(server) = workload.servers().next().filter(|_| scene.operator_kind().is_none()) else { return };
+        if scene.starts_as() != Some(StartsAs::Both) || !elects_itself(scene) {
+            return;
+        }
+        let message = format!("{pods} Pods start at once, and each becomes a master if no Sentinel answers yet");
+        let at = workload.place(Pointer::new("/spec/podManagementPolicy"));
+        let fix = Fix::display("set podManagementPolicy to OrderedReady, which takes a new StatefulSet");
+        findings.push(Self::finding(workload, &server.name, at, message).fix(fix));
+    }
+}
+
+fn elects_itself(scene: &Scene) -> bool {
+    let scripts = scene.scripts(Commands::Start);
+    let asks = scripts.mentions("get-master-addr-by-name") || scripts.mentions("get-primary-addr-by-name");
+    let first_pod = format!("{}-0", scene.workload().object.name);
+    asks && !scripts.mentions(&first_pod) && !BY_ORDINAL.iter().any(|words| scripts.mentions(words))
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    (chart.keys.resources == "replica.resources").then(|| chart.point_to("replica.podManagementPolicy"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ParallelStart;
+    use crate::rules::replication_fixtures::{by_ordinal, script, sentinel, server, set};
+    use crate::rules::testing::{finds, passes};
+
+    fn parallel(containers: &[String]) -> String {
+        set("cart", 3, containers).replace("replicas: 3", "replicas: 3, podManagementPolicy: Parallel")
+    }
+
+    fn electing(fallback: &str) -> String {
+        let ask = "M=$(redis-cli -h cart -p 26379 SENTINEL get-master-addr-by-name main | head -1)";
+        script(
+            "redis",
+            &format!(
+                "{ask}\nif [ -z \"$M\" ]{fallback}; then exec redis-server; fi\nexec redis-server --replicaof \"$M\" 6379"
+            ),
+        )
+    }
+
+    #[test]
+    fn only_pods_that_may_all_become_masters_are_reported() {
+        finds::<ParallelStart>(&parallel(&[electing(""), sentinel("localhost", "")]), "3 Pods start at once");
+        passes::<ParallelStart>(&parallel(&[electing(" && [ \"$HOSTNAME\" = cart-0 ]")]));
+        passes::<ParallelStart>(&parallel(&[by_ordinal("", ""), sentinel("cart-0.cart", "")]));
+        passes::<ParallelStart>(&parallel(&[server("--cluster-enabled yes")]));
+        passes::<ParallelStart>(&parallel(&[electing("")]).replace("replicas: 3", "replicas: 1"));
+    }
+}

@@ -1,0 +1,267 @@
+//! Replicas or Sentinels that can't log in to their master.
+
+use std::cell::OnceCell;
+
+use crate::kubernetes::Place;
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{DENY, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Answer, Commands, Scene, StartsAs, Way, Written};
+use crate::workload::{Config, Container, Role, Topology};
+
+rule! {
+    /// A replica or Sentinel can't log in to the master
+    ///
+    /// ## What it checks
+    /// Where the master demands a password, by `requirepass` or an ACL:
+    /// - every replica has `masterauth`;
+    /// - under Sentinel and in a Cluster with replicas the master has it too, since it comes back from a failover as a
+    ///   replica;
+    /// - every Sentinel has `sentinel auth-pass`. Its own `requirepass` does not replace that.
+    ///
+    /// A replica with `masterauth` for a master without a password is reported too. Passwords are not compared, and one
+    /// that a script may set at run time passes. Admission does not look up a master in another workload.
+    ///
+    /// ## Why it matters
+    /// Everything starts and looks healthy. But a replica that is refused never gets any data, and Sentinels that are
+    /// refused take the master for down and find no replica to promote. It shows at the first failover.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes", --requirepass, example]
+    /// set: {replicas: 6}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes", --requirepass, example, --masterauth, example]
+    /// set: {replicas: 6}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: the password belongs in a Secret.
+    ///
+    /// ## Sources
+    /// redis.conf, `masterauth`; Redis, "High availability with Redis Sentinel", Sentinel and Redis authentication.
+    /// Tried on Redis 7.0, 8.8 and Valkey 9.1.
+    pub(crate) struct ReplicationCannotAuthenticate = RuleInfo {
+        id: "replication-cannot-authenticate",
+        group: "topology",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).production(DENY),
+        since: (0, 2),
+    }
+}
+
+const ADD_MASTERAUTH: &str =
+    "set masterauth to the master's password on every server (with masteruser for an ACL user)";
+/// The most nodes that a Cluster without replicas is taken to have.
+const ONLY_MASTERS: u64 = 3;
+
+/// The fault of one container.
+struct Refusal {
+    at: Place,
+    why: &'static str,
+    fix: &'static str,
+}
+
+impl SceneRule for ReplicationCannotAuthenticate {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        // An operator hands its password to all of them.
+        if workload.topology == Topology::Standalone || scene.operator_kind().is_some() {
+            return;
+        }
+        for redis in workload.redis_containers() {
+            let refusal =
+                if redis.role == Role::Server { check_server(scene, redis) } else { check_sentinel(scene, redis) };
+            let Some(Refusal { at, why, fix }) = refusal.filter(|_| !may_be_set_later(scene, redis)) else { continue };
+            let message = format!("container {}: {why}", redis.name);
+            findings.push(Self::finding(workload, &redis.name, at, message).fix(Fix::display(fix)));
+        }
+    }
+}
+
+fn check_server(scene: &Scene, server: &Container) -> Option<Refusal> {
+    let master_password = OnceCell::new();
+    for (way, host) in Way::all(server).zip(server.config.as_ref()?.master_hosts()) {
+        let auth = scene.auth_of_way(server, way);
+        // A replica with both has the master's settings, as a rule: no other workload is read for it.
+        if auth.master_auth == Answer::Unknown || (auth.master_auth, auth.password) == (Answer::Yes, Answer::Yes) {
+            continue;
+        }
+        let of_master = match host {
+            Some(_) => *master_password.get_or_init(|| password_of_master(scene)),
+            None if auth.password == Answer::Yes && may_be_demoted(scene) => Answer::Yes,
+            None => continue,
+        };
+        let (directive, why, fix) = match (of_master, auth.master_auth, host) {
+            (Answer::Yes, Answer::No, Some(_)) => (
+                "replicaof",
+                "the master demands a password, but the replica has no masterauth and never syncs",
+                ADD_MASTERAUTH,
+            ),
+            (Answer::Yes, Answer::No, None) => (
+                "requirepass",
+                "it demands a password but has no masterauth, so it can't sync once it becomes a replica",
+                ADD_MASTERAUTH,
+            ),
+            // A named user may log in where the default user has no password.
+            (Answer::No, Answer::Yes, _) if way.value("masteruser") == Written::Unset => (
+                "masterauth",
+                "the replica has masterauth, but the master has no password and refuses the login",
+                "set requirepass on every server, or remove masterauth",
+            ),
+            _ => continue,
+        };
+        return Some(Refusal { at: way.place_of(directive), why, fix });
+    }
+    None
+}
+
+fn check_sentinel(scene: &Scene, sentinel: &Container) -> Option<Refusal> {
+    let master = scene.workload().sentinels.as_ref()?.masters.first()?;
+    if scene.auth(sentinel).master_auth != Answer::No {
+        return None;
+    }
+    let password = match scene.workload().servers().next() {
+        Some(_) => password_of_master(scene),
+        None => password_of_own_master(&scene.of(&scene.master_at(&master.host)?)),
+    };
+    (password == Answer::Yes).then(|| Refusal {
+        at: master.quorum.origin.clone(),
+        why: "the master demands a password, but the Sentinels have no auth-pass and never fail over",
+        fix: "add `sentinel auth-pass <master name> <password>` (with auth-user for an ACL user)",
+    })
+}
+
+/// Returns whether the master of the workload's servers demands a password, wherever it runs.
+fn password_of_master(scene: &Scene) -> Answer {
+    match scene.starts_as() {
+        Some(StartsAs::Replica(host)) => {
+            scene.master_at(host).map_or(Answer::Unknown, |master| password_of_own_master(&scene.of(&master)))
+        }
+        Some(StartsAs::Master | StartsAs::Both) => password_of_own_master(scene),
+        None => Answer::Unknown,
+    }
+}
+
+/// Returns the answer that all ways to start a master share; that of all ways, where none is known to start one.
+fn password_of_own_master(scene: &Scene) -> Answer {
+    let mut answers = Vec::new();
+    for server in scene.workload().servers() {
+        for (way, host) in Way::all(server).zip(server.config.iter().flat_map(Config::master_hosts)) {
+            answers.push((host.is_none(), scene.auth_of_way(server, way).password));
+        }
+    }
+    if answers.iter().any(|(is_master, _)| *is_master) {
+        answers.retain(|(is_master, _)| *is_master);
+    }
+    match answers.first() {
+        Some((_, first)) if answers.iter().all(|(_, answer)| answer == first) => *first,
+        _ => Answer::Unknown,
+    }
+}
+
+fn may_be_demoted(scene: &Scene) -> bool {
+    match scene.workload().topology {
+        Topology::Sentinel => scene.feeds_replicas(),
+        Topology::Cluster => {
+            scene.count_cluster_nodes(ONLY_MASTERS + 1).is_some_and(|nodes| nodes > ONLY_MASTERS)
+                && scene.scripts(Commands::All).cluster_replicas() != Some(0)
+        }
+        _ => false,
+    }
+}
+
+fn may_be_set_later(scene: &Scene, redis: &Container) -> bool {
+    let words: &[&str] = match redis.role {
+        Role::Server => &["set masterauth", "set primaryauth", "set requirepass"],
+        _ => &["auth-pass"],
+    };
+    !scene.scripts(Commands::All).lack(words)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ReplicationCannotAuthenticate;
+    use crate::rules::replication_fixtures::{
+        at_admission, by_ordinal, replicas, sentinel, server, set, trio, watchers, with,
+    };
+    use crate::rules::testing::{finds, passes};
+
+    const PASSWORD: &str = "--requirepass a";
+    const BOTH: &str = "--requirepass a --masterauth a";
+    const AUTH_PASS: &str = "sentinel auth-pass main a";
+
+    #[test]
+    fn a_master_needs_masterauth_only_if_it_may_be_demoted() {
+        passes::<ReplicationCannotAuthenticate>(&set("cart", 3, &[by_ordinal(PASSWORD, BOTH)]));
+        let watched = set("cart", 3, &[by_ordinal(PASSWORD, BOTH), sentinel("cart-0.cart", AUTH_PASS)]);
+        finds::<ReplicationCannotAuthenticate>(&watched, "once it becomes a replica");
+        finds::<ReplicationCannotAuthenticate>(
+            &(set("cart", 1, &[server(PASSWORD)]) + &replicas(2, BOTH) + &watchers(AUTH_PASS)),
+            "once it becomes",
+        );
+        passes::<ReplicationCannotAuthenticate>(&set("cart", 3, &[server("--cluster-enabled yes --requirepass a")]));
+        passes::<ReplicationCannotAuthenticate>(&trio(BOTH, AUTH_PASS));
+    }
+
+    #[test]
+    fn a_replica_is_compared_with_its_master() {
+        let pair = |master: &str, replica: &str| set("cart", 1, &[server(master)]) + &replicas(2, replica);
+        finds::<ReplicationCannotAuthenticate>(&pair(PASSWORD, ""), "the replica has no masterauth");
+        finds::<ReplicationCannotAuthenticate>(
+            &pair("--user default on '>a' '~*' +@all", PASSWORD),
+            "the replica has no masterauth",
+        );
+        finds::<ReplicationCannotAuthenticate>(&pair("", "--masterauth a"), "the master has no password");
+        finds::<ReplicationCannotAuthenticate>(
+            &set("cart", 3, &[by_ordinal(PASSWORD, PASSWORD)]),
+            "the replica has no masterauth",
+        );
+        for (master, replica) in [("", ""), ("", PASSWORD), (PASSWORD, "--masterauth a"), ("/etc/unknown.conf", "")] {
+            passes::<ReplicationCannotAuthenticate>(&pair(master, replica));
+        }
+        passes::<ReplicationCannotAuthenticate>(&pair("--user copy on '>a' +@all", "--masteruser copy --masterauth a"));
+        passes::<ReplicationCannotAuthenticate>(&replicas(2, PASSWORD));
+    }
+
+    #[test]
+    fn bitnamis_replica_takes_it_from_a_variable() {
+        let pair = |more: &str| {
+            let env = format!(
+                "{{name: REDIS_REPLICATION_MODE, value: replica}}, {{name: REDIS_MASTER_HOST, value: cart}}{more}"
+            );
+            set("cart", 1, &[server(PASSWORD)])
+                + &set("cart-replicas", 2, &[format!("{{name: redis, image: 'bitnami/redis:7.4.1', env: [{env}]}}")])
+        };
+        finds::<ReplicationCannotAuthenticate>(&pair(""), "the replica has no masterauth");
+        passes::<ReplicationCannotAuthenticate>(&pair(", {name: REDIS_MASTER_PASSWORD, value: a}"));
+    }
+
+    #[test]
+    fn sentinels_need_auth_pass() {
+        finds::<ReplicationCannotAuthenticate>(
+            &trio(BOTH, "requirepass a"),
+            "container sentinel: the master demands a password",
+        );
+        finds::<ReplicationCannotAuthenticate>(
+            &(set("cart", 3, &[by_ordinal(BOTH, BOTH)]) + &watchers("")),
+            "no auth-pass",
+        );
+        passes::<ReplicationCannotAuthenticate>(&trio("", ""));
+        passes::<ReplicationCannotAuthenticate>(&at_admission(&watchers("")));
+    }
+
+    #[test]
+    fn a_password_that_is_set_at_run_time_passes() {
+        let hook = "lifecycle: {postStart: {exec: {command: [redis-cli, CONFIG, SET, masterauth, a]}}}";
+        passes::<ReplicationCannotAuthenticate>(&set("cart", 3, &[with(&by_ordinal(PASSWORD, PASSWORD), hook)]));
+    }
+}

@@ -1,0 +1,145 @@
+//! Sentinels that come back from a restart as strangers.
+
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Commands, Scene, Way};
+use crate::workload::{Container, Role, split_image};
+
+rule! {
+    /// Each new Pod is a new Sentinel to the others
+    ///
+    /// ## What it checks
+    /// A Sentinel keeps its id or its address when its Pod is replaced. It keeps the id with `sentinel myid`, or with
+    /// its configuration file on a claim. It keeps the address with a `sentinel announce-ip` other than the Pod's IP;
+    /// before Redis 7 that is not enough.
+    ///
+    /// A script that runs `SENTINEL RESET` passes, and so do the Sentinels of an operator.
+    ///
+    /// ## Why it matters
+    /// Sentinels never forget one another. Each one that comes back with a new id and a new address stays in the count
+    /// as a dead one. After a few restarts the living are no majority of that count, and no failover is authorised.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// command: [sh, -c]
+    /// args:
+    ///   - |
+    ///     echo 'sentinel monitor main 10.0.0.7 6379 2' > /tmp/s.conf
+    ///     exec redis-sentinel /tmp/s.conf
+    /// set: {replicas: 3}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// command: [sh, -c]
+    /// args:
+    ///   - |
+    ///     echo 'sentinel monitor main 10.0.0.7 6379 2' > /tmp/s.conf
+    ///     echo "sentinel myid $(hostname | sha1sum | cut -c 1-40)" >> /tmp/s.conf
+    ///     exec redis-sentinel /tmp/s.conf
+    /// set: {replicas: 3}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: the Sentinels that are already counted go away only by `SENTINEL RESET` on each of the
+    /// others.
+    ///
+    /// ## Sources
+    /// Redis, "High availability with Redis Sentinel", adding or removing Sentinels. Tried on Redis 6.2, 7.0, 8.8 and
+    /// Valkey 9.1.
+    pub(crate) struct SentinelIdentityLost = RuleInfo {
+        id: "sentinel-identity-lost",
+        group: "topology",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN),
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for SentinelIdentityLost {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        if scene.operator_kind().is_some() || workload.replicas.value() == Some(&0) {
+            return;
+        }
+        for sentinel in workload.containers.iter().filter(|container| container.role == Role::Sentinel) {
+            if !Way::all(sentinel).all(|way| gets_new_id(scene, sentinel, way)) {
+                continue;
+            }
+            let scripts = scene.scripts(Commands::All);
+            let is_stranger = is_before_7(&sentinel.image)
+                || Way::all(sentinel).all(|way| scene.announces_pod_ip(sentinel, read_announced(way), &scripts));
+            if !is_stranger || !scripts.lack(&["myid", "sentinel reset"]) {
+                continue;
+            }
+            let message = format!(
+                "container {}: each new Pod joins as a new Sentinel while the old one stays in the count, \
+                 until no majority is left for a failover",
+                sentinel.name
+            );
+            let fix =
+                "in a StatefulSet, derive `sentinel myid` from the Pod's name or keep the Sentinel's file on a claim";
+            let finding = Self::finding(workload, &sentinel.name, workload.place(sentinel.at.clone()), message);
+            findings.push(finding.fix(Fix::display(fix)));
+        }
+    }
+}
+
+/// A file straight from a ConfigMap does not count: that Sentinel does not start at all.
+fn gets_new_id(scene: &Scene, sentinel: &Container, way: Way) -> bool {
+    let Some(file) = way.files().and_then(<[String]>::first) else { return false };
+    way.lines("sentinel").is_some_and(|mut lines| !lines.any(|line| line.is_sentinel("myid")))
+        && scene.ends_with_pod(sentinel, file)
+}
+
+fn read_announced(way: Way<'_>) -> Option<&str> {
+    way.lines_read().iter().rfind(|line| line.is_sentinel("announce-ip"))?.words.get(1)?.text()
+}
+
+/// Older Sentinels keep the entry of an address whose id has changed.
+fn is_before_7(image: &str) -> bool {
+    let (name, tag) = split_image(image);
+    let is_redis = name.ends_with("redis") || name.ends_with("redis-sentinel");
+    is_redis && tag.is_some_and(|tag| matches!(tag.split(['.', '-']).next(), Some("5" | "6")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::SentinelIdentityLost;
+    use crate::rules::replication_fixtures::{ON_CLAIM, sentinel, set, watchers, with};
+    use crate::rules::testing::{finds, passes};
+
+    const NAME: &str = "sentinel announce-ip $HOSTNAME.watch";
+
+    #[test]
+    fn a_new_id_and_a_new_address_make_a_stranger() {
+        finds::<SentinelIdentityLost>(&watchers(""), "joins as a new Sentinel");
+        let pod_ip = "env: [{name: IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}]";
+        finds::<SentinelIdentityLost>(
+            &set("watch", 3, &[with(&sentinel("a", "sentinel announce-ip $IP"), pod_ip)]),
+            "joins as",
+        );
+        passes::<SentinelIdentityLost>(&watchers(NAME));
+        passes::<SentinelIdentityLost>(&watchers("sentinel myid $(hostname | sha1sum | cut -c 1-40)"));
+    }
+
+    #[test]
+    fn before_redis_7_a_new_id_is_enough() {
+        finds::<SentinelIdentityLost>(&watchers(NAME).replace("7.4.1", "6.2.14"), "joins as a new Sentinel");
+    }
+
+    #[test]
+    fn a_file_on_a_claim_keeps_the_id() {
+        let start = "command: [sh, -c, 'echo sentinel monitor m 10.0.0.7 6379 2 > /data/s.conf; exec redis-sentinel /data/s.conf']";
+        passes::<SentinelIdentityLost>(&format!("{start}\n{ON_CLAIM}"));
+        let empty_dir = "volumeMounts: [{name: d, mountPath: /data}]\npod: {volumes: [{name: d, emptyDir: {}}]}";
+        finds::<SentinelIdentityLost>(&format!("{start}\n{empty_dir}"), "joins as");
+        passes::<SentinelIdentityLost>("command: [redis-sentinel, /etc/unknown.conf]");
+    }
+}

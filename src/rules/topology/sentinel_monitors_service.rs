@@ -1,0 +1,153 @@
+//! Sentinels that watch a load-balanced address.
+
+use crate::kubernetes::text;
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{DENY, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Scene, count_pods, is_headless};
+use crate::workload::Role;
+
+rule! {
+    /// Sentinel monitors a Service that leads to several Pods
+    ///
+    /// ## What it checks
+    /// The host in `sentinel monitor` is not the name or the cluster IP of a Service that balances over several Pods. A
+    /// Service for one Pod is sound, as the chart redis-ha has them, and so is a Pod's name under a headless Service.
+    ///
+    /// Admission knows only a StatefulSet's governing Service.
+    ///
+    /// ## Why it matters
+    /// Each connection to such an address reaches another server. The Sentinels take a replica for the master, or never
+    /// notice that the master is gone, and may tell the master to replicate from itself.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// command: [sh, -c]
+    /// args:
+    ///   - |
+    ///     printf 'sentinel resolve-hostnames yes\nsentinel monitor main cart 6379 2\n' > /tmp/s.conf
+    ///     exec redis-sentinel /tmp/s.conf
+    /// ---
+    /// apiVersion: apps/v1
+    /// kind: StatefulSet
+    /// metadata: {name: cart, namespace: shop}
+    /// spec:
+    ///   replicas: 3
+    ///   template:
+    ///     metadata: {labels: {app: cart}}
+    ///     spec: {containers: [{name: redis, image: "redis:7.4"}]}
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: cart, namespace: shop}
+    /// spec: {selector: {app: cart}, ports: [{port: 6379}]}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// command: [sh, -c]
+    /// args:
+    ///   - |
+    ///     printf 'sentinel resolve-hostnames yes\nsentinel monitor main cart-0.cart-nodes 6379 2\n' > /tmp/s.conf
+    ///     exec redis-sentinel /tmp/s.conf
+    /// ---
+    /// apiVersion: apps/v1
+    /// kind: StatefulSet
+    /// metadata: {name: cart, namespace: shop}
+    /// spec:
+    ///   replicas: 3
+    ///   template:
+    ///     metadata: {labels: {app: cart}}
+    ///     spec: {containers: [{name: redis, image: "redis:7.4"}]}
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: cart, namespace: shop}
+    /// spec: {selector: {app: cart}, ports: [{port: 6379}]}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: running Sentinels keep the old address until they are restarted without their file.
+    ///
+    /// ## Sources
+    /// Redis, "High availability with Redis Sentinel", "Sentinel, Docker, NAT, and possible issues".
+    pub(crate) struct SentinelMonitorsService = RuleInfo {
+        id: "sentinel-monitors-service",
+        group: "topology",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).production(DENY),
+        needs: &["Service"],
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for SentinelMonitorsService {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let Some(sentinels) = workload.sentinels.as_ref().filter(|_| scene.operator_kind().is_none()) else { return };
+        let Some(sentinel) = workload.containers.iter().find(|it| it.role == Role::Sentinel) else { return };
+        for master in &sentinels.masters {
+            let host = scene.resolve_host(&master.host);
+            let Some(service) = host.service.filter(|service| !is_headless(service)) else {
+                continue;
+            };
+            let own = host.reaches(scene.object()).then(|| scene.object());
+            let behind = scene.workloads_behind(&master.host).into_iter().chain(own);
+            let pods = behind.filter_map(count_pods).fold(0, u64::saturating_add);
+            if pods > 1 {
+                let name = text(service, "/metadata/name");
+                let message = format!(
+                    "container {}: the Sentinels monitor Service {name}, which leads to any of {pods} Pods, \
+                     so they can't tell which one is the master",
+                    sentinel.name
+                );
+                let fix = Fix::display("monitor one Pod by its name under a headless Service, as in `cart-0.cart`");
+                findings.push(Self::finding(workload, &sentinel.name, master.quorum.origin.clone(), message).fix(fix));
+                return;
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::SentinelMonitorsService;
+    use crate::rules::replication_fixtures::{by_ordinal, sentinel, service, set};
+    use crate::rules::testing::{finds, passes};
+
+    fn watching(host: &str, spec: &str) -> String {
+        set("cart", 3, &[by_ordinal("", "")]) + &set("watch", 3, &[sentinel(host, "")]) + &service("store", spec)
+    }
+
+    #[test]
+    fn a_service_is_found_by_name_address_or_variable() {
+        for host in ["store", "store.shop", "store.shop.svc.cluster.local", "10.96.0.7", "$STORE_SERVICE_HOST"] {
+            finds::<SentinelMonitorsService>(
+                &watching(host, "clusterIP: 10.96.0.7, selector: {app: cart}"),
+                "Service store, which leads to any of 3",
+            );
+        }
+        passes::<SentinelMonitorsService>(&watching("store.other.svc", "selector: {app: cart}"));
+    }
+
+    #[test]
+    fn an_address_of_one_pod_passes() {
+        passes::<SentinelMonitorsService>(&watching(
+            "store",
+            "selector: {app: cart, statefulset.kubernetes.io/pod-name: cart-0}",
+        ));
+        passes::<SentinelMonitorsService>(&watching("store", "selector: {app: cart, role: master}"));
+        passes::<SentinelMonitorsService>(&watching("cart-0.store", "selector: {app: cart}"));
+        passes::<SentinelMonitorsService>(&watching("store", "clusterIP: None, selector: {app: cart}"));
+        passes::<SentinelMonitorsService>(&watching("store", "selector: {app: cart}").replacen(
+            "replicas: 3",
+            "replicas: 1",
+            1,
+        ));
+    }
+}

@@ -1,0 +1,157 @@
+//! Independent servers behind one load-balanced Service.
+
+use serde_json::Value;
+
+use crate::kubernetes::{Pointer, text};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{FixSafety, Strongest};
+use crate::rules::profile::{DENY, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Commands, Scene, is_headless};
+use crate::workload::Topology;
+
+rule! {
+    /// One Service spreads clients over unrelated data sets
+    ///
+    /// ## What it checks
+    /// A workload of several standalone servers is not behind a Service with a cluster IP that leads to their port.
+    /// Standalone means: no `replicaof`, no Sentinel, no Cluster, and no script or agent in the Pod that may join them.
+    ///
+    /// A headless Service passes, since clients can shard over it. So does `internalTrafficPolicy: Local`, which is a
+    /// cache for each node. Admission knows only a StatefulSet's governing Service.
+    ///
+    /// `deployment-splits-data` is another name for this rule.
+    ///
+    /// ## Why it matters
+    /// `replicas: 3` does not make Redis replicate. Each Pod has a data set of its own and each connection reaches
+    /// another one, so keys that were just written are missing, sessions get lost, and a lock is granted several times.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// set: {replicas: 3}
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: cache, namespace: shop}
+    /// spec: {selector: {app: cache}, ports: [{port: 6379}]}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// set: {replicas: 1}
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: cache, namespace: shop}
+    /// spec: {selector: {app: cache}, ports: [{port: 6379}]}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: the Pods that are removed take their keys with them.
+    ///
+    /// ## Sources
+    /// Redis, "Redis replication"; Kubernetes, "Virtual IPs and Service Proxies".
+    pub(crate) struct ServersSplitData = RuleInfo {
+        id: "servers-split-data",
+        group: "topology",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).production(DENY).cache(DENY),
+        at_scale: Strongest::Warn,
+        needs: &["Service"],
+        since: (0, 2),
+    }
+}
+
+/// The words of a script that may join servers at run time.
+const JOINING: [&str; 3] = ["replicaof", "slaveof", "sentinel monitor"];
+
+impl SceneRule for ServersSplitData {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let Some(pods) = workload.replicas.value().filter(|pods| **pods > 1) else { return };
+        let Some(server) = workload.servers().next() else { return };
+        let is_known = server.config.as_ref().is_some_and(|config| config.unseen.is_none());
+        if workload.topology != Topology::Standalone || scene.operator_kind().is_some() || !is_known {
+            return;
+        }
+        let ports: Vec<u16> = scene.auth(server).ports().collect();
+        let Some(service) = scene.services().iter().find(|service| balances(scene, service, &ports)) else { return };
+        if !scene.scripts(Commands::All).lack(&JOINING) {
+            return;
+        }
+        let message = format!(
+            "Service {} spreads connections over {pods} servers that don't replicate: each has other keys",
+            text(service, "/metadata/name")
+        );
+        let fix = Fix::display("set replicas to 1, or run a master with replicas and Sentinels, or a Cluster");
+        let at = workload.place(Pointer::new("/spec/replicas"));
+        findings.push(Self::finding(workload, &server.name, at, message).fix(fix));
+    }
+}
+
+/// Returns true if a Service sends each connection to any of the Pods, on one of these ports.
+fn balances(scene: &Scene, service: &Value, ports: &[u16]) -> bool {
+    if is_headless(service) || text(service, "/spec/internalTrafficPolicy") == "Local" {
+        return false;
+    }
+    ports.iter().any(|port| scene.leads_to(service, *port))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ServersSplitData;
+    use crate::rules::replication_fixtures::{by_ordinal, server, service, set, with};
+    use crate::rules::testing::{finds, passes};
+
+    const BALANCED: &str = "selector: {app: cart}, ports: [{port: 6379}]";
+
+    fn behind(containers: &[String], spec: &str) -> String {
+        set("cart", 3, containers) + &service("clients", spec)
+    }
+
+    #[test]
+    fn any_kind_and_flavour_is_reported() {
+        let text = behind(&[server("")], BALANCED);
+        finds::<ServersSplitData>(&text, "Service clients spreads connections over 3 servers");
+        finds::<ServersSplitData>(&text.replace("StatefulSet", "Deployment"), "3 servers");
+        for container in ["{name: v, image: 'valkey/valkey:8.1.1'}", "{name: b, image: 'bitnami/redis:7.4.1'}"] {
+            finds::<ServersSplitData>(&behind(&[container.to_owned()], BALANCED), "3 servers");
+        }
+        let named = with(&server("--port 7000"), "ports: [{name: db, containerPort: 7000}]");
+        finds::<ServersSplitData>(
+            &behind(&[named], "selector: {app: cart}, ports: [{port: 1, targetPort: db}]"),
+            "3 servers",
+        );
+    }
+
+    #[test]
+    fn a_service_that_does_not_balance_redis_passes() {
+        for spec in [
+            &format!("clusterIP: None, {BALANCED}"),
+            &format!("internalTrafficPolicy: Local, {BALANCED}"),
+            "selector: {app: cart}, ports: [{port: 8080}]",
+            "selector: {app: cart, statefulset.kubernetes.io/pod-name: cart-0}, ports: [{port: 6379}]",
+        ] {
+            passes::<ServersSplitData>(&behind(&[server("")], spec));
+        }
+    }
+
+    #[test]
+    fn servers_that_may_be_joined_pass() {
+        let hook = "lifecycle: {postStart: {exec: {command: [redis-cli, REPLICAOF, cart-0.cart, '6379']}}}";
+        for containers in [
+            vec![by_ordinal("", "")],
+            vec![server("--cluster-enabled yes")],
+            vec![server("/etc/unknown.conf")],
+            vec![with(&server(""), hook)],
+            vec![server(""), "{name: agent, image: example.com/redis-manager}".to_owned()],
+            vec![server(""), "{name: join, image: busybox, command: [/join.sh]}".to_owned()],
+        ] {
+            passes::<ServersSplitData>(&behind(&containers, BALANCED));
+        }
+    }
+}
