@@ -13,6 +13,7 @@ mod inspect;
 mod judged;
 mod man;
 mod manifests;
+mod monitoring;
 mod output;
 mod policy;
 mod repairs;

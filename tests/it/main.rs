@@ -11,6 +11,7 @@ mod docs;
 mod images;
 mod laws;
 mod live;
+mod monitoring;
 mod node;
 mod released;
 mod rules;

@@ -1,0 +1,222 @@
+//! The alerting rules. `docs/monitoring.md` lists them, and `tests/it/monitoring` makes each of them fire.
+
+use super::promql::{LAG_BYTES, LAG_SECONDS, MEMORY_RATIO};
+use super::thresholds::Thresholds;
+
+/// Matches servers that may evict any key. They are full and evict by design, so their hit ratio is judged instead.
+const CACHE: &str = r#"on(namespace, job, instance) redis_instance_info{maxmemory_policy=~"allkeys-.*"}"#;
+
+/// One alerting rule.
+#[derive(Debug)]
+pub(super) struct AlertRule {
+    pub(super) name: &'static str,
+    pub(super) expression: String,
+    /// The rule's `for`.
+    pub(super) pending: &'static str,
+    pub(super) severity: &'static str,
+    pub(super) summary: &'static str,
+    /// A Prometheus template.
+    pub(super) description: &'static str,
+}
+
+/// Returns all rules.
+pub(super) fn alert_rules(thresholds: &Thresholds) -> Vec<AlertRule> {
+    [memory(thresholds), traffic(thresholds), replication(thresholds), availability(), persistence()]
+        .into_iter()
+        .flatten()
+        .collect()
+}
+
+fn memory(Thresholds { memory_ratio, hit_ratio, evicted_keys, .. }: &Thresholds) -> Vec<AlertRule> {
+    let (hits, misses) = ("rate(redis_keyspace_hits_total[15m])", "rate(redis_keyspace_misses_total[15m])");
+    let refused = r#"redis_errors_total{err="OOM"}"#;
+    vec![
+        AlertRule {
+            name: "RedisMemoryHigh",
+            expression: format!("{MEMORY_RATIO} > {memory_ratio}\nunless {CACHE}"),
+            pending: "10m",
+            severity: "warning",
+            summary: "Redis is close to its maxmemory",
+            description: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its maxmemory. \
+                Raise maxmemory and the memory limit, or remove data.",
+        },
+        AlertRule {
+            name: "RedisHitRatioLow",
+            // Only busy, warm caches: a queue misses by design, and so does a cache that has just started.
+            expression: format!(
+                "{hits} / ({hits} + {misses} > 10) < {hit_ratio}\nand redis_uptime_in_seconds > 3600\nand {CACHE}"
+            ),
+            pending: "30m",
+            severity: "warning",
+            summary: "A Redis cache misses too often",
+            description: "{{ $labels.instance }} has a hit ratio of {{ $value | humanizePercentage }}. \
+                If it also evicts keys, give it more memory; otherwise check the keys' TTLs.",
+        },
+        AlertRule {
+            name: "RedisEvictingKeys",
+            expression: format!("increase(redis_evicted_keys_total[10m]) > {evicted_keys}\nunless {CACHE}"),
+            pending: "0m",
+            severity: "warning",
+            summary: "Redis evicts keys before they expire",
+            description: "{{ $labels.instance }} evicted about {{ $value | humanize }} keys in ten minutes. \
+                Raise maxmemory and the memory limit, or remove data.",
+        },
+        AlertRule {
+            name: "RedisWritesRefused",
+            // The counter appears with the first error, so `increase` alone would miss a single burst.
+            expression: format!(
+                "increase({refused}[10m]) > 0\nor ({refused} unless last_over_time({refused}[1h] offset 10m))\n\
+                and on(namespace, job, instance) redis_up offset 10m == 1"
+            ),
+            pending: "0m",
+            severity: "critical",
+            summary: "Redis refuses writes for lack of memory",
+            description: "{{ $labels.instance }} is at its maxmemory and can evict no key. \
+                Raise maxmemory and the memory limit, or remove data.",
+        },
+    ]
+}
+
+fn traffic(Thresholds { clients_factor, clients_ratio, commands_ratio, .. }: &Thresholds) -> Vec<AlertRule> {
+    vec![
+        AlertRule {
+            name: "RedisClientsSpike",
+            expression: format!(
+                "redis_connected_clients > {clients_factor} * avg_over_time(redis_connected_clients[1h] offset 15m) + 50"
+            ),
+            pending: "5m",
+            severity: "warning",
+            summary: "Redis has far more clients than usual",
+            description: "{{ $labels.instance }} has {{ $value }} clients. Look for a connection leak with CLIENT LIST.",
+        },
+        AlertRule {
+            name: "RedisClientsNearLimit",
+            // Exporter 1.45 lacks the first metric, and the second is missing if CONFIG is renamed.
+            expression: format!(
+                "redis_connected_clients / (redis_max_clients or redis_config_maxclients) > {clients_ratio}"
+            ),
+            pending: "5m",
+            severity: "warning",
+            summary: "Redis is close to its maxclients",
+            description: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its maxclients. \
+                Shrink the clients' pools, or raise maxclients.",
+        },
+        AlertRule {
+            name: "RedisCommandsDropped",
+            // Summed, because a failover moves the traffic. The floor is above what scrapes and replicas cause.
+            expression: format!(
+                "sum by(namespace, job) (rate(redis_commands_processed_total[5m]))\n\
+                < {commands_ratio} * (sum by(namespace, job) (rate(redis_commands_processed_total[1h] offset 15m)) > 20)"
+            ),
+            pending: "10m",
+            severity: "warning",
+            summary: "Redis gets far fewer commands than usual",
+            description: "The servers of {{ $labels.job }} process only {{ $value | humanize }} commands a second. \
+                Check that their clients can reach them.",
+        },
+    ]
+}
+
+fn replication(Thresholds { lag_seconds, lag_bytes, .. }: &Thresholds) -> Vec<AlertRule> {
+    vec![
+        AlertRule {
+            name: "RedisReplicaSilent",
+            expression: format!("{LAG_SECONDS} > {lag_seconds}"),
+            // The master drops a silent replica after repl-timeout, 60 s by default, and the series ends with it.
+            pending: "0m",
+            severity: "warning",
+            summary: "A Redis replica does not acknowledge its master",
+            description: "The replica {{ $labels.slave_ip }}:{{ $labels.slave_port }} of {{ $labels.instance }} has been \
+                silent for {{ $value }} seconds. Check its CPU, its disk and the network.",
+        },
+        AlertRule {
+            name: "RedisReplicaBehind",
+            expression: format!("{LAG_BYTES} > {lag_bytes}"),
+            pending: "2m",
+            severity: "warning",
+            summary: "A Redis replica lags behind its master",
+            description: "The replica {{ $labels.slave_ip }}:{{ $labels.slave_port }} is {{ $value | humanize1024 }}B behind \
+                {{ $labels.instance }}. A failover would lose these writes.",
+        },
+        AlertRule {
+            name: "RedisReplicaLinkDown",
+            expression: "redis_master_link_up == 0".to_owned(),
+            pending: "2m",
+            severity: "warning",
+            summary: "A Redis replica is not connected to its master",
+            description: "{{ $labels.instance }} does not replicate from {{ $labels.master_host }}, so its data is stale. \
+                Its log gives the reason.",
+        },
+    ]
+}
+
+/// A dead or hung server has no other metrics, so it silences all other alerts.
+fn availability() -> Vec<AlertRule> {
+    vec![
+        AlertRule {
+            name: "RedisDown",
+            expression: "redis_up == 0".to_owned(),
+            pending: "2m",
+            severity: "critical",
+            summary: "Redis is down",
+            description: "The exporter of {{ $labels.instance }} can't query its server. \
+                Check the Pod for an OOM kill, and the exporter's password.",
+        },
+        AlertRule {
+            name: "RedisScrapeFailing",
+            // The exporter waits longer for a hung server than Prometheus waits for the exporter.
+            expression: "up == 0\nand on(namespace, job, instance) last_over_time(redis_up[1d])".to_owned(),
+            pending: "5m",
+            severity: "critical",
+            summary: "Redis or its exporter does not answer",
+            description: "Prometheus can't scrape {{ $labels.instance }}. The server hangs, or the exporter is down.",
+        },
+        AlertRule {
+            name: "RedisSentinelQuorumLost",
+            // A change of the message must not restart the wait.
+            expression: "min without(message) (redis_sentinel_master_ckquorum_status) == 0".to_owned(),
+            pending: "2m",
+            severity: "critical",
+            summary: "The Sentinels can't fail over",
+            description: "{{ $labels.instance }} reaches too few Sentinels to fail over {{ $labels.master_name }}. \
+                Check the other Sentinels with SENTINEL CKQUORUM.",
+        },
+    ]
+}
+
+fn persistence() -> Vec<AlertRule> {
+    vec![
+        AlertRule {
+            name: "RedisSnapshotFailing",
+            expression: "redis_rdb_last_bgsave_status == 0".to_owned(),
+            pending: "2m",
+            severity: "critical",
+            summary: "Redis can't save its snapshot",
+            description: "The last snapshot of {{ $labels.instance }} failed, so by default it refuses writes. \
+                Check its disk space, permissions and memory.",
+        },
+        AlertRule {
+            name: "RedisAofWriteFailing",
+            expression: "redis_aof_last_write_status == 0".to_owned(),
+            pending: "2m",
+            severity: "critical",
+            summary: "Redis can't write its append-only file",
+            description: "{{ $labels.instance }} refuses writes until it can write its append-only file. Check its disk space.",
+        },
+        AlertRule {
+            name: "RedisDiskLow",
+            // A save writes the new file beside the old one, so it can fail on a volume that is only half full. The new
+            // file's size is estimated as the smaller of the current files and the used memory.
+            expression: "(kubelet_volume_stats_available_bytes < kubelet_volume_stats_used_bytes)\n\
+                < on(namespace, persistentvolumeclaim) group_left() max by(namespace, persistentvolumeclaim) (\n\
+                kube_pod_spec_volumes_persistentvolumeclaims_info\n\
+                * on(namespace, pod) group_left() max by(namespace, pod) (redis_memory_used_bytes))"
+                .to_owned(),
+            pending: "15m",
+            severity: "warning",
+            summary: "A Redis volume has no room for the next snapshot",
+            description: "The claim {{ $labels.persistentvolumeclaim }} has {{ $value | humanize1024 }}B free, which may \
+                not hold a second copy of the data. Enlarge it.",
+        },
+    ]
+}

@@ -1,0 +1,125 @@
+//! `plimsoll generate alerts`: the alerting rules as a `PrometheusRule` or a rule file.
+
+use clap::{Args, ValueEnum};
+use serde_json::{Map, Value, json};
+
+use super::alert_rules::alert_rules;
+use super::promql::{Matcher, narrow};
+use super::thresholds::Thresholds;
+use crate::cli::failure::Failure;
+use crate::kubernetes::{LABEL, is_label, is_subdomain};
+
+/// The options of `generate alerts`.
+#[derive(Debug, Args)]
+pub(crate) struct Alerts {
+    /// The form of the output.
+    #[arg(short, long, value_name = "FORMAT", value_enum, default_value_t = Format::PrometheusRule)]
+    output: Format,
+    /// The name of the rule group, and of the object.
+    #[arg(long, value_name = "NAME", default_value = "plimsoll-redis", value_parser = parse_name)]
+    name: String,
+    /// The namespace of the object. It does not limit the servers: use --match for that.
+    #[arg(short, long, value_name = "NAMESPACE", value_parser = parse_namespace)]
+    namespace: Option<String>,
+    /// A label of the object, for the ruleSelector of your Prometheus; may be repeated.
+    #[arg(long = "label", value_name = "KEY=VALUE", value_parser = parse_label)]
+    labels: Vec<(String, String)>,
+    /// Alert only on targets that match, such as namespace=shop or 'job=~cache-.*'; may be repeated.
+    #[arg(long = "match", value_name = "MATCHER")]
+    matchers: Vec<Matcher>,
+    #[command(flatten)]
+    thresholds: Thresholds,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum Format {
+    /// An object for the Prometheus Operator.
+    PrometheusRule,
+    /// A rule file for Prometheus itself.
+    Rules,
+}
+
+impl Alerts {
+    /// Returns the document to print.
+    pub(crate) fn document(&self) -> Result<Value, Failure> {
+        let groups = json!({"groups": [{"name": self.name, "rules": self.rules()}]});
+        if self.output == Format::PrometheusRule {
+            return Ok(json!({
+                "apiVersion": "monitoring.coreos.com/v1",
+                "kind": "PrometheusRule",
+                "metadata": self.metadata(),
+                "spec": groups,
+            }));
+        }
+        if self.namespace.is_some() || !self.labels.is_empty() {
+            let message = "a rule file has no metadata for --namespace or --label; to select servers, use --match";
+            return Err(Failure::Usage(message.to_owned()));
+        }
+        Ok(groups)
+    }
+
+    fn metadata(&self) -> Value {
+        let mut metadata = Map::new();
+        metadata.insert("name".to_owned(), json!(self.name));
+        if let Some(namespace) = &self.namespace {
+            metadata.insert("namespace".to_owned(), json!(namespace));
+        }
+        if !self.labels.is_empty() {
+            metadata.insert("labels".to_owned(), self.labels.iter().cloned().collect());
+        }
+        metadata.into()
+    }
+
+    fn rules(&self) -> Vec<Value> {
+        let matchers = self.matchers.iter().map(Matcher::to_string).collect::<Vec<_>>().join(", ");
+        let mut rules = Vec::new();
+        for rule in alert_rules(&self.thresholds) {
+            rules.push(json!({
+                "alert": rule.name,
+                "expr": narrow(&rule.expression, &matchers),
+                "for": rule.pending,
+                "labels": {"severity": rule.severity},
+                "annotations": {"summary": rule.summary, "description": rule.description},
+            }));
+        }
+        rules
+    }
+}
+
+/// Metadata that the API server would refuse.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+enum MetadataError {
+    #[error("write a Kubernetes name: lower-case letters, digits and hyphens")]
+    Name,
+    #[error("write a Kubernetes label as KEY=VALUE, such as release=kube-prometheus-stack")]
+    Label,
+}
+
+fn parse_name(text: &str) -> Result<String, MetadataError> {
+    if is_subdomain(text) { Ok(text.to_owned()) } else { Err(MetadataError::Name) }
+}
+
+fn parse_namespace(text: &str) -> Result<String, MetadataError> {
+    if is_label(text) { Ok(text.to_owned()) } else { Err(MetadataError::Name) }
+}
+
+fn parse_label(text: &str) -> Result<(String, String), MetadataError> {
+    let (key, value) = text.split_once('=').ok_or(MetadataError::Label)?;
+    let is_key = match key.split_once('/') {
+        Some((prefix, name)) => is_subdomain(prefix) && is_label_word(name),
+        None => is_label_word(key),
+    };
+    if is_key && (value.is_empty() || is_label_word(value)) {
+        Ok((key.to_owned(), value.to_owned()))
+    } else {
+        Err(MetadataError::Label)
+    }
+}
+
+/// Returns true for a valid label value, or the name part of a label key.
+fn is_label_word(text: &str) -> bool {
+    const INNER: [char; 3] = ['-', '_', '.'];
+    (1..=LABEL).contains(&text.len())
+        && text.chars().all(|letter| letter.is_ascii_alphanumeric() || INNER.contains(&letter))
+        && text.trim_matches(INNER) == text
+}

@@ -1,0 +1,216 @@
+//! `plimsoll generate dashboard`: a Grafana dashboard for the servers and for the webhook.
+
+use serde_json::{Value, json};
+
+use super::promql::{LAG_BYTES, LAG_SECONDS, MEMORY_RATIO, narrow};
+
+/// Narrows the servers' panels to the dashboard's variables.
+const CHOSEN: &str = r#"namespace=~"$namespace", instance=~"$instance""#;
+const INSTANCE: &str = "{{instance}}";
+const REPLICA: &str = "{{slave_ip}}:{{slave_port}} of {{instance}}";
+
+/// Grafana's grid has 24 columns.
+const PANELS_IN_LINE: usize = 3;
+const PANEL_WIDTH: usize = 8;
+const PANEL_HEIGHT: usize = 8;
+
+/// A time series panel.
+struct Panel {
+    title: &'static str,
+    description: &'static str,
+    /// Grafana's id of the unit.
+    unit: &'static str,
+    /// Expressions, each with its legend.
+    queries: &'static [(&'static str, &'static str)],
+}
+
+const SERVERS: &[Panel] = &[
+    Panel {
+        title: "Memory used of maxmemory",
+        description: "Servers without a maxmemory are not shown. A cache stays near 100% by design.",
+        unit: "percentunit",
+        queries: &[(MEMORY_RATIO, INSTANCE)],
+    },
+    Panel {
+        title: "Hit ratio",
+        description: "Reads that found their key. A server without reads is not shown.",
+        unit: "percentunit",
+        queries: &[(
+            "rate(redis_keyspace_hits_total[$__rate_interval]) / (rate(redis_keyspace_hits_total[$__rate_interval]) \
+            + rate(redis_keyspace_misses_total[$__rate_interval]) > 0)",
+            INSTANCE,
+        )],
+    },
+    Panel {
+        title: "Connected clients",
+        description: "Steady growth suggests a connection leak.",
+        unit: "short",
+        queries: &[("redis_connected_clients", INSTANCE)],
+    },
+    Panel {
+        title: "Evicted keys",
+        description: "Keys removed to stay below maxmemory.",
+        unit: "ops",
+        queries: &[("rate(redis_evicted_keys_total[$__rate_interval])", INSTANCE)],
+    },
+    Panel {
+        title: "Replication lag in bytes",
+        description: "Writes that a replica has not acknowledged. Reported by its master, so select that instance.",
+        unit: "bytes",
+        queries: &[(LAG_BYTES, REPLICA)],
+    },
+    Panel {
+        title: "Commands processed",
+        description: "Includes the exporter's and the replicas' own commands.",
+        unit: "ops",
+        queries: &[("rate(redis_commands_processed_total[$__rate_interval])", INSTANCE)],
+    },
+    Panel {
+        title: "Memory",
+        description: "The memory limit must hold the resident memory plus the pages that a snapshot copies.",
+        unit: "bytes",
+        queries: &[
+            ("redis_memory_used_bytes", "used {{instance}}"),
+            ("redis_memory_used_rss_bytes", "resident {{instance}}"),
+            ("redis_rdb_last_cow_size_bytes", "copied by the last snapshot {{instance}}"),
+        ],
+    },
+    Panel {
+        title: "Replication lag in seconds",
+        description: "Time since a replica's last acknowledgement. The line ends when its master drops it.",
+        unit: "s",
+        queries: &[(LAG_SECONDS, REPLICA)],
+    },
+    Panel {
+        title: "Up",
+        description: "1 if the exporter can query its server.",
+        unit: "short",
+        queries: &[("redis_up", INSTANCE)],
+    },
+];
+
+const WEBHOOK: &[Panel] = &[
+    Panel {
+        title: "Reviews",
+        description: "Admission reviews by result; error means that there was no verdict.",
+        unit: "reqps",
+        queries: &[("sum by(result) (rate(plimsoll_reviews_total[$__rate_interval]))", "{{result}}")],
+    },
+    Panel {
+        title: "Review time, 99th percentile",
+        description: "The API server waits 3 seconds.",
+        unit: "s",
+        queries: &[(
+            "histogram_quantile(0.99, sum by(hook, le) (rate(plimsoll_review_duration_seconds_bucket[$__rate_interval])))",
+            "{{hook}}",
+        )],
+    },
+    Panel {
+        title: "Findings",
+        description: "Findings since the webhook's replicas started, by rule and action.",
+        unit: "short",
+        queries: &[("sum by(rule, action) (plimsoll_findings_total)", "{{rule}} {{action}}")],
+    },
+    Panel {
+        title: "Look-ups",
+        description: "Reads of related objects; unknown means that one failed.",
+        unit: "reqps",
+        queries: &[("sum by(result) (rate(plimsoll_lookups_total[$__rate_interval]))", "{{result}}")],
+    },
+    Panel {
+        title: "Problems",
+        description: "All of these should be 0.",
+        unit: "short",
+        queries: &[
+            ("max(plimsoll_policies_refused)", "invalid policies"),
+            ("max(plimsoll_watches_failing)", "failing watches"),
+            ("sum(increase(plimsoll_timeouts_total[$__rate_interval]))", "timeouts"),
+            ("sum(increase(plimsoll_panics_total[$__rate_interval]))", "panics"),
+        ],
+    },
+    Panel {
+        title: "Certificate lifetime left",
+        description: "Renew the webhook's certificate before this reaches 0.",
+        unit: "s",
+        queries: &[("min(plimsoll_certificate_expiry_timestamp_seconds) - time()", "left")],
+    },
+];
+
+/// Returns the dashboard's JSON model, as Grafana imports and provisions it.
+pub(crate) fn dashboard() -> Value {
+    let mut panels = Vec::new();
+    let mut top = 0;
+    for (title, row) in [("Redis", SERVERS), ("Plimsoll webhook (all namespaces)", WEBHOOK)] {
+        let place = json!({"x": 0, "y": top, "w": PANELS_IN_LINE * PANEL_WIDTH, "h": 1});
+        let id = panels.len() + 1;
+        panels
+            .push(json!({"id": id, "type": "row", "title": title, "collapsed": false, "gridPos": place, "panels": []}));
+        top += 1;
+        for line in row.chunks(PANELS_IN_LINE) {
+            for (column, panel) in line.iter().enumerate() {
+                panels.push(panel.to_json(panels.len() + 1, column * PANEL_WIDTH, top));
+            }
+            top += PANEL_HEIGHT;
+        }
+    }
+    json!({
+        "uid": "plimsoll-redis",
+        "title": "Redis (Plimsoll)",
+        "tags": ["redis", "plimsoll"],
+        "schemaVersion": 39,
+        "editable": true,
+        "graphTooltip": 1,
+        "refresh": "1m",
+        "time": {"from": "now-6h", "to": "now"},
+        "templating": {"list": [
+            {"name": "datasource", "label": "Data source", "type": "datasource", "query": "prometheus"},
+            label_variable("namespace", "redis_up"),
+            label_variable("instance", r#"redis_up{namespace=~"$namespace"}"#),
+        ]},
+        "panels": panels,
+    })
+}
+
+impl Panel {
+    fn to_json(&self, id: usize, left: usize, top: usize) -> Value {
+        let mut targets = Vec::new();
+        for (reference, (expression, legend)) in ('A'..='Z').zip(self.queries) {
+            let expression = narrow(expression, CHOSEN);
+            targets.push(
+                json!({"refId": reference, "datasource": datasource(), "expr": expression, "legendFormat": legend}),
+            );
+        }
+        json!({
+            "id": id,
+            "type": "timeseries",
+            "title": self.title,
+            "description": self.description,
+            "datasource": datasource(),
+            "gridPos": {"x": left, "y": top, "w": PANEL_WIDTH, "h": PANEL_HEIGHT},
+            "fieldConfig": {"defaults": {"unit": self.unit, "min": 0}, "overrides": []},
+            "targets": targets,
+        })
+    }
+}
+
+/// Returns a variable over the values of a label.
+fn label_variable(label: &str, series: &str) -> Value {
+    json!({
+        "name": label,
+        "type": "query",
+        "datasource": datasource(),
+        "query": format!("label_values({series}, {label})"),
+        // On each change of the time range, since Pods come and go.
+        "refresh": 2,
+        "sort": 1,
+        "multi": true,
+        "includeAll": true,
+        // Also matches targets that lack the label.
+        "allValue": ".*",
+        "current": {"text": "All", "value": "$__all"},
+    })
+}
+
+fn datasource() -> Value {
+    json!({"type": "prometheus", "uid": "${datasource}"})
+}

@@ -1,0 +1,10 @@
+//! `plimsoll generate alerts` and `generate dashboard`: monitoring of running servers, over the metrics of `redis_exporter`.
+
+mod alert_rules;
+mod alerts;
+mod dashboard;
+mod promql;
+mod thresholds;
+
+pub(super) use self::alerts::Alerts;
+pub(super) use self::dashboard::dashboard;
