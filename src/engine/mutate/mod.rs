@@ -13,7 +13,7 @@ mod service;
 mod workload;
 
 use super::request::brought_back::is_restored_pod;
-use super::request::kind::{RequestKind, why_never_patched};
+use super::request::kind::{RequestKind, is_by_operator, why_never_patched};
 use super::request::review::Review;
 use super::verdict::{Operation, Verdict};
 use crate::policy::Policies;
@@ -29,7 +29,7 @@ pub(crate) fn mutate(policies: &Policies, review: Review) -> Verdict {
         RequestKind::Workload => repeated::patch_once(policies, review),
         RequestKind::Child if is_created => pod::patch_pod(policies, &review),
         RequestKind::ConfigMap => config_map::patch_config_map(policies, &review),
-        RequestKind::Service if is_created => service::patch_service(policies, &review),
+        RequestKind::Service if is_created && !is_by_operator(request) => service::patch_service(policies, &review),
         _ => Verdict::default(),
     }
 }

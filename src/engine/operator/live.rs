@@ -12,6 +12,7 @@ use crate::kubernetes::{Lookup, ObjectRef, json};
 use crate::operators::Field;
 use crate::patch;
 use crate::patch::resource::Marked;
+use crate::policy::Action;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{Derivation, Derived};
 
@@ -47,6 +48,29 @@ impl State<'_> {
             ));
         }
         one.writes = vec![bounded];
+    }
+
+    /// Warns of the user's own maxmemory that reaches the old Pods at once, and that their limit can't hold.
+    pub(super) fn warn_of_early_raise(&self, resource: &Value) -> Option<String> {
+        let stored = self.stored?;
+        for old in &self.old {
+            let Some(memory) = old.server().map(|server| &server.memory) else { continue };
+            let fields = self.writer.directive_fields(resource, old.name(), MAXMEMORY);
+            let Some(field) = fields.iter().find(|field| field.is_live()) else { continue };
+            let [before, now] = [stored, resource].map(|object| size::of_directive(field.get(object)?.as_str()?));
+            let is_reported = self.policies.mode(self.policy_of(resource, old)).cap() >= Action::Warn;
+            if is_reported && now > before && memory.limit_bytes().is_some_and(|limit| now >= Some(limit)) {
+                return Some(format!(
+                    "maxmemory {} in {} reaches the running Pods of {} at once, and their memory limit is {}; raise the limit \
+                     first, and maxmemory after the rollout",
+                    size::directive(now?),
+                    field.path(),
+                    old.name(),
+                    memory.limit_text()?
+                ));
+            }
+        }
+        None
     }
 
     /// Lists the workloads that tell whether an owned maxmemory may catch up with a limit that was raised earlier.

@@ -53,6 +53,11 @@ impl RequestKind {
     }
 }
 
+/// Returns true if a Redis operator sends an object that it makes of a resource. The resource is judged in its place.
+pub(crate) fn is_by_operator(request: &Request) -> bool {
+    Maker::of(&request.object, &request.user) == Some(Maker::Operator)
+}
+
 /// Why no mutating webhook is registered for a kind of workload; nothing where one is. A Deployment finds its ReplicaSet again by
 /// the Pod template, and would not find one that was patched.
 pub(crate) fn why_never_patched(workload: &ObjectRef) -> Option<String> {

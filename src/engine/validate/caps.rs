@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::engine::request::kind::RequestKind;
+use crate::engine::request::kind::{RequestKind, is_by_operator};
 use crate::engine::verdict::Request;
 use crate::kubernetes::json;
 use crate::policy::Action;
@@ -29,7 +29,7 @@ pub(crate) fn strongest_action(kind: RequestKind, request: &Request, finding: &F
             let cap = if is_controller(&request.user) { Action::Warn } else { Action::Deny };
             cap.min(strongest.into())
         }
-        RequestKind::ConfigMap if finding.at.object.kind == "ConfigMap" => {
+        RequestKind::ConfigMap if finding.at.object.kind == "ConfigMap" && !is_by_operator(request) => {
             info.map_or(Strongest::Warn, |info| info.at_config_map).into()
         }
         // A denied child would turn the drain of a node into an outage.

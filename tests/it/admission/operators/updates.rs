@@ -55,6 +55,38 @@ fn a_live_maxmemory_falls_only_with_the_limit() {
 }
 
 #[test]
+fn the_users_own_raise_is_warned_of_where_the_old_pods_cannot_hold_it() {
+    for (maxmemory, is_warned) in [("900mb", false), ("3gb", true)] {
+        let change = format!("spec: {{config: {{maxmemory: {maxmemory}}}, resources: {{limits: {{memory: 4Gi}}}}}}");
+        let raised = Shop::new("production").change("nodes", &change);
+        assert_eq!((raised.at("/spec/config/maxmemory").as_str(), &raised.denial), (Some(maxmemory), &None));
+        assert_eq!(
+            raised.warnings.contains("at once, and their memory limit is 1Gi"),
+            is_warned,
+            "{}",
+            raised.warnings
+        );
+    }
+}
+
+#[test]
+fn an_operators_config_map_is_never_denied() {
+    let owner = json!([{"apiVersion": "valkey.io/v1alpha1", "kind": "ValkeyCluster", "name": "a", "controller": true}]);
+    let metadata = json!({"name": "valkey-a", "namespace": "shop", "ownerReferences": owner});
+    let server = json!({"name": "server", "image": "valkey/valkey:9.0.0", "command": ["valkey-server", "/config/valkey.conf"],
+        "volumeMounts": [{"name": "conf", "mountPath": "/config"}]});
+    let pod = json!({"containers": [server], "volumes": [{"name": "conf", "configMap": {"name": "valkey-a"}}]});
+    let set = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": metadata, "spec": {"template": {"spec": pod}}});
+    let file = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"valkey.conf": "maxmemory 1Gi"}});
+    let mut shop = Shop::under(policies_with_only("production", &["config-not-accepted"], "")).with(&[set]);
+    let by_operator = shop.create(&file);
+    assert!(by_operator.denial.is_none());
+    by_operator.warns("config-not-accepted");
+    let by_user = Request { user: "jane".to_owned(), ..Shop::request(&file, None) };
+    assert!(shop.0.decide(Hook::Validate, &by_user).denial.is_some());
+}
+
+#[test]
 fn adoption_writes_at_start_and_never_to_running_servers() {
     let adopt = "metadata: {annotations: {plimsoll.dev/adopt: 'true'}}";
     let mut shop = Shop::new("cache");
