@@ -30,6 +30,12 @@ pub(crate) enum Link {
 
 /// Lists the steps of a script; `None` if it can't be parsed to its end.
 pub(crate) fn outline(script: &str) -> Option<Vec<Step>> {
+    // Most probes are one plain command, and the rules read them often.
+    let is_plain = script.bytes().all(|byte| byte.is_ascii_alphanumeric() || b" -_./".contains(&byte));
+    if is_plain && (script.starts_with('/') || script.starts_with("redis-cli ")) {
+        let words = script.split_whitespace().map(str::to_owned).collect();
+        return Some(vec![Step { words, link: Link::Sequence, is_substituted: false }]);
+    }
     let parsed = parse_within(MAX_TREE_BYTES, script, Dialect::Bash);
     if parsed.broken.is_some() {
         return None;

@@ -1,6 +1,6 @@
 //! A liveness probe that fails when another server does.
 
-use crate::kubernetes::text;
+use crate::kubernetes::{said, text};
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
@@ -9,6 +9,7 @@ use crate::rules::registry::{SceneRule, rule};
 use crate::rules::scene::{Host, Scene};
 use crate::workload::{Container, Probe};
 
+const OTHER_HOST: &str = "connects to another host";
 /// Replies that say how other servers are doing, with the words for them.
 const STATES_OF_OTHERS: [(&str, &str); 3] = [
     ("master_link_status", "demands a link to the master"),
@@ -83,11 +84,17 @@ impl SceneRule for LivenessDependsOnOthers {
 
 fn find_dependency(scene: &Scene, redis: &Container, liveness: &Probe) -> Option<&'static str> {
     let hosts = ["/tcpSocket/host", "/httpGet/host"].map(|pointer| text(&liveness.declared, pointer));
+    if hosts.iter().any(|host| !host.is_empty() && scene.classify_host(host) == Host::Other) {
+        return Some(OTHER_HOST);
+    }
+    // Reading a script costs more than all else in this rule, and a command without these texts asks only its own Pod.
+    let signs = ["/", "-h", "-u", "_stat"];
+    if !said(&liveness.declared, "/exec/command").any(|word| signs.iter().any(|sign| word.contains(sign))) {
+        return None;
+    }
     let script = scene.probe_script(redis, liveness);
-    if hosts.iter().any(|host| scene.classify_host(host) == Host::Other)
-        || script.calls.iter().any(|call| call.host == Host::Other && script.needs(call))
-    {
-        return Some("connects to another host");
+    if script.calls.iter().any(|call| call.host == Host::Other && script.needs(call)) {
+        return Some(OTHER_HOST);
     }
     STATES_OF_OTHERS.iter().find(|(field, _)| script.demands(field)).map(|(_, words)| *words)
 }

@@ -7,7 +7,7 @@ use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::{SceneRule, rule};
-use crate::rules::scene::{Answer, ClientCall, Host, Port, ProbeScript, Scene, Variable};
+use crate::rules::scene::{Answer, ClientCall, Host, Port, ProbeScript, Scene, Variable, runs_bitnami_script};
 use crate::workload::{Container, Probe, Role, Topology};
 
 rule! {
@@ -103,8 +103,12 @@ fn find_fault(scene: &Scene, redis: &Container, probe: &Probe) -> Option<Fault> 
             return find_socket_fault(scene, redis, probe, target, handler == "httpGet");
         }
     }
+    // Bitnami's scripts take port and password from the variables that its server gets.
+    if runs_bitnami_script(probe) {
+        return None;
+    }
     let script = scene.probe_script(redis, probe);
-    if script.is_bitnami || !script.is_understood() {
+    if !script.is_understood() {
         return None;
     }
     // One call may stand in for another, so all have to fail.

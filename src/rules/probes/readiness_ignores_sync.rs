@@ -6,7 +6,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::disk;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::{SceneRule, rule};
-use crate::rules::scene::{ProbeScript, Scene};
+use crate::rules::scene::{ProbeScript, Scene, runs_bitnami_script};
 use crate::workload::{ChartRelease, Container, Fact, Topology, tag_numbers};
 
 /// The shortest `minReadySeconds` that counts as a pause for the sync.
@@ -96,7 +96,8 @@ impl SceneRule for ReadinessIgnoresSync {
             let fix = Fix::display(&format!(
                 "let the readinessProbe demand `role:master` or `master_link_status:up` in `redis-cli info replication`{or_stale}"
             ));
-            let is_of_chart = script.is_bitnami || ChartRelease::of(scene.object(), &server.name).is_some();
+            let is_of_chart =
+                runs_bitnami_script(readiness) || ChartRelease::of(scene.object(), &server.name).is_some();
             let finding = Self::finding(workload, &server.name, workload.place(readiness.at.clone()), message);
             findings.push(finding.severity(if is_of_chart { Severity::Info } else { Severity::Low }).fix(fix));
         }

@@ -1,10 +1,13 @@
 //! The commands that a probe or a hook runs, through shells and mounted scripts.
 
+use std::sync::LazyLock;
+
 use serde_json::Value;
 
 use super::lists::Scene;
+use crate::kubernetes::said;
 use crate::shell::{Link, Step, base_name, outline};
-use crate::workload::Container;
+use crate::workload::{Container, Probe};
 
 /// Scripts that are read for one command, with those that they call.
 const MAX_SCRIPTS: usize = 8;
@@ -24,24 +27,31 @@ const BITNAMI_SCRIPTS: [(&[&str], &str); 4] = [
     ),
 ];
 
+static BITNAMI_STEPS: LazyLock<[Option<Vec<Step>>; 4]> =
+    LazyLock::new(|| BITNAMI_SCRIPTS.map(|(_, script)| outline(script)));
+
 impl Scene<'_> {
-    /// Lists the steps of a command, with the steps of its scripts in their place. A script that can't be read stays one step.
-    pub(super) fn steps_of(&self, container: &Container, command: Vec<String>) -> Vec<Step> {
-        let mut reader = StepReader { scene: self, container: self.container(container), scripts_left: MAX_SCRIPTS };
+    /// Lists the steps of a command, with the steps of its scripts in their place. A script that can't be read stays one step,
+    /// and so does a mounted script without the text `wanted`.
+    pub(super) fn steps_of(&self, container: &Container, command: Vec<String>, wanted: &'static str) -> Vec<Step> {
+        let mut reader =
+            StepReader { scene: self, container: self.container(container), wanted, scripts_left: MAX_SCRIPTS };
         let mut steps = Vec::new();
         reader.add(&mut steps, Step { words: command, link: Link::Sequence, is_substituted: false }, "");
         steps
     }
 }
 
-/// Returns true if a word of a command runs one of Bitnami's probe scripts.
-pub(super) fn names_bitnami_script(word: &str) -> bool {
-    BITNAMI_SCRIPTS.iter().any(|(names, _)| names.iter().any(|name| word.contains(name)))
+/// Returns true if a probe runs one of the scripts of Bitnami's charts.
+pub(crate) fn runs_bitnami_script(probe: &Probe) -> bool {
+    let mut words = said(&probe.declared, "/exec/command").filter(|word| word.contains("/ping_"));
+    words.any(|word| BITNAMI_SCRIPTS.iter().any(|(names, _)| names.iter().any(|name| word.contains(name))))
 }
 
 struct StepReader<'s, 'a> {
     scene: &'s Scene<'a>,
     container: &'a Value,
+    wanted: &'static str,
     scripts_left: usize,
 }
 
@@ -75,13 +85,16 @@ impl StepReader<'_, '_> {
             }
         }
         let (directory, name) = path.rsplit_once('/')?;
-        if let Some((_, script)) = BITNAMI_SCRIPTS.iter().find(|(names, _)| names.contains(&name)) {
-            return Some((self.parse(script)?, String::new()));
+        if let Some(index) = BITNAMI_SCRIPTS.iter().position(|(names, _)| names.contains(&name)) {
+            return Some((BITNAMI_STEPS.get(index)?.clone()?, String::new()));
         }
         // `"$(dirname "$0")/other.sh"` is the usual way to call a neighbour.
         let directory = if directory.starts_with('$') { folder } else { directory };
         let path = format!("{directory}/{name}");
         let script = self.scene.mounted_files(self.container).into_iter().rfind(|file| file.path == path)?.text()?;
+        if !script.contains(self.wanted) {
+            return None;
+        }
         Some((self.parse(script)?, directory.to_owned()))
     }
 

@@ -30,6 +30,7 @@ mod ways;
 
 pub(crate) use self::auth::{Answer, Auth, Port};
 pub(crate) use self::budgets::DisruptionBudget;
+pub(crate) use self::commands::runs_bitnami_script;
 pub(crate) use self::cpu::Millicores;
 pub(crate) use self::lists::Scene;
 pub(crate) use self::monitors::Scraping;

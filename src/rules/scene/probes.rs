@@ -6,7 +6,6 @@ use std::net::IpAddr;
 
 use serde_json::Value;
 
-use super::commands::names_bitnami_script;
 use super::lists::Scene;
 use super::variables::Variable;
 use crate::kubernetes::{json, words};
@@ -27,8 +26,6 @@ pub(crate) struct ProbeScript {
     steps: Vec<Step>,
     /// Its runs of `redis-cli` that send a command.
     pub(crate) calls: Vec<ClientCall>,
-    /// True if it runs a script of Bitnami's charts.
-    pub(crate) is_bitnami: bool,
 }
 
 /// One run of `redis-cli`.
@@ -59,9 +56,8 @@ pub(crate) enum Host {
 impl<'a> Scene<'a> {
     pub(crate) fn probe_script(&self, container: &Container, probe: &Probe) -> ProbeScript {
         let command = words(&probe.declared, "/exec/command");
-        let is_bitnami = command.iter().any(|word| names_bitnami_script(word));
-        let steps = if command.is_empty() { Vec::new() } else { self.steps_of(container, command) };
-        let mut script = ProbeScript { steps, calls: Vec::new(), is_bitnami };
+        let steps = if command.is_empty() { Vec::new() } else { self.steps_of(container, command, "") };
+        let mut script = ProbeScript { steps, calls: Vec::new() };
         for index in 0..script.steps.len() {
             let call = self.read_call(self.container(container), &script, index);
             script.calls.extend(call);
@@ -91,7 +87,7 @@ impl<'a> Scene<'a> {
     pub(crate) fn pre_stop_sleep(&self, container: &Container) -> u64 {
         let Some(hook) = json::at(self.container(container), "/lifecycle/preStop") else { return 0 };
         let mut longest = json::at(hook, "/sleep/seconds").and_then(Value::as_u64).unwrap_or(0);
-        for step in self.steps_of(container, words(hook, "/exec/command")) {
+        for step in self.steps_of(container, words(hook, "/exec/command"), "sleep") {
             if let ("sleep", Some(duration)) = (program(&step), step.words.get(1)) {
                 longest = longest.max(duration.trim_end_matches('s').parse().unwrap_or(0));
             }
