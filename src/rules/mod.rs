@@ -86,9 +86,12 @@ pub fn all() -> Vec<RuleInfo> {
     entries().map(|entry| *entry.info).collect()
 }
 
+/// Other names that users may write for a rule, each with the rule's id.
+pub(crate) const ALIASES: [(&str, &str); 1] = [("deployment-splits-data", "servers-split-data")];
+
 /// Returns the id that findings carry, for an id or an alias that a user wrote.
 pub(crate) fn resolve_alias(id: &str) -> &str {
-    if id == "deployment-splits-data" { topology::servers_split_data::ServersSplitData::INFO.id } else { id }
+    ALIASES.iter().find(|(alias, _)| *alias == id).map_or(id, |(_, rule)| rule)
 }
 
 /// The rule of this id or alias.

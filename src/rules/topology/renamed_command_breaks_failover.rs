@@ -139,6 +139,9 @@ fn is_unknown_in(scene: &Scene, renamed: &Renamed) -> bool {
         return true;
     }
     let sentinels = scene.workload().containers.iter().filter(|container| container.role == Role::Sentinel);
+    if sentinels.clone().all(|sentinel| scene.lacks_sentinel_line(sentinel, "rename-command")) {
+        return true;
+    }
     for way in sentinels.flat_map(Way::all) {
         let Some(lines) = way.lines("sentinel") else { return false };
         for line in lines.filter(|line| line.is_sentinel("rename-command")) {

@@ -126,7 +126,11 @@ fn check_server(scene: &Scene, server: &Container) -> Option<Refusal> {
 
 fn check_sentinel(scene: &Scene, sentinel: &Container) -> Option<Refusal> {
     let master = scene.workload().sentinels.as_ref()?.masters.first()?;
-    if scene.auth(sentinel).master_auth != Answer::No {
+    let has_none = match scene.auth(sentinel).master_auth {
+        Answer::Unknown => scene.lacks_sentinel_line(sentinel, "auth-pass"),
+        answer => answer == Answer::No,
+    };
+    if !has_none {
         return None;
     }
     let password = match scene.workload().servers().next() {
@@ -255,6 +259,14 @@ mod tests {
             &(set("cart", 3, &[by_ordinal(BOTH, BOTH)]) + &watchers("")),
             "no auth-pass",
         );
+        let sometimes =
+            "[ -f /data/a ] && echo sentinel known-sentinel main a 26379 >> /tmp/s.conf; exec redis-sentinel";
+        finds::<ReplicationCannotAuthenticate>(
+            &trio(BOTH, "").replace("exec redis-sentinel", sometimes),
+            "no auth-pass",
+        );
+        let guarded = sometimes.replace("known-sentinel main a 26379", "auth-pass main a");
+        passes::<ReplicationCannotAuthenticate>(&trio(BOTH, "").replace("exec redis-sentinel", &guarded));
         passes::<ReplicationCannotAuthenticate>(&trio("", ""));
         passes::<ReplicationCannotAuthenticate>(&at_admission(&watchers("")));
     }

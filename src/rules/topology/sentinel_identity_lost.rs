@@ -69,13 +69,18 @@ impl SceneRule for SentinelIdentityLost {
             return;
         }
         for sentinel in workload.containers.iter().filter(|container| container.role == Role::Sentinel) {
-            if !Way::all(sentinel).all(|way| gets_new_id(scene, sentinel, way)) {
+            let loses_file = Way::all(sentinel).all(|way| loses_file(scene, sentinel, way));
+            if !loses_file || !scene.lacks_sentinel_line(sentinel, "myid") {
                 continue;
             }
             let scripts = scene.scripts(Commands::All);
+            // A line that a script writes only sometimes is not among those that were read.
             let is_stranger = is_before_7(&sentinel.image)
-                || Way::all(sentinel).all(|way| scene.announces_pod_ip(sentinel, read_announced(way), &scripts));
-            if !is_stranger || !scripts.lack(&["myid", "sentinel reset"]) {
+                || Way::all(sentinel).all(|way| match read_announced(way) {
+                    None if scripts.mentions("sentinel announce-ip") => false,
+                    announced => scene.announces_pod_ip(sentinel, announced, &scripts),
+                });
+            if !is_stranger || scripts.mentions("sentinel reset") {
                 continue;
             }
             let message = format!(
@@ -92,10 +97,8 @@ impl SceneRule for SentinelIdentityLost {
 }
 
 /// A file straight from a ConfigMap does not count: that Sentinel does not start at all.
-fn gets_new_id(scene: &Scene, sentinel: &Container, way: Way) -> bool {
-    let Some(file) = way.files().and_then(<[String]>::first) else { return false };
-    way.lines("sentinel").is_some_and(|mut lines| !lines.any(|line| line.is_sentinel("myid")))
-        && scene.ends_with_pod(sentinel, file)
+fn loses_file(scene: &Scene, sentinel: &Container, way: Way) -> bool {
+    way.files().and_then(<[String]>::first).is_some_and(|file| scene.ends_with_pod(sentinel, file))
 }
 
 fn read_announced(way: Way<'_>) -> Option<&str> {

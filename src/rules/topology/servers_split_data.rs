@@ -80,7 +80,8 @@ impl SceneRule for ServersSplitData {
         }
         let ports: Vec<u16> = scene.auth(server).ports().collect();
         let Some(service) = scene.services().iter().find(|service| balances(scene, service, &ports)) else { return };
-        if !scene.scripts(Commands::All).lack(&JOINING) {
+        let scripts = scene.scripts(Commands::All);
+        if !scripts.is_complete || scripts.lines().any(may_join) {
             return;
         }
         let message = format!(
@@ -91,6 +92,14 @@ impl SceneRule for ServersSplitData {
         let at = workload.place(Pointer::new("/spec/replicas"));
         findings.push(Self::finding(workload, &server.name, at, message).fix(fix));
     }
+}
+
+/// A line that only logs, or writes a file, does not count: the model has followed those.
+fn may_join(line: &str) -> bool {
+    let only_writes = ["echo ", "log "].iter().any(|program| line.starts_with(program))
+        && !line.contains(['|', ';', '&'])
+        && !line.contains("-cli");
+    !only_writes && JOINING.iter().any(|words| line.contains(words))
 }
 
 /// Returns true if a Service sends each connection to any of the Pods, on one of these ports.
@@ -104,7 +113,7 @@ fn balances(scene: &Scene, service: &Value, ports: &[u16]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::ServersSplitData;
-    use crate::rules::replication_fixtures::{by_ordinal, server, service, set, with};
+    use crate::rules::replication_fixtures::{by_ordinal, script, server, service, set, with};
     use crate::rules::testing::{finds, passes};
 
     const BALANCED: &str = "selector: {app: cart}, ports: [{port: 6379}]";
@@ -121,6 +130,8 @@ mod tests {
         for container in ["{name: v, image: 'valkey/valkey:8.1.1'}", "{name: b, image: 'bitnami/redis:7.4.1'}"] {
             finds::<ServersSplitData>(&behind(&[container.to_owned()], BALANCED), "3 servers");
         }
+        let unused = script("redis", "if false; then\necho replicaof a 1 >> /tmp/c\nfi\nexec redis-server");
+        finds::<ServersSplitData>(&behind(&[unused], BALANCED), "3 servers");
         let named = with(&server("--port 7000"), "ports: [{name: db, containerPort: 7000}]");
         finds::<ServersSplitData>(
             &behind(&[named], "selector: {app: cart}, ports: [{port: 1, targetPort: db}]"),
