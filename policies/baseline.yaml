@@ -40,7 +40,16 @@ spec:
     termination-grace-short: audit
     governing-service-missing: warn
     governing-service-not-headless: {action: warn, severities: {high: {action: mutate, otherwise: warn}}}
+    governing-service-selects-others: warn
+    not-ready-addresses-hidden: audit
+    unreachable-by-clients: warn
+    service-mixes-roles: warn
+    cluster-not-reachable-by-pod: warn
+    cluster-bus-port-blocked: warn
+    mesh-breaks-sentinel: warn
+    exposed-outside: warn
     network-policy-missing: audit
+    tls-off: off
     too-few-sentinels: warn
     quorum-not-majority: {action: warn, severities: {high: deny}}
     pdb-missing: audit
@@ -79,6 +88,17 @@ spec:
     client-single-node-of-cluster: audit
     operator-refuses-resource: warn
     operator-field-ignored: warn
+    server-leaves-container: deny
+    sentinel-config-read-only: deny
+    config-file-not-read: warn
+    image-cannot-read-data: warn
+    rename-hides-aof-command: warn
+    auth-missing: warn
+    password-in-plain-text: audit
+    dangerous-commands-open: audit
+    image-tag-mutable: audit
+    image-gone: audit
+    image-known-rce: audit
     live-maxmemory-differs: audit
     live-config-differs: audit
     live-memory-above-80: audit

@@ -16,9 +16,14 @@ spec:
     io-threads-exceed-cpu: warn
     liveness-fails-while-loading: warn
     liveness-depends-on-others: warn
+    not-ready-addresses-hidden: warn
+    exposed-outside: {action: deny, severities: {info: audit}}
     quorum-not-majority: warn
     servers-split-data: deny
     no-promotable-replica: audit
     storage-ephemeral: off
     volume-too-small: off
     volume-not-ssd: off
+    rename-hides-aof-command: audit
+    password-in-plain-text: warn
+    image-gone: warn

@@ -31,6 +31,11 @@ spec:
     termination-grace-short: warn
     governing-service-missing: deny
     governing-service-not-headless: {action: warn, severities: {high: {action: mutate, otherwise: deny}}}
+    not-ready-addresses-hidden: warn
+    unreachable-by-clients: {action: warn, severities: {high: deny}}
+    cluster-not-reachable-by-pod: deny
+    cluster-bus-port-blocked: {action: warn, severities: {high: deny}}
+    exposed-outside: {action: deny, severities: {info: audit}}
     network-policy-missing: {action: warn, params: {required: true}}
     too-few-sentinels: deny
     pdb-missing: warn
@@ -61,3 +66,10 @@ spec:
     client-bypasses-sentinel: warn
     client-single-node-of-cluster: warn
     operator-refuses-resource: deny
+    image-cannot-read-data: {action: warn, severities: {high: deny}}
+    auth-missing: deny
+    password-in-plain-text: warn
+    dangerous-commands-open: warn
+    image-tag-mutable: warn
+    image-gone: warn
+    image-known-rce: warn

@@ -74,6 +74,18 @@ pub fn is_official_image(image: &str) -> bool {
     maker(&read_image(image)).is_some_and(|(_, maker)| matches!(maker, Maker::Official | Maker::Stack))
 }
 
+/// Returns the product and the numbers of the tag, for images that are known to number as the product does.
+pub(crate) fn release_of(image: &str) -> Option<(Product, Numbers)> {
+    let image = read_image(image);
+    let (product, maker) = maker(&image)?;
+    let numbers = read_numbers(image.tag?)?;
+    match maker {
+        Maker::Official | Maker::Packager => Some((product, numbers)),
+        Maker::Stack => Some((product, Numbers { patch: None, ..numbers })),
+        Maker::Private => None,
+    }
+}
+
 fn read_image(image: &str) -> Image<'_> {
     let path = image.split('@').next().unwrap_or(image);
     let mut folders: Vec<&str> = path.rsplitn(MAX_SEGMENTS, '/').collect();

@@ -34,18 +34,21 @@ mod word;
 
 pub(crate) use self::config_set::{SetAnswer, config_set};
 pub use self::image::is_official_image;
+pub(crate) use self::image::release_of;
 pub use self::line::{Unbalanced, split_line};
 pub use self::load::load;
 pub use self::loaded::{
     Applied, FileSeen, Files, Loaded, Mode, Origin, Persistence, Problem, ProblemKind, Stage, Start, Unseen, UnseenPart,
 };
 pub use self::memory::{BadSize, Bytes};
-pub(crate) use self::passwords::{Anonymous, Password, anonymous_rights, read_acl_file};
+pub(crate) use self::passwords::{Anonymous, Password, anonymous_rights, is_password_placeholder, read_acl_file};
 pub(crate) use self::redacted::{HIDDEN, is_secret_directive};
 pub use self::redacted::{Redacted, may_hold_secret};
 pub use self::refused::has_placeholder;
 pub use self::sentinel::Monitor;
+pub(crate) use self::server::Numbers;
 pub use self::server::Server;
 pub use self::settings::has_one_plain_value;
+pub(crate) use self::versions::Product;
 pub use self::versions::{directive_name, is_directive};
 pub use self::word::Word;

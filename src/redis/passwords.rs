@@ -38,7 +38,7 @@ impl Applied {
         Some(match self.password_bytes()? {
             b"" => Password::Empty,
             bytes if bytes.starts_with(b"${") && bytes.ends_with(b"}") => Password::Variable,
-            bytes if has_placeholder(bytes) => Password::Template,
+            bytes if is_password_placeholder(bytes) => Password::Template,
             _ => Password::Literal,
         })
     }
@@ -63,6 +63,13 @@ impl Applied {
             _ => None,
         }
     }
+}
+
+/// Returns true if a password is still to be filled in. Real ones have `$`, `%` and `@` in them too.
+pub(crate) fn is_password_placeholder(word: &[u8]) -> bool {
+    let is_marked =
+        !word.first().is_some_and(u8::is_ascii_alphanumeric) || word.iter().any(|byte| b"{([:".contains(byte));
+    is_marked && has_placeholder(word)
 }
 
 /// Reads an ACL file as `user` lines.

@@ -75,6 +75,9 @@ pub(super) fn configure(draft: &mut Draft, set: &Set, gate: Gate, notes: &mut Ve
     if let Some(index) = find_own_mount(resource).filter(|_| gate == Gate::Off) {
         lines.push(Line::from_field(format!("include {FOLDER}/{FILE}"), &format!("{MOUNTS}/{index}")));
     }
+    if resource.has("/spec/acl/secret") || resource.has("/spec/acl/persistentVolumeClaim") {
+        lines.push(Line::from_field("aclfile /etc/redis/user.acl", "/spec/acl"));
+    }
     draft.mount_file(&format!("{}-operator-config", set.name), ("/operator", "redis.conf"), &lines);
     let secret = "/spec/kubernetesConfig/redisSecret";
     if resource.has(secret) {

@@ -1,8 +1,18 @@
 //! Rules on configurations that a server misreads or cannot start with.
 
+mod config_file_not_read;
+mod image_cannot_read_data;
+mod rename_hides_aof_command;
+mod sentinel_config_read_only;
+mod server_leaves_container;
+
 use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
-#[rustfmt::skip]
 pub(crate) const RULES: &[Entry] = &[
+    Entry::with_scene::<server_leaves_container::ServerLeavesContainer>(),
+    Entry::with_scene::<sentinel_config_read_only::SentinelConfigReadOnly>(),
+    Entry::with_scene::<config_file_not_read::ConfigFileNotRead>(),
+    Entry::with_scene::<image_cannot_read_data::ImageCannotReadData>(),
+    Entry::with_scene::<rename_hides_aof_command::RenameHidesAofCommand>(),
 ];

@@ -1,8 +1,17 @@
 //! Rules on Services and NetworkPolicies: how servers are found, and who may reach them.
 
+mod cluster_bus_port_blocked;
+mod cluster_not_reachable_by_pod;
+mod exposed_outside;
 pub(crate) mod governing_service_missing;
 pub(crate) mod governing_service_not_headless;
+mod governing_service_selects_others;
+mod mesh_breaks_sentinel;
 mod network_policy_missing;
+mod not_ready_addresses_hidden;
+mod service_mixes_roles;
+mod tls_off;
+mod unreachable_by_clients;
 
 use super::registry::Entry;
 
@@ -10,5 +19,15 @@ use super::registry::Entry;
 pub(crate) const RULES: &[Entry] = &[
     Entry::new::<governing_service_missing::GoverningServiceMissing>(),
     Entry::new::<governing_service_not_headless::GoverningServiceNotHeadless>(),
+    Entry::with_scene::<governing_service_selects_others::GoverningServiceSelectsOthers>(),
+    Entry::with_scene::<not_ready_addresses_hidden::NotReadyAddressesHidden>()
+        .with_values(not_ready_addresses_hidden::in_values),
+    Entry::with_scene::<unreachable_by_clients::UnreachableByClients>(),
+    Entry::with_scene::<service_mixes_roles::ServiceMixesRoles>(),
+    Entry::with_scene::<cluster_not_reachable_by_pod::ClusterNotReachableByPod>(),
+    Entry::with_scene::<cluster_bus_port_blocked::ClusterBusPortBlocked>(),
+    Entry::with_scene::<mesh_breaks_sentinel::MeshBreaksSentinel>(),
+    Entry::with_scene::<exposed_outside::ExposedOutside>(),
     Entry::with_scene::<network_policy_missing::NetworkPolicyMissing>(),
+    Entry::with_scene::<tls_off::TlsOff>(),
 ];

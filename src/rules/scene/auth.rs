@@ -2,96 +2,24 @@
 
 use serde_json::Value;
 
+use super::answers::{Answer, Auth, Port, demands_certificates};
 use super::auth_variables::ImageVariables;
 use super::lists::Scene;
 use super::ways::{Way, Written};
+use crate::kubernetes::json;
 use crate::redis::{Anonymous, Applied, Password, anonymous_rights, read_acl_file};
 use crate::workload::{Container, Role};
-
-/// An answer that may be unknown.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Answer {
-    Yes,
-    No,
-    Unknown,
-}
-
-/// A port that a server may listen on.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Port {
-    Open(u16),
-    Closed,
-    Unknown,
-}
-
-impl Port {
-    pub(crate) fn number(self) -> Option<u16> {
-        match self {
-            Self::Open(number) => Some(number),
-            Self::Closed | Self::Unknown => None,
-        }
-    }
-
-    pub(super) fn parse(text: &str) -> Self {
-        match text.parse() {
-            Ok(0) => Self::Closed,
-            Ok(number) => Self::Open(number),
-            Err(_) => Self::Unknown,
-        }
-    }
-}
-
-/// The ports and credentials of a server or Sentinel.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Auth {
-    /// Whether a client that does not log in gets `NOAUTH`, by `requirepass` or by an ACL.
-    pub(crate) password: Answer,
-    /// Whether it has a password for its master: `masterauth`, or a Sentinel's `auth-pass`.
-    pub(crate) master_auth: Answer,
-    /// Whether it has a TLS port.
-    pub(crate) tls: Answer,
-    /// Whether its TLS port demands a certificate from clients.
-    pub(crate) client_certificates: Answer,
-    /// The port without TLS.
-    pub(crate) port: Port,
-    pub(crate) tls_port: Port,
-}
-
-impl Auth {
-    pub(super) const UNKNOWN: Self = Self {
-        password: Answer::Unknown,
-        master_auth: Answer::Unknown,
-        tls: Answer::Unknown,
-        client_certificates: Answer::Unknown,
-        port: Port::Unknown,
-        tls_port: Port::Unknown,
-    };
-
-    /// Lists the ports that are known to be open.
-    pub(crate) fn ports(self) -> impl Iterator<Item = u16> {
-        [self.port, self.tls_port].into_iter().filter_map(Port::number)
-    }
-
-    /// Keeps the answers that both share.
-    fn shared_with(self, other: Self) -> Self {
-        Self {
-            password: same_or(self.password, other.password, Answer::Unknown),
-            master_auth: same_or(self.master_auth, other.master_auth, Answer::Unknown),
-            tls: same_or(self.tls, other.tls, Answer::Unknown),
-            client_certificates: same_or(self.client_certificates, other.client_certificates, Answer::Unknown),
-            port: same_or(self.port, other.port, Port::Unknown),
-            tls_port: same_or(self.tls_port, other.tls_port, Port::Unknown),
-        }
-    }
-}
-
-fn same_or<T: PartialEq>(one: T, other: T, unknown: T) -> T {
-    if one == other { one } else { unknown }
-}
 
 impl<'a> Scene<'a> {
     /// Returns the answers that all ways to start a server or Sentinel share.
     pub(crate) fn auth(&self, redis: &Container) -> Auth {
+        let containers = &self.workload().containers;
+        let auths = self.auths.get_or_init(|| containers.iter().map(|container| self.read_auth(container)).collect());
+        let own = containers.iter().zip(auths).find(|(container, _)| std::ptr::eq(*container, redis));
+        own.map_or_else(|| self.read_auth(redis), |(_, auth)| *auth)
+    }
+
+    fn read_auth(&self, redis: &Container) -> Auth {
         Way::all(redis).map(|way| self.auth_of_way(redis, way)).reduce(Auth::shared_with).unwrap_or(Auth::UNKNOWN)
     }
 
@@ -133,7 +61,7 @@ impl<'a> Scene<'a> {
             Written::Open(_) => Some(Anonymous::Unclear),
             Written::Text(_) | Written::Unset | Written::Unknown => way.lines("user").and_then(anonymous_rights),
         };
-        match rights {
+        let answer = match rights {
             Some(Anonymous::Refused) => Answer::Yes,
             Some(Anonymous::Admitted) => Answer::No,
             Some(Anonymous::Unclear) => Answer::Unknown,
@@ -141,7 +69,17 @@ impl<'a> Scene<'a> {
                 Answer::No if way.lines("user").is_none() => Answer::Unknown,
                 answer => answer,
             },
-        }
+        };
+        if answer == Answer::No && self.sets_users_later() { Answer::Unknown } else { answer }
+    }
+
+    /// Returns true if a hook or another container runs `ACL SETUSER`. The model notices only `CONFIG SET`.
+    fn sets_users_later(&self) -> bool {
+        let fields =
+            self.all_containers().flat_map(|container| ["lifecycle", "command", "args"].map(|name| &container[name]));
+        fields
+            .filter(|field| !field.is_null())
+            .any(|field| ["setuser", "SETUSER"].iter().any(|word| json::mentions(field, word)))
     }
 
     fn has_password(&self, way: Way, name: &str) -> Answer {
@@ -168,16 +106,6 @@ fn read_port(written: Written, default: Port) -> Port {
         Written::Unset => default,
         Written::Text(text) => Port::parse(text),
         Written::Open(_) | Written::Unknown => Port::Unknown,
-    }
-}
-
-/// `tls-auth-clients` is `yes` by default.
-pub(super) fn demands_certificates(tls: Answer, written: Written) -> Answer {
-    match (tls, written) {
-        (Answer::No, _) => Answer::No,
-        (Answer::Unknown, _) | (_, Written::Open(_) | Written::Unknown) => Answer::Unknown,
-        (Answer::Yes, written) if written == Written::Unset || written.is("yes") => Answer::Yes,
-        (Answer::Yes, _) => Answer::No,
     }
 }
 
@@ -211,6 +139,10 @@ mod tests {
             (format!("args: [--requirepass, $(REDIS_PASSWORD)]\n{SECRET}"), Yes),
             (format!("command: [sh, -c, 'exec redis-server --requirepass \"$REDIS_PASSWORD\"']\n{SECRET}"), Yes),
             ("command: [sh, -c, 'exec redis-server --requirepass \"$(cat /data/p)\"']".to_owned(), Unknown),
+            (
+                "lifecycle: {postStart: {exec: {command: [redis-cli, acl, setuser, default, 'off']}}}".to_owned(),
+                Unknown,
+            ),
             ("args: [/etc/unknown.conf]".to_owned(), Unknown),
             ("image: example.com/redis:7.4.1".to_owned(), Unknown),
             ("{image: 'example.com/redis:7.4.1', args: [--hz, '10']}".to_owned(), No),

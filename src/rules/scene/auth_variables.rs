@@ -4,7 +4,7 @@
 
 use serde_json::Value;
 
-use super::auth::{Answer, Auth, Port, demands_certificates};
+use super::answers::{Answer, Auth, Port, demands_certificates};
 use super::lists::Scene;
 use super::variables::Variable;
 use super::ways::{Way, Written};

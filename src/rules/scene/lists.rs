@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::answers::Auth;
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen};
 use crate::operators::{Component, Note};
 use crate::rules::context::Context;
@@ -22,6 +23,8 @@ pub struct Scene<'a> {
     pub(super) component: Option<&'a Component>,
     pub(super) notes: &'a [Note],
     writes: Option<Writes>,
+    /// One for each container of the workload.
+    pub(super) auths: OnceCell<Vec<Auth>>,
     pub(super) services: OnceCell<Vec<&'a Value>>,
 }
 
@@ -41,6 +44,7 @@ impl<'a> Scene<'a> {
             component: None,
             notes: &[],
             writes: None,
+            auths: OnceCell::new(),
             services: OnceCell::new(),
         }
     }

@@ -2,6 +2,7 @@
 //!
 //! A fact that the model lacks gets a small reader here, one file a topic. Readers run only when a rule asks.
 
+mod answers;
 mod auth;
 mod auth_variables;
 mod autoscalers;
@@ -11,7 +12,9 @@ mod commands;
 mod cpu;
 mod data_set;
 mod hosts;
+mod kept_data;
 mod lists;
+mod mesh;
 mod monitors;
 mod mounts;
 mod network_policies;
@@ -19,6 +22,7 @@ mod peers;
 mod pod;
 mod ports;
 mod probes;
+mod reach;
 mod replication;
 mod resource;
 mod scripts;
@@ -28,15 +32,17 @@ mod threads;
 mod variables;
 mod ways;
 
-pub(crate) use self::auth::{Answer, Auth, Port};
+pub(crate) use self::answers::{Answer, Auth, Port};
 pub(crate) use self::budgets::DisruptionBudget;
 pub(crate) use self::commands::runs_bitnami_script;
 pub(crate) use self::cpu::Millicores;
 pub(crate) use self::lists::Scene;
 pub(crate) use self::monitors::Scraping;
 pub(crate) use self::mounts::{MountedFile, mount_at};
+pub(crate) use self::network_policies::Direction;
 pub(crate) use self::peers::count_pods;
 pub(crate) use self::probes::{ClientCall, Host, ProbeScript};
+pub(crate) use self::reach::LocalOnly;
 pub(crate) use self::replication::{StartsAs, keeps_nothing};
 pub(crate) use self::scripts::{Commands, Scripts};
 pub(crate) use self::services::{is_external, is_headless, is_internal_balancer, service_selects};

@@ -1,24 +1,77 @@
-//! The NetworkPolicies that restrict traffic into a workload's Pods.
+//! The NetworkPolicies that restrict the traffic of a workload's Pods.
 
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::{Kind, json, list, selects, text};
+use crate::kubernetes::{Kind, field, json, list, selects, text};
+
+/// The traffic that a NetworkPolicy restricts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Direction {
+    Ingress,
+    Egress,
+}
+
+impl Direction {
+    /// Returns the field of a policy's `spec` with the rules.
+    pub(crate) fn field(self) -> &'static str {
+        if self == Self::Ingress { "ingress" } else { "egress" }
+    }
+
+    /// Returns the field of a rule with the other side.
+    pub(crate) fn peers_field(self) -> &'static str {
+        if self == Self::Ingress { "from" } else { "to" }
+    }
+
+    pub(crate) fn rules(self, policy: &Value) -> &[Value] {
+        list(policy, if self == Self::Ingress { "/spec/ingress" } else { "/spec/egress" })
+    }
+
+    /// Without `policyTypes` a policy restricts ingress, and egress if it has rules for that.
+    fn is_restricted_by(self, policy: &Value) -> bool {
+        match (list(policy, "/spec/policyTypes"), self) {
+            ([], Self::Ingress) => true,
+            ([], Self::Egress) => !self.rules(policy).is_empty(),
+            (types, _) => {
+                types.iter().any(|name| name.as_str().is_some_and(|name| name.eq_ignore_ascii_case(self.field())))
+            }
+        }
+    }
+}
 
 impl<'a> Scene<'a> {
     /// Returns the NetworkPolicies that isolate the Pods for ingress; `None` if the list is unknown. Their rules add up.
     pub(crate) fn ingress_policies(&self) -> Option<Vec<&'a Value>> {
+        self.policies(Direction::Ingress)
+    }
+
+    /// Returns the same for either direction.
+    pub(crate) fn policies(&self, direction: Direction) -> Option<Vec<&'a Value>> {
         let mut policies = Vec::new();
         for policy in self.list(&Kind::NETWORK_POLICY)? {
-            let types = list(policy, "/spec/policyTypes");
-            let restricts_ingress = types.is_empty() || types.iter().any(|name| name == "Ingress");
             // An omitted podSelector is the empty one, which selects all Pods.
             let selector = json::at(policy, "/spec/podSelector").filter(|selector| !selector.is_null());
-            if restricts_ingress && (selector.is_none() || selects(selector, self.pod_labels())) {
+            if (selector.is_none() || selects(selector, self.pod_labels())) && direction.is_restricted_by(policy) {
                 policies.push(&**policy);
             }
         }
         Some(policies)
+    }
+
+    /// Returns true unless the other side of a rule is known to exclude the workload's own Pods.
+    pub(crate) fn may_admit_own_pods(&self, direction: Direction, rule: &Value) -> bool {
+        let peers = rule[direction.peers_field()].as_array().map_or(&[][..], Vec::as_slice);
+        let namespace = &self.workload().object.namespace;
+        peers.is_empty()
+            || peers.iter().any(|peer| {
+                let named = field(peer, "/namespaceSelector/matchLabels", "kubernetes.io/metadata.name");
+                let is_elsewhere = named.is_some_and(|named| named != namespace && !namespace.is_empty());
+                let pods = &peer["podSelector"];
+                // The controller adds labels that the template lacks.
+                let may_select =
+                    pods.is_null() || selects(Some(pods), self.pod_labels()) || pods.to_string().contains("/pod-");
+                may_select && !is_elsewhere
+            })
     }
 
     /// Returns true if the namespace has any NetworkPolicy.
@@ -26,7 +79,7 @@ impl<'a> Scene<'a> {
         self.list(&Kind::NETWORK_POLICY).is_some_and(|policies| !policies.is_empty())
     }
 
-    /// Returns true if the `ports` of an ingress rule include this TCP port. A rule without `ports` includes all.
+    /// Returns true if the `ports` of a rule include this TCP port. A rule without `ports` includes all.
     pub(crate) fn covers_port(&self, rule: &Value, port: u16) -> bool {
         let (entries, port) = (list(rule, "/ports"), u64::from(port));
         for entry in entries.iter().filter(|entry| matches!(text(entry, "/protocol"), "" | "TCP")) {

@@ -25,6 +25,11 @@ impl<'a> Scene<'a> {
         })
     }
 
+    /// Returns true if the namespace's Services are at hand, as they are not at admission.
+    pub(crate) fn knows_services(&self) -> bool {
+        self.list(&Kind::SERVICE).is_some()
+    }
+
     /// Lists the Services that select one Pod of a StatefulSet by its name or index.
     pub(crate) fn single_pod_services(&self) -> impl Iterator<Item = &'a Value> {
         let listed = self.list(&Kind::SERVICE).filter(|_| self.workload().governing.is_some()).unwrap_or_default();

@@ -41,7 +41,9 @@ impl<'a> Way<'a> {
         let is_refused = loaded.problems.iter().any(|problem| {
             problem.stage == Stage::Config && problem.directive.as_deref().map(directive_name) == Some(name)
         });
-        let is_hidden = self.is_hidden() || self.way.needs_file(name).is_some();
+        // An operator or a mark may know a value that no line has.
+        let is_set_elsewhere = self.config.directives.assumed.iter().any(|(assumed, _)| assumed == name);
+        let is_hidden = self.is_hidden() || is_set_elsewhere || self.way.needs_file(name).is_some();
         (!is_hidden && !is_refused).then(|| loaded.all(name))
     }
 

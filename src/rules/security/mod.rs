@@ -1,8 +1,20 @@
 //! Rules on passwords, open commands and images.
 
+mod auth_missing;
+mod dangerous_commands_open;
+mod image_gone;
+mod image_known_rce;
+mod image_tag_mutable;
+mod password_in_plain_text;
+
 use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
-#[rustfmt::skip]
 pub(crate) const RULES: &[Entry] = &[
+    Entry::with_scene::<auth_missing::AuthMissing>().with_values(auth_missing::in_values),
+    Entry::with_scene::<password_in_plain_text::PasswordInPlainText>(),
+    Entry::new::<dangerous_commands_open::DangerousCommandsOpen>(),
+    Entry::new::<image_tag_mutable::ImageTagMutable>(),
+    Entry::with_scene::<image_gone::ImageGone>().with_values(image_gone::in_values),
+    Entry::with_scene::<image_known_rce::ImageKnownRce>(),
 ];

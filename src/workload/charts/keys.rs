@@ -21,10 +21,18 @@ pub(crate) struct Chart {
     pub(super) servers: &'static [Section],
     /// The keys of its Sentinel containers.
     pub(super) sentinel: Option<Section>,
+    /// Turns a password on: keys with their values.
+    pub(crate) password: Option<&'static str>,
     /// The key of the Sentinels' quorum.
     pub(crate) quorum: Option<&'static str>,
     /// The key of the number of Pods that run a Sentinel.
     pub(crate) sentinel_pods: Option<&'static str>,
+}
+
+impl Chart {
+    pub(crate) fn is_bitnamis(&self) -> bool {
+        self.documented.0.starts_with("Bitnami")
+    }
 }
 
 /// The keys of one container. `None` means that the chart has no such key.

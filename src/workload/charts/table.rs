@@ -39,6 +39,7 @@ const CHART: Chart = Chart {
     takes_whole_probes: false,
     servers: &[],
     sentinel: None,
+    password: None,
     quorum: None,
     sentinel_pods: None,
 };
@@ -84,6 +85,7 @@ const SENTINEL: Section = Section { resources: "sentinel.resources", probes: Som
 const BITNAMI_REDIS: Chart = Chart {
     documented: ("Bitnami redis, from 19.5", "19.6.4, 20.6.3, 23.1.1"),
     name: "redis",
+    password: Some("auth.enabled to true"),
     since: (19, 5),
     signs: &["bitnami"],
     config_map: Some("-configuration"),
@@ -129,6 +131,7 @@ const BITNAMI_REDIS_14: Chart = Chart {
 const BITNAMI_REDIS_10: Chart = Chart {
     documented: ("Bitnami redis, 10 to 13", "10.5.7, 12.10.1"),
     name: "redis",
+    password: Some("usePassword to true"),
     since: (10, 0),
     signs: &["/opt/bitnami/redis/mounted-etc"],
     servers: &[
@@ -169,6 +172,7 @@ const BITNAMI_VALKEY_0: Chart = Chart {
 const BITNAMI_KEYDB: Chart = Chart {
     documented: ("Bitnami keydb", "0.5.23"),
     name: "keydb",
+    password: Some("auth.enabled to true"),
     signs: &["bitnami"],
     config_map: Some("-config"),
     takes_whole_probes: true,
@@ -197,6 +201,7 @@ macro_rules! bitnami_cluster {
 const BITNAMI_REDIS_CLUSTER: Chart = Chart {
     documented: ("Bitnami redis-cluster", "10.3.0, 13.0.5"),
     name: "redis-cluster",
+    password: Some("usePassword to true"),
     signs: &["bitnami"],
     takes_whole_probes: true,
     servers: &[bitnami_cluster!("redis")],
@@ -213,6 +218,7 @@ const BITNAMI_VALKEY_CLUSTER: Chart = Chart {
 const REDIS_HA: Chart = Chart {
     documented: ("redis-ha, also in Argo CD", "4.39.0"),
     name: "redis-ha",
+    password: Some("auth to true, with existingSecret"),
     since: (4, 0),
     signs: &["/readonly-config"],
     servers: &[Section {
@@ -241,6 +247,7 @@ const CLOUDPIRATES: Section = Section {
 const CLOUDPIRATES_REDIS: Chart = Chart {
     documented: ("CloudPirates redis", "0.34.18"),
     name: "redis",
+    password: Some("auth.enabled to true"),
     signs: &["redis-server \"$CONFIG_FILE\""],
     config_map: Some("-config"),
     servers: &[Section {
@@ -283,6 +290,7 @@ const GROUNDHOG2K: Section = Section {
 const GROUNDHOG2K_REDIS: Chart = Chart {
     documented: ("groundhog2k redis", "2.4.4"),
     name: "redis",
+    password: Some("extraSecretRedisConfigs to a Secret with `requirepass` and `masterauth`"),
     signs: &["redis-init", "/scripts/init.sh"],
     servers: &[Section {
         selector: Selector::Container("redis-server"),
@@ -298,6 +306,7 @@ const GROUNDHOG2K_REDIS: Chart = Chart {
 const GROUNDHOG2K_VALKEY: Chart = Chart {
     documented: ("groundhog2k valkey", "2.3.3"),
     name: "valkey",
+    password: Some("extraSecretValkeyConfigs to a Secret with `requirepass` and `masterauth`"),
     signs: &["valkey-init", "/scripts/init.sh"],
     servers: &[Section {
         selector: Selector::Container("valkey-server"),
@@ -313,6 +322,7 @@ const VALKEY_HELM_SERVER: Section =
 const VALKEY_HELM: Chart = Chart {
     documented: ("valkey-helm", "0.11.0"),
     name: "valkey",
+    password: Some("auth.enabled to true, with the user default in auth.aclUsers"),
     signs: &["-init-scripts", "/data/conf/valkey.conf"],
     servers: &[
         Section {
@@ -408,6 +418,7 @@ const AIRFLOW: Chart = Chart {
 const FALCOSIDEKICK: Chart = Chart {
     documented: ("Falcosidekick", "0.14.0"),
     name: "falcosidekick",
+    password: Some("webui.redis.password or webui.redis.existingSecret"),
     servers: &[Section {
         selector: Selector::Component("ui-redis"),
         directives: Some(Directives::LineList("webui.redis.customConfig")),

@@ -5,4 +5,5 @@ mod expected;
 mod generated;
 mod guide;
 mod replication;
+mod security;
 mod well_run;

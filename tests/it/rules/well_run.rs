@@ -27,7 +27,10 @@ fn our_own_setups_are_quiet() {
 #[test]
 fn the_good_releases_of_the_corpus_are_quiet() {
     let Some(corpus) = corpus("rules::well_run::the_good_releases_of_the_corpus_are_quiet") else { return };
-    for release in ["bitnami-redis-sentinel-good", "official-image-good"] {
-        assert_quiet(&corpus.join(release).join("objects.yaml"), "baseline");
-    }
+    assert_quiet(&corpus.join("official-image-good/objects.yaml"), "baseline");
+    // Docker Hub no longer serves the images that this chart names, however well it is set up.
+    let chart = corpus.join("bitnami-redis-sentinel-good/objects.yaml");
+    let report = plimsoll(&["check", chart.to_str().unwrap(), "--ruleset", "0.2", "-o", "json"]).json();
+    let findings = report["findings"].as_array().unwrap().iter().filter(|finding| finding["severity"] != "info");
+    assert_eq!(findings.map(|finding| &finding["rule"]).collect::<Vec<_>>(), ["image-gone"]);
 }

@@ -1,0 +1,188 @@
+//! A redis.conf that is mounted, while the server starts without it.
+
+use serde_json::Value;
+
+use crate::kubernetes::{json, list, text};
+use crate::redis::is_directive;
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{MountedFile, Scene, Way};
+use crate::workload::{Container, is_known_image};
+
+rule! {
+    /// A mounted redis.conf is never read
+    ///
+    /// ## What it checks
+    /// A server that has a configuration file mounted is started with a file, or a script of its container names that file.
+    ///
+    /// ## Why it matters
+    /// Docker Hub's images read no file by default, not even `/usr/local/etc/redis/redis.conf`. The server runs with its
+    /// defaults: the password, `maxmemory` and `appendonly` in the file have no effect, and nothing reports it.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// volumeMounts: [{name: conf, mountPath: /etc/redis.conf, subPath: redis.conf}]
+    /// pod: {volumes: [{name: conf, configMap: {name: cache}}]}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [/etc/redis.conf]
+    /// volumeMounts: [{name: conf, mountPath: /etc/redis.conf, subPath: redis.conf}]
+    /// pod: {volumes: [{name: conf, configMap: {name: cache}}]}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose, since everything in the file takes effect at once: a password locks clients out, and
+    /// `appendonly yes` over a snapshot starts the server empty.
+    ///
+    /// ## Sources
+    /// Docker Hub, the image `redis`: "Additionally, if you want to use your own redis.conf".
+    pub(crate) struct ConfigFileNotRead = RuleInfo {
+        id: "config-file-not-read",
+        group: "configuration",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        since: (0, 2),
+    }
+}
+
+const PRODUCTS: [&str; 3] = ["redis", "valkey", "keydb"];
+
+impl SceneRule for ConfigFileNotRead {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for server in workload.servers().filter(|server| reads_no_file(scene, server)) {
+            let Some((mount, path)) = find_unread(scene, scene.container(server)) else { continue };
+            let message = format!(
+                "container {}: {path} is mounted, but the server starts without it, so its settings have no effect",
+                server.name
+            );
+            let fix = Fix::display(&describe_fix(scene, server, &path));
+            let place = workload.place(server.at.join("volumeMounts").key(mount));
+            findings.push(Self::finding(workload, &server.name, place, message).fix(fix));
+        }
+    }
+}
+
+fn reads_no_file(scene: &Scene, server: &Container) -> bool {
+    let is_read_whole = server.config.as_ref().is_some_and(|config| config.unseen.is_none());
+    is_read_whole
+        && scene.operator_kind().is_none()
+        && Way::all(server).all(|way| {
+            way.files().is_some_and(<[String]>::is_empty)
+                && (!way.is_scripted_by_image(scene.container(server)) || is_known_image(&server.image))
+        })
+}
+
+/// Returns the index of the mount and the path of a file that nothing names; of a folder where its files are unknown.
+fn find_unread<'a>(scene: &Scene<'a>, container: &'a Value) -> Option<(usize, String)> {
+    let files = scene.mounted_files(container);
+    for file in files.iter().filter(|file| is_configuration(file)) {
+        let mut scripts = files.iter().filter(|script| script.name().contains(".sh")).filter_map(MountedFile::text);
+        if !is_named_by(container, file.name()) && !scripts.any(|script| script.contains(file.name())) {
+            return Some((file.mount, file.path.clone()));
+        }
+    }
+    for (index, mount) in list(container, "/volumeMounts").iter().enumerate() {
+        let folder = text(mount, "/mountPath").trim_end_matches('/');
+        let product = folder.trim_start_matches("/usr/local").strip_prefix("/etc/");
+        if !product.is_some_and(|product| PRODUCTS.contains(&product)) || files.iter().any(|file| file.mount == index) {
+            continue;
+        }
+        let name = scene.volume_of(mount).map_or("", |volume| text(volume, "/configMap/name"));
+        if !name.is_empty() && scene.config_map(name).is_none() && !is_named_by(container, folder) {
+            return Some((index, format!("the configuration in {folder}/")));
+        }
+    }
+    None
+}
+
+fn is_configuration(file: &MountedFile) -> bool {
+    let Some(stem) = file.name().strip_suffix(".conf").filter(|stem| !stem.contains("sentinel")) else { return false };
+    let Some(text) = file.text() else { return PRODUCTS.contains(&stem) };
+    let mut names =
+        text.lines().filter_map(|line| line.split_whitespace().next()).filter(|name| !name.starts_with('#'));
+    let is_called_so = PRODUCTS.iter().any(|product| stem.contains(product));
+    match names.next() {
+        None => false,
+        Some(first) => is_called_so || names.chain([first]).all(is_directive),
+    }
+}
+
+fn is_named_by(container: &Value, name: &str) -> bool {
+    let fields = ["/command", "/args", "/env", "/lifecycle", "/livenessProbe", "/readinessProbe", "/startupProbe"];
+    fields.iter().filter_map(|field| json::at(container, field)).any(|field| json::mentions(field, name))
+}
+
+fn describe_fix(scene: &Scene, server: &Container, path: &str) -> String {
+    let container = scene.container(server);
+    let is_scripted = Way::all(server).any(|way| way.is_scripted_by_image(container));
+    let file = if path.starts_with('/') { path } else { "the file's path" };
+    if is_scripted && server.image.contains("bitnami") {
+        "mount it as overrides.conf in the image's folder mounted-etc, such as /opt/bitnami/redis/mounted-etc"
+            .to_owned()
+    } else if is_scripted && server.image.contains("redis-stack") {
+        "mount it at /redis-stack.conf".to_owned()
+    } else if list(container, "/command").is_empty() && list(container, "/args").is_empty() && path.starts_with('/') {
+        format!("write `args: [{file}]`")
+    } else {
+        format!("give the server {file} as its first argument")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ConfigFileNotRead;
+    use crate::rules::testing::{advises, finds, passes, with_file};
+
+    #[test]
+    fn a_file_that_nothing_names_is_found() {
+        advises::<ConfigFileNotRead>(
+            &with_file("name: a", "redis.conf", "appendonly yes"),
+            "`args: [/conf/redis.conf]`",
+        );
+        advises::<ConfigFileNotRead>(&with_file("args: [--hz, '10']", "my.conf", "hz 20"), "as its first argument");
+        advises::<ConfigFileNotRead>(&with_file("image: bitnami/redis:7.4", "redis.conf", "hz 20"), "mounted-etc");
+        let script = "command: [sh, -c, 'exec valkey-server --hz 10']";
+        finds::<ConfigFileNotRead>(&with_file(script, "valkey.conf", "hz 20"), "/conf/valkey.conf is mounted");
+    }
+
+    #[test]
+    fn an_unknown_config_map_counts_only_in_the_usual_folder() {
+        let mounted = |folder: &str| {
+            format!(
+                "{{volumeMounts: [{{name: a, mountPath: {folder}}}], pod: {{volumes: [{{name: a, configMap: {{name: a}}}}]}}}}"
+            )
+        };
+        finds::<ConfigFileNotRead>(&mounted("/usr/local/etc/redis"), "the configuration in /usr/local/etc/redis/");
+        passes::<ConfigFileNotRead>(&mounted("/scripts"));
+    }
+
+    #[test]
+    fn a_file_that_is_read_or_may_be_passes() {
+        for container in [
+            "args: [--include, /conf/redis.conf]",
+            "command: [sh, -c, 'cp /conf/* /tmp/; exec redis-server /tmp/redis.conf']",
+            "command: [sh, -c, 'exec redis-server - < /conf/redis.conf']",
+            "image: example.com/redis:7.4.1",
+            "image: example.com/redis:7.4.1\nargs: [--hz, '10']",
+        ] {
+            passes::<ConfigFileNotRead>(&with_file(container, "redis.conf", "appendonly yes"));
+        }
+    }
+
+    #[test]
+    fn other_files_pass() {
+        for (name, text) in [("sentinel.conf", "port 26379"), ("redis.conf", "# none"), ("resolv.conf", "nameserver a")]
+        {
+            passes::<ConfigFileNotRead>(&with_file("name: a", name, text));
+        }
+    }
+}

@@ -1,0 +1,229 @@
+//! An update to a server that refuses the files of its predecessor.
+
+use crate::kubernetes::json;
+use crate::redis::{Numbers, Product, release_of};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{ProfileAction, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Scene, Way, Written};
+use crate::workload::{Container, Persistence};
+
+rule! {
+    /// An update changes to an image that can't read the stored data
+    ///
+    /// ## What it checks
+    /// On an update of the image of a server whose files outlive its Pod: the new server reads the RDB format that the old one
+    /// writes. An append-only file begins with that format too.
+    ///
+    /// | server | writes | reads |
+    /// |---|---|---|
+    /// | Redis 5.0 to 6.2, KeyDB 6 | 9 | up to 9 |
+    /// | Redis 7.0 | 10 | up to 10 |
+    /// | Redis 7.2, Valkey 7.2 to 8.1 | 11 | up to 11 |
+    /// | Redis 7.4 to 8.2 | 12 | up to 12 |
+    /// | Redis 8.6, 8.8 | 13, 14 | up to its own |
+    /// | Valkey 9 | 80 | up to 11, and 80 |
+    ///
+    /// A tag such as `7` counts as the last release of a finished major version, else as any release that it may mean. Digests,
+    /// unknown tags and `rdb-version-check relaxed` pass. While the old image's rollout is unfinished the finding is medium and
+    /// never denied: that image may not have written anything, and a rollback has to pass.
+    ///
+    /// ## Why it matters
+    /// The new server exits with "Can't handle RDB format version", and the Pod crash-loops until the image is changed back.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// # before
+    /// image: redis:7.4.9
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// ---
+    /// # after
+    /// image: valkey/valkey:8.1.7
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// # before
+    /// image: redis:7.4.9
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// ---
+    /// # after
+    /// image: redis:8.2.6
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose. If you have emptied the volume, or restored older files to it, make an exception.
+    ///
+    /// ## Sources
+    /// `RDB_VERSION` in `rdb.h` of each release; tried with Redis 7.0, 8.2, 8.8 and Valkey 9.1.
+    pub(crate) struct ImageCannotReadData = RuleInfo {
+        id: "image-cannot-read-data",
+        group: "configuration",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
+        doors: Doors::ADMISSION,
+        since: (0, 2),
+    }
+}
+
+/// The first format of Valkey's own. Redis reads none of these.
+const VALKEY_FORMAT: u16 = 80;
+/// The last format that Redis and Valkey share.
+const SHARED_FORMAT: u16 = 11;
+
+impl SceneRule for ImageCannotReadData {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for server in workload.servers() {
+            let Some((before, persistence)) = scene.predecessor_with_data(server) else { continue };
+            let (Some(old), Some(new)) = (known_release(before), known_release(server)) else { continue };
+            let (Some((written, _)), Some((_, newest))) = (formats_of(old), formats_of(new)) else { continue };
+            let is_foreign = new.0 == Product::Valkey && (SHARED_FORMAT + 1..VALKEY_FORMAT).contains(&written);
+            if (written <= newest && !is_foreign) || !writes_rdb(before, persistence) || may_be_relaxed(server, new) {
+                continue;
+            }
+            let message = format!(
+                "container {}: {} {} refuses the files that {} {} has written (RDB format {written}), and will crash-loop",
+                server.name,
+                new.0.name(),
+                new.1,
+                old.0.name(),
+                old.1
+            );
+            let fix = Fix::display("keep the image, or start the new one on an empty volume and copy the keys over");
+            let severity = if is_rolling_out(scene) { Severity::Medium } else { Severity::High };
+            let place = workload.place(server.at.join("image"));
+            findings.push(Self::finding(workload, &server.name, place, message).severity(severity).fix(fix));
+        }
+    }
+}
+
+fn known_release(server: &Container) -> Option<(Product, Numbers)> {
+    release_of(&server.image).filter(|_| !server.image.contains('@'))
+}
+
+/// Returns the oldest and the newest RDB format that a release with these numbers may write.
+fn formats_of((product, numbers): (Product, Numbers)) -> Option<(u16, u16)> {
+    const LAST_OF_REDIS: u16 = VALKEY_FORMAT - 1;
+    Some(match (product, numbers.major, numbers.minor) {
+        (Product::Redis, 4, _) => (8, 8),
+        (Product::Redis | Product::KeyDb, 5 | 6, _) => (9, 9),
+        (Product::Redis, 7, Some(0)) => (10, 10),
+        (Product::Redis, 7, Some(2)) | (Product::Valkey, 7 | 8, _) => (11, 11),
+        (Product::Redis, 7, Some(4) | None) | (Product::Redis, 8, Some(0 | 2)) => (12, 12),
+        (Product::Redis, 8, Some(4)) => (12, 13),
+        (Product::Redis, 8, Some(6)) => (13, 13),
+        (Product::Redis, 8, Some(8)) => (14, 14),
+        (Product::Redis, 8, None) => (12, LAST_OF_REDIS),
+        (Product::Redis, 8, Some(9..)) | (Product::Redis, 9.., _) => (14, LAST_OF_REDIS),
+        (Product::Valkey, 9.., _) => (VALKEY_FORMAT, u16::MAX),
+        _ => return None,
+    })
+}
+
+/// An append-only file without its preamble holds only commands.
+fn writes_rdb(server: &Container, persistence: Persistence) -> bool {
+    persistence == Persistence::Rdb
+        || Way::all(server).all(|way| {
+            let preamble = way.value("aof-use-rdb-preamble");
+            preamble == Written::Unset || preamble.is("yes")
+        })
+}
+
+fn may_be_relaxed(server: &Container, (product, _): (Product, Numbers)) -> bool {
+    product == Product::Valkey
+        && Way::all(server).any(|way| {
+            let check = way.value("rdb-version-check");
+            check != Written::Unset && !check.is("strict")
+        })
+}
+
+/// An update carries the stored status, which describes the Pods of the old image.
+fn is_rolling_out(scene: &Scene) -> bool {
+    let count = |field: &str| json::at(scene.object(), field).and_then(serde_json::Value::as_u64).unwrap_or(0);
+    count("/status/readyReplicas").min(count("/status/updatedReplicas")) < count("/status/replicas")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use serde_json::json;
+
+    use super::ImageCannotReadData;
+    use crate::rules::finding::Severity;
+    use crate::rules::testing::{Fixture, finds, passes};
+
+    const CLAIM: &str =
+        "volumeMounts: [{name: data, mountPath: /data}]\nset: {volumeClaimTemplates: [{metadata: {name: data}}]}";
+
+    fn update(old: &str, new: &str, args: &str) -> String {
+        format!("image: {old}\nargs: [{args}]\n{CLAIM}\n---\nimage: {new}\nargs: [{args}]\n{CLAIM}")
+    }
+
+    #[test]
+    fn formats_decide_and_not_versions() {
+        for (old, new, format) in [
+            ("redis:7-alpine", "valkey/valkey:8-alpine", 12),
+            ("redis:7.2.4", "redis:7.0.15", 11),
+            ("redis:8.8.0", "redis:8.6.3", 14),
+            ("redis:8", "valkey/valkey:9.1.0", 12),
+            ("valkey/valkey:9.0.4", "valkey/valkey:8.1.7", 80),
+            ("valkey/valkey:9", "redis:8", 80),
+        ] {
+            finds::<ImageCannotReadData>(&update(old, new, ""), &format!("RDB format {format}"));
+        }
+        for (old, new) in [
+            ("redis:8.2.6", "redis:7.4.9"),
+            ("redis:7.2.14", "valkey/valkey:9.1.0"),
+            ("valkey/valkey:8.1.7", "redis:7.2.14"),
+            ("valkey/valkey:9.1.0", "valkey/valkey:9.0.4"),
+            ("redis:8.8.0", "redis:8"),
+            ("redis:8", "redis:8.2.6"),
+            ("redis:latest", "redis:6.2.22"),
+            ("redis:7.4.9@sha256:0", "redis:6.2.22"),
+        ] {
+            passes::<ImageCannotReadData>(&update(old, new, ""));
+        }
+    }
+
+    #[test]
+    fn a_server_that_keeps_no_rdb_passes() {
+        passes::<ImageCannotReadData>("image: redis:7.4.9\n---\nimage: redis:6.2.22");
+        passes::<ImageCannotReadData>(&update("redis:7.4.9", "redis:7.2.14", "--save, ''"));
+        let aof = "--save, '', --appendonly, 'yes'";
+        finds::<ImageCannotReadData>(&update("redis:7.4.9", "redis:7.2.14", aof), "refuses");
+        passes::<ImageCannotReadData>(&update(
+            "redis:7.4.9",
+            "redis:7.2.14",
+            &format!("{aof}, --aof-use-rdb-preamble, 'no'"),
+        ));
+    }
+
+    #[test]
+    fn a_relaxed_check_passes() {
+        let new = "image: valkey/valkey:9.1.0\nargs: [--rdb-version-check, relaxed]";
+        passes::<ImageCannotReadData>(&format!("image: redis:7.4.9\n{CLAIM}\n---\n{new}\n{CLAIM}"));
+    }
+
+    #[test]
+    fn the_way_back_from_an_unfinished_rollout_is_not_high() {
+        for (ready, severity) in [(0, Severity::Medium), (1, Severity::High)] {
+            let mut fixture = Fixture::new(&update("redis:7.4.99", "redis:7.2.14", ""));
+            Arc::make_mut(&mut fixture.objects[1])["status"] =
+                json!({"replicas": 1, "updatedReplicas": 1, "readyReplicas": ready});
+            assert_eq!(fixture.findings_of(ImageCannotReadData {})[0].severity, severity);
+        }
+    }
+}

@@ -1,0 +1,159 @@
+//! An update that takes away a command which the append-only file may hold.
+
+use crate::redis::{Applied, has_placeholder};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Scene, Way};
+use crate::workload::{Container, Persistence};
+
+rule! {
+    /// An update renames a command that the append-only file may hold
+    ///
+    /// ## What it checks
+    /// On an update of a server that keeps an append-only file on a lasting volume: `rename-command` leaves each write command
+    /// under the name that it had.
+    ///
+    /// ## Why it matters
+    /// The file holds commands by the name that clients used. If one of them is unknown at the next start, the server exits
+    /// with "Unknown command reading the append only file". One `FLUSHALL` since the last rewrite is enough.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// # before
+    /// args: [--appendonly, "yes"]
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// ---
+    /// # after
+    /// args: [--appendonly, "yes", --rename-command, FLUSHALL, ""]
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// # before
+    /// args: [--appendonly, "yes"]
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// ---
+    /// # after
+    /// args: [--appendonly, "yes", --aclfile, /etc/acl/users.acl]
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose. `BGREWRITEAOF` before the rollout removes old commands from the file. An ACL rule such as
+    /// `-flushall` forbids a command without hiding it.
+    ///
+    /// ## Sources
+    /// redis.conf, "Command renaming".
+    pub(crate) struct RenameHidesAofCommand = RuleInfo {
+        id: "rename-hides-aof-command",
+        group: "configuration",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).cache(AUDIT),
+        doors: Doors::ADMISSION,
+        since: (0, 2),
+    }
+}
+
+/// The commands that reach an append-only file: `ACL CAT write` of Redis 7.0 without those that are logged as others, and
+/// those that frame them.
+const LOGGED: &str = "append bitfield bitop copy decr decrby del exec flushall flushdb function geoadd georadius \
+    georadiusbymember geosearchstore hdel hincrby hmset hset hsetnx incr incrby linsert lmove lpop lpush lpushx lrem lset \
+    ltrim move mset msetnx multi persist pexpireat pfadd pfmerge rename renamenx restore rpop rpoplpush rpush rpushx sadd \
+    sdiffstore select set setbit setnx setrange sinterstore smove sort srem sunionstore swapdb unlink xack xadd xclaim xdel \
+    xgroup xsetid xtrim zadd zdiffstore zincrby zinterstore zpopmax zpopmin zrangestore zrem zremrangebylex zremrangebyrank \
+    zremrangebyscore zunionstore";
+
+impl SceneRule for RenameHidesAofCommand {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for server in workload.servers() {
+            let Some((before, Persistence::Aof | Persistence::Both)) = scene.predecessor_with_data(server) else {
+                continue;
+            };
+            let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
+            if !matches!(persistence, Some(Persistence::Aof | Persistence::Both)) {
+                continue;
+            }
+            let (Some((_, old)), Some((way, new))) = (read_renames(before), read_renames(server)) else { continue };
+            let hidden = LOGGED.split_whitespace().filter(|command| is_hidden(command, &old, &new));
+            let hidden: Vec<String> = hidden.map(str::to_uppercase).collect();
+            if hidden.is_empty() {
+                continue;
+            }
+            let message = format!(
+                "container {}: the update renames {}; the server won't start if its append-only file holds the old name",
+                server.name,
+                hidden.join(", ")
+            );
+            let fix =
+                Fix::display("run BGREWRITEAOF on each server before the rollout, or forbid the command by an ACL");
+            findings.push(Self::finding(workload, &server.name, way.place_of("rename-command"), message).fix(fix));
+        }
+    }
+}
+
+fn read_renames(server: &Container) -> Option<(Way<'_>, Vec<&Applied>)> {
+    let way = Way::all(server).next()?;
+    Some((way, way.lines("rename-command")?.collect()))
+}
+
+/// Returns true if clients could use a command under a name that it no longer has.
+fn is_hidden(command: &str, old: &[&Applied], new: &[&Applied]) -> bool {
+    let (old, new) = (name_of(command, old), name_of(command, new));
+    !old.is_empty() && !old.eq_ignore_ascii_case(new) && !has_placeholder(old.as_bytes())
+}
+
+fn name_of<'a>(command: &'a str, renames: &[&'a Applied]) -> &'a str {
+    let mut name = command;
+    for rename in renames {
+        if let [from, to] = rename.words.as_slice()
+            && from.text().is_some_and(|from| from.eq_ignore_ascii_case(name))
+        {
+            name = to.text().unwrap_or_default();
+        }
+    }
+    name
+}
+
+#[cfg(test)]
+mod tests {
+    use super::RenameHidesAofCommand;
+    use crate::rules::testing::{finds, passes};
+
+    const CLAIM: &str =
+        "volumeMounts: [{name: data, mountPath: /data}]\nset: {volumeClaimTemplates: [{metadata: {name: data}}]}";
+
+    fn update(old: &str, new: &str) -> String {
+        format!("args: [--appendonly, 'yes', {old}]\n{CLAIM}\n---\nargs: [--appendonly, 'yes', {new}]\n{CLAIM}")
+    }
+
+    #[test]
+    fn any_name_that_clients_could_use_counts() {
+        let both = "--rename-command, flushdb, '', --rename-command, FLUSHALL, wipe";
+        finds::<RenameHidesAofCommand>(&update("", both), "renames FLUSHALL, FLUSHDB;");
+        finds::<RenameHidesAofCommand>(&update("--rename-command, FLUSHALL, wipe", ""), "renames FLUSHALL;");
+    }
+
+    #[test]
+    fn commands_that_the_file_cannot_hold_pass() {
+        let gone = "--rename-command, FLUSHALL, ''";
+        passes::<RenameHidesAofCommand>(&update("", "--rename-command, KEYS, '', --rename-command, CONFIG, ''"));
+        passes::<RenameHidesAofCommand>(&update(gone, gone));
+        passes::<RenameHidesAofCommand>(&update(gone, ""));
+        passes::<RenameHidesAofCommand>(&update("--appendonly, 'no'", gone));
+        passes::<RenameHidesAofCommand>(&format!(
+            "args: [--appendonly, 'yes']\n---\nargs: [--appendonly, 'yes', {gone}]"
+        ));
+    }
+}

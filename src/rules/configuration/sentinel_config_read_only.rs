@@ -1,0 +1,130 @@
+//! A Sentinel whose configuration file can't be written.
+
+use serde_json::Value;
+
+use crate::kubernetes::member;
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{DENY, Profiles};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Scene, Way, mount_at};
+use crate::workload::Role;
+
+rule! {
+    /// A Sentinel's configuration file is read-only
+    ///
+    /// ## What it checks
+    /// The file that a Sentinel is started with is not on a ConfigMap, a Secret or a mount with `readOnly: true`.
+    ///
+    /// ## Why it matters
+    /// A Sentinel stores its id, its peers and the current master in that file. It checks at the start that it can write there,
+    /// and exits otherwise. Kubernetes mounts ConfigMaps and Secrets read-only, also with `subPath` and for root.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// command: [redis-sentinel, /conf/sentinel.conf]
+    /// volumeMounts: [{name: conf, mountPath: /conf}]
+    /// pod: {volumes: [{name: conf, configMap: {name: sentinel}}]}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// command: [sh, -c, "cp /conf/sentinel.conf /data/ && exec redis-sentinel /data/sentinel.conf"]
+    /// volumeMounts: [{name: conf, mountPath: /conf}, {name: data, mountPath: /data}]
+    /// pod: {volumes: [{name: conf, configMap: {name: sentinel}}, {name: data, emptyDir: {}}]}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose where the copy goes. On a claim, and copied only once, it also keeps the Sentinel's identity.
+    ///
+    /// ## Sources
+    /// Redis, "High availability with Redis Sentinel".
+    pub(crate) struct SentinelConfigReadOnly = RuleInfo {
+        id: "sentinel-config-read-only",
+        group: "configuration",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(DENY),
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for SentinelConfigReadOnly {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        if scene.operator_kind().is_some() {
+            return; // An operator copies the file itself.
+        }
+        for sentinel in workload.containers.iter().filter(|container| container.role == Role::Sentinel) {
+            let mounts = Way::all(sentinel).map(|way| find_read_only_mount(scene, scene.container(sentinel), way));
+            let Some(mounts) = mounts.collect::<Option<Vec<_>>>() else { continue };
+            let Some((index, source)) = mounts.first() else { continue };
+            let message = format!(
+                "container {}: its configuration file is on {source}; a Sentinel exits unless it can write that file",
+                sentinel.name
+            );
+            let fix =
+                Fix::display("copy the file to a writable volume at the start, and start the Sentinel with the copy");
+            let place = workload.place(sentinel.at.join("volumeMounts").key(index));
+            findings.push(Self::finding(workload, &sentinel.name, place, message).fix(fix));
+        }
+    }
+}
+
+/// Returns the index of the mount that holds the main file, and why that is read-only.
+fn find_read_only_mount(scene: &Scene, container: &Value, way: Way) -> Option<(usize, &'static str)> {
+    const SOURCES: [(&str, &str); 4] = [
+        ("configMap", "a ConfigMap"),
+        ("secret", "a Secret"),
+        ("projected", "a projected volume"),
+        ("downwardAPI", "a downwardAPI volume"),
+    ];
+    if way.is_scripted_by_image(container) || !(way.is_main_process() || way.is_awaited()) {
+        return None;
+    }
+    let path = way.files()?.first().filter(|path| !path.contains("${") && !path.contains(".."))?;
+    let (index, mount) = mount_at(container, path)?;
+    let volume = scene.volume_of(mount).unwrap_or(&Value::Null);
+    let source = SOURCES.into_iter().find(|(field, _)| member(volume, field).is_some_and(Value::is_object));
+    let source =
+        source.map(|(_, source)| source).or_else(|| (mount["readOnly"] == true).then_some("a read-only mount"))?;
+    Some((index, source))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::SentinelConfigReadOnly;
+    use crate::rules::testing::{finds, passes, with_file};
+
+    fn sentinel(mount: &str, volume: &str) -> String {
+        format!(
+            "{{args: [/conf/s.conf, --sentinel], volumeMounts: [{{name: a, {mount}}}], pod: {{volumes: [{{name: a, {volume}}}]}}}}"
+        )
+    }
+
+    #[test]
+    fn objects_and_read_only_mounts_cannot_be_written() {
+        let finds = finds::<SentinelConfigReadOnly>;
+        finds(
+            &sentinel("mountPath: /conf/s.conf, subPath: s.conf", "configMap: {name: a, defaultMode: 511}"),
+            "a ConfigMap",
+        );
+        finds(&sentinel("mountPath: /conf/", "secret: {secretName: a}"), "a Secret");
+        finds(&sentinel("mountPath: /conf, readOnly: true", "emptyDir: {}"), "a read-only mount");
+        passes::<SentinelConfigReadOnly>(&sentinel("mountPath: /conf", "emptyDir: {}"));
+        passes::<SentinelConfigReadOnly>(&sentinel("mountPath: /con", "configMap: {name: a}"));
+    }
+
+    #[test]
+    fn a_file_that_is_only_included_or_copied_passes() {
+        let script = "command: [sh, -c, 'echo include /conf/s.conf > /tmp/s.conf; exec redis-sentinel /tmp/s.conf']";
+        passes::<SentinelConfigReadOnly>(&with_file(script, "s.conf", "port 26379"));
+        passes::<SentinelConfigReadOnly>(
+            "{image: 'bitnami/redis-sentinel:7.4', pod: {volumes: [{name: a, configMap: {name: a}}]}, \
+             volumeMounts: [{name: a, mountPath: /opt/bitnami/redis-sentinel/mounted-etc}]}",
+        );
+    }
+}

@@ -1,0 +1,129 @@
+//! A server that goes into the background and so ends its container.
+
+use serde_json::Value;
+
+use crate::kubernetes::said;
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{DENY, Profiles};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Scene, Way};
+
+rule! {
+    /// `daemonize yes` ends the container
+    ///
+    /// ## What it checks
+    /// A server or Sentinel that is the container's process, or the last command of its start script, does not have
+    /// `daemonize yes`. A later `--daemonize no` wins, as in the start scripts of Bitnami and Redis Stack. A script that goes
+    /// on after the start passes.
+    ///
+    /// ## Why it matters
+    /// The process forks and exits with 0. The kubelet takes the container for finished, kills the fork and starts it again,
+    /// for ever: `Completed`, then `CrashLoopBackOff`. Files copied from a host installation often have this line.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--daemonize, "yes"]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--daemonize, "no"]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must change the line, where it is written.
+    ///
+    /// ## Sources
+    /// redis.conf, "daemonize".
+    pub(crate) struct ServerLeavesContainer = RuleInfo {
+        id: "server-leaves-container",
+        group: "configuration",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(DENY),
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for ServerLeavesContainer {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for redis in workload.redis_containers() {
+            let Some(first) = Way::all(redis).next() else { continue };
+            if !Way::all(redis)
+                .all(|way| way.value("daemonize").is("yes") && ends_container(scene, scene.container(redis), way))
+            {
+                continue;
+            }
+            let message = format!(
+                "container {}: with `daemonize yes` its process exits at once, and is restarted for ever",
+                redis.name
+            );
+            let fix = Fix::display("write `daemonize no`, or remove the line");
+            findings.push(Self::finding(workload, &redis.name, first.place_of("daemonize"), message).fix(fix));
+        }
+    }
+}
+
+fn ends_container<'a>(scene: &Scene<'a>, container: &'a Value, way: Way) -> bool {
+    if way.is_scripted_by_image(container) {
+        return false;
+    }
+    if way.is_main_process() {
+        return true;
+    }
+    let Some(last_word) = said(container, "/command").chain(said(container, "/args")).last() else { return false };
+    let files = scene.mounted_files(container);
+    let mounted = files.iter().find(|file| file.path == last_word).and_then(|file| file.text());
+    way.is_awaited() && ends_with_server(mounted.unwrap_or(&last_word))
+}
+
+/// Returns true if the last command of a script starts a server, and no earlier line prepares a wait at the exit.
+fn ends_with_server(script: &str) -> bool {
+    let script = script.replace("\\\n", " ");
+    let lines = script.lines().filter(|line| !line.trim_start().starts_with('#'));
+    let mut commands = lines.flat_map(|line| line.split([';', '&', '|']));
+    let program = commands.rfind(|command| !command.trim().is_empty()).and_then(|last| last.split_whitespace().next());
+    program.is_some_and(|program| program.ends_with("-server") || program.ends_with("-sentinel"))
+        && !script.contains("trap ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ServerLeavesContainer;
+    use crate::rules::testing::{finds, passes, with_file};
+
+    fn started_by(container: &str) -> String {
+        with_file(container, "redis.conf", "daemonize yes\n")
+    }
+
+    #[test]
+    fn the_container_ends_with_its_process_or_its_script() {
+        for container in [
+            "args: [/conf/redis.conf]",
+            "command: [tini, --, valkey-server, /conf/redis.conf]",
+            "command: [sh, -c, 'mkdir -p /tmp/a; exec redis-server /conf/redis.conf']",
+            "command: [sh, -c, 'mkdir -p /tmp/a && redis-server /conf/redis.conf']",
+            "command: [sh, -c, 'cp /conf/redis.conf /tmp/s.conf; redis-sentinel /tmp/s.conf']",
+        ] {
+            finds::<ServerLeavesContainer>(&started_by(container), "restarted for ever");
+        }
+    }
+
+    #[test]
+    fn a_wrapper_that_waits_or_overrides_passes() {
+        for container in [
+            "args: [/conf/redis.conf, --daemonize, 'no']",
+            "command: [sh, -c, 'redis-server /conf/redis.conf; tail -f /dev/null']",
+            "command: [sh, -c, 'redis-server /conf/redis.conf && sleep infinity']",
+            "image: example.com/redis:7.4.1\nargs: [/conf/redis.conf]",
+            "image: bitnami/redis:7.4\nenv: [{name: REDIS_OVERRIDES_FILE, value: /conf/redis.conf}]",
+        ] {
+            passes::<ServerLeavesContainer>(&started_by(container));
+        }
+    }
+}

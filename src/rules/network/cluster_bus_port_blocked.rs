@@ -1,0 +1,232 @@
+//! NetworkPolicies that let clients in, but keep Cluster nodes or Sentinels from each other.
+
+use serde_json::{Value, json};
+
+use crate::kubernetes::{ObjectRef, Place, Pointer, list};
+use crate::rules::finding::{Edit, Finding, Fix, Severity};
+use crate::rules::info::{Doors, FixSafety, Stage};
+use crate::rules::profile::{ProfileAction, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Direction, Scene, Way, Written};
+use crate::workload::{Container, Role, Topology};
+
+rule! {
+    /// NetworkPolicies block the port on which peers talk
+    ///
+    /// ## What it checks
+    /// Where the NetworkPolicies of the Pods open a Redis port, together they also open the peers' port between the Pods, in
+    /// and out: the Cluster bus (`cluster-port`, else the port + 10000) or Sentinel's port. Low: no rule admits clients to the
+    /// server port of a Cluster or Sentinel set, whose clients connect to each Pod.
+    ///
+    /// ## Why it matters
+    /// Nodes that can't use the bus mark each other as failed, and the Cluster stops serving. Sentinels that can't reach each
+    /// other never agree on a failover, which shows only when the master dies.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes"]
+    /// set: {replicas: 6}
+    /// ---
+    /// apiVersion: networking.k8s.io/v1
+    /// kind: NetworkPolicy
+    /// metadata: {name: cache, namespace: shop}
+    /// spec:
+    ///   podSelector: {matchLabels: {app: cache}}
+    ///   ingress: [{from: [{podSelector: {}}], ports: [{port: 6379}]}]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes"]
+    /// set: {replicas: 6}
+    /// ---
+    /// apiVersion: networking.k8s.io/v1
+    /// kind: NetworkPolicy
+    /// metadata: {name: cache, namespace: shop}
+    /// spec:
+    ///   podSelector: {matchLabels: {app: cache}}
+    ///   ingress: [{from: [{podSelector: {}}], ports: [{port: 6379}, {port: 16379}]}]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Unsafe: it opens a port. The added rule admits only the workload's own Pods; add the Pods of other shards yourself.
+    ///
+    /// ## Sources
+    /// Redis, "Scale with Redis Cluster": TCP ports. Kubernetes, "Network Policies".
+    pub(crate) struct ClusterBusPortBlocked = RuleInfo {
+        id: "cluster-bus-port-blocked",
+        group: "network",
+        severity: Severity::High,
+        fix: FixSafety::Unsafe,
+        profiles: Profiles::all(WARN).production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
+        stage: Some(Stage::Network),
+        doors: Doors::FILES_AND_CLUSTER,
+        needs: &["NetworkPolicy"],
+        since: (0, 2),
+    }
+}
+
+const BUS_OFFSET: u16 = 10000;
+
+impl SceneRule for ClusterBusPortBlocked {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        if matches!(scene.workload().topology, Topology::Cluster | Topology::Sentinel) && scene.has_network_policies() {
+            let blocked =
+                find_blocked_peers(scene, Direction::Ingress).or_else(|| find_blocked_peers(scene, Direction::Egress));
+            findings.extend(blocked.or_else(|| find_blocked_clients(scene)));
+        }
+    }
+}
+
+fn find_blocked_peers(scene: &Scene, direction: Direction) -> Option<Finding> {
+    let workload = scene.workload();
+    let (port, what, harm) = workload.redis_containers().find_map(|redis| peer_port(scene, redis))?;
+    let policies = scene.policies(direction)?;
+    // The peers of a single Pod are in other workloads, with labels of their own.
+    let is_alone = workload.replicas.value().is_none_or(|pods| *pods <= 1);
+    let mut rules = policies.iter().flat_map(|policy| direction.rules(policy));
+    if rules.any(|rule| scene.covers_port(rule, port) && (is_alone || scene.may_admit_own_pods(direction, rule))) {
+        return None;
+    }
+    // A policy that opens no Redis port is a default, which policies from elsewhere may add to.
+    let ports = scene.redis_ports();
+    let opens_redis =
+        |rule: &Value| !list(rule, "/ports").is_empty() && ports.iter().any(|port| scene.covers_port(rule, *port));
+    let is_for_redis =
+        |rule: &Value| opens_redis(rule) || (direction == Direction::Ingress && list(rule, "/ports").is_empty());
+    let policy = policies.into_iter().find(|policy| direction.rules(policy).iter().any(is_for_redis))?;
+    let (object, at) = (ObjectRef::of(policy), Pointer::new("/spec").key(direction.field()));
+    let message = format!(
+        "NetworkPolicy {} leaves port {port} ({what}) closed for {} between the Pods: {harm}",
+        object.name,
+        direction.field()
+    );
+    let mut rules = direction.rules(policy).to_vec();
+    let peers = [json!({"podSelector": own_selector(scene)})];
+    rules.push(json!({direction.peers_field(): peers, "ports": [{"protocol": "TCP", "port": port}]}));
+    let edit = Edit::Set { object: Some(object.clone()), at: at.clone(), value: rules.into() };
+    let fix = Fix::unsafe_(&format!("add an {} rule for port {port} between the Pods", direction.field())).edit(edit);
+    Some(ClusterBusPortBlocked::finding(workload, "peers", Place::new(object, at), message).fix(fix))
+}
+
+/// Returns the port on which a container talks to its peers, its name, and the harm of blocking it.
+fn peer_port(scene: &Scene, redis: &Container) -> Option<(u16, &'static str, &'static str)> {
+    let auth = scene.auth(redis);
+    let way = Way::all(redis).next()?;
+    let uses_tls = way.value(if redis.role == Role::Sentinel { "tls-replication" } else { "tls-cluster" }).is("yes");
+    let port = if uses_tls { auth.tls_port.number()? } else { auth.ports().next()? };
+    if redis.role == Role::Sentinel {
+        return Some((port, "Sentinel", "they can't agree on a failover"));
+    }
+    let bus = match way.value("cluster-port") {
+        _ if scene.workload().topology != Topology::Cluster => return None,
+        Written::Unset | Written::Text("0") => port.checked_add(BUS_OFFSET)?,
+        Written::Text(bus) => bus.parse().ok()?,
+        Written::Open(_) | Written::Unknown => return None,
+    };
+    Some((bus, "the Cluster bus", "the nodes mark each other as failed"))
+}
+
+fn find_blocked_clients(scene: &Scene) -> Option<Finding> {
+    let workload = scene.workload();
+    let ports: Vec<u16> = workload.servers().flat_map(|server| scene.auth(server).ports()).collect();
+    let policies = scene.ingress_policies()?;
+    let selector = own_selector(scene);
+    for rule in policies.iter().flat_map(|policy| Direction::Ingress.rules(policy)) {
+        let from = list(rule, "/from");
+        let is_for_peers = !from.is_empty() && from.iter().all(|peer| peer["podSelector"] == selector);
+        if !is_for_peers && ports.iter().any(|port| scene.covers_port(rule, *port)) {
+            return None;
+        }
+    }
+    let (policy, port) = (policies.first()?, ports.first()?);
+    let message = format!("no NetworkPolicy admits clients to port {port}, although they have to connect to each Pod");
+    let fix = Fix::display(&format!("add an ingress rule for port {port} from the clients' Pods"));
+    let place = Place::new(ObjectRef::of(policy), Pointer::new("/spec/ingress"));
+    Some(ClusterBusPortBlocked::finding(workload, "clients", place, message).severity(Severity::Low).fix(fix))
+}
+
+fn own_selector(scene: &Scene) -> Value {
+    let selector = &scene.object()["spec"]["selector"];
+    let is_label_selector = selector.get("matchLabels").is_some() || selector.get("matchExpressions").is_some();
+    if is_label_selector { selector.clone() } else { json!({"matchLabels": scene.pod_labels()}) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ClusterBusPortBlocked;
+    use crate::rules::finding::Edit;
+    use crate::rules::testing::{Fixture, finds, passes};
+
+    const CLUSTER: &str = "{args: [--cluster-enabled, 'yes'], set: {replicas: 6}}";
+    const CLIENTS: &str = "ingress: [{ports: [{port: 6379}]}]";
+
+    fn with_policies(workload: &str, specs: &[&str]) -> String {
+        let policies = specs.iter().enumerate().map(|(index, spec)| {
+            format!(
+                "\n---\n{{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, \
+                 metadata: {{name: p{index}, namespace: shop}}, spec: {{{spec}}}}}"
+            )
+        });
+        policies.fold(workload.to_owned(), |objects, policy| objects + &policy)
+    }
+
+    #[test]
+    fn policies_add_up() {
+        finds::<ClusterBusPortBlocked>(&with_policies(CLUSTER, &[CLIENTS]), "port 16379 (the Cluster bus)");
+        for from in
+            ["{podSelector: {matchLabels: {app: cache}}}", "{namespaceSelector: {}}", "{ipBlock: {cidr: 10.0.0.0/8}}"]
+        {
+            let bus = format!("ingress: [{{from: [{from}], ports: [{{port: 16000, endPort: 17000}}]}}]");
+            passes::<ClusterBusPortBlocked>(&with_policies(CLUSTER, &[CLIENTS, &bus]));
+        }
+        for from in [
+            "{podSelector: {matchLabels: {app: web}}}",
+            "{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: web}}}",
+        ] {
+            let others = format!("ingress: [{{from: [{from}]}}]");
+            finds::<ClusterBusPortBlocked>(&with_policies(CLUSTER, &[&others]), "port 16379");
+        }
+    }
+
+    #[test]
+    fn the_fix_opens_the_port() {
+        let finding = Fixture::new(&with_policies(CLUSTER, &[CLIENTS])).findings_of(ClusterBusPortBlocked {}).remove(0);
+        let Edit::Set { value, .. } = &finding.fix.unwrap().edits[0] else { panic!("no value is set") };
+        passes::<ClusterBusPortBlocked>(&with_policies(CLUSTER, &[&format!("ingress: {value}")]));
+    }
+
+    #[test]
+    fn cluster_port_moves_the_bus() {
+        let moved = "{args: [--cluster-enabled, 'yes', --cluster-port, '7000'], set: {replicas: 6}}";
+        finds::<ClusterBusPortBlocked>(
+            &with_policies(moved, &["ingress: [{ports: [{port: 6379}, {port: 16379}]}]"]),
+            "7000",
+        );
+        passes::<ClusterBusPortBlocked>(&with_policies(moved, &["ingress: [{ports: [{port: 6379}, {port: 7000}]}]"]));
+    }
+
+    #[test]
+    fn egress_and_sentinels_count_too() {
+        finds::<ClusterBusPortBlocked>(
+            &with_policies(CLUSTER, &["ingress: [{}], egress: [{ports: [{port: 6379}]}]"]),
+            "egress",
+        );
+        let sentinel = "{command: [sh, -c, 'echo > /tmp/s.conf; exec redis-sentinel /tmp/s.conf'], set: {replicas: 3}}";
+        let clients = "ingress: [{from: [{podSelector: {matchLabels: {app: web}}}], ports: [{port: 26379}]}]";
+        finds::<ClusterBusPortBlocked>(&with_policies(sentinel, &[clients]), "port 26379 (Sentinel)");
+    }
+
+    #[test]
+    fn missing_clients_are_low_and_other_topologies_pass() {
+        let peers = "ingress: [{from: [{podSelector: {matchLabels: {app: cache}}}]}]";
+        for spec in ["podSelector: {}", peers] {
+            finds::<ClusterBusPortBlocked>(&with_policies(CLUSTER, &[spec]), "no NetworkPolicy admits clients");
+        }
+        passes::<ClusterBusPortBlocked>(&with_policies("{}", &[CLIENTS]));
+        passes::<ClusterBusPortBlocked>(CLUSTER);
+    }
+}

@@ -1,0 +1,239 @@
+//! A Redis Cluster that redirects its clients to addresses they can't reach.
+
+use std::borrow::Cow;
+
+use serde_json::Value;
+
+use crate::kubernetes::{ObjectRef, Place, Pointer, json, said, text};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{DENY, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{MountedFile, Scene, Variable, Way, Written, is_external, is_internal_balancer};
+use crate::workload::{Container, Topology};
+
+rule! {
+    /// Cluster clients are redirected to addresses that they can't reach
+    ///
+    /// ## What it checks
+    /// A Redis Cluster behind a `LoadBalancer` or `NodePort` Service announces an outside address for each Pod. With
+    /// `cluster-preferred-endpoint-type hostname`, the announced name is one that DNS has. A `ClusterIP` Service as the seed
+    /// passes, and so does an internal load balancer, whose network may route Pod addresses.
+    ///
+    /// ## Why it matters
+    /// A client asks any node, and is sent with `MOVED` to the node that owns the key. If that address is a Pod IP and the client
+    /// is outside, or a name that nothing resolves, the first connection works and most commands time out.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes"]
+    /// set: {replicas: 6}
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: seed, namespace: shop}
+    /// spec: {type: LoadBalancer, selector: {app: cache}, ports: [{port: 6379}]}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes"]
+    /// set: {replicas: 6}
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: seed, namespace: shop}
+    /// spec: {type: ClusterIP, selector: {app: cache}, ports: [{port: 6379}]}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose. Admission sees only the governing Service.
+    ///
+    /// ## Sources
+    /// Redis, "Scale with Redis Cluster"; redis.conf, "CLUSTER DOCKER/NAT support".
+    pub(crate) struct ClusterNotReachableByPod = RuleInfo {
+        id: "cluster-not-reachable-by-pod",
+        group: "network",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).production(DENY),
+        needs: &["Service"],
+        since: (0, 2),
+    }
+}
+
+const HOSTNAME: &str = "cluster-announce-hostname";
+const IP: &str = "cluster-announce-ip";
+
+impl SceneRule for ClusterNotReachableByPod {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let is_judged = workload.topology == Topology::Cluster && scene.operator_kind().is_none();
+        let Some(server) = workload.servers().next().filter(|_| is_judged) else { return };
+        let problems: Option<Vec<_>> =
+            Way::all(server).map(|way| Some((way, hostname_problem(scene, server, way)?))).collect();
+        if let Some((way, problem)) = problems.as_ref().and_then(|problems| problems.first()) {
+            let message =
+                format!("container {}: Cluster clients are redirected by hostname, but {problem}", server.name);
+            let fix = Fix::display("announce <pod>.<governing Service>.<namespace>.svc as cluster-announce-hostname");
+            let place = way.place_of("cluster-preferred-endpoint-type");
+            findings.push(Self::finding(workload, "hostname", place, message).fix(fix));
+        } else if let Some(service) = find_shared_entrance(scene, server)
+            && Way::all(server).all(|way| announces_inner_address(scene, server, way))
+        {
+            let message = format!(
+                "Service {} leads outside clients to the Cluster, whose nodes redirect them to addresses inside Kubernetes",
+                text(service, "/metadata/name")
+            );
+            let fix = "give each Pod an outside Service and announce its address (cluster-announce-ip, cluster-announce-port), \
+                       or keep the clients inside";
+            let place = Place::new(ObjectRef::of(service), Pointer::new("/spec/type"));
+            findings.push(Self::finding(workload, "service", place, message).fix(Fix::display(fix)));
+        }
+    }
+}
+
+fn find_shared_entrance<'a>(scene: &Scene<'a>, server: &Container) -> Option<&'a Value> {
+    let auth = scene.auth(server);
+    let is_one_of_many = scene.workload().replicas.value().is_some_and(|pods| *pods > 1);
+    let mut services =
+        scene.services().iter().copied().filter(|service| is_external(service) && !is_internal_balancer(service));
+    let service = services.find(|service| auth.ports().any(|port| scene.leads_to(service, port)))?;
+    (is_one_of_many && scene.pod_spec()["hostNetwork"] != true).then_some(service)
+}
+
+/// Returns true if the node is known to announce its Pod's IP or a name of the cluster's DNS.
+fn announces_inner_address(scene: &Scene, server: &Container, way: Way) -> bool {
+    let container = scene.container(server);
+    // Bitnami's script takes the address from a variable; Valkey can announce another one to clients.
+    if (way.is_scripted_by_image(container) && json::mentions(container, "ANNOUNCE_"))
+        || ["cluster-announce-client-ipv4", "cluster-announce-client-ipv6"]
+            .iter()
+            .any(|name| way.value(name) != Written::Unset)
+    {
+        return false;
+    }
+    let endpoint = way.value("cluster-preferred-endpoint-type");
+    if endpoint.is("hostname") {
+        let Some(host) = announced(scene, server, way, HOSTNAME) else { return false };
+        let governing = scene.workload().governing.as_ref().map(|governing| governing.name.as_str());
+        return service_in(&host).is_some() || host.rsplit_once('.').is_some_and(|(_, last)| Some(last) == governing);
+    }
+    let is_pod_ip = way.value(IP) == Written::Unset
+        || announced(scene, server, way, IP).is_some_and(|ip| field_of(scene, server, &ip) == Some("status.podIP"));
+    is_pod_ip && (endpoint == Written::Unset || endpoint.is("ip"))
+}
+
+/// Returns an announced address with `${NAME}` for its variables. The grammar drops such a line where the directive takes only
+/// host names or IPs; then the one place that writes it tells the value.
+fn announced(scene: &Scene, server: &Container, way: Way, name: &str) -> Option<String> {
+    if let Written::Text(value) | Written::Open(value) = way.value(name) {
+        return Some(value.to_owned());
+    }
+    way.files()?;
+    let container = scene.container(server);
+    let mut texts: Vec<_> = said(container, "/command").chain(said(container, "/args")).collect();
+    texts.extend(scene.mounted_files(container).iter().filter_map(MountedFile::text).map(Cow::Borrowed));
+    let words: Vec<&str> =
+        texts.iter().flat_map(|text| text.split([' ', '\t', '\n', ';', '"'])).filter(|word| !word.is_empty()).collect();
+    let mut values = words.windows(2).filter_map(|pair| match pair {
+        [option, value] if option.trim_start_matches('-') == name => Some(*value),
+        _ => None,
+    });
+    let value = values.next().filter(|value| value.contains('$') && values.all(|other| other == *value))?;
+    Some(match value.strip_prefix('$') {
+        Some(bare) if !bare.contains(['{', '(', '.']) => format!("${{{bare}}}"),
+        _ => value.replace('(', "{").replace(')', "}"),
+    })
+}
+
+fn hostname_problem(scene: &Scene, server: &Container, way: Way) -> Option<&'static str> {
+    if !way.value("cluster-preferred-endpoint-type").is("hostname") || way.is_scripted_by_image(scene.container(server))
+    {
+        return None;
+    }
+    if way.value(HOSTNAME) == Written::Unset {
+        return Some("no hostname is announced");
+    }
+    let host = announced(scene, server, way, HOSTNAME).filter(|host| host.starts_with('$'))?;
+    // Pods can resolve each other's bare names with a search domain, or with a Service of that name for each.
+    let is_bare = host.eq_ignore_ascii_case("${HOSTNAME}") || field_of(scene, server, &host) == Some("metadata.name");
+    let may_resolve = !scene.pod_spec()["dnsConfig"].is_null() || scene.pod_spec()["hostNetwork"] == true;
+    if is_bare && !may_resolve && scene.knows_services() && scene.single_pod_services().next().is_none() {
+        return Some("a Pod's bare name is not in DNS");
+    }
+    let governing = scene.workload().governing.as_ref()?;
+    let is_other = service_in(&host).is_some_and(|service| service != governing.name && !service.contains('$'));
+    is_other.then_some("the name is not under the governing Service, so it is not in DNS")
+}
+
+/// Returns the Service in `<pod>.<service>.<namespace>.svc…`.
+fn service_in(host: &str) -> Option<&str> {
+    let labels: Vec<&str> = host.split('.').collect();
+    match labels.as_slice() {
+        [_, service, _, "svc", ..] => Some(service),
+        _ => None,
+    }
+}
+
+/// Returns the field of the Pod that a value such as `${POD_IP}` comes from.
+fn field_of<'a>(scene: &Scene<'a>, server: &Container, value: &str) -> Option<&'a str> {
+    match scene.variable(scene.container(server), value.strip_prefix("${")?.strip_suffix('}')?) {
+        Variable::Field(field) => Some(field),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ClusterNotReachableByPod;
+    use crate::rules::testing::{finds, passes, with_service};
+
+    const BY_NAME: &str = "--cluster-preferred-endpoint-type, hostname, --cluster-announce-hostname";
+
+    fn cluster(args: &str) -> String {
+        let field =
+            |name: &str, path: &str| format!("{{name: {name}, valueFrom: {{fieldRef: {{fieldPath: {path}}}}}}}");
+        let env =
+            [field("IP", "status.podIP"), field("NODE", "status.hostIP"), field("POD", "metadata.name")].join(", ");
+        format!("args: [--cluster-enabled, 'yes', {args}]\nenv: [{env}]\nset: {{replicas: 6}}")
+    }
+
+    fn exposed(objects: &str) -> String {
+        with_service(objects, "seed", "{type: NodePort, ports: [{port: 6379}]}")
+    }
+
+    #[test]
+    fn outside_clients_need_outside_addresses() {
+        for args in ["", "--cluster-announce-ip, $(IP)", &format!("{BY_NAME}, $(POD).cache.shop.svc")] {
+            finds::<ClusterNotReachableByPod>(&exposed(&cluster(args)), "Service seed");
+        }
+        for args in ["--cluster-announce-ip, $(NODE)", &format!("{BY_NAME}, $(POD).example.com")] {
+            passes::<ClusterNotReachableByPod>(&exposed(&cluster(args)));
+        }
+    }
+
+    #[test]
+    fn only_the_port_of_a_cluster_counts() {
+        passes::<ClusterNotReachableByPod>(&with_service(
+            &cluster(""),
+            "metrics",
+            "{type: NodePort, ports: [{port: 9121}]}",
+        ));
+        passes::<ClusterNotReachableByPod>(&exposed("set: {replicas: 2}"));
+    }
+
+    #[test]
+    fn an_announced_name_has_to_be_in_dns() {
+        finds::<ClusterNotReachableByPod>(&cluster(&format!("{BY_NAME}, $(POD)")), "bare name");
+        finds::<ClusterNotReachableByPod>(&cluster(&format!("{BY_NAME}, $(POD).other.shop.svc")), "governing Service");
+        finds::<ClusterNotReachableByPod>(&cluster("--cluster-preferred-endpoint-type, hostname"), "no hostname");
+        passes::<ClusterNotReachableByPod>(&cluster(&format!("{BY_NAME}, $(POD).cache.shop.svc.cluster.local")));
+        passes::<ClusterNotReachableByPod>(&cluster("--cluster-announce-hostname, $(POD)"));
+        let own = "{selector: {statefulset.kubernetes.io/pod-name: cache-0}}";
+        passes::<ClusterNotReachableByPod>(&with_service(&cluster(&format!("{BY_NAME}, $(POD)")), "cache-0", own));
+    }
+}

@@ -1,0 +1,214 @@
+//! A server or Sentinel that can be reached from outside the cluster, without a password or without TLS.
+
+use serde_json::Value;
+
+use crate::kubernetes::{ObjectRef, Place, Pointer, json, list, text};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{DENY, ProfileAction, ProfileSetting, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Answer, Auth, Scene, is_external, is_internal_balancer};
+use crate::workload::Container;
+
+/// A private load balancer in front of a password is only reported.
+const DENY_UNLESS_PRIVATE: ProfileSetting = DENY.by_severity(&[(Severity::Info, ProfileAction::Audit)]);
+
+rule! {
+    /// A Redis port is open outside the cluster without a password or TLS
+    ///
+    /// ## What it checks
+    /// The ports of servers and Sentinels that a `LoadBalancer` or `NodePort` Service, `externalIPs`, `hostNetwork` or a
+    /// `hostPort` opens. High without authentication; medium with it, but without TLS. That is only info for a load balancer
+    /// that is internal, limits its source ranges or terminates TLS.
+    ///
+    /// ## Why it matters
+    /// Scanners find an open Redis within hours. Without TLS the password and all data cross the network in the clear.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// ports: [{containerPort: 6379}]
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: cache, namespace: shop}
+    /// spec: {type: LoadBalancer, selector: {app: cache}, ports: [{port: 6379}]}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// ports: [{containerPort: 6379}]
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: cache, namespace: shop}
+    /// spec: {type: ClusterIP, selector: {app: cache}, ports: [{port: 6379}]}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: clients outside lose their connection. Admission sees only the governing Service.
+    ///
+    /// ## Sources
+    /// Redis, "Security" and "TLS".
+    pub(crate) struct ExposedOutside = RuleInfo {
+        id: "exposed-outside",
+        group: "network",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).production(DENY_UNLESS_PRIVATE).cache(DENY_UNLESS_PRIVATE),
+        needs: &["Service"],
+        since: (0, 2),
+    }
+}
+
+/// One way in from outside.
+struct Entrance {
+    /// The subject of the message.
+    name: String,
+    place: Place,
+    is_private: bool,
+}
+
+impl SceneRule for ExposedOutside {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let services = scene.services().iter().copied().chain(scene.single_pod_services());
+        let services: Vec<&Value> = services.filter(|service| is_external(service)).collect();
+        let mut worst: Option<Finding> = None;
+        for redis in workload.redis_containers() {
+            let auth = scene.auth(redis);
+            for port in auth.ports() {
+                for entrance in find_entrances(scene, &services, redis, port) {
+                    let Some((severity, lack)) = judge(auth, port, &entrance) else { continue };
+                    // The model of an operator's resource lacks its TLS settings.
+                    if scene.operator_kind().is_some() && severity < Severity::High {
+                        continue;
+                    }
+                    if worst.as_ref().is_some_and(|worst| worst.severity >= severity)
+                        || scene.local_only(redis).is_some()
+                    {
+                        continue;
+                    }
+                    let message = format!(
+                        "{} opens port {port} of container {} outside the cluster, {lack}",
+                        entrance.name, redis.name
+                    );
+                    let fix = Fix::display(
+                        "keep the port inside (a ClusterIP Service), or demand a password and serve only TLS",
+                    );
+                    // The gap lets the ratchet tell an update that drops the password from one that changes nothing.
+                    let gap = if severity == Severity::High { 1.0 } else { 0.0 };
+                    worst = Some(
+                        Self::finding(workload, "exposure", entrance.place, message)
+                            .severity(severity)
+                            .gap(gap)
+                            .fix(fix),
+                    );
+                }
+            }
+        }
+        findings.extend(worst);
+    }
+}
+
+fn judge(auth: Auth, port: u16, entrance: &Entrance) -> Option<(Severity, &'static str)> {
+    let is_plain = auth.port.number() == Some(port);
+    if auth.password == Answer::No && (is_plain || auth.client_certificates == Answer::No) {
+        return Some((Severity::High, "without a password: anybody who finds it has full access"));
+    }
+    let severity = if entrance.is_private { Severity::Info } else { Severity::Medium };
+    is_plain.then_some((severity, "without TLS: the password and the data travel in the clear"))
+}
+
+fn find_entrances(scene: &Scene, services: &[&Value], redis: &Container, port: u16) -> Vec<Entrance> {
+    let workload = scene.workload();
+    let mut entrances = Vec::new();
+    for service in services.iter().filter(|service| scene.leads_to(service, port)) {
+        let has_own_type = matches!(text(service, "/spec/type"), "LoadBalancer" | "NodePort");
+        let field = if has_own_type { "/spec/type" } else { "/spec/externalIPs" };
+        let place = Place::new(ObjectRef::of(service), Pointer::new(field));
+        entrances.push(Entrance {
+            name: format!("Service {}", place.object.name),
+            place,
+            is_private: is_private(service),
+        });
+    }
+    if scene.pod_spec()["hostNetwork"] == true {
+        let place = workload.place(scene.pod_pointer("spec/hostNetwork"));
+        entrances.push(Entrance { name: "hostNetwork".to_owned(), place, is_private: false });
+    }
+    for (index, entry) in list(scene.container(redis), "/ports").iter().enumerate() {
+        let has_host_port = entry["hostPort"].as_u64().is_some_and(|number| number != 0);
+        if has_host_port && entry["containerPort"] == port && !text(entry, "/hostIP").starts_with("127.") {
+            let place = workload.place(redis.at.join("ports").key(index).key("hostPort"));
+            entrances.push(Entrance { name: "a hostPort".to_owned(), place, is_private: false });
+        }
+    }
+    entrances
+}
+
+fn is_private(service: &Value) -> bool {
+    let ranges = list(service, "/spec/loadBalancerSourceRanges");
+    let is_limited =
+        !ranges.is_empty() && !ranges.iter().any(|range| range.as_str().is_some_and(|range| range.ends_with("/0")));
+    let annotations = json::at(service, "/metadata/annotations").and_then(Value::as_object);
+    let ends_tls = annotations.is_some_and(|annotations| annotations.keys().any(|key| key.ends_with("-ssl-cert")));
+    is_internal_balancer(service) || (text(service, "/spec/type") == "LoadBalancer" && (is_limited || ends_tls))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ExposedOutside;
+    use crate::rules::finding::Severity::{self, High, Info, Medium};
+    use crate::rules::testing::{Fixture, finds, passes, with_service};
+
+    const BALANCER: &str = "type: LoadBalancer, ports: [{port: 6379}]";
+
+    fn severity(args: &str, service: &str) -> Option<Severity> {
+        let objects = with_service(&format!("args: [{args}]"), "outside", &format!("{{{service}}}"));
+        Fixture::new(&objects).findings_of(ExposedOutside {}).first().map(|finding| finding.severity)
+    }
+
+    #[test]
+    fn the_protection_of_the_exposed_port_decides() {
+        let tls = "--port, '0', --tls-port, '6379'";
+        assert_eq!(severity("", BALANCER), Some(High));
+        assert_eq!(severity("--requirepass, x", BALANCER), Some(Medium));
+        assert_eq!(severity("--requirepass, x, --tls-port, '6380'", BALANCER), Some(Medium));
+        assert_eq!(severity(&format!("{tls}, --tls-auth-clients, 'no'"), BALANCER), Some(High));
+        assert_eq!(severity(tls, BALANCER), None);
+        assert_eq!(severity(&format!("{tls}, --tls-auth-clients, 'no', --requirepass, x"), BALANCER), None);
+        assert_eq!(severity("--tls-port, '6380'", "type: NodePort, ports: [{port: 6379, targetPort: 6380}]"), None);
+    }
+
+    #[test]
+    fn a_private_balancer_excuses_only_the_lack_of_tls() {
+        let limited = format!("{BALANCER}, loadBalancerSourceRanges: [10.0.0.0/8]");
+        assert_eq!(severity("--requirepass, x", &limited), Some(Info));
+        assert_eq!(severity("", &limited), Some(High));
+        assert_eq!(
+            severity("--requirepass, x", &format!("{BALANCER}, loadBalancerSourceRanges: [0.0.0.0/0]")),
+            Some(Medium)
+        );
+    }
+
+    #[test]
+    fn every_way_in_counts() {
+        finds::<ExposedOutside>("pod: {hostNetwork: true}", "hostNetwork opens port 6379");
+        finds::<ExposedOutside>("ports: [{containerPort: 6379, hostPort: 7000}]", "a hostPort");
+        assert_eq!(severity("", "externalIPs: [192.0.2.1], ports: [{port: 6379}]"), Some(High));
+        assert_eq!(
+            severity("", &format!("{BALANCER}, selector: {{statefulset.kubernetes.io/pod-name: cache-1}}")),
+            Some(High)
+        );
+    }
+
+    #[test]
+    fn other_ports_and_pods_pass() {
+        assert_eq!(severity("", "type: LoadBalancer, ports: [{port: 9121}]"), None);
+        assert_eq!(severity("", &format!("{BALANCER}, selector: {{statefulset.kubernetes.io/pod-name: web-1}}")), None);
+        passes::<ExposedOutside>("{args: [--bind, 127.0.0.1], pod: {hostNetwork: true}}");
+    }
+}

@@ -1,0 +1,120 @@
+//! A governing Service whose selector misses the Pods of its StatefulSet.
+
+use serde_json::Value;
+
+use crate::kubernetes::{ObjectRef, Place, Pointer, json, plain, text};
+use crate::redis::has_placeholder;
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Scene, service_selects};
+
+rule! {
+    /// The governing Service does not select the StatefulSet's Pods
+    ///
+    /// ## What it checks
+    /// The Service that `spec.serviceName` names has a selector, and the Pod template has each of its labels.
+    ///
+    /// ## Why it matters
+    /// DNS has a name only for Pods that the Service selects. Kubernetes accepts the mismatch silently; replicas, Sentinels and
+    /// Cluster nodes then look for names that don't exist.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// set: {serviceName: cache}
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: cache, namespace: shop}
+    /// spec: {clusterIP: None, selector: {app: redis}, ports: [{port: 6379}]}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// set: {serviceName: cache}
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: cache, namespace: shop}
+    /// spec: {clusterIP: None, selector: {app: cache}, ports: [{port: 6379}]}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: the Service may belong to another release.
+    ///
+    /// ## Sources
+    /// Kubernetes, "DNS for Services and Pods".
+    pub(crate) struct GoverningServiceSelectsOthers = RuleInfo {
+        id: "governing-service-selects-others",
+        group: "network",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        doors: Doors::FILES_AND_CLUSTER,
+        needs: &["Service"],
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for GoverningServiceSelectsOthers {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let Some(service) = scene.governing_service().filter(|_| scene.operator_kind().is_none()) else { return };
+        let is_only_pod = scene.selects_single_pod(service) && workload.replicas.value().is_none_or(|pods| *pods <= 1);
+        if service_selects(service, scene.pod_labels()) || is_only_pod || has_open_label(scene, service) {
+            return;
+        }
+        let message = format!(
+            "governing Service {} does not select all Pods of the StatefulSet, so they have no names in DNS",
+            text(service, "/metadata/name")
+        );
+        let fix = Fix::display("give the Service the labels of the StatefulSet's selector as its selector");
+        let place = Place::new(ObjectRef::of(service), Pointer::new("/spec/selector"));
+        let labels = workload.place(scene.pod_pointer("metadata/labels"));
+        findings
+            .push(Self::finding(workload, "serviceName", place, message).fix(fix).related(labels, "the Pods' labels"));
+    }
+}
+
+/// Returns true if a label is still to be filled in, or if the Pods have none, as in a patch for Kustomize.
+fn has_open_label(scene: &Scene, service: &Value) -> bool {
+    let Some(labels) = scene.pod_labels() else { return true };
+    let selector = json::at(service, "/spec/selector").and_then(Value::as_object);
+    selector.into_iter().flatten().any(|(key, value)| {
+        [Some(value), json::get(labels, key)]
+            .into_iter()
+            .flatten()
+            .any(|value| has_placeholder(plain(value).as_bytes()))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::GoverningServiceSelectsOthers;
+    use crate::rules::testing::{finds, passes, with_service};
+
+    #[test]
+    fn each_label_of_the_selector_has_to_match() {
+        for selector in ["{app: cache, role: master}", "{}", "null"] {
+            let objects = with_service("{}", "cache", &format!("{{selector: {selector}}}"));
+            finds::<GoverningServiceSelectsOthers>(&objects, "does not select");
+        }
+    }
+
+    #[test]
+    fn a_selector_for_one_pod_passes_while_there_is_one() {
+        let spec = "{selector: {statefulset.kubernetes.io/pod-name: cache-0}}";
+        passes::<GoverningServiceSelectsOthers>(&with_service("{}", "cache", spec));
+        finds::<GoverningServiceSelectsOthers>(&with_service("set: {replicas: 3}", "cache", spec), "all Pods");
+    }
+
+    #[test]
+    fn other_services_and_placeholders_pass() {
+        passes::<GoverningServiceSelectsOthers>(&with_service("{}", "other", "{selector: {app: other}}"));
+        passes::<GoverningServiceSelectsOthers>(&with_service("{}", "cache", "{selector: {app: '${APP}'}}"));
+    }
+}

@@ -1,0 +1,139 @@
+//! A service mesh's proxy between Sentinels and the servers that they watch.
+
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Scene, Way, Written};
+use crate::workload::{Container, Role, Topology};
+
+rule! {
+    /// A mesh's proxy hides the Pods' addresses from Sentinel
+    ///
+    /// ## What it checks
+    /// Pods of a Sentinel set that get the sidecar of Istio, Linkerd, Kuma or Consul, by their own labels and annotations or
+    /// their Namespace's, exclude the ports of Redis and Sentinel from it. A server with `replica-announce-ip` passes, and so does
+    /// a Sentinel with `sentinel announce-ip`.
+    ///
+    /// ## Why it matters
+    /// A master knows its replicas by the source of their connections, which is now its own proxy (127.0.0.6 with Istio).
+    /// Sentinel takes these addresses from the master, reaches no replica there, and has none to promote.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// command: [sh, -c, "echo sentinel monitor main 10.0.0.1 6379 2 > /tmp/s.conf; exec redis-sentinel /tmp/s.conf"]
+    /// set: {template: {metadata: {labels: {sidecar.istio.io/inject: "true"}}}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// command: [sh, -c, "echo sentinel monitor main 10.0.0.1 6379 2 > /tmp/s.conf; exec redis-sentinel /tmp/s.conf"]
+    /// set:
+    ///   template:
+    ///     metadata:
+    ///       labels: {sidecar.istio.io/inject: "true"}
+    ///       annotations:
+    ///         traffic.sidecar.istio.io/excludeInboundPorts: 6379,26379
+    ///         traffic.sidecar.istio.io/excludeOutboundPorts: 6379,26379
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: the mesh neither encrypts nor authorizes traffic on an excluded port.
+    ///
+    /// ## Sources
+    /// istio/istio, issue 16078; spotahome/redis-operator, issue 312.
+    pub(crate) struct MeshBreaksSentinel = RuleInfo {
+        id: "mesh-breaks-sentinel",
+        group: "network",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for MeshBreaksSentinel {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        if workload.topology != Topology::Sentinel {
+            return;
+        }
+        let Some(mesh) = scene.mesh() else { return };
+        let silent = workload.redis_containers().filter(|redis| announces_nothing(scene, redis));
+        let ports = silent.flat_map(|redis| scene.auth(redis).ports()).filter(|port| scene.is_proxied(mesh, *port));
+        let ports: Vec<String> = ports.map(|port| port.to_string()).collect();
+        if ports.is_empty() {
+            return;
+        }
+        let ports = ports.join(",");
+        let message = format!(
+            "{}'s proxy takes the connections to port {ports}: Sentinel gets the proxy's address for its peers, and can't fail over",
+            mesh.name
+        );
+        let fix = Fix::display(&format!(
+            "annotate the Pods with `{}: \"{ports}\"` and exclude the same ports outbound, or announce each Pod's own name \
+             (replica-announce-ip, sentinel announce-ip)",
+            mesh.excluded
+        ));
+        findings.push(Self::finding(workload, "mesh", workload.place(scene.pod_pointer("metadata")), message).fix(fix));
+    }
+}
+
+/// Returns true if a container is known to announce no address of its own. Bitnami's scripts announce one.
+fn announces_nothing(scene: &Scene, redis: &Container) -> bool {
+    Way::all(redis).all(|way| {
+        let is_silent = if redis.role == Role::Sentinel {
+            way.lines("sentinel").is_some_and(|mut lines| !lines.any(|line| line.is_sentinel("announce-ip")))
+        } else {
+            way.value("replica-announce-ip") == Written::Unset
+        };
+        is_silent && !way.is_scripted_by_image(scene.container(redis))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::MeshBreaksSentinel;
+    use crate::rules::testing::{finds, passes};
+
+    const ISTIO: &str = "sidecar.istio.io/inject: 'true'";
+
+    fn sentinel(line: &str, annotations: &str) -> String {
+        format!(
+            "command: [sh, -c, 'echo {line} > /tmp/s.conf; exec redis-sentinel /tmp/s.conf']\n\
+             set: {{template: {{metadata: {{annotations: {{{annotations}}}}}}}}}"
+        )
+    }
+
+    #[test]
+    fn each_mesh_has_its_own_annotations() {
+        finds::<MeshBreaksSentinel>(&sentinel("", "linkerd.io/inject: enabled"), "Linkerd's proxy");
+        let other_port = format!("{ISTIO}, traffic.sidecar.istio.io/excludeInboundPorts: '6379'");
+        finds::<MeshBreaksSentinel>(&sentinel("", &other_port), "port 26379");
+        passes::<MeshBreaksSentinel>(&sentinel(
+            "",
+            "linkerd.io/inject: enabled, config.linkerd.io/skip-inbound-ports: '25,26000-27000'",
+        ));
+        passes::<MeshBreaksSentinel>(&sentinel(
+            "",
+            &format!("{ISTIO}, traffic.sidecar.istio.io/includeInboundPorts: ''"),
+        ));
+    }
+
+    #[test]
+    fn a_pod_can_opt_out_of_its_namespaces_mesh() {
+        let namespace =
+            "---\n{apiVersion: v1, kind: Namespace, metadata: {name: shop, labels: {istio-injection: enabled}}}";
+        finds::<MeshBreaksSentinel>(&format!("{}\n{namespace}", sentinel("", "")), "Istio's proxy");
+        passes::<MeshBreaksSentinel>(&format!("{}\n{namespace}", sentinel("", "sidecar.istio.io/inject: 'false'")));
+    }
+
+    #[test]
+    fn announced_addresses_and_other_topologies_pass() {
+        passes::<MeshBreaksSentinel>(&sentinel("sentinel announce-ip $HOSTNAME.cache", ISTIO));
+        passes::<MeshBreaksSentinel>(&format!("set: {{template: {{metadata: {{annotations: {{{ISTIO}}}}}}}}}"));
+    }
+}

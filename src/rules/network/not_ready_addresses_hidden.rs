@@ -1,0 +1,215 @@
+//! Pods that need each other's names to get ready, behind a Service that names only ready Pods.
+
+use serde_json::Value;
+
+use crate::kubernetes::{ObjectRef, Place, Pointer, list, said, text};
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Edit, Finding, Fix, Severity};
+use crate::rules::info::{FixSafety, Stage};
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{MountedFile, Scene, is_headless};
+use crate::workload::Topology;
+
+rule! {
+    /// The governing Service hides the peers that a Pod needs to get ready
+    ///
+    /// ## What it checks
+    /// The governing Service of a Sentinel or Cluster set has `publishNotReadyAddresses: true` where getting ready takes a peer's
+    /// name: the Pods use that Service's names, and either a readiness or startup probe demands a peer (a replication link,
+    /// `cluster_state:ok`), or the start waits for DNS. Pods that get ready on their own pass.
+    ///
+    /// ## Why it matters
+    /// DNS answers only for ready Pods. After all Pods have restarted together, each waits for a name that exists only once
+    /// another is ready, and the set stays down until somebody steps in.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes", --cluster-announce-hostname, $(POD_NAME).cache]
+    /// readinessProbe: {exec: {command: [sh, -c, "redis-cli cluster info | grep cluster_state:ok"]}}
+    /// set: {replicas: 6}
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: cache, namespace: shop}
+    /// spec: {clusterIP: None, selector: {app: cache}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes", --cluster-announce-hostname, $(POD_NAME).cache]
+    /// readinessProbe: {exec: {command: [sh, -c, "redis-cli cluster info | grep cluster_state:ok"]}}
+    /// set: {replicas: 6}
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: cache, namespace: shop}
+    /// spec: {clusterIP: None, publishNotReadyAddresses: true, selector: {app: cache}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Unsafe: clients that use the same Service then get Pods that are not ready too.
+    ///
+    /// ## Sources
+    /// Kubernetes, "DNS for Services and Pods".
+    pub(crate) struct NotReadyAddressesHidden = RuleInfo {
+        id: "not-ready-addresses-hidden",
+        group: "network",
+        severity: Severity::Medium,
+        fix: FixSafety::Unsafe,
+        profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
+        stage: Some(Stage::Network),
+        needs: &["Service"],
+        since: (0, 2),
+    }
+}
+
+/// Words of a probe that passes only with a peer. `ROLE` answers `connected` on a linked replica.
+const NEEDS_PEER: [&str; 5] =
+    ["master_link_status", "cluster_state", "\"connected\"", "ckquorum", "num-other-sentinels"];
+const RESOLVES: [&str; 3] = ["getent ", "nslookup ", "dig "];
+/// The variables with the names that Bitnami's cluster images wait for.
+const NODE_LISTS: [&str; 2] = ["REDIS_NODES=", "VALKEY_NODES="];
+
+impl SceneRule for NotReadyAddressesHidden {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let has_peers = matches!(workload.topology, Topology::Sentinel | Topology::Cluster)
+            && workload.replicas.value().is_some_and(|pods| *pods > 1);
+        let Some(service) = scene.governing_service().filter(|_| has_peers && scene.operator_kind().is_none()) else {
+            return;
+        };
+        if service["spec"]["publishNotReadyAddresses"] == true || !is_headless(service) {
+            return;
+        }
+        let (object, at) = (ObjectRef::of(service), Pointer::new("/spec/publishNotReadyAddresses"));
+        let Some(reason) = find_reason(scene, &object) else { return };
+        let message = format!(
+            "governing Service {} names only ready Pods, but {reason}: after a restart of all Pods none may get ready",
+            object.name
+        );
+        let edit = Edit::Set { object: Some(object.clone()), at: at.clone(), value: Value::Bool(true) };
+        let fix = Fix::unsafe_("set publishNotReadyAddresses: true on the Service").edit(edit);
+        findings.push(Self::finding(workload, "serviceName", Place::new(object, at), message).fix(fix));
+    }
+}
+
+fn find_reason(scene: &Scene, service: &ObjectRef) -> Option<&'static str> {
+    let mut starts = scene.all_containers().map(|container| read_start(scene, container)).collect::<Vec<_>>();
+    starts.retain(|start| names_service(start, service));
+    let is_in_configuration = scene.workload().redis_containers().any(|redis| {
+        let files = scene.mounted_files(scene.container(redis));
+        files.iter().filter_map(MountedFile::text).any(|text| names_service(text, service))
+    });
+    if starts.is_empty() && !is_in_configuration {
+        return None;
+    }
+    let mut is_gated = !list(scene.pod_spec(), "/initContainers").is_empty();
+    for redis in scene.workload().redis_containers() {
+        for probe in [&redis.probes.readiness, &redis.probes.startup].into_iter().flatten() {
+            is_gated = true;
+            let script = with_scripts(scene, scene.container(redis), join(&probe.declared, "/exec/command"));
+            if NEEDS_PEER.iter().any(|word| script.contains(word)) {
+                return Some("a probe waits for a peer");
+            }
+        }
+    }
+    (is_gated && starts.iter().any(|start| waits_for_dns(start))).then_some("the start waits for their names")
+}
+
+/// Returns the variables, the command line and the mounted scripts that it names, as one text.
+fn read_start<'a>(scene: &Scene<'a>, container: &'a Value) -> String {
+    let mut start =
+        with_scripts(scene, container, format!("{} {}", join(container, "/command"), join(container, "/args")));
+    for entry in list(container, "/env") {
+        start.extend(["\n", text(entry, "/name"), "=", text(entry, "/value")]);
+    }
+    start
+}
+
+fn with_scripts<'a>(scene: &Scene<'a>, container: &'a Value, command: String) -> String {
+    let files = scene.mounted_files(container);
+    let scripts: Vec<&str> =
+        files.iter().filter(|file| command.contains(&file.path)).filter_map(MountedFile::text).collect();
+    command + "\n" + &scripts.join("\n")
+}
+
+fn join(holder: &Value, pointer: &str) -> String {
+    said(holder, pointer).collect::<Vec<_>>().join(" ")
+}
+
+/// Returns true if a text has a host name under the Service, or the Service's name where a host is expected.
+fn names_service(text: &str, service: &ObjectRef) -> bool {
+    let mut previous = "";
+    for word in text
+        .split(|letter: char| !letter.is_ascii_alphanumeric() && !"-_.".contains(letter))
+        .filter(|word| !word.is_empty())
+    {
+        let mut labels = word.split('.');
+        let (first, second) = (labels.next().unwrap_or_default(), labels.next());
+        let expects_host = matches!(previous, "-h" | "hosts" | "nslookup")
+            || previous.ends_with("SERVICE")
+            || previous.ends_with("HOST");
+        let is_service = first == service.name
+            && second.map_or(expects_host, |second| second.is_empty() || second == service.namespace);
+        if is_service || second == Some(&service.name) {
+            return true;
+        }
+        previous = word;
+    }
+    false
+}
+
+fn waits_for_dns(start: &str) -> bool {
+    let loops = ["until ", "while "].iter().any(|word| start.contains(word));
+    NODE_LISTS.iter().any(|name| start.contains(name))
+        || (loops && RESOLVES.iter().any(|program| start.contains(program)))
+}
+
+/// The chart redis-ha has no value for it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let note = "chart redis-ha has no value for it: patch the Service, for example with a post-renderer";
+    (chart.release.chart.name == "redis-ha").then(|| Advice::Note(note.to_owned()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::NotReadyAddressesHidden;
+    use crate::rules::testing::{finds, passes, with_file, with_service};
+
+    const PING: &str = "readinessProbe: {exec: {command: [redis-cli, ping]}}";
+    const JOINED: &str =
+        "readinessProbe: {exec: {command: [sh, -c, 'redis-cli cluster info | grep cluster_state:ok']}}";
+
+    fn cluster(before: &str, probe: &str) -> String {
+        format!("command: [sh, -c, '{before}; exec redis-server --cluster-enabled yes']\n{probe}\nset: {{replicas: 6}}")
+    }
+
+    fn hidden(objects: &str) -> String {
+        with_service(objects, "cache", "{clusterIP: None}")
+    }
+
+    #[test]
+    fn a_probe_that_needs_a_peer_is_found_in_its_script() {
+        let container = cluster("redis-cli -h cache ping", "startupProbe: {exec: {command: [sh, /conf/ready.sh]}}");
+        let objects = with_file(&container, "ready.sh", "redis-cli info | grep master_link_status:up");
+        finds::<NotReadyAddressesHidden>(&hidden(&objects), "a probe waits for a peer");
+    }
+
+    #[test]
+    fn a_start_that_waits_for_dns_is_found() {
+        let waits = "until getent hosts cache-0.cache.shop.svc; do sleep 1; done";
+        finds::<NotReadyAddressesHidden>(&hidden(&cluster(waits, PING)), "the start waits");
+        passes::<NotReadyAddressesHidden>(&hidden(&cluster(waits, "")));
+    }
+
+    #[test]
+    fn pods_that_need_no_name_to_get_ready_pass() {
+        passes::<NotReadyAddressesHidden>(&hidden(&cluster("echo cache-0.cache", PING)));
+        passes::<NotReadyAddressesHidden>(&hidden(&cluster("echo cache cache.conf", JOINED)));
+        passes::<NotReadyAddressesHidden>(&cluster("echo cache-0.cache", JOINED));
+    }
+}

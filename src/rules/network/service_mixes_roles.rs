@@ -1,0 +1,257 @@
+//! A Service that spreads connections over a master and its replicas.
+
+use serde_json::Value;
+
+use crate::kubernetes::{Kind, ObjectRef, Place, Pointer, json, list, said, text};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{MountedFile, Scene, Way, Written, is_headless, service_selects};
+use crate::workload::{Config, Container, Role, Topology, Workload};
+
+rule! {
+    /// A Service selects the master and its replicas alike
+    ///
+    /// ## What it checks
+    /// No load-balanced Service leads to the server port of both a master and its replicas. These pass: a Service that is named,
+    /// labelled or annotated as one for reads; a headless one; one that also carries Sentinel's port; one that selects by a role
+    /// label; one beside a Service for the master Pod of the same set; Redis Cluster; replicas that accept writes.
+    ///
+    /// ## Why it matters
+    /// Each connection lands on any Pod. Writes fail with `READONLY` on those that reach a replica, which looks random and passes
+    /// every test with one Pod.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// command: [sh, -c, '[ "$(hostname)" = cache-0 ] && exec redis-server; exec redis-server --replicaof cache-0.cache 6379']
+    /// set: {replicas: 3}
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: redis, namespace: shop}
+    /// spec: {selector: {app: cache}, ports: [{port: 6379}]}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// command: [sh, -c, '[ "$(hostname)" = cache-0 ] && exec redis-server; exec redis-server --replicaof cache-0.cache 6379']
+    /// set: {replicas: 3}
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: redis, namespace: shop}
+    /// spec: {selector: {statefulset.kubernetes.io/pod-name: cache-0}, ports: [{port: 6379}]}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: manifests don't show who writes. Admission sees only the governing Service.
+    ///
+    /// ## Sources
+    /// Redis, "Replication": read-only replica.
+    pub(crate) struct ServiceMixesRoles = RuleInfo {
+        id: "service-mixes-roles",
+        group: "network",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        needs: &["Service"],
+        since: (0, 2),
+    }
+}
+
+const FOR_READS: [&str; 10] =
+    ["read", "reads", "reader", "readers", "readonly", "ro", "replica", "replicas", "slave", "slaves"];
+const FOR_WRITES: [&str; 6] = ["master", "primary", "leader", "write", "writer", "rw"];
+
+impl SceneRule for ServiceMixesRoles {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let has_roles =
+            matches!(workload.topology, Topology::Replication | Topology::Sentinel) && scene.operator_kind().is_none();
+        let Some(server) = workload.servers().next().filter(|server| has_roles && !may_accept_writes(server)) else {
+            return;
+        };
+        let Some(service) = scene.services().iter().find(|service| mixes_roles(scene, server, service)) else { return };
+        let place = Place::new(ObjectRef::of(service), Pointer::new("/spec/selector"));
+        let message = format!(
+            "Service {} selects the master and its replicas alike: writes through it fail with READONLY on some connections",
+            place.object.name
+        );
+        let fix = if workload.topology == Topology::Sentinel {
+            "let clients ask Sentinel for the master; if the Service is only for reads, end its name in -read"
+        } else {
+            "narrow its selector to the master; if the Service is only for reads, end its name in -read"
+        };
+        findings.push(Self::finding(workload, "service", place, message).fix(Fix::display(fix)));
+    }
+}
+
+fn may_accept_writes(server: &Container) -> bool {
+    Way::all(server).any(|way| {
+        let read_only = way.value("replica-read-only");
+        way.value("active-replica").is("yes") || !(read_only == Written::Unset || read_only.is("yes"))
+    })
+}
+
+fn mixes_roles(scene: &Scene, server: &Container, service: &Value) -> bool {
+    let workload = scene.workload();
+    let leads_to_server = scene.auth(server).ports().any(|port| scene.leads_to(service, port));
+    if is_headless(service) || !leads_to_server || carries_sentinel(scene, service) || is_for_reads(service) {
+        return false;
+    }
+    let mut hosts = server.config.iter().flat_map(Config::master_hosts);
+    let always_follows = hosts.all(|host| host.is_some());
+    if always_follows && selects_a_master(scene, service) {
+        return true;
+    }
+    // A `replicaof` that a script writes only on some Pods has an unknown host; the script then names the first Pod.
+    let has_own_master = workload.topology == Topology::Sentinel
+        || (workload.may_be_replica(server) && (!workload.is_plain_replica(server) || names_first_pod(scene)));
+    let has_both = has_own_master && workload.replicas.value().is_some_and(|pods| *pods > 1);
+    has_both && !selects_by_role(service) && !has_service_for_master(scene, service)
+}
+
+fn names_first_pod(scene: &Scene) -> bool {
+    let pod = format!("{}-0.", scene.workload().object.name);
+    let names_pod = |text: &str| {
+        text.split(|letter: char| !letter.is_ascii_alphanumeric() && !"-.".contains(letter))
+            .any(|word| word.starts_with(&pod))
+    };
+    scene.all_containers().any(|container| {
+        let mut words = said(container, "/command").chain(said(container, "/args"));
+        let mut values = list(container, "/env").iter().map(|entry| text(entry, "/value"));
+        words.any(|word| names_pod(&word))
+            || values.any(names_pod)
+            || scene.mounted_files(container).iter().filter_map(MountedFile::text).any(names_pod)
+    })
+}
+
+fn carries_sentinel(scene: &Scene, service: &Value) -> bool {
+    let sentinels = scene.workload().containers.iter().filter(|container| container.role == Role::Sentinel);
+    let mut ports = sentinels.flat_map(|sentinel| scene.auth(sentinel).ports()).chain([26379]);
+    ports.any(|port| scene.leads_to(service, port))
+        || list(service, "/spec/ports").iter().any(|entry| text(entry, "/name").contains("sentinel"))
+}
+
+fn is_for_reads(service: &Value) -> bool {
+    let tags = ["/metadata/labels", "/metadata/annotations"].into_iter().flat_map(|at| entries(service, at));
+    // The last applied manifest is an annotation too.
+    let mut tags = tags.filter(|(key, _)| !key.starts_with("kubectl."));
+    has_word(text(service, "/metadata/name"), &FOR_READS)
+        || tags.any(|(key, value)| has_word(value, &FOR_READS) || (has_word(key, &FOR_READS) && value != "false"))
+}
+
+/// A role label on all Pods of the template is one that a script or a controller corrects later.
+fn selects_by_role(service: &Value) -> bool {
+    entries(service, "/spec/selector").any(|(key, value)| has_word(value, &FOR_WRITES) || has_word(key, &FOR_WRITES))
+}
+
+/// Returns true if another Service narrows the same selector down to the master.
+fn has_service_for_master(scene: &Scene, mixed: &Value) -> bool {
+    scene.list(&Kind::SERVICE).unwrap_or_default().iter().any(|service| {
+        let narrows = scene.selects_single_pod(service)
+            || (!service_selects(service, scene.pod_labels())
+                && service_selects(mixed, json::at(service, "/spec/selector").and_then(Value::as_object)));
+        narrows && (has_word(text(service, "/metadata/name"), &FOR_WRITES) || selects_by_role(service))
+    })
+}
+
+/// Returns true if the Service also selects another workload whose server starts as a master.
+fn selects_a_master(scene: &Scene, service: &Value) -> bool {
+    scene.workloads_at_hand().iter().any(|other| {
+        let labels = json::at(other, "/spec/template/metadata/labels").or_else(|| json::at(other, "/metadata/labels"));
+        service_selects(service, labels.and_then(Value::as_object))
+            && ObjectRef::of(other) != scene.workload().object
+            && Workload::read(other, scene.inventory()).is_some_and(|other| starts_as_master(&other))
+    })
+}
+
+fn starts_as_master(workload: &Workload) -> bool {
+    let mut configs = workload.servers().filter_map(|server| server.config.as_ref());
+    workload.replicas.value() != Some(&0)
+        && configs.any(|config| config.unseen.is_none() && config.master_hosts().all(|host| host.is_none()))
+}
+
+fn entries<'a>(object: &'a Value, pointer: &str) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {
+    let map = json::at(object, pointer).and_then(Value::as_object);
+    map.into_iter().flatten().map(|(key, value)| (key.as_str(), value.as_str().unwrap_or_default()))
+}
+
+fn has_word(text: &str, words: &[&str]) -> bool {
+    text.split(|letter: char| !letter.is_ascii_alphanumeric())
+        .any(|part| words.iter().any(|word| part.eq_ignore_ascii_case(word)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ServiceMixesRoles;
+    use crate::rules::testing::{finds, passes, with_service};
+
+    const PORT: &str = "{ports: [{port: 6379}]}";
+
+    fn set(options: &str) -> String {
+        let script = format!(
+            "[ \"$(hostname)\" = cache-0 ] || R=\"--replicaof cache-0.cache 6379\"; exec redis-server {options} $R"
+        );
+        format!("command: [sh, -c, '{script}']\nset: {{replicas: 3}}")
+    }
+
+    #[test]
+    fn a_service_for_reads_or_for_discovery_passes() {
+        finds::<ServiceMixesRoles>(&with_service(&set(""), "redis", PORT), "READONLY");
+        passes::<ServiceMixesRoles>(&with_service(&set(""), "redis-ro", PORT));
+        passes::<ServiceMixesRoles>(&with_service(&set(""), "redis", "{clusterIP: None, ports: [{port: 6379}]}"));
+        passes::<ServiceMixesRoles>(&with_service(&set(""), "redis", "{ports: [{port: 6379}, {port: 26379}]}"));
+        passes::<ServiceMixesRoles>(&with_service(&set(""), "metrics", "{ports: [{port: 9121}]}"));
+        let annotated = with_service(&set(""), "redis", PORT)
+            .replace("\"name\"", "\"annotations\":{\"use\":\"read-only\"},\"name\"");
+        passes::<ServiceMixesRoles>(&annotated);
+    }
+
+    #[test]
+    fn a_set_with_another_way_to_write_passes() {
+        let mixed = with_service(&set(""), "redis", PORT);
+        passes::<ServiceMixesRoles>(&with_service(
+            &mixed,
+            "redis-master",
+            "{selector: {statefulset.kubernetes.io/pod-name: cache-0}}",
+        ));
+        passes::<ServiceMixesRoles>(&with_service(&mixed, "a", "{selector: {app: cache, role: master}}"));
+        passes::<ServiceMixesRoles>(&with_service(&set("--replica-read-only no"), "redis", PORT));
+        passes::<ServiceMixesRoles>(&with_service(
+            "{args: [--cluster-enabled, 'yes'], set: {replicas: 6}}",
+            "redis",
+            PORT,
+        ));
+    }
+
+    #[test]
+    fn a_line_that_only_some_pods_get_counts_if_it_names_their_own_set() {
+        let set = |master: &str| {
+            let script = format!(
+                "echo > /tmp/r.conf; if [ \"$(hostname)\" != cache-0 ]; then echo replicaof {master} 6379 >> /tmp/r.conf; fi; \
+                 exec redis-server /tmp/r.conf"
+            );
+            with_service(&format!("command: [sh, -c, '{script}']\nset: {{replicas: 3}}"), "redis", PORT)
+        };
+        finds::<ServiceMixesRoles>(&set("cache-0.cache"), "READONLY");
+        passes::<ServiceMixesRoles>(&set("main-cache-0.main"));
+    }
+
+    #[test]
+    fn a_master_in_another_workload_counts() {
+        let master = |app: &str| {
+            format!(
+                "{{apiVersion: v1, kind: Pod, metadata: {{name: m, namespace: shop, labels: {{app: {app}}}}}, \
+                 spec: {{containers: [{{name: redis, image: 'redis:7.4'}}]}}}}"
+            )
+        };
+        let replicas = with_service("{args: [--replicaof, m, '6379'], set: {replicas: 2}}", "redis", PORT);
+        finds::<ServiceMixesRoles>(&format!("{replicas}\n---\n{}", master("cache")), "Service redis");
+        passes::<ServiceMixesRoles>(&format!("{replicas}\n---\n{}", master("other")));
+    }
+}

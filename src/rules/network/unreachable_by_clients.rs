@@ -1,0 +1,220 @@
+//! A server that looks healthy from inside its Pod and refuses everybody else.
+
+use serde_json::Value;
+
+use crate::kubernetes::{ObjectRef, Place, Pointer, list, text};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{ProfileAction, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Auth, LocalOnly, Port, Scene, is_headless};
+use crate::workload::{Container, Role};
+
+rule! {
+    /// Clients in other Pods can't reach the server
+    ///
+    /// ## What it checks
+    /// A server or Sentinel does not `bind` only loopback addresses, nor has `protected-mode yes` without a password. One whose
+    /// clients may all be in its Pod passes: the Pod has other containers, and no Service leads to the port.
+    ///
+    /// A Service for Redis leads to a port on which the server listens, whatever `containerPort` says. That is low for a headless
+    /// Service, whose clients may know the right port.
+    ///
+    /// ## Why it matters
+    /// Probes with `redis-cli` connect from inside the Pod and pass, so the Pod is ready while each client gets "Connection
+    /// refused" or `DENIED`. The redis.conf that ships with Redis has both `bind 127.0.0.1` and `protected-mode yes`.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--bind, 127.0.0.1]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--bind, 0.0.0.0]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: set a password before you open the server. Admission sees only the governing Service.
+    ///
+    /// ## Sources
+    /// redis.conf, "bind" and "protected-mode".
+    pub(crate) struct UnreachableByClients = RuleInfo {
+        id: "unreachable-by-clients",
+        group: "network",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
+        needs: &["Service"],
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for UnreachableByClients {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        for redis in scene.workload().redis_containers() {
+            findings.extend(find_local_server(scene, redis).or_else(|| find_wrong_target(scene, redis)));
+        }
+    }
+}
+
+fn find_local_server(scene: &Scene, redis: &Container) -> Option<Finding> {
+    let (reason, place) = scene.local_only(redis)?;
+    let (cause, fix) = match reason {
+        LocalOnly::Loopback => ("binds only loopback addresses", "write `bind * -::*`, and set a password"),
+        LocalOnly::ProtectedMode => ("has `protected-mode yes` and no password", "set a password"),
+        LocalOnly::NoPort => return None,
+    };
+    // A proxy in the Pod may listen on the same port at the Pod's address.
+    let mut ports = scene.auth(redis).ports().filter(|port| !is_declared_by_other(scene, *port));
+    let has_service = ports.any(|port| scene.services().iter().any(|service| scene.leads_to(service, port)));
+    if !has_service && may_have_local_clients(scene) {
+        return None;
+    }
+    let message = format!("container {} {cause}: it refuses every client outside its Pod", redis.name);
+    Some(UnreachableByClients::finding(scene.workload(), &redis.name, place, message).fix(Fix::display(fix)))
+}
+
+/// On the node's network, loopback is shared with the node's other processes.
+fn may_have_local_clients(scene: &Scene) -> bool {
+    has_other_containers(scene) || scene.pod_spec()["hostNetwork"] == true
+}
+
+fn has_other_containers(scene: &Scene) -> bool {
+    scene.workload().containers.iter().any(|container| !container.role.is_redis() && container.role != Role::Exporter)
+}
+
+fn is_declared_by_other(scene: &Scene, port: u16) -> bool {
+    let mut others = scene.workload().containers.iter().filter(|container| !container.role.is_redis());
+    others.any(|other| declares(scene, other, port))
+}
+
+fn declares(scene: &Scene, container: &Container, port: u16) -> bool {
+    list(scene.container(container), "/ports").iter().any(|entry| entry["containerPort"] == port)
+}
+
+fn find_wrong_target(scene: &Scene, redis: &Container) -> Option<Finding> {
+    let workload = scene.workload();
+    if scene.services().is_empty() || scene.operator_kind().is_some() {
+        return None;
+    }
+    let auth = scene.auth(redis);
+    let port = auth.ports().next().filter(|_| !has_unknown_port(auth))?;
+    let reaches = |service: &Value| auth.ports().any(|port| scene.leads_to(service, port));
+    let has_way_in = scene.services().iter().any(|service| reaches(service));
+    let mut wrong = Vec::new();
+    for service in scene.services().iter().filter(|service| !reaches(service)) {
+        let index = list(service, "/spec/ports").iter().position(|entry| leads_nowhere(scene, redis, port, entry));
+        wrong.extend(index.filter(|_| !(is_headless(service) && has_way_in)).map(|index| (*service, index)));
+    }
+    let (service, index) = wrong.into_iter().min_by_key(|(service, _)| is_headless(service))?;
+    let place = Place::new(ObjectRef::of(service), Pointer::new("/spec/ports").key(index));
+    let message = format!(
+        "Service {} leads to a port on which nothing listens: container {} listens on {port}",
+        place.object.name, redis.name
+    );
+    let severity = if is_headless(service) { Severity::Low } else { Severity::High };
+    let fix = Fix::display(&format!("set targetPort to {port}"));
+    let subject = format!("{}/targetPort", redis.name);
+    Some(UnreachableByClients::finding(workload, &subject, place, message).severity(severity).fix(fix))
+}
+
+fn has_unknown_port(auth: Auth) -> bool {
+    auth.port == Port::Unknown || auth.tls_port == Port::Unknown
+}
+
+/// Returns true if a port of a Service is meant for this container, and no container of the Pod can be its target.
+fn leads_nowhere(scene: &Scene, redis: &Container, port: u16, entry: &Value) -> bool {
+    let (usual, names): (u16, &[&str]) = if redis.role == Role::Sentinel {
+        (26379, &["sentinel", "redis-sentinel"])
+    } else {
+        (6379, &["redis", "valkey", "keydb"])
+    };
+    let target = scene.target_port(entry);
+    let is_meant = [usual, port].iter().any(|number| entry["port"] == *number || target == Some(*number))
+        || (names.contains(&text(entry, "/name").trim_start_matches("tcp-")) && entry["port"] != 26379);
+    if !is_meant || !matches!(text(entry, "/protocol"), "" | "TCP") {
+        return false;
+    }
+    // A name that this Pod lacks may be that of a port of other Pods behind the Service.
+    let Some(target) = target else { return !is_named_elsewhere(scene, text(entry, "/targetPort")) };
+    let mut auths = scene.workload().redis_containers().map(|other| scene.auth(other));
+    let may_listen = auths.any(|auth| has_unknown_port(auth) || auth.ports().any(|open| open == target));
+    !may_listen
+        && !is_declared_by_other(scene, target)
+        && (!has_other_containers(scene) || declares(scene, redis, target))
+}
+
+fn is_named_elsewhere(scene: &Scene, name: &str) -> bool {
+    let others = scene.workloads_at_hand().iter().filter(|other| ObjectRef::of(other) != scene.workload().object);
+    let containers = others.flat_map(|other| list(other, "/spec/template/spec/containers"));
+    containers.flat_map(|container| list(container, "/ports")).any(|port| text(port, "/name") == name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::UnreachableByClients;
+    use crate::rules::finding::Severity;
+    use crate::rules::testing::{Fixture, finds, passes, with_file, with_service};
+
+    fn beside(args: &str, other: &str) -> String {
+        format!(
+            "pod: {{containers: [{{name: redis, image: 'redis:7.4', args: [{args}]}}, {{name: a, image: a, {other}}}]}}"
+        )
+    }
+
+    #[test]
+    fn loopback_passes_where_the_clients_may_be_in_the_pod() {
+        finds::<UnreachableByClients>(&with_file("args: [/conf/r.conf]", "r.conf", "bind 127.0.0.1 -::1"), "loopback");
+        passes::<UnreachableByClients>("args: [--bind, 127.0.0.1, 10.0.0.1]");
+        let sidecar = beside("--bind, 127.0.0.1", "");
+        passes::<UnreachableByClients>(&with_service(&sidecar, "web", "{ports: [{port: 80}]}"));
+        finds::<UnreachableByClients>(&with_service(&sidecar, "web", "{ports: [{port: 6379}]}"), "loopback");
+        let proxy = beside("--bind, 127.0.0.1", "ports: [{containerPort: 6379}]");
+        passes::<UnreachableByClients>(&with_service(&proxy, "web", "{ports: [{port: 6379}]}"));
+    }
+
+    #[test]
+    fn protected_mode_depends_on_the_password_and_the_version() {
+        let server = |image: &str, args: &str| format!("{{image: '{image}', args: [--protected-mode, 'yes', {args}]}}");
+        finds::<UnreachableByClients>(&server("redis:7.0", "--bind, 0.0.0.0"), "protected-mode");
+        finds::<UnreachableByClients>(&server("redis:6.2", ""), "protected-mode");
+        passes::<UnreachableByClients>(&server("redis:6.2", "--bind, 0.0.0.0"));
+        passes::<UnreachableByClients>(&server("redis:7.0", "--requirepass, x"));
+        passes::<UnreachableByClients>("{}");
+    }
+
+    #[test]
+    fn a_target_is_compared_with_the_effective_port() {
+        let moved = "{args: [--port, '7000'], ports: [{name: redis, containerPort: 6379}]}";
+        for port in ["{port: 6379}", "{port: 80, targetPort: redis}", "{port: 6379, targetPort: typo}"] {
+            finds::<UnreachableByClients>(
+                &with_service(moved, "a", &format!("{{ports: [{port}]}}")),
+                "listens on 7000",
+            );
+        }
+        for port in ["{port: 6379, targetPort: 7000}", "{port: 9121}", "{port: 26379, name: redis}"] {
+            passes::<UnreachableByClients>(&with_service(moved, "a", &format!("{{ports: [{port}]}}")));
+        }
+        passes::<UnreachableByClients>(&with_service(
+            &beside("", ""),
+            "a",
+            "{ports: [{port: 6379, targetPort: 6380}]}",
+        ));
+        passes::<UnreachableByClients>(&with_service(
+            "args: [/etc/unknown.conf]",
+            "a",
+            "{ports: [{port: 6379, targetPort: 1}]}",
+        ));
+    }
+
+    #[test]
+    fn a_headless_service_is_low_and_only_without_another_way_in() {
+        let headless = with_service("args: [--port, '7000']", "cache", "{clusterIP: None, ports: [{port: 6379}]}");
+        assert_eq!(Fixture::new(&headless).findings_of(UnreachableByClients {})[0].severity, Severity::Low);
+        passes::<UnreachableByClients>(&with_service(&headless, "a", "{ports: [{port: 7000}]}"));
+    }
+}

@@ -1,0 +1,62 @@
+//! Settings that keep a server from accepting connections from other Pods.
+
+use super::answers::{Answer, Port};
+use super::lists::Scene;
+use super::ways::{Way, Written};
+use crate::kubernetes::Place;
+use crate::redis::{Product, release_of};
+use crate::workload::Container;
+
+/// The reason why a server accepts only connections from its own Pod.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum LocalOnly {
+    /// `bind` names only loopback addresses.
+    Loopback,
+    /// `protected-mode yes`, and no password.
+    ProtectedMode,
+    /// It listens on a Unix socket alone.
+    NoPort,
+}
+
+impl Scene<'_> {
+    /// Returns why a server accepts only local connections, with the line; `None` unless that holds for every way to start.
+    pub(crate) fn local_only(&self, redis: &Container) -> Option<(LocalOnly, Place)> {
+        let mut first = None;
+        for way in Way::all(redis) {
+            let (reason, directive) = self.local_only_in(redis, way)?;
+            first.get_or_insert_with(|| (reason, way.place_of(directive)));
+        }
+        first
+    }
+
+    fn local_only_in(&self, redis: &Container, way: Way) -> Option<(LocalOnly, &'static str)> {
+        let reason = if binds_loopback(way) {
+            (LocalOnly::Loopback, "bind")
+        } else if way.value("port").is("0") && self.auth_of_way(redis, way).tls_port == Port::Closed {
+            (LocalOnly::NoPort, "port")
+        } else if is_protected(redis, way) && self.auth_of_way(redis, way).password == Answer::No {
+            (LocalOnly::ProtectedMode, "protected-mode")
+        } else {
+            return None;
+        };
+        // The scripts of Bitnami and Redis Stack override these lines.
+        (!way.is_scripted_by_image(self.container(redis))).then_some(reason)
+    }
+}
+
+fn binds_loopback(way: Way) -> bool {
+    let Some(bind) = way.lines("bind").and_then(Iterator::last) else { return false };
+    let mut addresses = bind.words.iter().map(|word| word.text().unwrap_or_default().trim_start_matches('-'));
+    !bind.words.is_empty()
+        && addresses.all(|address| address.starts_with("127.") || matches!(address, "::1" | "localhost"))
+}
+
+/// Docker's images compile protected mode off, so only a written `yes` counts. Before Redis 7.0 any `bind` lifts it.
+fn is_protected(redis: &Container, way: Way) -> bool {
+    if !way.value("protected-mode").is("yes") {
+        return false;
+    }
+    let ignores_bind =
+        release_of(&redis.image).is_some_and(|(product, numbers)| product != Product::KeyDb && numbers.major >= 7);
+    ignores_bind || way.value("bind") == Written::Unset
+}

@@ -1,0 +1,172 @@
+//! A server that anybody may use without logging in.
+
+use crate::redis::is_official_image;
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{DENY, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Answer, Port, Scene, Variable, Way, Written};
+use crate::workload::Container;
+
+rule! {
+    /// A server demands no password
+    ///
+    /// ## What it checks
+    /// Each server has `requirepass`, a user `default` that is off or has a password, or only a TLS port that demands client
+    /// certificates. Bitnami's `REDIS_PASSWORD` counts in Bitnami's images; Docker Hub's `redis` and `valkey` ignore it. An
+    /// `aclfile` without the user `default` cancels `requirepass`. Sentinels, and servers that only their own Pod can reach,
+    /// pass.
+    ///
+    /// ## Why it matters
+    /// Whoever reaches the port can read, change and delete all data, or point the server at another master. Docker's
+    /// images turn protected mode off, so nothing else is in the way.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--protected-mode, "no"]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--requirepass, $(REDIS_PASSWORD)]
+    /// env: [{name: REDIS_PASSWORD, valueFrom: {secretKeyRef: {name: cache, key: password}}}]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: clients, probes, replicas and Sentinels need the password before the server demands it.
+    ///
+    /// ## Sources
+    /// Redis, "Security" and "ACL".
+    pub(crate) struct AuthMissing = RuleInfo {
+        id: "auth-missing",
+        group: "security",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).production(DENY),
+        since: (0, 2),
+    }
+}
+
+impl SceneRule for AuthMissing {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for server in workload.servers() {
+            let auth = scene.auth(server);
+            let has_open_port = matches!(auth.port, Port::Open(_)) || auth.client_certificates == Answer::No;
+            if auth.password != Answer::No || !has_open_port || scene.local_only(server).is_some() {
+                continue;
+            }
+            let Some(way) = Way::all(server).next() else { continue };
+            let (directive, cause, fix) = explain(scene, server, way);
+            let message = format!(
+                "container {} demands no password{cause}: whoever reaches it can read and delete all data",
+                server.name
+            );
+            findings
+                .push(Self::finding(workload, &server.name, way.place_of(directive), message).fix(Fix::display(fix)));
+        }
+    }
+}
+
+/// Returns the directive at fault, the words that name the cause, and the fix.
+fn explain(scene: &Scene, server: &Container, way: Way) -> (&'static str, &'static str, &'static str) {
+    const BY_OPTION: &str = "add `--requirepass $(REDIS_PASSWORD)`, with the variable from a Secret";
+    const BY_ACL: &str = "give the user default a password, or write `user default off`";
+    let container = scene.container(server);
+    if let Some(kind) = scene.operator_kind() {
+        let fix = match kind {
+            "RedisFailover" => "name a Secret with the key `password` in spec.auth.secretPath",
+            _ if server.image.contains("opstree") => "name a Secret and its key in spec.kubernetesConfig.redisSecret",
+            _ => "give the operator's resource a password from a Secret",
+        };
+        return ("requirepass", "", fix);
+    }
+    if matches!(way.value("aclfile"), Written::Text(path) if !path.is_empty()) {
+        return ("aclfile", " (its ACL file leaves the user default open, whatever requirepass says)", BY_ACL);
+    }
+    if way.lines("user").is_some_and(|mut users| users.next().is_some()) {
+        return ("user", " (the user default is open)", BY_ACL);
+    }
+    if server.image.contains("bitnami") && way.is_scripted_by_image(container) {
+        return (
+            "requirepass",
+            "",
+            "set the image's password variable (REDIS_PASSWORD, VALKEY_PASSWORD) from a Secret",
+        );
+    }
+    if server.image.contains("redis-stack") && way.is_scripted_by_image(container) {
+        return (
+            "requirepass",
+            "",
+            "add `--requirepass $(REDIS_PASSWORD)` to REDIS_ARGS, with the variable from a Secret",
+        );
+    }
+    if is_official_image(&server.image)
+        && matches!(scene.variable(container, "REDIS_PASSWORD"), Variable::Secret | Variable::Text(_))
+    {
+        return ("requirepass", " (its image ignores REDIS_PASSWORD)", "add `--requirepass $(REDIS_PASSWORD)`");
+    }
+    if way.value("protected-mode").is("no") {
+        return ("protected-mode", ", and protected-mode is off", BY_OPTION);
+    }
+    ("requirepass", "", BY_OPTION)
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let keys = chart.release.chart.password.map(|keys| chart.advise(&format!("set {keys}")));
+    keys.or_else(|| chart.lacks_directives())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::AuthMissing;
+    use crate::rules::testing::{advises, finds, passes, with_file};
+
+    #[test]
+    fn the_message_names_the_cause() {
+        finds::<AuthMissing>("{}", "demands no password: whoever");
+        finds::<AuthMissing>("args: [--protected-mode, 'no']", "protected-mode is off");
+        finds::<AuthMissing>("env: [{name: REDIS_PASSWORD, value: x}]", "ignores REDIS_PASSWORD");
+        finds::<AuthMissing>("args: [--user, app, 'on', '>x']", "the user default is open");
+        let acl = with_file("args: [--requirepass, x, --aclfile, /conf/users.acl]", "users.acl", "user app on >x");
+        finds::<AuthMissing>(&acl, "whatever requirepass says");
+    }
+
+    #[test]
+    fn the_fix_follows_the_image() {
+        advises::<AuthMissing>(
+            "{image: 'bitnami/redis:7.4', env: [{name: ALLOW_EMPTY_PASSWORD, value: 'yes'}]}",
+            "variable",
+        );
+        advises::<AuthMissing>("image: redis/redis-stack-server:7.4.0-v1", "REDIS_ARGS");
+        passes::<AuthMissing>(
+            "{image: 'redis/redis-stack:7.4.0-v1', env: [{name: REDIS_ARGS, value: --requirepass x}]}",
+        );
+    }
+
+    #[test]
+    fn client_certificates_count_only_without_a_plain_port() {
+        passes::<AuthMissing>("args: [--port, '0', --tls-port, '6379']");
+        finds::<AuthMissing>("args: [--tls-port, '6380']", "no password");
+        finds::<AuthMissing>("args: [--port, '0', --tls-port, '6379', --tls-auth-clients, 'no']", "no password");
+    }
+
+    #[test]
+    fn a_server_that_only_its_pod_reaches_passes() {
+        for args in ["--bind, 127.0.0.1", "--port, '0', --unixsocket, /tmp/s", "--protected-mode, 'yes'"] {
+            passes::<AuthMissing>(&format!("args: [{args}]"));
+        }
+    }
+
+    #[test]
+    fn an_unknown_configuration_passes() {
+        passes::<AuthMissing>("args: [/etc/secret/redis.conf]");
+        passes::<AuthMissing>("image: example.com/redis:7.4.1");
+        passes::<AuthMissing>("args: [--aclfile, /etc/secret/users.acl]");
+    }
+}

@@ -1,0 +1,93 @@
+//! Commands and settings that Redis 7 locks, opened to every client.
+
+use crate::rules::context::Context;
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{Rule, rule};
+use crate::rules::scene::Way;
+use crate::workload::Workload;
+
+rule! {
+    /// DEBUG, MODULE or protected settings are open to every client
+    ///
+    /// ## What it checks
+    /// `enable-debug-command`, `enable-module-command` and `enable-protected-configs` are not `yes`. `local` passes.
+    ///
+    /// ## Why it matters
+    /// With them a client can crash the server, load native code, or write files anywhere by changing `dir`. Redis 7 turned
+    /// them off because attacks on open servers use exactly these.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--enable-debug-command, "yes"]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--enable-debug-command, local]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: a tool of yours may use them from outside the Pod.
+    ///
+    /// ## Sources
+    /// redis.conf, "enable-protected-configs".
+    pub(crate) struct DangerousCommandsOpen = RuleInfo {
+        id: "dangerous-commands-open",
+        group: "security",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN),
+        since: (0, 2),
+    }
+}
+
+/// Each directive with what it allows.
+const SWITCHES: [(&str, &str); 3] = [
+    ("enable-module-command", "load native code"),
+    ("enable-protected-configs", "write files anywhere"),
+    ("enable-debug-command", "crash the server"),
+];
+
+impl Rule for DangerousCommandsOpen {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+        for server in workload.servers() {
+            let (mut names, mut harms, mut place) = (Vec::new(), Vec::new(), None);
+            for (name, harm) in SWITCHES {
+                if let Some(way) = Way::all(server).find(|way| way.value(name).is("yes")) {
+                    names.push(format!("`{name} yes`"));
+                    harms.push(harm);
+                    place.get_or_insert_with(|| way.place_of(name));
+                }
+            }
+            let Some(place) = place else { continue };
+            let message =
+                format!("container {}: with {} a client can {}", server.name, names.join(", "), harms.join(", "));
+            let fix = Fix::display("write `no`, or `local` for connections from the Pod itself");
+            findings.push(Self::finding(workload, &server.name, place, message).fix(fix));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::DangerousCommandsOpen;
+    use crate::rules::testing::{finds, passes, with_file};
+
+    #[test]
+    fn all_open_switches_are_one_finding() {
+        let lines = "enable-debug-command YES\nenable-module-command yes\nenable-protected-configs local";
+        let file = with_file("args: [/conf/redis.conf]", "redis.conf", lines);
+        finds::<DangerousCommandsOpen>(&file, "a client can load native code, crash the server");
+    }
+
+    #[test]
+    fn a_later_no_wins() {
+        let container = "args: [/conf/redis.conf, --enable-debug-command, 'no']";
+        passes::<DangerousCommandsOpen>(&with_file(container, "redis.conf", "enable-debug-command yes"));
+    }
+}

@@ -1,0 +1,114 @@
+//! An image that its registry no longer serves.
+
+use crate::kubernetes::{list, text};
+use crate::redis::has_placeholder;
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+use crate::workload::split_image;
+
+rule! {
+    /// The registry no longer serves the image
+    ///
+    /// ## What it checks
+    /// No container of the Pod takes a versioned tag from `docker.io/bitnami`. From 28 August 2025 on Bitnami moved those to
+    /// `bitnamilegacy`. `latest`, digests, other registries and `imagePullPolicy: Never` pass.
+    ///
+    /// ## Why it matters
+    /// The Pod runs as long as its node has the image. On the next node it stays in `ImagePullBackOff`, typically during an
+    /// upgrade of the cluster.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// image: bitnami/redis:8.2.1-debian-12-r0
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// image: bitnamilegacy/redis:8.2.1-debian-12-r0
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose. `bitnamilegacy` has the same images, but gets no security fixes; other images start differently.
+    /// Turn the rule off if your nodes pull Docker Hub through a mirror that keeps them.
+    ///
+    /// ## Sources
+    /// bitnami/containers, issue 83267.
+    pub(crate) struct ImageGone = RuleInfo {
+        id: "image-gone",
+        group: "security",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
+        since: (0, 2),
+    }
+}
+
+const DOCKER_HUB: [&str; 4] = ["docker.io/", "index.docker.io/", "registry-1.docker.io/", "registry.hub.docker.com/"];
+
+impl SceneRule for ImageGone {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let mut finding: Option<Finding> = None;
+        for field in ["containers", "initContainers"] {
+            for (index, container) in list(scene.pod_spec(), &format!("/{field}")).iter().enumerate() {
+                let image = text(container, "/image");
+                if !is_gone(image) || text(container, "/imagePullPolicy") == "Never" {
+                    continue;
+                }
+                let place = workload.place(scene.pod_pointer("spec").key(field).key(index).key("image"));
+                finding = Some(if let Some(finding) = finding {
+                    finding.related(place, "gone too")
+                } else {
+                    let message =
+                        format!("Docker Hub stopped serving {image} in 2025: a Pod on a new node can't start");
+                    let fix = "move to a maintained image; until then bitnamilegacy has the same tags, without updates";
+                    Self::finding(workload, "image", place, message).fix(Fix::display(fix))
+                });
+            }
+        }
+        findings.extend(finding);
+    }
+}
+
+fn is_gone(image: &str) -> bool {
+    let (repository, tag) = split_image(image);
+    let repository = DOCKER_HUB.iter().find_map(|host| repository.strip_prefix(host)).unwrap_or(repository);
+    let is_versioned = tag.is_some_and(|tag| tag.starts_with(|first: char| first.is_ascii_digit()));
+    repository.starts_with("bitnami/") && is_versioned && !image.contains('@') && !has_placeholder(image.as_bytes())
+}
+
+/// Names the values of Bitnami's charts, which refuse another repository unless they are told.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let keys = "each image.repository, and global.security.allowInsecureImages";
+    chart.release.chart.is_bitnamis().then(|| chart.point_to(keys))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ImageGone;
+    use crate::rules::testing::{finds, passes};
+
+    #[test]
+    fn all_images_of_a_pod_are_one_finding() {
+        let init = "pod: {initContainers: [{name: a, image: 'docker.io/bitnami/os-shell:12'}]}";
+        finds::<ImageGone>(init, "docker.io/bitnami/os-shell:12");
+        finds::<ImageGone>(&format!("image: registry-1.docker.io/bitnami/valkey:8.1\n{init}"), "bitnami/valkey:8.1");
+    }
+
+    #[test]
+    fn images_that_are_still_served_pass() {
+        for image in
+            ["bitnami/redis", "bitnami/redis:latest", "example.com/bitnami/redis:7.4", "bitnami/redis:7.4@sha256:0"]
+        {
+            passes::<ImageGone>(&format!("image: '{image}'"));
+        }
+        passes::<ImageGone>("{image: 'bitnami/redis:7.4', imagePullPolicy: Never}");
+    }
+}

@@ -1,0 +1,107 @@
+//! An image whose tag moves from release to release.
+
+use crate::redis::has_placeholder;
+use crate::rules::context::Context;
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{Rule, rule};
+use crate::workload::{Workload, split_image};
+
+rule! {
+    /// The image's tag names no single release
+    ///
+    /// ## What it checks
+    /// The image of each server and Sentinel has a digest, or a tag with three version numbers, a commit hash or a build
+    /// number. `latest`, no tag, `alpine` and `7.4` all move.
+    ///
+    /// ## Why it matters
+    /// A Pod that restarts on another node pulls another release than its peers run. A newer server writes files that an older
+    /// one refuses, so replication and the way back break without any change of yours.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// image: redis:8
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// image: redis:8.6.3
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: pin the release that runs now (`INFO server`) or a later one, never an earlier one.
+    ///
+    /// ## Sources
+    /// Kubernetes, "Images".
+    pub(crate) struct ImageTagMutable = RuleInfo {
+        id: "image-tag-mutable",
+        group: "security",
+        severity: Severity::Low,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN),
+        since: (0, 2),
+    }
+}
+
+impl Rule for ImageTagMutable {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+        let mut reported = Vec::new();
+        for redis in workload.redis_containers() {
+            let image = redis.image.as_str();
+            let (_, tag) = split_image(image);
+            let is_open = image.is_empty() || has_placeholder(image.as_bytes());
+            if image.contains('@') || tag.is_some_and(is_pinned) || is_open || reported.contains(&image) {
+                continue;
+            }
+            reported.push(image);
+            let what = tag.map_or_else(|| "has no tag".to_owned(), |tag| format!("has the moving tag {tag}"));
+            let message = format!("container {}: the image {what}, so a restart may bring another release", redis.name);
+            let fix = Fix::display("pin the release that runs now, by all three version numbers or by a digest");
+            findings
+                .push(Self::finding(workload, &redis.name, workload.place(redis.at.join("image")), message).fix(fix));
+        }
+    }
+}
+
+fn is_pinned(tag: &str) -> bool {
+    tag.split(['-', '_']).any(|part| {
+        let numbers = part.trim_start_matches('v').split('.').take_while(|number| number.parse::<u32>().is_ok());
+        let is_build = part.len() >= 4 && part.bytes().all(|byte| byte.is_ascii_digit());
+        let is_hash = part.len() >= 7 && part.bytes().all(|byte| byte.is_ascii_hexdigit());
+        numbers.count() >= 3 || is_build || is_hash
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ImageTagMutable;
+    use crate::rules::testing::{finds, passes};
+
+    #[test]
+    fn tags_with_fewer_than_three_numbers_move() {
+        for image in
+            ["redis:latest", "redis:7.4", "redis:7-alpine3.21", "valkey/valkey:unstable", "bitnami/redis:7.4-debian-12"]
+        {
+            finds::<ImageTagMutable>(&format!("image: '{image}'"), "the moving tag");
+        }
+        finds::<ImageTagMutable>("image: example.com:5000/library/redis", "has no tag");
+    }
+
+    #[test]
+    fn releases_digests_and_builds_pass() {
+        for image in [
+            "redis:7.4.9-alpine",
+            "redis:7@sha256:00",
+            "eqalpha/keydb:x86_64_v6.3.4",
+            "example.com/redis:sha-1a2b3c4",
+            "example.com/redis:20260501",
+            "redis:${TAG}",
+        ] {
+            passes::<ImageTagMutable>(&format!("{{image: '{image}', command: [redis-server]}}"));
+        }
+    }
+}

@@ -1,0 +1,259 @@
+//! A password that is written into a manifest or a ConfigMap.
+
+use serde_json::Value;
+
+use crate::kubernetes::{ObjectRef, Place, Pointer, json, list, said, text};
+use crate::redis::{Applied, Origin, Password, is_password_placeholder};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Scene, Variable, Way};
+use crate::workload::{Container, Role};
+
+rule! {
+    /// A password is written in plain text
+    ///
+    /// ## What it checks
+    /// No password of Redis is written out in arguments, a variable's `value`, a probe, a start script or a ConfigMap that the
+    /// Pod reads. References to variables, placeholders and ACL hashes pass. The finding names the place, never the password.
+    ///
+    /// ## Why it matters
+    /// Everybody who may view the namespace can read workloads and ConfigMaps, and both end up in Git, logs and backups.
+    /// Secrets have their own rights and can be encrypted at rest.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--requirepass, written-out]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--requirepass, $(REDIS_PASSWORD)]
+    /// env: [{name: REDIS_PASSWORD, valueFrom: {secretKeyRef: {name: cache, key: password}}}]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// A human must choose: the Secret has to exist first, and a password that was readable should be replaced.
+    ///
+    /// ## Sources
+    /// Kubernetes, "Good practices for Kubernetes Secrets".
+    pub(crate) struct PasswordInPlainText = RuleInfo {
+        id: "password-in-plain-text",
+        group: "security",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
+        since: (0, 2),
+    }
+}
+
+/// How many further places a finding lists.
+const MAX_RELATED: usize = 4;
+/// The word that the model puts in place of a Secret's value where it assumes one word.
+const ASSUMED_PASSWORD: &str = "password";
+
+impl SceneRule for PasswordInPlainText {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let mut places = Vec::new();
+        for container in &workload.containers {
+            add_variables(&mut places, scene, container);
+            add_directives(&mut places, scene, container);
+            add_client_options(&mut places, scene, container);
+        }
+        // An operator writes the password into its own ConfigMap, whatever its user does.
+        places.retain(|place| scene.operator_kind().is_none() || place.object == workload.object);
+        let mut places = places.into_iter();
+        let Some(first) = places.next() else { return };
+        let holder = if first.object == workload.object {
+            "the Pod template".to_owned()
+        } else {
+            format!("ConfigMap {}", first.object.name)
+        };
+        let message =
+            format!("{holder} holds a password in plain text: everybody who may view the namespace can read it");
+        let fix =
+            Fix::display("take it from a Secret (a variable with secretKeyRef, or a mounted file), and change it");
+        let mut finding = Self::finding(workload, "password", first, message).fix(fix);
+        for place in places {
+            let is_new = place != finding.at && finding.related.iter().all(|related| related.place != place);
+            if is_new && finding.related.len() < MAX_RELATED {
+                finding = finding.related(place, "also here");
+            }
+        }
+        findings.push(finding);
+    }
+}
+
+fn add_variables(places: &mut Vec<Place>, scene: &Scene, container: &Container) {
+    let written = scene.container(container);
+    for (index, entry) in list(written, "/env").iter().enumerate() {
+        let name = text(entry, "/name");
+        let is_address = name == "REDIS_ADDR" && container.role == Role::Exporter;
+        if !is_address && !names_password(container, name) {
+            continue;
+        }
+        let Variable::Text(value) = scene.variable(written, name) else { continue };
+        if !is_password(if is_address { password_in_url(value) } else { value }) {
+            continue;
+        }
+        places.push(match scene.config_map(text(entry, "/valueFrom/configMapKeyRef/name")) {
+            Some(config_map) => place_of_key(config_map, text(entry, "/valueFrom/configMapKeyRef/key")),
+            None => scene.workload().place(container.at.join("env").key(index)),
+        });
+    }
+    for source in list(written, "/envFrom") {
+        let Some(config_map) = scene.config_map(text(source, "/configMapRef/name")) else { continue };
+        for (key, value) in json::at(config_map, "/data").and_then(Value::as_object).into_iter().flatten() {
+            let name = format!("{}{key}", text(source, "/prefix"));
+            if names_password(container, &name) && value.as_str().is_some_and(is_password) {
+                places.push(place_of_key(config_map, key));
+            }
+        }
+    }
+}
+
+fn add_directives(places: &mut Vec<Place>, scene: &Scene, redis: &Container) {
+    for way in Way::all(redis) {
+        for line in way.lines_read().iter().filter(|line| is_literal(line)) {
+            if !(line.has_password(ASSUMED_PASSWORD) && scene.takes_secrets()) {
+                places.push(way.place(line));
+            }
+        }
+        let users = scene.acl_file(scene.container(redis), way).unwrap_or_default();
+        if let Some(Origin::File { path, line }) = users.iter().find(|user| is_literal(user)).map(|user| &user.origin) {
+            let files = scene.mounted_files(scene.container(redis));
+            let place = files.iter().rfind(|file| file.path == **path).and_then(|file| file.place());
+            places.extend(place.map(|place| Place { line: Some(*line), ..place }));
+        }
+    }
+}
+
+/// Adds `redis-cli -a …` in probes and hooks, and the exporter's option.
+fn add_client_options(places: &mut Vec<Place>, scene: &Scene, container: &Container) {
+    const OF_REDIS: [&str; 4] = [
+        "/livenessProbe/exec/command",
+        "/readinessProbe/exec/command",
+        "/startupProbe/exec/command",
+        "/lifecycle/preStop/exec/command",
+    ];
+    let commands: &[&str] = if container.role.is_redis() { &OF_REDIS } else { &["/command", "/args"] };
+    for pointer in commands {
+        let command = said(scene.container(container), pointer).collect::<Vec<_>>().join(" ");
+        if gives_password_option(&command) {
+            places.push(scene.workload().place(container.at.join(pointer.trim_start_matches('/'))));
+        }
+    }
+}
+
+fn gives_password_option(command: &str) -> bool {
+    for line in command.split(['\n', ';', '|', '&']) {
+        let (mut is_client, mut previous) = (false, "");
+        for word in line.split([' ', '\t', '=']).filter(|word| !word.is_empty()) {
+            let follows_option =
+                previous.ends_with("-redis.password") || (is_client && matches!(previous, "-a" | "--pass"));
+            if follows_option && !word.contains(['$', '`']) && is_password(word.trim_matches(['"', '\'', '\\'])) {
+                return true;
+            }
+            is_client |= ["redis-cli", "valkey-cli", "keydb-cli"].iter().any(|client| word.ends_with(client));
+            previous = word;
+        }
+    }
+    false
+}
+
+/// Other containers than Redis and its exporter may have passwords of other systems.
+fn names_password(container: &Container, name: &str) -> bool {
+    let is_password = ["PASSWORD", "PASSWD", "_PASS", "CLI_AUTH"].iter().any(|ending| name.ends_with(ending));
+    let is_of_redis =
+        container.role.is_redis() || ["REDIS", "VALKEY", "KEYDB"].iter().any(|name_of| name.contains(name_of));
+    is_password && is_of_redis
+}
+
+/// Returns false for switches such as `ALLOW_EMPTY_PASSWORD=yes`, paths and placeholders.
+fn is_password(value: &str) -> bool {
+    let is_switch = ["", "yes", "no", "true", "false", "0", "1"].iter().any(|word| value.eq_ignore_ascii_case(word));
+    !is_switch && !value.starts_with('/') && !is_password_placeholder(value.as_bytes())
+}
+
+fn password_in_url(url: &str) -> &str {
+    let login = url.split_once("://").and_then(|(_, rest)| rest.rsplit_once('@'));
+    login.and_then(|(login, _)| login.split_once(':')).map_or("", |(_, password)| password)
+}
+
+fn is_literal(line: &Applied) -> bool {
+    line.password() == Some(Password::Literal)
+}
+
+fn place_of_key(config_map: &Value, key: &str) -> Place {
+    Place::new(ObjectRef::of(config_map), Pointer::new("/data").key(key))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::PasswordInPlainText;
+    use crate::rules::testing::{Fixture, passes, with_file};
+
+    const SECRET: &str = "env: [{name: REDIS_PASSWORD, valueFrom: {secretKeyRef: {name: a, key: password}}}]";
+
+    /// Returns the place of the one finding, which does not show the password.
+    #[track_caller]
+    fn place(objects: &str) -> String {
+        let findings = Fixture::new(objects).findings_of(PasswordInPlainText {});
+        assert_eq!(findings.len(), 1, "{objects}");
+        assert!(!format!("{findings:?}").contains("swordfish"));
+        findings[0].at.at.as_str().replace("/spec/template/spec/containers/0", "")
+    }
+
+    #[test]
+    fn a_password_in_the_pod_template_is_found_once() {
+        assert_eq!(place("args: [--requirepass, swordfish, --masterauth, swordfish]"), "/args/0");
+        assert_eq!(place("{image: 'bitnami/redis:7.4', env: [{name: REDIS_PASSWORD, value: swordfish}]}"), "/env/0");
+        assert_eq!(place("{args: [--requirepass, $(X)], env: [{name: X, value: swordfish}]}"), "/args/0");
+        place("command: [sh, -c, 'exec redis-server --requirepass swordfish']");
+        place("args: [--requirepass, 'swordfish$ET!']");
+        let probe = "readinessProbe: {exec: {command: [sh, -c, 'redis-cli -a \"swordfish\" ping']}}";
+        assert_eq!(place(probe), "/readinessProbe/exec/command");
+    }
+
+    #[test]
+    fn a_password_in_a_config_map_is_found() {
+        for line in ["requirepass swordfish", "user app on >swordfish ~* +@all"] {
+            assert_eq!(place(&with_file("args: [/conf/redis.conf]", "redis.conf", line)), "/data/redis.conf");
+        }
+        let sentinel = "sentinel monitor m 10.0.0.1 6379 2\nsentinel auth-pass m swordfish";
+        assert_eq!(place(&with_file("command: [redis-sentinel, /conf/s.conf]", "s.conf", sentinel)), "/data/s.conf");
+        let acl = with_file("args: [--aclfile, /conf/users.acl]", "users.acl", "user default on >swordfish");
+        assert_eq!(place(&acl), "/data/users.acl");
+        let variables = with_file("envFrom: [{configMapRef: {name: conf}}]", "REDIS_PASSWORD", "swordfish");
+        assert_eq!(place(&variables), "/data/REDIS_PASSWORD");
+    }
+
+    #[test]
+    fn references_switches_and_hashes_pass() {
+        passes::<PasswordInPlainText>(&format!("args: [--requirepass, $(REDIS_PASSWORD)]\n{SECRET}"));
+        passes::<PasswordInPlainText>(&format!("args: ['--requirepass $(REDIS_PASSWORD)']\n{SECRET}"));
+        passes::<PasswordInPlainText>(
+            "livenessProbe: {exec: {command: [sh, -c, 'redis-cli -a \"$pw\" ping | grep -a PONG']}}",
+        );
+        passes::<PasswordInPlainText>(
+            "env: [{name: ALLOW_EMPTY_PASSWORD, value: 'no'}, {name: REDIS_PASSWORD_FILE, value: /run/p}]",
+        );
+        let hash = format!("user default on #{}", "a".repeat(64));
+        for line in ["requirepass \"\"", "requirepass ${PASSWORD}", "# requirepass foobared", &hash] {
+            passes::<PasswordInPlainText>(&with_file("args: [/conf/redis.conf]", "redis.conf", line));
+        }
+    }
+
+    #[test]
+    fn a_marker_that_the_start_replaces_passes() {
+        let script =
+            "sed \"s/CHANGEME/$REDIS_PASSWORD/\" /conf/redis.conf > /tmp/r.conf; exec redis-server /tmp/r.conf";
+        let container = format!("command: [sh, -c, '{script}']\n{SECRET}");
+        passes::<PasswordInPlainText>(&with_file(&container, "redis.conf", "requirepass CHANGEME\n"));
+    }
+}
