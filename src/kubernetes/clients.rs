@@ -17,6 +17,9 @@ use super::object::{ObjectRef, Place, Pointer};
 const SUMMARY: &str = "plimsoll.dev/client";
 /// Words of a command or an image that copies data away.
 const BACKUP_WORDS: [&str; 8] = ["--rdb", "bgsave", ".rdb", "backup", "snapshot", "restic", "rclone", "redis-dump"];
+/// Words in the settings of a client that asks Sentinel, in lower case. A Service may be called `redis-sentinel`.
+const SENTINEL_WORDS: [&str; 7] =
+    ["26379", "sentinel_", "sentinels", "sentinel:", "sentinel=", "sentinel.master", "--sentinel"];
 /// Words of an image that serves or inspects Redis, and is no application.
 const TOOL_WORDS: [&str; 7] = ["proxy", "predixy", "insight", "commander", "sentinel", "operator", "redis-stack"];
 
@@ -162,7 +165,7 @@ impl Client {
         self.is_backup |= purpose == Purpose::Backup;
         let origin = Origin { purpose, namespace, config_map: None };
         for (index, variable) in list(container, "/env").iter().enumerate() {
-            let line = format!("{}_={}", text(variable, "/name"), text(variable, "/value"));
+            let line = format!("{}={}", text(variable, "/name"), text(variable, "/value"));
             self.add_line(&line, &origin, &at.key("env").key(index), None);
             if purpose == Purpose::Application {
                 push_name(&mut self.config_maps, text(variable, "/valueFrom/configMapKeyRef/name"));
@@ -189,7 +192,7 @@ impl Client {
             for (key, value) in data.into_iter().flatten() {
                 let (value, at) = (value.as_str().unwrap_or_default(), Pointer::new("/data").key(key));
                 if !value.contains('\n') {
-                    self.add_line(&format!("{key}_={value}"), &origin, &at, None);
+                    self.add_line(&format!("{key}={value}"), &origin, &at, None);
                     continue;
                 }
                 for (number, line) in (1..).zip(value.lines()).filter(|(_, line)| !line.trim_start().starts_with('#')) {
@@ -200,10 +203,8 @@ impl Client {
     }
 
     fn add_line(&mut self, text: &str, origin: &Origin, at: &Pointer, line: Option<u32>) {
-        self.knows_sentinel |= text.contains("26379")
-            || text.to_ascii_lowercase().contains("sentinel_")
-            || text.contains("sentinels")
-            || text.contains("sentinel:");
+        let lower = text.to_ascii_lowercase();
+        self.knows_sentinel |= !lower.ends_with("false") && SENTINEL_WORDS.iter().any(|word| lower.contains(word));
         for host in find_hosts(text, origin.namespace) {
             let (config_map, at) = (origin.config_map.map(str::to_owned), at.as_str().to_owned());
             self.mentions.push(Mention { host, purpose: origin.purpose, config_map, at, line });

@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 /// Words that make a line's bare names hosts, in lower case.
 const HOST_WORDS: [&str; 9] = ["host", "addr", "url", "uri", "server", "node", "endpoint", "seed", "-h "];
 /// Words after which the rest of a line may be a password.
-const SECRET_WORDS: [&str; 5] = ["pass", "secret", "token", "auth", "-a "];
+const SECRET_WORDS: [&str; 3] = ["pass", "secret", "token"];
+const REDIS_SCHEMES: [&str; 5] = ["redis", "rediss", "valkey", "valkeys", "tcp"];
 
 /// A name that may be a Service, or a Pod behind one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,21 +23,25 @@ pub(crate) fn find_hosts(line: &str, namespace: &str) -> Vec<Host> {
     let names_hosts = HOST_WORDS.iter().any(|word| line.contains(word));
     let mut hosts = Vec::new();
     let mut is_after_secret_word = false;
-    for word in line.split([' ', '\t', ',', ';', '=', '"', '\'', '[', ']']).filter(|word| !word.is_empty()) {
+    for word in line.split([' ', '\t', ',', ';', '"', '\'', '[', ']']).filter(|word| !word.is_empty()) {
         let url = word.split_once("://");
-        if url.is_some_and(|(scheme, _)| !scheme.contains("redis") && !scheme.contains("valkey") && scheme != "tcp") {
-            continue;
-        }
-        let address = url.map_or(word, |(_, rest)| rest);
+        let address = match url {
+            Some((scheme, rest)) if REDIS_SCHEMES.iter().any(|known| scheme.ends_with(known)) => rest,
+            Some(_) => continue,
+            None => {
+                let (key, value) = word.split_once('=').unwrap_or((word, word));
+                is_after_secret_word |= key == "-a" || SECRET_WORDS.iter().any(|secret| key.contains(secret));
+                value
+            }
+        };
         let address = address.rsplit('@').next().unwrap_or_default().split(['/', '?']).next().unwrap_or_default();
         let (name, port) = match address.split_once(':') {
             Some((name, port)) => (name, port.parse().ok()),
             None => (address, None),
         };
-        if url.is_some() || port.is_some() || (names_hosts && !is_after_secret_word && !word.ends_with(':')) {
+        if url.is_some() || (!is_after_secret_word && (port.is_some() || (names_hosts && !word.ends_with(':')))) {
             add_readings(&mut hosts, name, port, namespace);
         }
-        is_after_secret_word |= url.is_none() && SECRET_WORDS.iter().any(|secret| format!("{word} ").contains(secret));
     }
     hosts
 }

@@ -294,10 +294,9 @@ fn objects_that_nobody_names_are_read_again_when_asked_for() {
     let all = Lookup::All(Kind::find("apps", "StatefulSet").unwrap(), "shop".to_owned());
     assert_eq!(workloads[0].inventory().look(&all).found().map(<[_]>::len), Some(2));
     // What is gone since then is absent.
-    fs::remove_file(folder.path().join("b.yaml")).unwrap();
     let set = ManifestSet::read(&[folder.path().to_owned()], Some("shop"));
-    fs::remove_file(folder.path().join("c.yaml")).unwrap();
+    fs::remove_file(folder.path().join("b.yaml")).unwrap();
     let workloads = set.workloads();
-    let service = Lookup::Object(ObjectRef::new("v1", "Service", "shop", "peers"));
-    assert_eq!(workloads[0].inventory().look(&service), Seen::Absent);
+    let web = Lookup::Object(ObjectRef::new("apps/v1", "StatefulSet", "shop", "web"));
+    assert_eq!(workloads[0].inventory().look(&web), Seen::Absent);
 }
