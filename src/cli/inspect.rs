@@ -10,7 +10,8 @@ use super::failure::Failure;
 use super::output::print_report;
 use crate::kubernetes::{Place, Pointer};
 use crate::manifests::{ManifestSet, ManifestWorkload, find_misplaced, locate_in_manifests};
-use crate::report::{Format, Model};
+use crate::report::{Format, Inspection, Model};
+use crate::rules::{Context, Derivation, Door, Lifecycle, Scene};
 use crate::yaml::Diagnostic;
 
 /// Nothing readable.
@@ -30,12 +31,12 @@ impl Inspect {
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let manifests = self.input.read()?;
         let models = read_models(&manifests);
-        print_report(self.output, models.as_slice())?;
+        print_report(self.output, &models)?;
         Ok(if manifests.objects == 0 { ExitCode::from(NOTHING) } else { ExitCode::SUCCESS })
     }
 }
 
-fn read_models(manifests: &ManifestSet) -> Vec<Model> {
+fn read_models(manifests: &ManifestSet) -> Inspection {
     let mut places = Vec::new();
     let workloads = manifests.workloads();
     print_diagnostics(&find_misplaced(&workloads));
@@ -50,14 +51,16 @@ fn read_models(manifests: &ManifestSet) -> Vec<Model> {
         wanted.extend(of_one.iter().map(|place| (workload, place)));
     }
     let mut locations = locate_in_manifests(&wanted).into_iter();
+    let context = Context::new(Door::Files, Lifecycle::Creating, Derivation::default());
     let mut models = Vec::with_capacity(places.len());
     for (workload, of_one) in places {
         let mut located = of_one.into_iter().map(|place| (place, locations.next().flatten()));
         let spot = located.next().and_then(|(_, location)| location);
         let origins = located.filter_map(|(place, location)| Some((place, location?))).collect();
-        models.push(Model { workload: *workload.into_model_to_show(), spot, origins });
+        let endpoint = Scene::new(&context, &workload.workload, workload.object(), workload.inventory()).endpoint();
+        models.push((Model { workload: *workload.into_model_to_show(), spot, origins }, endpoint));
     }
-    models
+    Inspection(models)
 }
 
 /// Says why resources have no model: their operator makes no workload of them.

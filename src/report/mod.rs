@@ -196,6 +196,9 @@ pub struct Model {
     pub origins: HashMap<Place, Location>,
 }
 
+/// The models that `inspect` prints, each with the endpoint for its clients.
+pub(crate) struct Inspection(pub(crate) Vec<(Model, Option<crate::rules::Endpoint>)>);
+
 impl Model {
     /// Where the values of a workload come from.
     #[must_use]

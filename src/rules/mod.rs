@@ -56,7 +56,7 @@ pub use self::notice::{
 pub use self::profile::{ProfileAction, ProfileSetting, Profiles};
 pub use self::registry::{Check, Described, Entry, ParamError, Rule};
 pub use self::rule_id::RuleId;
-pub(crate) use self::scene::Scene;
+pub(crate) use self::scene::{Endpoint, Scene};
 pub use self::withheld::{ADOPT, Withheld};
 
 /// The rules of each group. The order is that of every table we print.

@@ -11,10 +11,10 @@ use serde::Serialize;
 use serde_json::{Map, Value, json};
 
 use crate::policy::{Policies, Target};
-use crate::report::Model;
 use crate::report::format::ToJson;
 use crate::report::rule_table::RuleTable;
-use crate::rules::RuleInfo;
+use crate::report::{Inspection, Model};
+use crate::rules::{Endpoint, RuleInfo};
 use crate::workload::WorkloadView;
 
 /// The version of the shapes.
@@ -29,13 +29,36 @@ const VERSION: u32 = 1;
 struct Models<'a> {
     #[schemars(extend("const" = VERSION))]
     version: u32,
-    workloads: Vec<WorkloadView<'a>>,
+    workloads: Vec<ModelView<'a>>,
+}
+
+/// One Redis workload. A field is null where it is unset; an unknown one is null too, and is named under `unknown`.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(deny_unknown_fields, rename = "workload")]
+struct ModelView<'a> {
+    #[serde(flatten)]
+    workload: WorkloadView<'a>,
+    /// Where clients connect; null without a Service, and for servers that clients must not use directly.
+    endpoint: Option<&'a Endpoint>,
 }
 
 /// What `inspect -o json` prints: `docs/schemas/inspect.schema.json`.
 impl ToJson for [Model] {
     fn to_json(&self) -> Value {
-        json!(Models { version: VERSION, workloads: self.iter().map(|model| model.workload.view()).collect() })
+        json!(Models {
+            version: VERSION,
+            workloads: self.iter().map(|model| ModelView { workload: model.workload.view(), endpoint: None }).collect()
+        })
+    }
+}
+
+impl ToJson for Inspection {
+    fn to_json(&self) -> Value {
+        let views = self
+            .0
+            .iter()
+            .map(|(model, endpoint)| ModelView { workload: model.workload.view(), endpoint: endpoint.as_ref() });
+        json!(Models { version: VERSION, workloads: views.collect() })
     }
 }
 

@@ -24,9 +24,10 @@ pub(crate) use self::findings::ReportText;
 pub use self::rule_page::{notice_page, page};
 
 use crate::kubernetes::{Place, Quantity, printable};
-use crate::report::Model;
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page, fill};
+use crate::report::{Inspection, Model};
+use crate::rules::Endpoint;
 use crate::workload::{
     Config, Container, Delivery, Fact, GoverningService, Memory, Persistence, Probe, Role, Setting, Storage, Strategy,
     Wrong,
@@ -35,19 +36,32 @@ use crate::yaml::Location;
 
 impl ToText for [Model] {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        for model in self {
-            page.title(&model.workload.title(), model.spot.as_ref())?;
-            page.workload(model)?;
-            writeln!(page.out)?;
-        }
-        if self.is_empty() {
-            writeln!(page.out, "No Redis workload.")?;
-        }
-        Ok(())
+        page.models(self.iter().map(|model| (model, None)))
+    }
+}
+
+impl ToText for Inspection {
+    fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
+        page.models(self.0.iter().map(|(model, endpoint)| (model, endpoint.as_ref())))
     }
 }
 
 impl Page<'_> {
+    fn models<'a>(
+        &mut self,
+        models: impl ExactSizeIterator<Item = (&'a Model, Option<&'a Endpoint>)>,
+    ) -> io::Result<()> {
+        if models.len() == 0 {
+            writeln!(self.out, "No Redis workload.")?;
+        }
+        for (model, endpoint) in models {
+            self.title(&model.workload.title(), model.spot.as_ref())?;
+            self.workload(model, endpoint)?;
+            writeln!(self.out)?;
+        }
+        Ok(())
+    }
+
     /// The line above what is said of an object.
     fn title(&mut self, object: &dyn Display, spot: Option<&Location>) -> io::Result<()> {
         let spot = spot.map_or(String::new(), |spot| format!("  {DIM}{}{DIM:#}", printable(&spot.to_string())));
@@ -63,7 +77,7 @@ fn place(place: &Place) -> String {
 
 /// The model of one workload.
 impl Page<'_> {
-    fn workload(&mut self, model: &Model) -> io::Result<()> {
+    fn workload(&mut self, model: &Model, endpoint: Option<&Endpoint>) -> io::Result<()> {
         let workload = &model.workload;
         self.line(1, "flavour", workload.flavour.name())?;
         let replicas =
@@ -82,6 +96,9 @@ impl Page<'_> {
         }
         if let Some(governing) = &workload.governing {
             self.line(1, "service", &describe_service(governing))?;
+        }
+        if let Some(endpoint) = endpoint {
+            self.line(1, "connect", &endpoint.to_string())?;
         }
         if let Some(tool) = workload.gitops {
             self.line(1, "tracked by", tool)?;

@@ -103,3 +103,15 @@ fn the_corpus_conforms_and_is_understood() {
     let good = &model("official-image-good")[0];
     assert_eq!((&good["topology"], &good["governing_service_headless"]), (&json!("standalone"), &json!(true)));
 }
+
+#[test]
+fn the_endpoint_is_the_sentinel_service_or_the_seeds() {
+    let endpoint = |file: &str| {
+        let models = plimsoll(&["inspect", "-o", "json", &format!("tests/fixtures/{file}.yaml")]).json();
+        models["workloads"][0]["endpoint"].clone()
+    };
+    assert_eq!(endpoint("well-run/sentinel")["addresses"][0], "trio.shop.svc:26379");
+    assert_eq!(endpoint("releases/two-sentinels")["master"], "main");
+    assert_eq!(endpoint("well-run/cluster")["addresses"][3], "grid-2.grid.shop.svc:6379");
+    assert_eq!(endpoint("well-run/cache")["client"], "standalone");
+}

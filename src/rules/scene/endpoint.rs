@@ -1,0 +1,91 @@
+//! The addresses that a client should be given.
+
+use std::fmt;
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::lists::Scene;
+use super::services::is_headless;
+use crate::kubernetes::{list, text};
+use crate::workload::{Container, Role, Topology};
+
+/// Pods of a Cluster that are named as seeds.
+const SEEDS: u64 = 3;
+
+/// Where a client connects.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(deny_unknown_fields, rename = "endpoint")]
+pub(crate) struct Endpoint {
+    /// The kind of client: `sentinel`, `cluster` or `standalone`.
+    client: &'static str,
+    /// Each as `host:port`: the Sentinels' Service, the seeds of a Cluster, or the server's Service.
+    addresses: Vec<String>,
+    /// The name to ask the Sentinels for; null for other clients, and where it is unknown.
+    master: Option<String>,
+}
+
+impl fmt::Display for Endpoint {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{} client at {}", self.client, self.addresses.join(", "))?;
+        self.master.as_ref().map_or(Ok(()), |master| write!(formatter, ", master name {master}"))
+    }
+}
+
+impl Scene<'_> {
+    /// Returns the endpoint; `None` without a Service, and for servers that clients must not use directly.
+    pub(crate) fn endpoint(&self) -> Option<Endpoint> {
+        let workload = self.workload();
+        if let Some(sentinel) = workload.containers.iter().find(|container| container.role == Role::Sentinel) {
+            let master = workload.sentinels.as_ref()?.masters.first().map(|master| master.name.clone());
+            return Some(Endpoint { client: "sentinel", addresses: vec![self.service_address(sentinel)?], master });
+        }
+        let server = workload.servers().next().filter(|_| workload.watched_by.is_none())?;
+        let mut addresses: Vec<String> = self.service_address(server).into_iter().collect();
+        let client = match workload.topology {
+            Topology::Cluster => {
+                addresses.extend(self.pod_addresses(server).unwrap_or_default());
+                "cluster"
+            }
+            Topology::Standalone => "standalone",
+            Topology::Replication | Topology::Sentinel | Topology::Unknown => return None,
+        };
+        (!addresses.is_empty()).then_some(Endpoint { client, addresses, master: None })
+    }
+
+    /// Returns the address of a Service that leads to a container, preferring one with a cluster IP.
+    fn service_address(&self, container: &Container) -> Option<String> {
+        let target = self.client_port(container);
+        let mut services = self.services().to_vec();
+        services.sort_by_key(|service| is_headless(service));
+        for service in services {
+            if let Some(entry) =
+                list(service, "/spec/ports").iter().find(|entry| self.target_port(entry) == Some(target))
+            {
+                let port = if is_headless(service) { target.into() } else { entry["port"].as_u64()? };
+                return Some(format!("{}:{port}", self.qualify(text(service, "/metadata/name"))));
+            }
+        }
+        None
+    }
+
+    fn pod_addresses(&self, server: &Container) -> Option<Vec<String>> {
+        let (workload, port) = (self.workload(), self.client_port(server));
+        let domain = self.qualify(text(self.governing_service()?, "/metadata/name"));
+        let pods = 0..SEEDS.min(*workload.replicas.value()?);
+        Some(pods.map(|index| format!("{}-{index}.{domain}:{port}", workload.object.name)).collect())
+    }
+
+    fn client_port(&self, container: &Container) -> u16 {
+        let auth = self.auth(container);
+        let default = if container.role == Role::Sentinel { 26379 } else { 6379 };
+        auth.tls_port.number().or(auth.port.number()).unwrap_or(default)
+    }
+
+    fn qualify(&self, service: &str) -> String {
+        match self.workload().object.namespace.as_str() {
+            "" => service.to_owned(),
+            namespace => format!("{service}.{namespace}.svc"),
+        }
+    }
+}
