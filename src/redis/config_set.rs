@@ -1,6 +1,6 @@
 //! What a running server answers to `CONFIG SET`.
 //!
-//! The names that cannot be set are those that Redis 7.0.15 refuses.
+//! The names that cannot be set are those that Redis 6.2.5, 7.0.15 and 8.8.0 and Valkey 9.1.0 refuse.
 
 use super::accept::TargetServer;
 use super::refused::has_placeholder;
@@ -8,7 +8,7 @@ use super::server::Server;
 use super::versions::{Product, Release, directive_name, usual_kind};
 
 /// Directives that only a start can set, by their names in Redis 7.0.
-const IMMUTABLE: [&str; 31] = [
+const IMMUTABLE: [&str; 37] = [
     "aclfile",
     "always-show-logo",
     "aof_rewrite_cpulist",
@@ -17,6 +17,7 @@ const IMMUTABLE: [&str; 31] = [
     "bgsave_cpulist",
     "bio_cpulist",
     "cluster-config-file",
+    "cluster-databases",
     "cluster-enabled",
     "cluster-port",
     "daemonize",
@@ -25,20 +26,25 @@ const IMMUTABLE: [&str; 31] = [
     "enable-debug-command",
     "enable-module-command",
     "enable-protected-configs",
+    "hash-seed",
     "io-threads",
     "io-threads-do-reads",
     "logfile",
+    "mptcp",
     "pidfile",
     "rdbchecksum",
+    "repl-mptcp",
     "replicaof",
     "server_cpulist",
     "set-proc-title",
+    "socket-mark-id",
     "supervised",
     "syslog-enabled",
     "syslog-facility",
     "syslog-ident",
     "tcp-backlog",
     "unixsocket",
+    "unixsocketgroup",
     "unixsocketperm",
 ];
 
@@ -63,7 +69,7 @@ pub(crate) enum SetAnswer {
 pub(crate) fn config_set(server: &Server, name: &str, value: &str) -> SetAnswer {
     let name = name.to_ascii_lowercase();
     let usual_name = directive_name(&name);
-    if usual_name == "io-threads" && server.releases.any(|release| release.product == Product::Valkey) {
+    if differs_from_start(server, usual_name, value) {
         return SetAnswer::Unsure;
     }
     if IMMUTABLE.contains(&usual_name) || NOT_SETTINGS.contains(&usual_name) {
@@ -91,6 +97,17 @@ pub(crate) fn config_set(server: &Server, name: &str, value: &str) -> SetAnswer 
             SetAnswer::Refused("this version has no such directive")
         }
         Some(_) => SetAnswer::Refused("the directive does not take this value"),
+    }
+}
+
+/// True if some release that the server may be takes at run time what the tables refuse.
+fn differs_from_start(server: &Server, name: &str, value: &str) -> bool {
+    match name {
+        "io-threads" => server.releases.any(|release| release.product == Product::Valkey),
+        "disable-thp" | "watchdog-period" => server.releases.any(is_before_7),
+        // Redis 6.2 takes several classes here, and only one on a line of its file.
+        "client-output-buffer-limit" => value.split_whitespace().count() > 4 && server.releases.any(is_before_7),
+        _ => false,
     }
 }
 
@@ -123,5 +140,7 @@ mod tests {
             assert!(matches!(ask("redis:7.0.15", name, value), SetAnswer::Refused(_)), "{name} {value}");
         }
         assert_eq!(ask("valkey/valkey:9.0.0", "io-threads", "4"), SetAnswer::Unsure);
+        assert_eq!(ask("redis:6.2.6", "client-output-buffer-limit", "normal 0 0 0 slave 0 0 0"), SetAnswer::Unsure);
+        assert_eq!(ask("redis:6.2.6", "disable-thp", "yes"), SetAnswer::Unsure);
     }
 }
