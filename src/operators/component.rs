@@ -8,7 +8,7 @@ use super::field_map::FieldMap;
 use super::made::{MadeInventory, WithMade};
 use super::switch::Switch;
 use crate::kubernetes::{Inventory, ObjectRef, Place, Pointer, text};
-use crate::workload::{FactName, Needs, Role, Surroundings, Topology, Workload};
+use crate::workload::{Fact, FactName, Needs, Surroundings, Topology, Workload};
 
 /// The server or Sentinel of every component.
 pub(crate) const CONTAINER: &str = "/spec/template/spec/containers/0";
@@ -18,8 +18,6 @@ pub(crate) const CONTAINER: &str = "/spec/template/spec/containers/0";
 pub(crate) struct Component {
     /// The name that the operator gives it.
     pub(crate) name: String,
-    /// [`Role::Server`] or [`Role::Sentinel`].
-    pub(crate) role: Role,
     /// The resource that it is made from.
     pub(crate) resource: ObjectRef,
     /// The StatefulSet or Deployment. It has the resource's labels, annotations and uid, and no owner. What the operator
@@ -88,6 +86,12 @@ impl Component {
             workload.unknown.retain(|unknown| Some(unknown.fact) != fact_of(name));
         }
         let Some(needs) = &self.facts.open else { return };
+        if config.maxmemory.needs() == Some(&Needs::directive("maxmemory")) {
+            config.maxmemory = Fact::Unknown(needs.clone());
+        }
+        if config.maxmemory_policy.needs() == Some(&Needs::directive("maxmemory-policy")) {
+            config.maxmemory_policy = Fact::Unknown(needs.clone());
+        }
         for name in ["maxmemory", "maxmemory-policy"] {
             let open = workload.unknown.iter_mut().filter(|unknown| Some(unknown.fact) == fact_of(name));
             for unknown in open.filter(|unknown| unknown.needs == Needs::directive(name)) {

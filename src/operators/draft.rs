@@ -9,7 +9,6 @@ use super::field_map::FieldMap;
 use super::resource::Resource;
 use super::switch::{Feature, Switch};
 use crate::kubernetes::{ObjectRef, Pointer, json, list};
-use crate::workload::Role;
 
 /// The Pod's spec in every component.
 pub(super) const POD: &str = "/spec/template/spec";
@@ -25,7 +24,6 @@ pub(super) struct Draft<'a> {
     pub(super) directives: Option<&'static str>,
     switches: Vec<Switch>,
     name: String,
-    role: Role,
     home: Pointer,
     object: Value,
     made: Vec<Arc<Value>>,
@@ -51,7 +49,7 @@ impl Line {
 
 impl<'a> Draft<'a> {
     /// Starts a workload of this kind and name. `home` is the block of the resource that describes it.
-    pub(super) fn new(resource: &'a Resource<'a>, (kind, name): (&str, &str), role: Role, home: &str) -> Self {
+    pub(super) fn new(resource: &'a Resource<'a>, (kind, name): (&str, &str), home: &str) -> Self {
         let object = json!({
             "apiVersion": "apps/v1", "kind": kind, "metadata": metadata(resource, name),
             "spec": {"template": {"spec": {"containers": [{}]}}},
@@ -62,7 +60,6 @@ impl<'a> Draft<'a> {
             directives: None,
             switches: Vec::new(),
             name: name.to_owned(),
-            role,
             home: Pointer::new(home),
             object,
             made: Vec::new(),
@@ -217,7 +214,6 @@ impl<'a> Draft<'a> {
     pub(super) fn finish(self) -> Component {
         Component {
             name: self.name,
-            role: self.role,
             resource: self.resource.name.clone(),
             object: Arc::new(self.object),
             twins: Vec::new(),

@@ -7,7 +7,6 @@ use crate::kubernetes::{Lookup, Pointer};
 /// What an operator makes of one resource.
 #[derive(Debug, Clone)]
 pub(crate) struct Expansion {
-    pub(crate) operator: OperatorName,
     /// The workloads, servers first; never empty. See [`Expansion::is_served`].
     pub(crate) components: Vec<Component>,
     /// False if the operator makes no workload. The components are then those that it makes once the resource is mended.
@@ -19,19 +18,9 @@ pub(crate) struct Expansion {
 }
 
 impl Expansion {
-    pub(super) fn new(operator: OperatorName, components: Vec<Component>, notes: Vec<Note>) -> Self {
-        Self { operator, components, is_served: true, notes, references: Vec::new() }
+    pub(super) fn new(components: Vec<Component>, notes: Vec<Note>) -> Self {
+        Self { components, is_served: true, notes, references: Vec::new() }
     }
-}
-
-/// The operators whose resources are expanded.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum OperatorName {
-    OpsTree,
-    Spotahome,
-    /// The fork of Spotahome's, told by its label or its own fields.
-    Freshworks,
-    Valkey,
 }
 
 /// A field that the operator does not treat as its writer expects.

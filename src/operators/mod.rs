@@ -22,9 +22,9 @@ mod valkey;
 mod write;
 
 pub(crate) use self::component::{CONTAINER, Component};
-pub(crate) use self::expansion::{Expansion, Note, NoteKind, OperatorName};
+pub(crate) use self::expansion::{Expansion, Note, NoteKind};
 pub(crate) use self::field_map::field_name;
-pub(crate) use self::made::{MadeInventory, WithMade};
+pub(crate) use self::made::WithMade;
 pub(crate) use self::switch::{Feature, Switch};
 pub(crate) use self::table::{expand, expand_with_twins, resource_of};
 pub(crate) use self::write::field::Field;

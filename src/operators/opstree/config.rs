@@ -69,7 +69,7 @@ pub(super) fn configure(draft: &mut Draft, set: &Set, gate: Gate, notes: &mut Ve
         lines.push(Line::from_field(format!("maxmemory {bytes}"), PERCENT));
     }
     lines.extend(include_additional_file(draft, set, notes));
-    draft.append(&format!("{POD}/volumes"), VOLUMES);
+    add_own_volumes(draft);
     draft.append(&format!("{CONTAINER}/volumeMounts"), MOUNTS);
     // With the gate on, an init container looks for the file, and it lacks the user's mounts.
     if let Some(index) = find_own_mount(resource).filter(|_| gate == Gate::Off) {
@@ -85,6 +85,18 @@ pub(super) fn configure(draft: &mut Draft, set: &Set, gate: Gate, notes: &mut Ve
         draft.require_password((name, key), secret);
     }
     apply_dynamic_config(draft, notes);
+}
+
+/// The model reads the downward API only as a source of a projected volume, which shows the same files.
+fn add_own_volumes(draft: &mut Draft) {
+    for (index, volume) in draft.resource.list(VOLUMES).iter().enumerate() {
+        let volume = match volume.get("downwardAPI") {
+            Some(source) => json!({"name": volume.get("name"), "projected": {"sources": [{"downwardAPI": source}]}}),
+            None => volume.clone(),
+        };
+        let at = draft.push(&format!("{POD}/volumes"), volume);
+        draft.map(&at, &format!("{VOLUMES}/{index}"));
+    }
 }
 
 fn is_persistent(resource: &Resource, set: &Set) -> bool {

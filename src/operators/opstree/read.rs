@@ -9,9 +9,9 @@ use crate::kubernetes::{ObjectRef, plain};
 use crate::operators::adapter::Adapter;
 use crate::operators::component::{CONTAINER, Component};
 use crate::operators::draft::{Draft, Line, POD};
-use crate::operators::expansion::{Expansion, Note, OperatorName};
+use crate::operators::expansion::{Expansion, Note};
 use crate::operators::resource::Resource;
-use crate::workload::{Fact, Needs, Role, Setting};
+use crate::workload::{Fact, Needs, Setting};
 
 const SIZE: &str = "/spec/clusterSize";
 const EMBEDDED: &str = "/spec/sentinel";
@@ -25,7 +25,7 @@ impl Adapter for OpsTree {
 
     fn expand(&self, resource: &Resource) -> Expansion {
         if resource.name.kind == "RedisSentinel" {
-            return Expansion::new(OperatorName::OpsTree, vec![sentinels(resource)], Vec::new());
+            return Expansion::new(vec![sentinels(resource)], Vec::new());
         }
         let sets = server_sets(resource);
         let mut notes = if resource.name.kind == "RedisCluster" { ignored::in_cluster(resource) } else { Vec::new() };
@@ -48,7 +48,7 @@ impl Adapter for OpsTree {
         // Both roles of a cluster read one `dynamicConfig`.
         notes.sort_by(|one, other| one.subject.cmp(&other.subject));
         notes.dedup_by(|one, other| one.subject == other.subject);
-        Expansion::new(OperatorName::OpsTree, components, notes)
+        Expansion::new(components, notes)
     }
 }
 
@@ -72,7 +72,7 @@ fn cluster_role(resource: &Resource, role: &'static str, block: &'static str) ->
 }
 
 fn servers<'a>(resource: &'a Resource<'a>, set: &Set, gate: Gate, notes: &mut Vec<Note>) -> Draft<'a> {
-    let mut draft = set.start(resource, Role::Server);
+    let mut draft = set.start(resource);
     set.add_shared(&mut draft);
     // A role's block replaces the shared one whole.
     let own = format!("{}/resources", set.block);
@@ -108,7 +108,7 @@ fn sentinels(resource: &Resource) -> Component {
     const CONFIG: &str = "/spec/redisSentinelConfig";
     let name = format!("{}-sentinel", resource.name.name);
     let set = Set { name, setup: "sentinel", role: "sentinel", block: "/spec", size: (Some(SIZE.to_owned()), 3) };
-    let mut draft = set.start(resource, Role::Sentinel);
+    let mut draft = set.start(resource);
     set.add_shared(&mut draft);
     let field = format!("{CONFIG}/quorum");
     let quorum = resource.get(&field).map_or(Some(2), |quorum| plain(quorum).parse().ok());
@@ -126,7 +126,7 @@ fn embedded_sentinels(resource: &Resource, notes: &mut Vec<Note>) -> Option<Comp
     let name = format!("{}-s", resource.name.name);
     let size = (Some(EMBEDDED_SIZE.to_owned()), 0);
     let set = Set { name, setup: "sentinel", role: "sentinel", block: EMBEDDED, size };
-    let mut draft = set.start(resource, Role::Sentinel);
+    let mut draft = set.start(resource);
     draft.govern(&format!("{}-hl", set.name));
     draft.set(&format!("{CONTAINER}/name"), "sentinel");
     draft.copy_each(CONTAINER, EMBEDDED, &["image", "resources"]);

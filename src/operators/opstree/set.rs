@@ -9,7 +9,6 @@ use crate::operators::component::CONTAINER;
 use crate::operators::draft::{Draft, POD, ping_probe};
 use crate::operators::resource::Resource;
 use crate::operators::switch::Feature;
-use crate::workload::Role;
 
 pub(super) const KUBERNETES_CONFIG: &str = "/spec/kubernetesConfig";
 pub(super) const CLAIM: &str = "/spec/storage/volumeClaimTemplate";
@@ -34,8 +33,8 @@ pub(super) struct Set {
 
 impl Set {
     /// Starts the StatefulSet with its name, size, labels and scheduling.
-    pub(super) fn start<'a>(&self, resource: &'a Resource<'a>, role: Role) -> Draft<'a> {
-        let mut draft = Draft::new(resource, ("StatefulSet", &self.name), role, self.block);
+    pub(super) fn start<'a>(&self, resource: &'a Resource<'a>) -> Draft<'a> {
+        let mut draft = Draft::new(resource, ("StatefulSet", &self.name), self.block);
         draft.set("/spec/replicas", self.size.1);
         if let Some(field) = &self.size.0 {
             draft.copy("/spec/replicas", field);

@@ -9,12 +9,11 @@ use crate::kubernetes::{ObjectRef, Pointer, plain, text};
 use crate::operators::adapter::Adapter;
 use crate::operators::component::{CONTAINER, Component};
 use crate::operators::draft::{Draft, Line, POD, ping_probe};
-use crate::operators::expansion::{Expansion, Note, OperatorName};
+use crate::operators::expansion::{Expansion, Note};
 use crate::operators::live_config::{self, LiveLine, MAX_LINES, Refusal};
 use crate::operators::resource::Resource;
 use crate::operators::switch::Feature;
 use crate::redis::HIDDEN;
-use crate::workload::Role;
 
 const REDIS: &str = "/spec/redis";
 const SENTINEL: &str = "/spec/sentinel";
@@ -71,8 +70,7 @@ impl Adapter for Spotahome {
         let sentinels = has_sentinels.then(|| sentinels(resource, &mut notes));
         servers.facts.watched_by = sentinels.as_ref().map(|sentinels| ObjectRef::of(&sentinels.object));
         let components = std::iter::once(servers.finish()).chain(sentinels).collect();
-        let operator = if is_freshworks { OperatorName::Freshworks } else { OperatorName::Spotahome };
-        Expansion { is_served, ..Expansion::new(operator, components, notes) }
+        Expansion { is_served, ..Expansion::new(components, notes) }
     }
 }
 
@@ -109,7 +107,7 @@ fn read_custom_config(resource: &Resource, block: &str) -> (Vec<LiveLine>, Optio
 
 fn servers<'a>(resource: &'a Resource<'a>, notes: &mut Vec<Note>) -> Draft<'a> {
     let name = format!("rfr-{}", resource.name.name);
-    let mut draft = Draft::new(resource, ("StatefulSet", &name), Role::Server, REDIS);
+    let mut draft = Draft::new(resource, ("StatefulSet", &name), REDIS);
     draft.set(
         &format!("{CONTAINER}/livenessProbe"),
         ping_probe(&[
@@ -176,7 +174,7 @@ fn add_storage(draft: &mut Draft) {
 
 fn sentinels(resource: &Resource, notes: &mut Vec<Note>) -> Component {
     let name = format!("rfs-{}", resource.name.name);
-    let mut draft = Draft::new(resource, ("Deployment", &name), Role::Sentinel, SENTINEL);
+    let mut draft = Draft::new(resource, ("Deployment", &name), SENTINEL);
     draft.set(&format!("{CONTAINER}/livenessProbe"), default_probe());
     add_common(&mut draft, (SENTINEL, "sentinel"), &["/redis/sentinel.conf", "--sentinel"], notes);
     // The quorum in the real ConfigMap is a placeholder, which the operator replaces on the running Sentinels.

@@ -8,11 +8,10 @@ use crate::kubernetes::{ObjectRef, Pointer, controller, field, json, plain, text
 use crate::operators::adapter::Adapter;
 use crate::operators::component::{CONTAINER, Component};
 use crate::operators::draft::{Draft, Line, POD, metadata, ping_probe};
-use crate::operators::expansion::{Expansion, Note, OperatorName};
+use crate::operators::expansion::{Expansion, Note};
 use crate::operators::live_config::{self, LiveLine};
 use crate::operators::resource::{Resource, Twins};
 use crate::operators::switch::Feature;
-use crate::workload::Role;
 
 const CLUSTER_LABEL: &str = "valkey.io/cluster";
 /// Nodes that are named. A cluster is not meant to have more.
@@ -56,7 +55,7 @@ impl Adapter for Valkey {
         for other in others.into_iter().take(built) {
             components.push(Component { is_twin: true, ..node(resource, &cluster, other, &mut Vec::new()).finish() });
         }
-        Expansion::new(OperatorName::Valkey, components, notes)
+        Expansion::new(components, notes)
     }
 
     /// A workload's owner is a `ValkeyNode`, and its label names the cluster.
@@ -73,7 +72,7 @@ impl Adapter for Valkey {
 fn node<'a>(resource: &'a Resource<'a>, cluster: &str, (shard, index): (u64, u64), notes: &mut Vec<Note>) -> Draft<'a> {
     let name = format!("{cluster}-{shard}-{index}");
     let kind = if resource.text("/spec/workloadType") == "Deployment" { "Deployment" } else { "StatefulSet" };
-    let mut draft = Draft::new(resource, (kind, &name), Role::Server, "/spec");
+    let mut draft = Draft::new(resource, (kind, &name), "/spec");
     draft.directives = Some("/spec/config");
     draft.set("/spec/replicas", 1);
     draft
