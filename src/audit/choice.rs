@@ -57,6 +57,7 @@ pub(super) fn choose(kind: &Kind, item: &str) -> Option<Value> {
 fn choose_read(kind: &Kind, mut object: Value) -> Option<Value> {
     let is_workload = matches!(kind.role, KindRole::Workload | KindRole::Controller);
     if is_workload
+        && !kind.is_operator_resource()
         && !has_sign_of_redis(kind, &object)
         && referenced_deployment(&object).is_none()
         && matches!(Reading::of_object(&object, &Snapshot::new()), Reading::NotRedis)
@@ -170,6 +171,8 @@ fn add_config_maps<'a>(value: &'a Value, names: &mut Vec<&'a str>) {
             for (field, value) in fields {
                 let names_one = matches!(field.as_str(), "configMap" | "configMapRef" | "configMapKeyRef");
                 names.extend(value.get("name").and_then(Value::as_str).filter(|_| names_one));
+                // OpsTree's resources name theirs directly.
+                names.extend(value.as_str().filter(|_| field == "additionalRedisConfig"));
                 add_config_maps(value, names);
             }
         }

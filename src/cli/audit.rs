@@ -20,7 +20,7 @@ use super::judged::{Detail, places, report_server, report_workloads};
 use super::repairs::try_fixes;
 use super::watch::{WatchArgs, Watched};
 use crate::audit::{Shard, measure_saved_nodes, parse_selector};
-use crate::engine::{self, Outcome};
+use crate::engine::{self, Outcome, Standing};
 use crate::impact::{Change, NamespaceMemory, StoredWorkload, next_rollouts};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{ManifestSet, ManifestWorkload, Unseen, find_labels_to_give, name_unjudged};
@@ -89,6 +89,7 @@ impl Audit {
         print_diagnostics(&unknown);
         print_diagnostics(&find_labels_to_give(&policies, &workloads));
         let (mut rollouts, stored) = predict_rollouts(&policies, &workloads);
+        let stored: Vec<StoredWorkload> = stored.into_iter().flat_map(|stored| stored.into_workloads(&set)).collect();
         if let Some(nodes) = nodes {
             find_too_large(&mut rollouts, &stored, nodes.largest, &set);
         }
@@ -175,7 +176,10 @@ fn predict_rollouts(policies: &Policies, workloads: &[ManifestWorkload]) -> (Vec
     let policies = policies.clone().capped(Mode::Enforce);
     let (mut rollouts, mut all_stored) = (Vec::with_capacity(workloads.len()), Vec::with_capacity(workloads.len()));
     for (workload, outcome) in workloads.iter().zip(next_rollouts(&policies, workloads)) {
-        let (object, old) = (workload.workload.object.clone(), Arc::clone(workload.object()));
+        if !workload.is_first() || workload.standing == Standing::Shrunk {
+            continue; // Its Pods are counted with another entry.
+        }
+        let (object, old) = (workload.name().clone(), Arc::clone(workload.resource()));
         let stays_without_maxmemory = outcome.as_ref().is_some_and(|outcome| outcome.is_left_without("maxmemory"));
         let Some(Outcome { denied, patched, stored, .. }) = outcome else {
             all_stored.push(StoredWorkload { object, stored: Change { new: Arc::clone(&old), old } });

@@ -8,8 +8,10 @@ use serde_json::{Map, Value};
 use super::args::workload::{GivenWorkload, WorkloadArgs};
 use super::failure::Failure;
 use super::output::{print_bytes, print_document};
+use crate::kubernetes::Kind;
 use crate::patch::Mark;
 use crate::patch::ownership::{ChartValues, chart_values, extract_owned_lines, still_owned};
+use crate::patch::resource_lines::{describe_shared_lists, extract_resource_lines};
 use crate::redis::Redacted;
 
 /// The exit code where there is nothing to take over.
@@ -39,7 +41,8 @@ impl Values {
         let mut is_empty = true;
         for given in self.workload.read()? {
             let name = &given.workload.object;
-            let Some(lines) = extract_owned_lines(&given.object) else {
+            let Some(lines) = extract_resource_lines(&given.object).or_else(|| extract_owned_lines(&given.object))
+            else {
                 print_comment(&format!("{name}: Plimsoll wrote nothing into it"))?;
                 continue;
             };
@@ -59,9 +62,15 @@ fn print_comment(text: &str) -> Result<(), Failure> {
 
 fn print_patch(given: &GivenWorkload, mut lines: Value) -> Result<(), Failure> {
     let name = &given.workload.object;
-    let by_hand = take_out_secrets(&mut lines, &still_owned(&given.object));
-    let target = format!("{{kind: {}, name: {}}}", name.kind, name.name);
-    print_comment(&format!("{name}: lines for its manifest; in Kustomize a patch of target {target}"))?;
+    let mut by_hand = take_out_secrets(&mut lines, &still_owned(&given.object));
+    by_hand.extend(describe_shared_lists(&given.object));
+    // Kustomize replaces the lists of a custom resource whole, so there these lines are no patch.
+    if Kind::of(name).is_some_and(Kind::is_optional) {
+        print_comment(&format!("{name}: lines for its manifest"))?;
+    } else {
+        let target = format!("{{kind: {}, name: {}}}", name.kind, name.name);
+        print_comment(&format!("{name}: lines for its manifest; in Kustomize a patch of target {target}"))?;
+    }
     print_document(&lines)?;
     by_hand.iter().try_for_each(|line| print_comment(line))
 }

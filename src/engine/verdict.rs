@@ -111,6 +111,15 @@ impl ObjectPatch {
         let mut paths = self.patch.iter().map(|operation| operation.path().as_str());
         self.object == workload.object
             && workload.replicas.value() != Some(&0)
-            && paths.any(|path| path.starts_with(workload.template.as_str()))
+            && paths.any(|path| is_of_template(workload, path))
     }
+}
+
+/// Returns true if a path leads into the Pod template, or to a field of an operator's resource that is copied there.
+fn is_of_template(workload: &Workload, path: &str) -> bool {
+    const WITHOUT_ROLLOUT: [&str; 5] = ["redisConfig", "customConfig", "config", "ignoreAnnotations", "pdb"];
+    if workload.component().is_none() {
+        return path.starts_with(workload.template.as_str());
+    }
+    path.starts_with("/spec/") && !path.split('/').any(|key| WITHOUT_ROLLOUT.contains(&key))
 }

@@ -9,6 +9,7 @@ use super::change::Change;
 use crate::kubernetes::capacity::{Counted, Pods, ResourceQuota, ScopeError, Scopes};
 use crate::kubernetes::{Kind, KindRole, ObjectRef};
 use crate::manifests::ManifestSet;
+use crate::operators::expand_with_twins;
 
 /// Memory in bytes, over all Pods.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -66,6 +67,19 @@ pub(crate) struct StoredWorkload {
 }
 
 impl StoredWorkload {
+    /// Replaces an operator's resource by the workloads that are made of it, each under the resource's name.
+    pub(crate) fn into_workloads(self, manifests: &ManifestSet) -> Vec<Self> {
+        let Change { old: Some(old), new: Some(new) } = self.stored.map(|stored| expand_with_twins(stored, manifests))
+        else {
+            return vec![self];
+        };
+        let mut workloads = Vec::with_capacity(new.components.len());
+        for (old, new) in old.components.into_iter().zip(new.components) {
+            workloads.push(Self { object: self.object.clone(), stored: Change { old: old.object, new: new.object } });
+        }
+        workloads
+    }
+
     /// What each of its Pods asks for under the new policy, where that is more than these bytes and was not under the old one.
     pub(crate) fn outgrown(&self, bytes: u64, manifests: &ManifestSet) -> Option<u64> {
         let requests = self.stored.map(|stored| Pods::read(stored, manifests).memory(Counted::Requests));

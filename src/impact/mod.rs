@@ -41,7 +41,8 @@ impl Impact {
         manifests: &ManifestSet,
     ) -> Self {
         let workloads = map_in_parallel(workloads, |workload| WorkloadImpact::measure(policies, workload));
-        let stored: Vec<StoredWorkload> = workloads.iter().map(WorkloadImpact::stored).collect();
+        let stored: Vec<StoredWorkload> =
+            workloads.iter().flat_map(|workload| workload.stored().into_workloads(manifests)).collect();
         Self {
             policies: policies.map(|policies| policies.name.clone()),
             objects: manifests.objects,

@@ -33,7 +33,7 @@ impl NamedPolicies {
         object: &Arc<Value>,
         old: Option<&Arc<Value>>,
     ) -> Outcome {
-        let surroundings = workload.inventory();
+        let surroundings = workload.manifests();
         match &self.policies {
             Some(policies) if old.is_none() => ask(policies, object, None, &FreshNamespace::new(surroundings, object)),
             Some(policies) => ask(policies, object, old, surroundings),

@@ -24,7 +24,7 @@ pub(crate) struct WorkloadImpact {
 impl WorkloadImpact {
     /// Asks both policies about it.
     pub(crate) fn measure(policies: &Change<NamedPolicies>, workload: &ManifestWorkload) -> Self {
-        let object = workload.object();
+        let object = workload.resource();
         let create = policies.map(|policies| policies.simulate(workload, object, None));
         // What a cluster has stored is stored as it is; a manifest as the old policy left it.
         let is_stored = object.pointer("/metadata/uid").is_some();

@@ -8,7 +8,7 @@ use super::access::Access;
 use super::refusal::Refusal;
 use super::route::{Route, ServerToAsk};
 use crate::cluster::{ClusterReader, ListScope, ReadError, item_of_list};
-use crate::kubernetes::{Kind, ObjectRef, Quantity, controller, list, plain, text};
+use crate::kubernetes::{Kind, ObjectRef, Quantity, controller, list, owning_workloads, plain, text};
 use crate::redis::has_one_plain_value;
 use crate::workload::{Config, Container, Fact, LiveServer, Needs, Role, Workload};
 
@@ -26,14 +26,23 @@ pub(crate) struct RunningPods {
 }
 
 impl RunningPods {
-    /// Lists them. Of all other Pods nothing is kept.
+    /// Lists them. Of all other Pods nothing is kept. `owners` names further controllers of Pods, each with the index of its
+    /// workload.
     ///
     /// # Errors
     /// When the Pods can't be listed.
-    pub(crate) async fn list(reader: &ClusterReader, workloads: &[&mut Workload]) -> Result<Self, ReadError> {
+    pub(crate) async fn list(
+        reader: &ClusterReader,
+        workloads: &[&mut Workload],
+        owners: Vec<(ObjectRef, usize)>,
+    ) -> Result<Self, ReadError> {
         let Some(kind) = Kind::find("", "Pod") else { return Ok(Self { pods: Vec::new() }) };
-        let names: BTreeMap<ObjectRef, usize> =
-            workloads.iter().enumerate().map(|(index, workload)| (workload.object.clone(), index)).collect();
+        let names: BTreeMap<ObjectRef, usize> = workloads
+            .iter()
+            .enumerate()
+            .map(|(index, workload)| (workload.object.clone(), index))
+            .chain(owners)
+            .collect();
         let scope = ListScope { namespace: common_namespace(names.keys()), selector: String::new() };
         Ok(Self { pods: reader.list(kind, &scope, |item| read_running(kind, item, &names)).await? })
     }
@@ -75,7 +84,8 @@ impl RunningPods {
 /// A running Pod of one of these workloads, with the index of its workload.
 fn read_running(kind: &Kind, item: &str, names: &BTreeMap<ObjectRef, usize>) -> Option<(usize, RunningPod)> {
     let pod = item_of_list(kind, item).filter(|pod| text(pod, "/status/phase") == "Running")?;
-    let index = *names.get(&workload_of(&pod))?;
+    let workloads = controller(&pod).map_or_else(|| vec![ObjectRef::of(&pod)], |owner| owning_workloads(&owner));
+    let index = *workloads.iter().find_map(|workload| names.get(workload))?;
     Some((index, RunningPod::read(&pod)))
 }
 
@@ -83,17 +93,6 @@ fn read_running(kind: &Kind, item: &str, names: &BTreeMap<ObjectRef, usize>) -> 
 fn common_namespace<'a>(mut names: impl Iterator<Item = &'a ObjectRef>) -> String {
     let first = names.next().map_or("", |name| name.namespace.as_str());
     if names.all(|name| name.namespace == first) { first.to_owned() } else { String::new() }
-}
-
-/// The workload that a Pod belongs to: its controller, of a ReplicaSet the Deployment, or itself.
-fn workload_of(pod: &Value) -> ObjectRef {
-    let Some(mut owner) = controller(pod) else { return ObjectRef::of(pod) };
-    let hash = text(pod, "/metadata/labels/pod-template-hash");
-    let deployment = owner.name.strip_suffix(hash).and_then(|name| name.strip_suffix('-'));
-    if let Some(name) = deployment.filter(|_| owner.kind == "ReplicaSet" && !hash.is_empty()) {
-        (owner.name, owner.kind) = (name.to_owned(), "Deployment".to_owned());
-    }
-    owner
 }
 
 impl RunningPod {
@@ -159,17 +158,24 @@ mod tests {
 
     #[test]
     fn a_pod_belongs_to_its_controller_or_to_a_deployment() {
+        let workloads = [("sts", "cache"), ("deploy", "cache"), ("rs", "by-hand"), ("ro", "cart"), ("po", "a")];
+        let mut names = BTreeMap::new();
+        for (index, (kind, name)) in workloads.into_iter().enumerate() {
+            let kind = Kind::named(kind).unwrap();
+            names.insert(ObjectRef::new(kind.api_version, kind.name, "shop", name), index);
+        }
         let of = |kind: &str, name: &str| {
-            let owner = json!({"apiVersion": "apps/v1", "kind": kind, "name": name, "controller": true});
-            let labels = json!({"pod-template-hash": "5d9c"});
-            let metadata = json!({"name": "a", "namespace": "shop", "ownerReferences": [owner], "labels": labels});
-            workload_of(&json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata})).to_string()
+            let owner = json!({"apiVersion": "apps/v1", "kind": kind, "name": name, "controller": !kind.is_empty()});
+            let metadata = json!({"name": "a", "namespace": "shop", "ownerReferences": [owner]});
+            let pod = json!({"metadata": metadata, "status": {"phase": "Running"}});
+            read_running(Kind::named("po").unwrap(), &pod.to_string(), &names).map(|(index, _)| index)
         };
-        assert_eq!(of("StatefulSet", "cache"), "StatefulSet shop/cache");
-        assert_eq!(of("ReplicaSet", "cache-5d9c"), "Deployment shop/cache");
-        assert_eq!(of("ReplicaSet", "by-hand"), "ReplicaSet shop/by-hand");
-        let bare = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a", "namespace": "shop"}});
-        assert_eq!(workload_of(&bare).to_string(), "Pod shop/a");
+        assert_eq!(of("StatefulSet", "cache"), Some(0));
+        assert_eq!(of("ReplicaSet", "cache-5d9c"), Some(1));
+        assert_eq!(of("ReplicaSet", "by-hand"), Some(2));
+        assert_eq!(of("ReplicaSet", "cart-5d9c"), Some(3));
+        assert_eq!(of("", ""), Some(4));
+        assert_eq!(of("StatefulSet", "another"), None);
     }
 
     #[test]

@@ -29,6 +29,7 @@ pub(crate) use self::misplaced::find_misplaced;
 pub(crate) use self::parallel::map_in_parallel;
 pub(crate) use self::read::{Manifests, STDIN};
 pub(crate) use self::read_bounded::{read_file, read_stdin};
+pub(crate) use self::resource::has_resource;
 pub(crate) use self::set::ManifestSet;
 pub(crate) use self::unjudged::name_unjudged;
 pub(crate) use self::unseen::Unseen;

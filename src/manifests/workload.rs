@@ -195,6 +195,11 @@ impl<'a> ManifestWorkload<'a> {
         }
     }
 
+    /// The other manifests alone, without the objects that an operator would make.
+    pub(crate) fn manifests(&self) -> &dyn Inventory {
+        &self.inventory
+    }
+
     /// Everything found on it, with what its annotation suppresses marked.
     pub(crate) fn judge(&self, policies: &Policies) -> Vec<Judged> {
         if let Some(Part { component, notes, .. }) = self.part.as_deref() {

@@ -29,5 +29,6 @@ pub(crate) use self::switch::{Feature, Switch};
 pub(crate) use self::table::{expand, expand_with_twins, resource_of};
 pub(crate) use self::write::field::Field;
 pub(crate) use self::write::meaning::same_meaning;
+pub(crate) use self::write::restart::restart_resource;
 pub(crate) use self::write::writer::{Writer, choose_field};
 pub(crate) use self::write::writer_of;

@@ -81,6 +81,9 @@ impl MarkedValue {
 }
 
 fn describe_former_value(applied: &AppliedValue, was: &Value) -> String {
+    if applied.entry.via.as_deref() == Some("command") && was.is_array() {
+        return "the operator's default command; Plimsoll wrote it into command and added to it".to_owned();
+    }
     if applied.entry.via.is_some() && was.is_array() {
         return "the image's default command; Plimsoll wrote it into args and added to it".to_owned();
     }
@@ -110,7 +113,9 @@ fn describe_present_value(workload: &Workload, applied: &AppliedValue) -> String
 
 /// The directive that a container runs with now, as far as it can be seen.
 fn describe_directive(workload: &Workload, key: &Key) -> String {
-    let server = workload.containers.iter().find(|server| server.name == key.container);
+    // The mark of an operator's resource names a block of its spec in place of a container.
+    let is_resource = workload.component().is_some();
+    let server = workload.containers.iter().find(|server| is_resource || server.name == key.container);
     let name = &key.path;
     match server.and_then(|server| server.config.as_ref()).map(|config| config.directive(name)) {
         Some(Fact::Set(setting)) => {

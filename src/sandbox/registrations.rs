@@ -361,7 +361,7 @@ mod tests {
                 }
             }
         }
-        assert_eq!(sizes.len(), 10, "{sizes:#?}");
+        assert_eq!(sizes.len(), 14, "{sizes:#?}");
     }
 
     #[test]

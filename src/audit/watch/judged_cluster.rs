@@ -21,7 +21,7 @@ pub(super) struct JudgedCluster {
     last: LastLook,
     workloads: BTreeMap<ObjectRef, Judgement>,
     /// The workloads to which the Sentinels of others are something.
-    ties: BTreeMap<ObjectRef, Ties>,
+    ties: BTreeMap<ObjectRef, Vec<Ties>>,
 }
 
 /// What is judged at one look.
@@ -62,10 +62,9 @@ impl JudgedCluster {
     }
 
     fn judge(&mut self, scene: &Scene, names: Vec<ObjectRef>) {
-        let alone = Ties::default();
         let judged = map_in_parallel(&names, |name| {
             let object = scene.candidates.get(name)?;
-            let ties = self.ties.get(name).unwrap_or(&alone);
+            let ties = self.ties.get(name).map_or(&[] as &[Ties], Vec::as_slice);
             Some(Judgement::new(object, ties, &scene.cluster, scene.policies))
         });
         for (name, judgement) in names.into_iter().zip(judged) {
@@ -77,20 +76,27 @@ impl JudgedCluster {
         self.workloads.iter().filter_map(|(name, cached)| Some((name, cached.redis.as_ref()?)))
     }
 
-    fn find_ties(&self, scene: &Scene) -> BTreeMap<ObjectRef, Ties> {
-        let peers: Vec<Peer> = self.redis().map(|(_, redis)| redis.peer.clone()).collect();
+    fn find_ties(&self, scene: &Scene) -> BTreeMap<ObjectRef, Vec<Ties>> {
+        let read: Vec<&(Peer, Arc<Value>)> = self.redis().flat_map(|(_, redis)| &redis.peers).collect();
+        let peers: Vec<Peer> = read.iter().map(|(peer, _)| peer.clone()).collect();
         let ties = find_ties(
             &peers,
-            |server, sentinels, host| answers_to(scene, peers.get(server), peers.get(sentinels), host),
+            |server, sentinels, host| answers_to(scene, read.get(server).copied(), peers.get(sentinels), host),
             |_, _| true,
         );
-        let tied = peers.iter().zip(ties).filter(|(_, ties)| *ties != Ties::default());
-        tied.map(|(peer, ties)| (peer.object.clone(), ties)).collect()
+        let (mut ties, mut tied) = (ties.into_iter(), BTreeMap::new());
+        for (name, redis) in self.redis() {
+            let own: Vec<Ties> = ties.by_ref().take(redis.peers.len()).collect();
+            if own.iter().any(|ties| *ties != Ties::default()) {
+                tied.insert(name.clone(), own);
+            }
+        }
+        tied
     }
 
     /// The workloads to which the Sentinels of others were taken to be something else.
     fn find_misjudged(&self) -> Vec<ObjectRef> {
-        let alone = Ties::default();
+        let alone = Vec::new();
         let misjudged = self.redis().filter(|(name, redis)| redis.ties != *self.ties.get(*name).unwrap_or(&alone));
         misjudged.map(|(name, _)| name.clone()).collect()
     }
@@ -98,7 +104,7 @@ impl JudgedCluster {
     fn findings(&self) -> ClusterFindings {
         let mut found = ClusterFindings::default();
         for (name, redis) in self.redis() {
-            found.workloads += 1;
+            found.workloads += redis.peers.len();
             for ((severity, rule), count) in &redis.counts {
                 let kind = FindingKind { severity: *severity, rule: rule.clone(), namespace: name.namespace.clone() };
                 *found.counts.entry(kind).or_default() += count;
@@ -112,17 +118,16 @@ impl JudgedCluster {
 }
 
 /// Whether a host that Sentinels name is this server.
-fn answers_to(scene: &Scene, server: Option<&Peer>, sentinels: Option<&Peer>, host: &str) -> bool {
-    let (Some(server), Some(sentinels)) = (server, sentinels) else { return false };
-    let object = scene.candidates.get(&server.object);
-    object.is_some_and(|object| server.answers_to(object, host, &sentinels.object.namespace, &scene.cluster))
+fn answers_to(scene: &Scene, server: Option<&(Peer, Arc<Value>)>, sentinels: Option<&Peer>, host: &str) -> bool {
+    let (Some((server, object)), Some(sentinels)) = (server, sentinels) else { return false };
+    server.answers_to(object, host, &sentinels.object.namespace, &scene.cluster)
 }
 
 fn find_candidates(objects: &[Arc<Value>]) -> BTreeMap<ObjectRef, Arc<Value>> {
     let mut candidates = BTreeMap::new();
     for object in objects {
         let name = ObjectRef::of(object);
-        if Kind::of(&name).is_some_and(|kind| kind.template.is_some()) {
+        if Kind::of(&name).is_some_and(Kind::is_judged) {
             candidates.insert(name, Arc::clone(object));
         }
     }

@@ -8,12 +8,14 @@ use serde_json::Value;
 
 use super::changes::{Changes, Ground, grounds_of};
 use super::report_object::ReportObject;
-use crate::engine::{self, Judged, Quotes, Standing};
+use crate::engine::{self, Judged, Quotes, ResourcePart, Standing};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Recorder};
+use crate::manifests::has_resource;
+use crate::operators::{self, Expansion};
 use crate::policy::{Policies, Target};
 use crate::report::ObjectReport;
 use crate::rules::{RuleId, Severity};
-use crate::workload::{Peer, Ties, Workload};
+use crate::workload::{Peer, Surroundings, Ties, Workload};
 
 /// How much is found that counts.
 type Counts = BTreeMap<(Severity, RuleId), usize>;
@@ -27,32 +29,38 @@ pub(super) struct Judgement {
     pub(super) redis: Option<JudgedRedis>,
 }
 
-/// A Redis workload.
+/// A Redis workload, or an operator's resource with all its components.
 pub(super) struct JudgedRedis {
-    pub(super) peer: Peer,
-    /// What the Sentinels of other workloads were taken to be to it.
-    pub(super) ties: Ties,
+    /// Each workload as Sentinels see it, with the object that it was read from.
+    pub(super) peers: Vec<(Peer, Arc<Value>)>,
+    /// The ties that these were judged with, in the same order; empty if none has any.
+    pub(super) ties: Vec<Ties>,
     /// Nothing where nothing is found that counts.
     pub(super) report: Option<Arc<ReportObject>>,
     pub(super) counts: Counts,
 }
 
+/// The workloads of one object, with the findings on all of them.
+#[derive(Default)]
+struct Found {
+    peers: Vec<(Peer, Arc<Value>)>,
+    workloads: Vec<Workload>,
+    judged: Vec<Judged>,
+}
+
 impl Judgement {
-    /// Judges an object of a cluster, as if the Sentinels of others were this to it.
-    pub(super) fn new(object: &Arc<Value>, ties: &Ties, cluster: &dyn Inventory, policies: &Policies) -> Self {
+    /// Judges an object of a cluster, with these ties of its workloads to the Sentinels of others.
+    pub(super) fn new(object: &Arc<Value>, ties: &[Ties], cluster: &dyn Inventory, policies: &Policies) -> Self {
         let cluster = Recorder::new(cluster);
-        let workload = policies.read_workload(object, &cluster);
-        let standing = workload.as_ref().map_or(Standing::Alone, |workload| Standing::of(workload, object, &cluster));
-        let (mut ends, mut redis) = (None, None);
-        if let Some(mut workload) = workload.filter(|_| standing != Standing::Child) {
-            let peer = workload.peer();
-            workload.tie(ties);
-            let policy = policies.of(&Target::workload(&workload, object));
-            ends = policies.next_end(policy, &workload.object);
-            let (report, counts) = report_on(&workload, standing, object, &cluster, policies);
-            redis = Some(JudgedRedis { peer, ties: ties.clone(), report, counts });
-        }
+        let found = match operators::expand_with_twins(object, &cluster) {
+            Some(expansion) => judge_resource(object, expansion, ties, &cluster, policies),
+            None => judge_workload(object, ties, &cluster, policies).unwrap_or_default(),
+        };
         let name = ObjectRef::of(object);
+        let policy_of = |workload| policies.of(&Target::workload(workload, object));
+        let ends = found.workloads.iter().filter_map(|workload| policies.next_end(policy_of(workload), &name)).min();
+        let policy = found.workloads.first().map(|workload| policy_of(workload).name.clone());
+        let redis = policy.map(|policy| report_on(found, ties, object, &cluster, &policy));
         let mut asked = cluster.references();
         // Its policy may hold by the labels of its namespace.
         asked.push(Lookup::Object(ObjectRef::new("v1", "Namespace", "", &name.namespace)));
@@ -69,17 +77,51 @@ impl Judgement {
     }
 }
 
-/// The report on a workload, where anything is found that counts, and how much that is.
-fn report_on(
-    workload: &Workload,
-    standing: Standing,
-    object: &Arc<Value>,
+/// Judges a workload; `None` if it is not Redis, or its owner is judged in its place.
+fn judge_workload(object: &Arc<Value>, ties: &[Ties], cluster: &dyn Inventory, policies: &Policies) -> Option<Found> {
+    let mut workload = policies.read_workload(object, cluster)?;
+    let standing = Standing::of(&workload, object, cluster);
+    if standing == Standing::Child || has_resource(object, cluster) {
+        return None;
+    }
+    let peers = vec![(workload.peer(), Arc::clone(object))];
+    workload.tie(ties.first().unwrap_or(&Ties::default()));
+    let mut judged = engine::judge(policies, &workload, object, cluster);
+    standing.keep_own_findings(&mut judged);
+    engine::suppress(&mut judged, &workload, object);
+    Some(Found { peers, workloads: vec![workload], judged })
+}
+
+/// Judges the components of an operator's resource.
+fn judge_resource(
+    resource: &Value,
+    expansion: Expansion,
+    ties: &[Ties],
     cluster: &dyn Inventory,
     policies: &Policies,
-) -> (Option<Arc<ReportObject>>, Counts) {
-    let mut judged = engine::judge(policies, workload, object, cluster);
-    standing.keep_own_findings(&mut judged);
-    engine::suppress(&mut judged, workload, object);
+) -> Found {
+    let surroundings = Surroundings::from(cluster).with_aliases(policies.image_aliases());
+    let (mut found, mut judged, mut notes) = (Found::default(), Vec::new(), expansion.notes);
+    for component in &expansion.components {
+        let Some(mut workload) = component.read(surroundings) else { continue };
+        let peer = workload.peer();
+        workload.tie(ties.get(found.peers.len()).unwrap_or(&Ties::default()));
+        found.peers.push((peer, Arc::clone(&component.object)));
+        if !component.is_twin {
+            let notes = std::mem::take(&mut notes);
+            let part = ResourcePart { resource, component, workload: &workload, notes: &notes };
+            judged.push(engine::judge_component(policies, part, cluster));
+            found.workloads.push(workload);
+        }
+    }
+    engine::merge_unused_ignores(&mut judged);
+    found.judged = judged.into_iter().flatten().collect();
+    found
+}
+
+/// Counts the findings that are not suppressed, and writes the report if there are any.
+fn report_on(found: Found, ties: &[Ties], object: &Value, cluster: &dyn Inventory, policy: &str) -> JudgedRedis {
+    let Found { peers, workloads, mut judged } = found;
     judged.retain(|judged| judged.suppressed_by.is_none());
     let mut counts = Counts::new();
     for Judged { finding, .. } in &judged {
@@ -88,12 +130,12 @@ fn report_on(
     let uid = object.pointer("/metadata/uid").and_then(Value::as_str).filter(|_| !judged.is_empty());
     let report = uid.map(|uid| {
         // Who may read reports may not always read what a workload names.
-        let quotes = Quotes::of_surroundings(object, [workload], cluster);
+        let quotes = Quotes::of_surroundings(object, &workloads, cluster);
         for judged in &mut judged {
             quotes.hide_with_subject(&mut judged.finding);
         }
-        let policy = &policies.of(&Target::workload(workload, object)).name;
-        Arc::new(ReportObject::new(&workload.object, uid, &ObjectReport::new(&workload.object, policy, &judged)))
+        let name = ObjectRef::of(object);
+        Arc::new(ReportObject::new(&name, uid, &ObjectReport::new(&name, policy, &judged)))
     });
-    (report, counts)
+    JudgedRedis { peers, ties: ties.to_vec(), report, counts }
 }

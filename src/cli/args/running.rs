@@ -6,6 +6,7 @@ use clap::Args;
 
 use super::cluster::{ClusterArgs, Timeout, block_on, parse_timeout};
 use crate::cli::failure::Failure;
+use crate::kubernetes::{ObjectRef, referencing_rollout};
 use crate::live::{Access, Asker, Password, Refusal, Route, RunningPods, ServerToAsk, TlsAccess};
 use crate::manifests::{ManifestWorkload, read_file};
 use crate::workload::{Answers, Workload};
@@ -86,7 +87,11 @@ impl RunningArgs {
         if !self.live && self.live_address.is_empty() {
             return Ok(Vec::new());
         }
-        let (access, addresses) = (self.access.read()?, self.addresses()?);
+        let (access, mut addresses) = (self.access.read()?, self.addresses()?);
+        for address in &mut addresses {
+            address.resolve_resource(workloads);
+        }
+        let rollouts = find_rollouts(workloads);
         let alone = addresses.iter().filter(|address| address.workload.is_none());
         let mut alone: Vec<Workload> = alone.map(|address| Workload::of_address(&address.address)).collect();
         let of_objects = workloads.iter_mut().map(|workload| &mut *workload.workload);
@@ -106,7 +111,7 @@ impl RunningArgs {
             };
             let asker = Asker { access, cluster: reader.clone() };
             if let Some(reader) = reader {
-                match RunningPods::list(&reader, &workloads).await {
+                match RunningPods::list(&reader, &workloads, rollouts).await {
                     Ok(pods) => {
                         pods.give_limits(&mut targets);
                         if self.live {
@@ -182,9 +187,22 @@ impl ServerAddress {
         (is_address && workload.as_deref() != Some("")).then(|| Self { workload, address: address.to_owned() })
     }
 
+    /// Replaces the name of an operator's resource by that of its first component, which runs its servers.
+    fn resolve_resource(&mut self, workloads: &[ManifestWorkload]) {
+        let mut named = workloads.iter().filter(|workload| workload.is_first() && self.names(workload.name()));
+        if let (Some(workload), None) = (named.next(), named.next()) {
+            let ObjectRef { kind, namespace, name, .. } = &workload.workload.object;
+            self.workload = Some(format!("{kind}/{namespace}/{name}"));
+        }
+    }
+
     fn is_of(&self, workload: &Workload) -> bool {
-        let object = &workload.object;
-        let Some(name) = &self.workload else { return object.name == self.address && workload.containers.is_empty() };
+        let is_alone = self.workload.is_none() && workload.containers.is_empty();
+        self.names(&workload.object) || (is_alone && workload.object.name == self.address)
+    }
+
+    fn names(&self, object: &ObjectRef) -> bool {
+        let Some(name) = &self.workload else { return false };
         let mut parts = name.rsplit('/');
         parts.next() == Some(&object.name)
             && parts.next().is_none_or(|namespace| namespace == object.namespace)
@@ -209,6 +227,16 @@ impl ServerAddress {
         let container = workload.servers().next().or_else(|| workload.redis_containers().next());
         ServerToAsk::new(Route::Address(self.address.clone()), &self.address, container, None)
     }
+}
+
+/// Lists the Rollouts that run the template of a Deployment, each with the index of that.
+fn find_rollouts(workloads: &[ManifestWorkload]) -> Vec<(ObjectRef, usize)> {
+    let mut rollouts = Vec::new();
+    for (index, workload) in workloads.iter().enumerate() {
+        let rollout = referencing_rollout(workload.object(), workload.inventory());
+        rollouts.extend(rollout.map(|rollout| (ObjectRef::of(rollout), index)));
+    }
+    rollouts
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, Failure> {

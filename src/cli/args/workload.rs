@@ -13,6 +13,7 @@ use crate::cli::failure::Failure;
 use crate::cluster::ReadError;
 use crate::kubernetes::{Inventory, Kind, Lookup, LookupRounds, ObjectRef, Seen, Snapshot};
 use crate::manifests::{Document, Manifests};
+use crate::operators;
 use crate::workload::{Reading, Workload};
 
 /// Which workload is meant.
@@ -69,7 +70,7 @@ impl WorkloadArgs {
             if !self.is_meant(name, &ObjectRef::of(object)) {
                 continue;
             }
-            if let Some(workload) = Workload::read(object, &objects) {
+            if let Some(workload) = read_resource(object, &objects).or_else(|| Workload::read(object, &objects)) {
                 found.push(GivenWorkload { object: Arc::clone(object), workload });
             }
         }
@@ -97,11 +98,24 @@ impl WorkloadArgs {
     }
 }
 
+/// Reads the servers of an operator's resource, under the resource's name; `None` for any other object.
+fn read_resource(object: &Value, inventory: &dyn Inventory) -> Option<Workload> {
+    let expansion = operators::expand(object, inventory)?;
+    let component = expansion.components.first()?;
+    let mut workload = component.read(inventory.into())?;
+    workload.references.extend(expansion.references.iter().cloned());
+    component.present(&mut workload);
+    Some(workload)
+}
+
 /// Reads an object of a cluster with all that it names.
 async fn read_with_surroundings(cluster: &Cluster, object: &Value) -> Option<Workload> {
     let (mut seen, mut rounds) = (Snapshot::new(), LookupRounds::default());
     loop {
-        let reading = Reading::of_object(object, &seen);
+        let reading = match read_resource(object, &seen) {
+            Some(workload) => Reading::Workload(Arc::new(workload)),
+            None => Reading::of_object(object, &seen),
+        };
         let missing = rounds.begin(reading.references().to_vec(), &seen);
         if missing.is_empty() {
             return reading.workload().map(Arc::unwrap_or_clone);

@@ -113,7 +113,7 @@ fn print_impact(format: Format, policies: Change<NamedPolicies>, objects: &Manif
     let policies = Change { old: old.with_namespaces_of(objects), new: new.with_namespaces_of(objects) };
     let mut both = [&policies.new, &policies.old].into_iter().filter_map(|named| named.policies.as_ref());
     let mut workloads = objects.workloads_under(both.find(|policies| policies.image_aliases().is_some()));
-    workloads.retain(|workload| workload.standing == Standing::Alone);
+    workloads.retain(|workload| workload.standing == Standing::Alone && workload.is_first());
     for named in [&policies.old, &policies.new] {
         if let Some(policies) = &named.policies {
             print_diagnostics(&find_labels_to_give(policies, &workloads));

@@ -10,6 +10,7 @@ use crate::engine::request::review::Review;
 use crate::engine::simulate::ask;
 use crate::engine::verdict::Judged;
 use crate::kubernetes::{Layered, ObjectRef, json};
+use crate::operators::restart_resource;
 use crate::policy::{Action, Policies};
 
 /// What `kubectl rollout restart` changes.
@@ -58,6 +59,9 @@ fn is_reported(judged: &Judged) -> bool {
 
 /// The object with its Pods restarted by somebody; nothing where they can't be.
 pub(crate) fn restart_pods(object: &Value) -> Option<Value> {
+    if let Some(resource) = restart_resource(object) {
+        return Some(resource);
+    }
     let mut object = object.clone();
     let template = object.pointer_mut("/spec/template")?.as_object_mut()?;
     let metadata = template.entry("metadata").or_insert_with(|| json!({})).as_object_mut()?;

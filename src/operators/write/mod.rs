@@ -5,6 +5,7 @@
 pub(super) mod field;
 pub(super) mod meaning;
 mod opstree;
+pub(super) mod restart;
 mod spotahome;
 mod valkey;
 pub(super) mod writer;

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use crate::kubernetes::Kind;
 use crate::patch::MARK_ANNOTATION;
 use crate::report::format::ToText;
 use crate::report::marks::{MarkedValue, MarkedWorkload, Marks};
@@ -23,8 +24,9 @@ fn write_workload(page: &mut Page<'_>, workload: &MarkedWorkload) -> io::Result<
         return writeln!(page.out, "{name}: Plimsoll wrote nothing into it");
     }
     writeln!(page.out, "{name}: Plimsoll wrote:")?;
+    let holder = if Kind::of(name).is_some_and(Kind::is_operator_resource) { "" } else { "container " };
     for value in &workload.values {
-        writeln!(page.out, "  container {}: {} = {}", value.container, value.path, value.set)?;
+        writeln!(page.out, "  {holder}{}: {} = {}", value.container, value.path, value.set)?;
         writeln!(page.out, "    before: {}", value.was.as_deref().unwrap_or("nothing; it was added"))?;
         if let Some(source) = describe_source(value) {
             writeln!(page.out, "    from:   {source}")?;
@@ -40,7 +42,8 @@ fn describe_source(value: &MarkedValue) -> Option<String> {
         Some(("env", name)) => format!("the environment variable {name}"),
         Some(("overlay", place)) => format!("the overlay of {}", place.replacen(':', ", key ", 1)),
         _ if value.via.as_deref() == Some("script") => "the server's command in the inline script".to_owned(),
-        _ => "the container's args".to_owned(),
+        _ if value.via.as_deref() == Some("args") => "the container's args".to_owned(),
+        _ => format!("{}.{}", value.container, value.via.as_deref()?),
     };
     if value.limit.is_none() && value.derive.is_none() {
         return Some(format!("a rule's own value, through {delivery}"));

@@ -31,7 +31,7 @@ const MAY_IMPORT: [(&str, &[&str]); 23] = [
     ("audit", &["operators", "report", "engine", "policy", "rules", "manifests", "cluster", "workload", "kubernetes"]),
     ("live", &["cluster", "workload", "redis", "kubernetes"]),
     ("sandbox", &["engine", "policy", "manifests", "kubernetes", "cel", "admission", "cluster"]),
-    ("impact", &["engine", "policy", "manifests", "kubernetes", "cel"]),
+    ("impact", &["operators", "engine", "policy", "manifests", "kubernetes", "cel"]),
     ("sizing", &["rules", "workload", "kubernetes"]),
     (
         "cli",
@@ -40,6 +40,7 @@ const MAY_IMPORT: [(&str, &[&str]); 23] = [
             "kubernetes",
             "yaml",
             "workload",
+            "operators",
             "rules",
             "patch",
             "policy",

@@ -10,6 +10,7 @@ mod impact;
 mod inspect;
 mod kinds;
 mod neighbours;
+mod operator_commands;
 mod operators;
 mod page;
 mod policy;

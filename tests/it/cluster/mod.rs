@@ -19,6 +19,7 @@ mod mutated;
 mod neighbours;
 mod nodes;
 mod observing;
+mod operator_audits;
 mod operators;
 mod orphans;
 mod other_hook;

@@ -1,9 +1,12 @@
 //! What it costs to fix what was found: memory, work, and what enforcing the policies would do.
 
+use std::collections::BTreeSet;
+
 use maud::{Markup, html};
 
 use super::amount::amount;
 use super::workload::Story;
+use crate::kubernetes::ObjectRef;
 use crate::policy::Action;
 use crate::report::page::counted;
 use crate::report::saved::{Headroom, SavedFinding, SavedNamespace, SavedReport, SavedServer};
@@ -72,7 +75,10 @@ fn memory_to_add(stories: &[Story]) -> Markup {
 fn render_rollouts(report: &SavedReport) -> Markup {
     let Some(rollouts) = &report.rollouts else { return html! {} };
     let count = |outcome: &str| rollouts.iter().filter(|rollout| rollout.outcome == outcome).count();
-    let others = report.summary.workloads.saturating_sub(rollouts.len());
+    // The components of an operator's resource share one rollout.
+    let names: BTreeSet<&ObjectRef> = rollouts.iter().map(|rollout| &rollout.workload).collect();
+    let rolled_out = report.workloads.iter().filter(|workload| names.contains(&workload.object)).count();
+    let others = report.summary.workloads.saturating_sub(rolled_out.max(rollouts.len()));
     html! {
         li {
             "If the policies are enforced, the next rollout is denied to " strong { (counted(count("denied"), "workload")) }
