@@ -14,7 +14,7 @@ use crate::patch;
 use crate::patch::resource::Marked;
 use crate::policy::Action;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{Derivation, Derived};
+use crate::rules::{self, Derivation, Derived};
 
 impl State<'_> {
     /// Bounds the fix of a finding by what runs, or withholds it.
@@ -42,12 +42,28 @@ impl State<'_> {
         {
             let [kept, wanted] = [kept, wanted].map(size::directive);
             one.held_back = Some(format!(
-                "maxmemory is {kept}, not {wanted}: {} reaches the old Pods at once. Raise it when all Pods have the new \
-                 limit, or leave that to Plimsoll at the next rollout",
+                "{}: maxmemory is {kept}, not {wanted}: {} reaches the old Pods at once. Raise it when all Pods have \
+                 the new limit, or leave that to Plimsoll at the next rollout",
+                ObjectRef::of(resource).name,
                 write.field.path()
             ));
         }
         one.writes = vec![bounded];
+    }
+
+    /// Corrects the advice to change a live maxmemory together with the limit. Returns false if the finding is void, because
+    /// Plimsoll itself holds the value back.
+    pub(super) fn defer_advice(&self, one: &mut Found, (resource, parts): (&Value, &[Part]), marked: &Marked) -> bool {
+        let follows_limit = rules::entry(&one.finding.rule).is_some_and(|entry| entry.info.follows_limit.is_some());
+        let Some(part) = parts.get(one.part).filter(|_| follows_limit) else { return true };
+        let fields = self.writer.directive_fields(resource, part.name(), MAXMEMORY);
+        let Some(field) = fields.iter().find(|field| field.is_live() && field.get(resource).is_some()) else {
+            return true;
+        };
+        if let Some(fix) = one.finding.fix.as_mut().filter(|_| !self.lowers_limit((resource, parts), field)) {
+            fix.description = fix.description.replace(" with it", " when all Pods have the new limit");
+        }
+        !marked.owned.contains_key(field)
     }
 
     /// Warns of the user's own maxmemory that reaches the old Pods at once, and that their limit can't hold.

@@ -27,6 +27,7 @@ impl<'a> State<'a> {
             self.bound_live_field(one, resource, parts, marked);
             self.respect_ceiling(one, resource);
         }
+        found.retain_mut(|one| self.defer_advice(one, (resource, parts), marked));
         self.check_quotas(&mut found, resource, parts);
         let mut located = Vec::with_capacity(found.len());
         for mut one in found {

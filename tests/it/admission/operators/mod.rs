@@ -16,13 +16,14 @@ use crate::support::namespace::Namespace;
 use crate::support::operators::{edited, resource};
 use crate::support::policy::policies_with_only;
 
-const RULES: [&str; 8] = [
+const RULES: [&str; 9] = [
     "memory-limit-missing",
     "memory-request-missing",
     "memory-request-below-limit",
     "maxmemory-missing",
     "maxmemory-policy-missing",
     "maxmemory-above-ratio",
+    "maxmemory-fixed-while-limit-changes",
     "probe-timeout-short",
     "probe-delay-short",
 ];

@@ -33,7 +33,11 @@ fn a_live_maxmemory_rises_only_when_all_pods_have_the_limit() {
     let raised = Shop::new("baseline").change("single", &limit_of("kubernetesConfig", "2Gi"));
     assert_eq!(*raised.at(DYNAMIC), json!(["maxmemory 768mb"]));
     assert_eq!(raised.at("/spec/kubernetesConfig/resources/requests/memory"), "2Gi");
-    raised.warns("maxmemory is 768mb, not 1536mb: spec.redisConfig.dynamicConfig reaches the old Pods at once");
+    raised.warns("single: maxmemory is 768mb, not 1536mb: spec.redisConfig.dynamicConfig reaches the old Pods at once");
+    assert!(!raised.warnings.contains("maxmemory-fixed-while-limit-changes"), "{}", raised.warnings);
+    let own = edited(&resource("single"), "spec: {redisConfig: {dynamicConfig: [maxmemory 700mb]}}");
+    let advised = Shop::new("baseline").admit(&edited(&own, &limit_of("kubernetesConfig", "2Gi")), Some(&own));
+    advised.warns("set maxmemory to 1536mb when all Pods have the new limit");
     let next = edited(&raised.stored, &limit_of("kubernetesConfig", "4Gi"));
     for (limit, updated, maxmemory) in [("2Gi", 1, "1536mb"), ("2Gi", 0, "768mb"), ("1Gi", 1, "768mb")] {
         let server = json!({"name": "single", "resources": {"limits": {"memory": limit}}});
