@@ -81,13 +81,6 @@ spec:
     data-on-memory-volume: warn
     aof-never-rewritten: warn
     aof-enabled-over-rdb: warn
-    exporter-missing: audit
-    monitor-missing: audit
-    alerts-missing: audit
-    client-bypasses-sentinel: audit
-    client-single-node-of-cluster: audit
-    operator-refuses-resource: warn
-    operator-field-ignored: warn
     server-leaves-container: deny
     sentinel-config-read-only: deny
     config-file-not-read: warn
@@ -99,6 +92,13 @@ spec:
     image-tag-mutable: audit
     image-gone: audit
     image-known-rce: audit
+    exporter-missing: audit
+    monitor-missing: audit
+    alerts-missing: audit
+    client-bypasses-sentinel: audit
+    client-single-node-of-cluster: audit
+    operator-refuses-resource: warn
+    operator-field-ignored: warn
     live-maxmemory-differs: audit
     live-config-differs: audit
     live-memory-above-80: audit

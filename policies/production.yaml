@@ -60,12 +60,6 @@ spec:
     empty-master-wipes-replicas: deny
     persistence-off: warn
     data-on-memory-volume: deny
-    exporter-missing: {action: warn, params: {required: true}}
-    monitor-missing: warn
-    alerts-missing: warn
-    client-bypasses-sentinel: warn
-    client-single-node-of-cluster: warn
-    operator-refuses-resource: deny
     image-cannot-read-data: {action: warn, severities: {high: deny}}
     auth-missing: deny
     password-in-plain-text: warn
@@ -73,3 +67,9 @@ spec:
     image-tag-mutable: warn
     image-gone: warn
     image-known-rce: warn
+    exporter-missing: {action: warn, params: {required: true}}
+    monitor-missing: warn
+    alerts-missing: warn
+    client-bypasses-sentinel: warn
+    client-single-node-of-cluster: warn
+    operator-refuses-resource: deny

@@ -9,7 +9,7 @@ use super::tally::Tally;
 use super::verdict;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::Manifests;
-use crate::policy::Policies;
+use crate::policy::{Policies, Ruleset};
 use crate::report::{ApplyResult, ObjectChange, Trial, TrialEvent, TrialInput, TrialStage, TriedObject};
 use crate::sandbox::{AppliedObject, Cluster, SandboxError, helm_order};
 
@@ -82,7 +82,9 @@ fn describe_edit(object: &ObjectRef, change: ObjectChange) -> TriedObject {
 }
 
 fn load_production_policies() -> Result<Policies, SandboxError> {
-    Policies::profile("production").map_err(|_| SandboxError::NotLoaded("the profile production"))
+    // The advice of later rules would bury the denial that this story is about.
+    Policies::pinned_profile("production", Some(Ruleset::FIRST))
+        .map_err(|_| SandboxError::NotLoaded("the profile production"))
 }
 
 /// Reads the objects of a built-in file, in Helm's order.

@@ -125,7 +125,7 @@ fn said(release: &[Value; 2]) -> String {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 8, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 8, failure_persistence: None, rng_seed: proptest::test_runner::RngSeed::Fixed(7), ..ProptestConfig::default() })]
     #[test]
     fn passwords_leave_no_trace(before in "|[ -#%-~][ -~\u{e9}\u{3b1}]{0,6}", after in "[ -~\u{e9}]{0,6}") {
         let password = format!("{before}{CANARY}{after}");

@@ -14,10 +14,10 @@ fn every_rule_has_its_page_and_its_line() {
         assert_eq!((page.code, page.err.as_str()), (0, ""));
         assert!(page.out.starts_with(&format!("# {}\n", rule.id)), "{}", page.out);
         assert!(page.out.contains("\n## Why it matters\n") && page.out.contains("```yaml\n"), "{}", page.out);
-        let line = table.out.lines().find(|line| line.split_whitespace().next() == Some(rule.id));
+        let line = table.out.lines().skip_while(|line| line.split_whitespace().next() != Some(rule.id)).nth(1);
         assert!(line.is_some_and(|line| line.contains(rule.summary.trim())), "{}", rule.id);
     }
-    assert!(table.out.contains("M mutate, otherwise deny"));
+    assert!(table.out.contains("production: mutate or deny"));
 }
 
 /// Whoever sees an id in a finding asks for its page, whether a rule made the finding or not.

@@ -63,10 +63,12 @@ fn write_stage(page: &mut Page<'_>, stage: &TrialStage) -> io::Result<()> {
             )
         }
         TrialStage::Production => {
-            write_heading(page, "2. The same release where data must survive (profile production)")?;
+            write_heading(page, "2. The same release where data must survive (profile production, ruleset 0.1)")?;
             write_text(page, "What the webhook can't fix safely, this profile refuses. kubectl prints:")
         }
-        TrialStage::Edited => write_heading(page, "3. Two lines changed, as the refusal says (profile production)"),
+        TrialStage::Edited => {
+            write_heading(page, "3. Two lines changed, as the refusal says (profile production, ruleset 0.1)")
+        }
         TrialStage::Applied => {
             writeln!(page.out)?;
             write_text(page, "Applied:")
