@@ -142,7 +142,7 @@ mod tests {
 
     #[test]
     fn only_enforce_can_stop_a_request() {
-        for (mode, stopping) in [(Mode::Observe, 0), (Mode::Warn, 0), (Mode::Enforce, 3)] {
+        for (mode, stopping) in [(Mode::Observe, 0), (Mode::Warn, 0), (Mode::Enforce, 4)] {
             let manifests = manifests(mode, by_cert_manager());
             let policies = webhooks(&manifests).into_iter().map(|webhook| webhook["failurePolicy"].as_str().unwrap());
             assert_eq!(policies.filter(|policy| *policy != "Ignore").count(), stopping, "{mode:?}");

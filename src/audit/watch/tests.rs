@@ -200,7 +200,11 @@ fn only_what_a_change_concerns_is_judged_again() {
         names
     };
     assert_eq!(changed_reports("Deployment", "sessions", Presence::First), [""; 0], "nothing has changed");
-    assert_eq!(changed_reports("ConfigMap", "sessions", Presence::Changed), ["deployment-sessions"]);
+    // A master reads its neighbours to find its replicas.
+    assert_eq!(
+        changed_reports("ConfigMap", "sessions", Presence::Changed),
+        ["deployment-sessions", "statefulset-prices-master"]
+    );
     // The Sentinels watch another one now.
     assert_eq!(
         changed_reports("ConfigMap", "watchers", Presence::Changed),

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::support::command::{piped, plimsoll, root};
 use crate::support::namespace::Namespace;
-use crate::support::policy::{file_with_only, policy_file};
+use crate::support::policy::{file_with_only, only, policy_file};
 use crate::support::releases::documents;
 use crate::support::renewal::is_blessing;
 use crate::support::said;
@@ -61,8 +61,16 @@ fn said(rule: &RuleInfo, objects: &[Value]) -> String {
     }
     let stream: String =
         objects.iter().map(|object| format!("---\n{}\n", serde_saphyr::to_string(object).unwrap())).collect();
-    let answer = piped(&["check", "-", "--all", "--policy", &file_with_only("baseline", &[rule.id])], stream);
+    let answer = piped(&["check", "-", "--all", "--policy", &policy_for(rule)], stream);
     format!("{}{}exit code {}\n", answer.out, answer.err, answer.code)
+}
+
+/// Returns a policy file in which only this rule is on: as in `baseline`, or as a warning if it is off there.
+fn policy_for(rule: &RuleInfo) -> String {
+    if rule.profiles.baseline.action != rules::ProfileAction::Off {
+        return file_with_only("baseline", &[rule.id]);
+    }
+    policy_file(&format!("{}-on", rule.id), &format!("{}    {}: warn\n", only("baseline", &[rule.id], ""), rule.id))
 }
 
 /// What `audit` prints of a server that says what the example does.

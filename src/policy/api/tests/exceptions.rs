@@ -74,11 +74,11 @@ fn an_exception_that_could_never_count_is_a_diagnostic() {
     );
     refuses_exception(
         "[maxmemory-missing]",
-        "[custom/payments/*, custom/owner-missing, owner-missing, unknown-fact]",
+        "[custom/payments/*, custom/lacks-team, lacks-team, unknown-fact]",
         &[
             "mine.yaml:6: spec.rules[0]: `custom/payments/*` names no custom rule; write custom/POLICY/NAME with both names whole",
-            "mine.yaml:6: spec.rules[1]: `custom/owner-missing` names no custom rule; write custom/POLICY/NAME with both names whole",
-            "mine.yaml:6: spec.rules[2]: there is no rule `owner-missing`; a custom rule is written custom/POLICY/NAME (`plimsoll rules` lists them)",
+            "mine.yaml:6: spec.rules[1]: `custom/lacks-team` names no custom rule; write custom/POLICY/NAME with both names whole",
+            "mine.yaml:6: spec.rules[2]: there is no rule `lacks-team`; a custom rule is written custom/POLICY/NAME (`plimsoll rules` lists them)",
             "mine.yaml:6: spec.rules[3]: `unknown-fact` is reported and never denied, so it needs no exception",
         ],
     );
@@ -88,5 +88,5 @@ fn an_exception_that_could_never_count_is_a_diagnostic() {
     );
     // The kind of an operator, and a custom rule of any policy.
     let other = EXCEPTION.replace("apps/v1, kind: StatefulSet", "databases.spotahome.com/v1, kind: RedisFailover");
-    assert!(parse(&other.replace("[maxmemory-missing]", "[custom/payments.eu/owner-missing]")).is_ok());
+    assert!(parse(&other.replace("[maxmemory-missing]", "[custom/payments.eu/lacks-team]")).is_ok());
 }
