@@ -221,7 +221,7 @@ spec:
                     - raise
                     - atRollout
               ruleset:
-                description: "The version of Plimsoll, such as 0.1, whose rules this policy was written for: newer rules only audit, so that an upgrade never starts to deny. Unset: all rules that the running version has."
+                description: "The version of Plimsoll, such as 0.1, whose rules this policy was written for: newer rules only audit, so that an upgrade never starts to deny. Unset: rules after 0.1 warn at most, unless `rules` names them."
                 type: string
                 maxLength: 32
                 x-kubernetes-validations:
@@ -283,17 +283,89 @@ spec:
                   config-not-accepted:
                     description: redis-server refuses this configuration
                     x-kubernetes-preserve-unknown-fields: true
+                  maxmemory-far-below-limit:
+                    description: maxmemory leaves most of the memory limit unused
+                    x-kubernetes-preserve-unknown-fields: true
+                  maxmemory-policy-unfit:
+                    description: The eviction policy does not fit the server's purpose
+                    x-kubernetes-preserve-unknown-fields: true
+                  fork-headroom-thin:
+                    description: The memory limit is below the server's estimated peak
+                    x-kubernetes-preserve-unknown-fields: true
+                  autoscaler-fights-memory:
+                    description: An autoscaler may take away memory or Sentinels that Redis needs
+                    x-kubernetes-preserve-unknown-fields: true
+                  replica-smaller-than-master:
+                    description: A replica's memory limit can't hold its master's data set
+                    x-kubernetes-preserve-unknown-fields: true
+                  cpu-request-low:
+                    description: A server requests too little CPU
+                    x-kubernetes-preserve-unknown-fields: true
+                  cpu-limit-below-one-core:
+                    description: The CPU limit of a server is below one core
+                    x-kubernetes-preserve-unknown-fields: true
+                  io-threads-exceed-cpu:
+                    description: A server runs more threads than its CPU limit has cores
+                    x-kubernetes-preserve-unknown-fields: true
                   probe-timeout-short:
                     description: A probe gives up before a busy Redis can answer
                     x-kubernetes-preserve-unknown-fields: true
                   probe-delay-short:
                     description: A liveness probe starts before Redis could
                     x-kubernetes-preserve-unknown-fields: true
+                  probe-missing:
+                    description: A server has no readiness probe
+                    x-kubernetes-preserve-unknown-fields: true
+                  probe-cannot-pass:
+                    description: A probe can never pass
+                    x-kubernetes-preserve-unknown-fields: true
+                  liveness-fails-while-loading:
+                    description: The liveness probe restarts a server that is still loading
+                    x-kubernetes-preserve-unknown-fields: true
+                  liveness-depends-on-others:
+                    description: The liveness probe fails when another server does
+                    x-kubernetes-preserve-unknown-fields: true
+                  readiness-ignores-sync:
+                    description: A replica is ready before it has the master's data
+                    x-kubernetes-preserve-unknown-fields: true
+                  termination-grace-short:
+                    description: The grace period ends before the server has stopped
+                    x-kubernetes-preserve-unknown-fields: true
                   governing-service-missing:
                     description: A StatefulSet has no governing Service
                     x-kubernetes-preserve-unknown-fields: true
                   governing-service-not-headless:
                     description: The governing Service of a StatefulSet has a cluster IP
+                    x-kubernetes-preserve-unknown-fields: true
+                  governing-service-selects-others:
+                    description: The governing Service does not select the StatefulSet's Pods
+                    x-kubernetes-preserve-unknown-fields: true
+                  not-ready-addresses-hidden:
+                    description: The governing Service hides the peers that a Pod needs to get ready
+                    x-kubernetes-preserve-unknown-fields: true
+                  unreachable-by-clients:
+                    description: Clients in other Pods can't reach the server
+                    x-kubernetes-preserve-unknown-fields: true
+                  service-mixes-roles:
+                    description: A Service selects the master and its replicas alike
+                    x-kubernetes-preserve-unknown-fields: true
+                  cluster-not-reachable-by-pod:
+                    description: Cluster clients are redirected to addresses that they can't reach
+                    x-kubernetes-preserve-unknown-fields: true
+                  cluster-bus-port-blocked:
+                    description: NetworkPolicies block the port on which peers talk
+                    x-kubernetes-preserve-unknown-fields: true
+                  mesh-breaks-sentinel:
+                    description: A mesh's proxy hides the Pods' addresses from Sentinel
+                    x-kubernetes-preserve-unknown-fields: true
+                  exposed-outside:
+                    description: A Redis port is open outside the cluster without a password or TLS
+                    x-kubernetes-preserve-unknown-fields: true
+                  network-policy-missing:
+                    description: No NetworkPolicy limits who may connect
+                    x-kubernetes-preserve-unknown-fields: true
+                  tls-off:
+                    description: A server or Sentinel has no TLS port
                     x-kubernetes-preserve-unknown-fields: true
                   too-few-sentinels:
                     description: Too few Sentinels to agree on a failover
@@ -310,6 +382,51 @@ spec:
                   servers-share-claim:
                     description: All replicas write their data to one claim
                     x-kubernetes-preserve-unknown-fields: true
+                  spread-missing:
+                    description: Nothing keeps the Pods of a workload on different nodes
+                    x-kubernetes-preserve-unknown-fields: true
+                  pdb-allows-quorum-loss:
+                    description: A PodDisruptionBudget allows more evictions than Redis survives
+                    x-kubernetes-preserve-unknown-fields: true
+                  pdb-blocks-drain:
+                    description: A PodDisruptionBudget never allows an eviction
+                    x-kubernetes-preserve-unknown-fields: true
+                  cluster-too-small:
+                    description: A Cluster has fewer than three masters
+                    x-kubernetes-preserve-unknown-fields: true
+                  no-failover:
+                    description: Nothing takes over when the master fails
+                    x-kubernetes-preserve-unknown-fields: true
+                  servers-split-data:
+                    description: One Service spreads clients over unrelated data sets
+                    x-kubernetes-preserve-unknown-fields: true
+                  parallel-start:
+                    description: Pods that elect their master by script start in parallel
+                    x-kubernetes-preserve-unknown-fields: true
+                  replication-cannot-authenticate:
+                    description: A replica or Sentinel can't log in to the master
+                    x-kubernetes-preserve-unknown-fields: true
+                  cluster-loses-peers:
+                    description: Cluster nodes lose each other when their Pods are replaced
+                    x-kubernetes-preserve-unknown-fields: true
+                  min-replicas-unreachable:
+                    description: The master demands more replicas than it can have
+                    x-kubernetes-preserve-unknown-fields: true
+                  no-promotable-replica:
+                    description: Every replica has priority 0, so Sentinel promotes none
+                    x-kubernetes-preserve-unknown-fields: true
+                  renamed-command-breaks-failover:
+                    description: A command that the failover depends on is renamed
+                    x-kubernetes-preserve-unknown-fields: true
+                  sentinel-monitors-service:
+                    description: Sentinel monitors a Service that leads to several Pods
+                    x-kubernetes-preserve-unknown-fields: true
+                  sentinel-identity-lost:
+                    description: Each new Pod is a new Sentinel to the others
+                    x-kubernetes-preserve-unknown-fields: true
+                  no-handover-on-stop:
+                    description: The master does not hand over before it stops
+                    x-kubernetes-preserve-unknown-fields: true
                   storage-ephemeral:
                     description: Persistent data is on storage that ends with its Pod
                     x-kubernetes-preserve-unknown-fields: true
@@ -321,6 +438,81 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   save-cannot-write:
                     description: The server can't write to its data directory
+                    x-kubernetes-preserve-unknown-fields: true
+                  volume-not-ssd:
+                    description: The data files are on slow storage
+                    x-kubernetes-preserve-unknown-fields: true
+                  backup-missing:
+                    description: Nothing copies the data away
+                    x-kubernetes-preserve-unknown-fields: true
+                  empty-master-wipes-replicas:
+                    description: A master without persistence empties its replicas when it restarts
+                    x-kubernetes-preserve-unknown-fields: true
+                  persistence-off:
+                    description: The server writes neither snapshots nor an append-only file
+                    x-kubernetes-preserve-unknown-fields: true
+                  data-on-memory-volume:
+                    description: The data files are in memory and count against the limit
+                    x-kubernetes-preserve-unknown-fields: true
+                  aof-never-rewritten:
+                    description: The append-only file is never rewritten
+                    x-kubernetes-preserve-unknown-fields: true
+                  aof-enabled-over-rdb:
+                    description: Turning the append-only file on by a restart loses the data set
+                    x-kubernetes-preserve-unknown-fields: true
+                  server-leaves-container:
+                    description: "`daemonize yes` ends the container"
+                    x-kubernetes-preserve-unknown-fields: true
+                  sentinel-config-read-only:
+                    description: A Sentinel's configuration file is read-only
+                    x-kubernetes-preserve-unknown-fields: true
+                  config-file-not-read:
+                    description: A mounted redis.conf is never read
+                    x-kubernetes-preserve-unknown-fields: true
+                  image-cannot-read-data:
+                    description: An update changes to an image that can't read the stored data
+                    x-kubernetes-preserve-unknown-fields: true
+                  rename-hides-aof-command:
+                    description: An update renames a command that the append-only file may hold
+                    x-kubernetes-preserve-unknown-fields: true
+                  auth-missing:
+                    description: A server demands no password
+                    x-kubernetes-preserve-unknown-fields: true
+                  password-in-plain-text:
+                    description: A password is written in plain text
+                    x-kubernetes-preserve-unknown-fields: true
+                  dangerous-commands-open:
+                    description: DEBUG, MODULE or protected settings are open to every client
+                    x-kubernetes-preserve-unknown-fields: true
+                  image-tag-mutable:
+                    description: The image's tag names no single release
+                    x-kubernetes-preserve-unknown-fields: true
+                  image-gone:
+                    description: The registry no longer serves the image
+                    x-kubernetes-preserve-unknown-fields: true
+                  image-known-rce:
+                    description: The release has a known flaw that allows remote code execution
+                    x-kubernetes-preserve-unknown-fields: true
+                  exporter-missing:
+                    description: No exporter publishes the metrics of a server
+                    x-kubernetes-preserve-unknown-fields: true
+                  monitor-missing:
+                    description: Nothing scrapes the exporter
+                    x-kubernetes-preserve-unknown-fields: true
+                  alerts-missing:
+                    description: No alert uses the metrics of Redis
+                    x-kubernetes-preserve-unknown-fields: true
+                  client-bypasses-sentinel:
+                    description: A client connects to a server instead of asking Sentinel
+                    x-kubernetes-preserve-unknown-fields: true
+                  client-single-node-of-cluster:
+                    description: A client knows only one node of a Cluster
+                    x-kubernetes-preserve-unknown-fields: true
+                  operator-refuses-resource:
+                    description: The operator makes no workloads of a resource, or rolls out no change
+                    x-kubernetes-preserve-unknown-fields: true
+                  operator-field-ignored:
+                    description: A field of an operator's resource has no effect
                     x-kubernetes-preserve-unknown-fields: true
                   live-maxmemory-differs:
                     description: A running server has another maxmemory than it ought to
@@ -360,6 +552,9 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   live-cluster-not-ok:
                     description: A running node says that its Redis Cluster is down
+                    x-kubernetes-preserve-unknown-fields: true
+                  deployment-splits-data:
+                    description: Another name for servers-split-data
                     x-kubernetes-preserve-unknown-fields: true
                 x-kubernetes-preserve-unknown-fields: true
               customRules:
