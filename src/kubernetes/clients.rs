@@ -16,7 +16,11 @@ use super::object::{ObjectRef, Place, Pointer};
 /// The field of a [summary](Client::summary) that stands in for the object's `spec`.
 const SUMMARY: &str = "plimsoll.dev/client";
 /// Words of a command or an image that copies data away.
-const BACKUP_WORDS: [&str; 8] = ["--rdb", "bgsave", ".rdb", "backup", "snapshot", "restic", "rclone", "redis-dump"];
+const BACKUP_WORDS: [&str; 7] = ["--rdb", ".rdb", "backup", "snapshot", "restic", "rclone", "redis-dump"];
+/// Words of a command that moves a file: without one, `BGSAVE` leaves the snapshot on the same claim.
+const COPY_WORDS: [&str; 6] = ["rdb", "cp ", "tar ", "sync ", "rclone", "restic"];
+/// Words in the name of a setting whose host gets no writes, in lower case.
+const NO_WRITE_WORDS: [&str; 5] = ["no_proxy", "replica", "slave", "readonly", "read_only"];
 /// Words in the settings of a client that asks Sentinel, in lower case. A Service may be called `redis-sentinel`.
 const SENTINEL_WORDS: [&str; 7] =
     ["26379", "sentinel_", "sentinels", "sentinel:", "sentinel=", "sentinel.master", "--sentinel"];
@@ -134,7 +138,7 @@ impl Client {
             kind => kind.and_then(|kind| kind.template).unwrap_or_default(),
         };
         let at = Pointer::new(template).key("spec");
-        let Some(pod) = at.find(object) else { return client };
+        let Some(pod) = at.find(object).filter(|_| object["spec"]["suspend"] != true) else { return client };
         let runs_redis = list(pod, "/containers").iter().any(|container| is_redis_image(text(container, "/image")));
         for field in ["initContainers", "containers"] {
             for (index, container) in pod[field].as_array().into_iter().flatten().enumerate() {
@@ -154,7 +158,7 @@ impl Client {
                 push_name(&mut client.config_maps, text(volume, "/configMap/name"));
             }
         }
-        client.is_backup |= name.name.contains("backup");
+        client.is_backup |= name.name.contains("backup") && !list(pod, "/containers").iter().all(only_saves);
         if client.is_backup && name.kind == Kind::CRON_JOB.name {
             client.mentions.iter_mut().for_each(|mention| mention.purpose = Purpose::Backup);
         }
@@ -205,6 +209,10 @@ impl Client {
     fn add_line(&mut self, text: &str, origin: &Origin, at: &Pointer, line: Option<u32>) {
         let lower = text.to_ascii_lowercase();
         self.knows_sentinel |= !lower.ends_with("false") && SENTINEL_WORDS.iter().any(|word| lower.contains(word));
+        let setting = lower.split_once('=').map_or("", |(setting, _)| setting);
+        if origin.purpose == Purpose::Application && NO_WRITE_WORDS.iter().any(|word| setting.contains(word)) {
+            return;
+        }
         for host in find_hosts(text, origin.namespace) {
             let (config_map, at) = (origin.config_map.map(str::to_owned), at.as_str().to_owned());
             self.mentions.push(Mention { host, purpose: origin.purpose, config_map, at, line });
@@ -222,17 +230,30 @@ struct Origin<'a> {
 /// Guesses from a container's image and command why it connects.
 pub(crate) fn find_purpose(container: &Value) -> Purpose {
     let image = text(container, "/image");
-    let command = [words(container, "/command"), words(container, "/args")].concat().join(" ").to_ascii_lowercase();
+    let command = command_line(container);
     let name = text(container, "/name");
     if image.contains("exporter") {
         Purpose::Exporter
-    } else if BACKUP_WORDS.iter().any(|word| command.contains(word) || image.contains(word) || name.contains(word)) {
+    } else if only_saves(container) {
+        Purpose::Tool
+    } else if command.contains("bgsave")
+        || BACKUP_WORDS.iter().any(|word| command.contains(word) || image.contains(word) || name.contains(word))
+    {
         Purpose::Backup
     } else if is_redis_image(image) || TOOL_WORDS.iter().any(|word| image.contains(word)) {
         Purpose::Tool
     } else {
         Purpose::Application
     }
+}
+
+fn only_saves(container: &Value) -> bool {
+    let command = command_line(container);
+    command.contains("bgsave") && !COPY_WORDS.iter().any(|word| command.contains(word))
+}
+
+fn command_line(container: &Value) -> String {
+    [words(container, "/command"), words(container, "/args")].concat().join(" ").to_ascii_lowercase()
 }
 
 fn is_redis_image(image: &str) -> bool {

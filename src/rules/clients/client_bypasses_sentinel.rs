@@ -144,6 +144,7 @@ mod tests {
             "image: web, env: [{name: REDIS_HOST, value: cache}, {name: REDIS_PORT, value: '26379'}]",
             "image: web, env: [{name: REDIS_HOST, value: cache}, {name: REDIS_SENTINEL_MASTER, value: mymaster}]",
             "image: web, env: [{name: REDIS_HOST, value: cache.other}]",
+            "image: web, env: [{name: NO_PROXY, value: 'localhost,cache'}, {name: REPLICA_URL, value: 'redis://cache'}]",
             "image: redis_exporter, env: [{name: REDIS_ADDR, value: 'cache:6379'}]",
             "image: tools, args: [redis-cli, -h, cache, --rdb, /out]",
         ] {

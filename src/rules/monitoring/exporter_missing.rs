@@ -1,9 +1,10 @@
-//! A Redis without redis_exporter.
+//! A Redis without an exporter.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::kubernetes::Purpose;
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -93,6 +94,11 @@ impl SceneRule for ExporterMissing {
         let fix = Fix::display("add redis_exporter as a sidecar; most charts and operators have a switch for it");
         findings.push(Self::finding(workload, "exporter", workload.place(server.at.clone()), message).fix(fix));
     }
+}
+
+/// Names the value of Bitnami's charts that adds the exporter.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    chart.workload.flavour.name().starts_with("bitnami").then(|| chart.advise("set metrics.enabled to true"))
 }
 
 fn has_datadog_check(scene: &Scene) -> bool {

@@ -9,7 +9,9 @@ use crate::operators::Feature;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::with_scene::<exporter_missing::ExporterMissing>().fixed_by(Feature::Exporter),
+    Entry::with_scene::<exporter_missing::ExporterMissing>()
+        .with_values(exporter_missing::in_values)
+        .fixed_by(Feature::Exporter),
     Entry::with_scene::<monitor_missing::MonitorMissing>(),
     Entry::with_scene::<alerts_missing::AlertsMissing>(),
 ];

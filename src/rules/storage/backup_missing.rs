@@ -101,7 +101,10 @@ impl SceneRule for BackupMissing {
         {
             return;
         }
-        let backups = scene.connections(Purpose::Backup);
+        let mut backups = scene.connections(Purpose::Backup);
+        for replicas in scene.followers().unwrap_or_default() {
+            backups.extend(scene.of(&replicas).connections(Purpose::Backup));
+        }
         let is_complete = backups.iter().any(|backup| backup.from.client.visits_all_nodes || backup.mentions.len() > 1);
         let message = match backups.as_slice() {
             [] => "no CronJob, sidecar or snapshot copies its data away: a deleted claim or FLUSHALL loses all of it"
@@ -168,6 +171,9 @@ mod tests {
         passes::<BackupMissing>(&with_job(CLAIMED, "redis-cli -h cache --rdb /out"));
         finds::<BackupMissing>(&with_job(CLAIMED, "redis-cli -h other --rdb /out"), "no CronJob");
         finds::<BackupMissing>(&with_job(CLAIMED, "redis-cli -h cache del x"), "no CronJob");
+        finds::<BackupMissing>(&with_job(CLAIMED, "redis-cli -h cache bgsave"), "no CronJob");
+        let suspended = with_job(CLAIMED, "redis-cli -h cache --rdb /out").replace("{jobT", "{suspend: true, jobT");
+        finds::<BackupMissing>(&suspended, "no CronJob");
         let cluster = CLAIMED.replace("args: [", "args: [--cluster-enabled, 'yes', ");
         finds::<BackupMissing>(&with_job(&cluster, "redis-cli -h cache-0.cache --rdb /out"), "one node");
         passes::<BackupMissing>(&with_job(&cluster, "redis-cli --cluster backup cache:6379 /out"));
