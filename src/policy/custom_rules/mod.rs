@@ -23,7 +23,7 @@ use super::api::keywords::UNTYPED;
 use crate::cel::{self, EvalError, Expression};
 use crate::kubernetes::{LABEL, Pointer, is_rule_name};
 use crate::rules::{Finding, Identity, RuleId, Severity, UNKNOWN_FACT};
-use crate::workload::{Fact, Needs, Workload};
+use crate::workload::{Config, Fact, Needs, Workload};
 use crate::yaml::{Diagnostic, Path};
 
 /// The most custom rules of one policy.
@@ -252,8 +252,9 @@ fn read_directive(workload: &Workload, name: &str) -> Value {
     let main = workload.servers().chain(workload.redis_containers()).find_map(|main| main.config.as_ref());
     match main.map(|config| config.directive(name)) {
         Some(Fact::Set(setting)) => setting.value.into(),
-        Some(Fact::Unset) => Value::Null,
-        Some(Fact::Unknown(_)) | None => false.into(),
+        // A misspelt name must not pass as unset.
+        Some(Fact::Unset) if Config::is_directive(name) => Value::Null,
+        Some(Fact::Unset | Fact::Unknown(_)) | None => false.into(),
     }
 }
 

@@ -81,6 +81,11 @@ impl Config {
         self.directives.settings()
     }
 
+    /// Returns true if some version of a server has a directive of this name.
+    pub(crate) fn is_directive(name: &str) -> bool {
+        crate::redis::is_directive(name)
+    }
+
     /// Whether the start script gives a directive on the command line, which wins over every file.
     pub(crate) fn is_given_by_script(&self, name: &str) -> bool {
         self.directives.is_given_by_script(name)
