@@ -152,7 +152,7 @@ pub(super) fn list_notes(sizes: &Sizes) -> Vec<String> {
     }
     if load.persistence == PersistenceKind::None {
         notes
-            .push("Without persistence the data is lost at a restart; the profile production refuses that.".to_owned());
+            .push("Without persistence the data is lost at a restart; the profile production reports that.".to_owned());
     }
     notes.push(format!("These sizes pass `plimsoll check --profile {}`.", load.profile()));
     notes

@@ -159,9 +159,13 @@ impl Load {
         u64::from(self.shards) * (1 + u64::from(self.replicas))
     }
 
-    /// Returns the profile that fits: `production` demands persistence.
+    /// Returns the profile that fits: `production` demands persistence, and `cache` eviction.
     pub(super) fn profile(&self) -> &'static str {
-        if self.persistence == PersistenceKind::None { "cache" } else { "production" }
+        match self.persistence {
+            PersistenceKind::None if self.policy == "noeviction" => "baseline",
+            PersistenceKind::None => "cache",
+            _ => "production",
+        }
     }
 }
 
