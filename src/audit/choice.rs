@@ -125,6 +125,7 @@ fn is_child(kind: &Kind, item: &str) -> bool {
         #[serde(default, rename = "ownerReferences")]
         owners: Vec<Owner>,
         generation: Option<i64>,
+        #[expect(clippy::zero_sized_map_values, reason = "only the keys of a JSON object are read")]
         annotations: Option<BTreeMap<String, IgnoredAny>>,
     }
     #[derive(Deserialize)]

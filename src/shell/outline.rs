@@ -99,7 +99,9 @@ impl Outline {
             CommandKind::Case { subject, arms } => {
                 let patterns = arms.iter().flat_map(|arm| &arm.patterns);
                 self.add_step(Some("case"), std::iter::once(subject).chain(patterns), link);
-                arms.iter().for_each(|arm| self.add_list(&arm.body));
+                for arm in arms {
+                    self.add_list(&arm.body);
+                }
             }
             CommandKind::Function { name, body, .. } => {
                 self.push(vec!["function".to_owned(), name.clone()], link);

@@ -106,10 +106,10 @@ fn add_section(values: &mut Value, section: &Section, sizes: &Sizes) -> Vec<Stri
         Some(Directives::LineList(key)) => set(values, key, json!(lines)),
         Some(Directives::Map(key)) => set(values, key, json!({"maxmemory": maxmemory, "maxmemory-policy": policy})),
         Some(Directives::MapList(key)) => {
-            set(values, key, json!([{"maxmemory": maxmemory}, {"maxmemory-policy": policy}]))
+            set(values, key, json!([{"maxmemory": maxmemory}, {"maxmemory-policy": policy}]));
         }
         Some(Directives::Options(key)) => {
-            set(values, key, json!(["--maxmemory", maxmemory, "--maxmemory-policy", policy]))
+            set(values, key, json!(["--maxmemory", maxmemory, "--maxmemory-policy", policy]));
         }
         Some(Directives::Named { maxmemory: maxmemory_key, policy: policy_key, .. }) => {
             set(values, maxmemory_key, maxmemory.into());

@@ -31,6 +31,7 @@ pub(crate) struct RunningArgs {
 /// The credentials for running servers.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Running servers")]
+#[expect(clippy::struct_field_names, reason = "the fields are the names of the flags")]
 pub(crate) struct AccessArgs {
     /// The ACL user of the servers.
     #[arg(long, value_name = "NAME")]

@@ -90,7 +90,7 @@ fn maxmemory_of(part: &Part) -> Option<u64> {
 
 /// Moves an owned amount where the request would be above the limit, which Kubernetes refuses.
 pub(super) fn fit_amounts(draft: &mut Draft) {
-    for field in Vec::from_iter(draft.marked.owned.keys().cloned()) {
+    for field in draft.marked.owned.keys().cloned().collect::<Vec<_>>() {
         let [request, limit] = [REQUEST, LIMIT].map(|name| field.sibling(name).get(&draft.object));
         let Some((request, limit)) = request.zip(limit).filter(|(_, limit)| bytes(limit) > Some(0)) else { continue };
         match field.name() {

@@ -38,7 +38,7 @@ pub(super) fn validate(state: &State, request: &Request, parts: &[Part], is_dry_
             distinct.push(one.clone());
         }
     }
-    let more = Vec::from_iter(state.warn_of_early_raise(resource).into_iter().chain(deferred));
+    let more: Vec<_> = state.warn_of_early_raise(resource).into_iter().chain(deferred).collect();
     let mut verdict = Verdict { judged, ..build_verdict(distinct, more, &request.target) };
     verdict.audit_annotations.extend(state.past.leftover.clone().map(|leftover| ("existing".to_owned(), leftover)));
     let is_mutated = Maker::of(resource, &request.user).is_none();

@@ -208,7 +208,7 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
     let spec: RawSpec = read(object, &POLICY_SPEC, diagnostics)?;
     let at = Path::root("spec");
     let is_profile = base.is_some();
-    let named: Vec<String> = spec.rules.iter().map(|(id, _)| id.clone()).collect();
+    let named: Vec<String> = spec.rules.keys().cloned().collect();
     let base = match (base, spec.extends) {
         (Some(base), None) => base,
         (_, extends) => match uncapped_profile(extends.unwrap_or(Profile::Baseline).name()) {

@@ -7,7 +7,7 @@ use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles};
 use crate::rules::registry::{SceneRule, rule};
-use crate::rules::scene::{Scene, Way};
+use crate::rules::scene::{MountedFile, Scene, Way};
 
 rule! {
     /// `daemonize yes` ends the container
@@ -78,7 +78,7 @@ fn ends_container<'a>(scene: &Scene<'a>, container: &'a Value, way: Way) -> bool
     }
     let Some(last_word) = said(container, "/command").chain(said(container, "/args")).last() else { return false };
     let files = scene.mounted_files(container);
-    let mounted = files.iter().find(|file| file.path == last_word).and_then(|file| file.text());
+    let mounted = files.iter().find(|file| file.path == last_word).and_then(MountedFile::text);
     way.is_awaited() && ends_with_server(mounted.unwrap_or(&last_word))
 }
 

@@ -76,6 +76,7 @@ impl SceneRule for CpuLimitBelowOneCore {
 }
 
 /// Names the values of a chart that fix it. Bitnami's charts drop their preset once `resources` holds anything.
+#[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     Some(chart.advise(&format!("set {}.limits.cpu to 1, beside its memory request and limit", chart.keys.resources)))
 }

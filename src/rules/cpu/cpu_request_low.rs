@@ -95,6 +95,7 @@ impl SceneRule for CpuRequestLow {
 }
 
 /// Names the values of a chart that fix it.
+#[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     Some(chart.point_to(&format!("{}.requests.cpu", chart.keys.resources)))
 }

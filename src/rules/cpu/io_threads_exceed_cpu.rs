@@ -76,6 +76,7 @@ impl SceneRule for IoThreadsExceedCpu {
 }
 
 /// Names the value of a chart that holds the limit.
+#[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     Some(chart.point_to(&format!("{}.limits.cpu", chart.keys.resources)))
 }

@@ -149,6 +149,7 @@ fn make_room(scene: &Scene, server: &Container, demand: Demand, (maxmemory, limi
 }
 
 /// Names the value of a chart that holds the limit.
+#[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     Some(chart.point_to(chart.keys.resources))
 }

@@ -76,7 +76,7 @@ impl SceneRule for MaxmemoryPolicyUnfit {
         for server in workload.servers().filter(|server| !workload.is_plain_replica(server)) {
             let Some(config) = &server.config else { continue };
             let Some(policy) = config.maxmemory_policy.value() else { continue };
-            let persists = scene.kept_persistence(server).is_some_and(|persistence| persistence != Persistence::None);
+            let persists = Scene::kept_persistence(server).is_some_and(|persistence| persistence != Persistence::None);
             let keeps_nothing =
                 config.persistence.value() == Some(&Persistence::None) && workload.topology == Topology::Standalone;
             let (severity, fault, fix) = match (self.purpose, policy.value.split('-').next().unwrap_or_default()) {

@@ -104,7 +104,7 @@ impl SceneRule for LivenessFailsWhileLoading {
 }
 
 fn loads_data(scene: &Scene, server: &Container) -> bool {
-    scene.kept_persistence(server).is_some_and(|persistence| persistence != Persistence::None)
+    Scene::kept_persistence(server).is_some_and(|persistence| persistence != Persistence::None)
         || scene.workload().may_be_replica(server)
 }
 
@@ -157,6 +157,7 @@ fn wait_for_load(scene: &Scene, server: &Container, liveness: &Probe, load: u64)
 }
 
 /// Names the values of a chart that hold the probe.
+#[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     Some(chart.keys.probes.map_or_else(|| chart.no_value(), |prefix| chart.point_to(&format!("{prefix}{FIELD}"))))
 }

@@ -89,6 +89,7 @@ fn binds_pod_address(redis: &Container) -> bool {
 }
 
 /// Names the values of a chart that fix it.
+#[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     Some(match chart.keys.probes {
         Some(prefix) => chart.advise(&format!("set {prefix}readinessProbe.enabled to true")),

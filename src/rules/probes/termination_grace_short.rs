@@ -89,7 +89,7 @@ impl SceneRule for TerminationGraceShort {
 
 /// Returns the bytes that a full server writes on SIGTERM; `None` if it saves nothing, or that is unknown.
 fn final_snapshot(scene: &Scene, server: &Container) -> Option<u64> {
-    let has_save_points = matches!(scene.kept_persistence(server)?, Persistence::Rdb | Persistence::Both);
+    let has_save_points = matches!(Scene::kept_persistence(server)?, Persistence::Rdb | Persistence::Both);
     let saves = has_save_points
         && match server.config.as_ref()?.directive("shutdown-on-sigterm") {
             Fact::Set(flags) => !flags.value.to_ascii_lowercase().contains("nosave"),

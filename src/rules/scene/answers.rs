@@ -37,6 +37,7 @@ impl Port {
 
 /// The ports and credentials of a server or Sentinel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[expect(clippy::struct_field_names, reason = "`masterauth` is the name of the directive")]
 pub(crate) struct Auth {
     /// Whether a client that does not log in gets `NOAUTH`, by `requirepass` or by an ACL.
     pub(crate) password: Answer,
@@ -79,7 +80,7 @@ impl Auth {
     }
 }
 
-fn same_or<T: PartialEq>(one: T, other: T, unknown: T) -> T {
+fn same_or<T: Copy + PartialEq>(one: T, other: T, unknown: T) -> T {
     if one == other { one } else { unknown }
 }
 

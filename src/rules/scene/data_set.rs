@@ -17,7 +17,7 @@ impl Scene<'_> {
     }
 
     /// Returns the persistence that somebody relies on. Default save points count only on a volume that outlives the Pod.
-    pub(crate) fn kept_persistence(&self, server: &Container) -> Option<Persistence> {
+    pub(crate) fn kept_persistence(server: &Container) -> Option<Persistence> {
         let config = server.config.as_ref()?;
         let volume = server.storage.as_ref().and_then(|storage| storage.volume.value());
         let lasts = volume.is_some_and(|volume| {

@@ -8,7 +8,7 @@ use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::{SceneRule, rule};
-use crate::rules::scene::{Scene, Variable, Way};
+use crate::rules::scene::{MountedFile, Scene, Variable, Way};
 use crate::workload::{Container, Role};
 
 rule! {
@@ -127,7 +127,7 @@ fn add_directives(places: &mut Vec<Place>, scene: &Scene, redis: &Container) {
         let users = scene.acl_file(scene.container(redis), way).unwrap_or_default();
         if let Some(Origin::File { path, line }) = users.iter().find(|user| is_literal(user)).map(|user| &user.origin) {
             let files = scene.mounted_files(scene.container(redis));
-            let place = files.iter().rfind(|file| file.path == **path).and_then(|file| file.place());
+            let place = files.iter().rfind(|file| file.path == **path).and_then(MountedFile::place);
             places.extend(place.map(|place| Place { line: Some(*line), ..place }));
         }
     }

@@ -142,6 +142,7 @@ fn add_anti_affinity(scene: &Scene, apart_from: &Value) -> Fix {
 }
 
 /// Names the value of a chart that holds the affinity: beside `resources`, except in redis-ha.
+#[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     let section = chart.keys.resources.strip_suffix("resources").filter(|_| chart.release.chart.name != "redis-ha");
     Some(chart.point_to(&format!("{}affinity", section.unwrap_or_default())))

@@ -10,8 +10,8 @@ const OPEN: &str = "{apiVersion: v1, kind: Pod, metadata: {name: a, namespace: s
 
 fn action_of(rule: &str, answer: &Answer) -> Option<String> {
     let report = answer.json();
-    let finding = report["findings"].as_array().unwrap().iter().find(|finding| finding["rule"] == rule)?;
-    Some(finding["action"].as_str().unwrap().to_owned())
+    let finding = report["findings"].as_array()?.iter().find(|finding| finding["rule"] == rule)?;
+    Some(finding["action"].as_str()?.to_owned())
 }
 
 #[test]

@@ -16,7 +16,7 @@ fn without_namespace(resource: &Value) -> Value {
 }
 
 fn manifests() -> String {
-    list(&Vec::from_iter(resources_to_fix().iter().map(without_namespace)))
+    list(&resources_to_fix().iter().map(without_namespace).collect::<Vec<_>>())
 }
 
 /// Lists what the operators read of the stored resources: generation, mark and spec.
