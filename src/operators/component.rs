@@ -50,6 +50,10 @@ pub(super) struct Facts {
     pub(super) set_later: Vec<(String, String, Pointer)>,
     /// Why directives in `args` have placeholders.
     pub(super) open: Option<Needs>,
+    /// The line of a list at which the operator stops sending.
+    pub(super) refused_line: Option<Pointer>,
+    /// True if the resource shows that Freshworks' operator serves it.
+    pub(super) is_freshworks: bool,
 }
 
 impl Component {
@@ -127,6 +131,16 @@ impl Component {
     /// The subject of a finding on the resource. Two components keep distinct identities by it.
     pub(crate) fn subject(&self, subject: &str) -> String {
         format!("{}/{subject}", self.name)
+    }
+
+    /// The line of `dynamicConfig` or `customConfig` at which the operator stops sending.
+    pub(crate) fn refused_line(&self) -> Option<&Pointer> {
+        self.facts.refused_line.as_ref()
+    }
+
+    /// True if the resource shows that Freshworks' operator serves these servers.
+    pub(crate) fn is_freshworks(&self) -> bool {
+        self.facts.is_freshworks
     }
 
     /// The name of [`CONTAINER`].

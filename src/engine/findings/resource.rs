@@ -13,6 +13,8 @@ pub(crate) fn move_to_resource(mut finding: Finding, component: &Component) -> F
     for related in &mut finding.related {
         related.place = component.locate(&related.place);
     }
+    // One field may decide several places of a component.
+    finding.related.retain(|related| related.label != "also here" || related.place != finding.at);
     finding.message = reword(&finding, component);
     finding.subject = component.subject(&finding.subject);
     finding.workload = component.resource.clone();

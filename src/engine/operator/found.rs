@@ -58,6 +58,20 @@ impl Found<'_> {
         }
     }
 
+    /// Turns a missing directive into advice if the operator would never send it, or if it would replace the user's own line.
+    pub(super) fn respect_written_lines(&mut self, resource: &Value, part: &Part) {
+        let Some(write) = self.writes.first().filter(|_| self.added_directive().is_some()) else { return };
+        let list = write.field.list();
+        if let Some(line) = part.refused_line().filter(|line| list.is_some_and(|list| line.is_within(&list))) {
+            let advice = format!("first correct {}: it is refused, and no later line is sent", field_name(line));
+            self.finding.fix = Some(Fix::display(&advice));
+            self.writes.clear();
+        } else if write.field.get(resource).is_some_and(|value| value != write.value) {
+            let note = format!("your own value in {} is not replaced", write.field.path());
+            self.advise(&note);
+        }
+    }
+
     /// Turns the fix into advice, with the reason or the way to follow it.
     pub(super) fn advise(&mut self, note: &str) {
         let Some(fix) = &self.finding.fix else { return };

@@ -2,7 +2,7 @@
 //! the configuration can't be seen.
 
 use super::found::Found;
-use super::live::derive_lowest;
+use super::live::derive_highest;
 use super::part::{Part, read_parts};
 use super::state::State;
 use crate::kubernetes::capacity::bytes;
@@ -68,7 +68,7 @@ fn keep_directive(state: &State, draft: &mut Draft, parts: &[Part], (field, entr
     }
     let derivation = readers.first().map(|(_, part)| state.policy_of(&draft.object, part).derivation);
     let is_lowered = field.name() == MAXMEMORY && state.lowers_limit((&draft.object, parts), field);
-    let lower = derivation.filter(|_| is_lowered).and_then(|derivation| derive_lowest(&readers, derivation, field));
+    let lower = derivation.filter(|_| is_lowered).and_then(|derivation| derive_highest(&readers, derivation, field));
     match lower.filter(|lower| lower.maxmemory() < entry.maxmemory_bytes()) {
         Some(lower) => draft.put(field, &lower.value, lower.derived.as_ref()),
         None => draft.put_back(field, entry),

@@ -150,11 +150,20 @@ impl State<'_> {
 }
 
 fn lowest_limit(readers: &[(usize, &Part)]) -> Option<u64> {
-    readers.iter().filter_map(|(_, part)| part.server()?.memory.limit_bytes()).min()
+    readers.iter().filter_map(|(_, part)| part.limit_bytes()).min()
 }
 
 /// Derives the maxmemory that the limits of all these components hold.
-pub(super) fn derive_lowest(readers: &[(usize, &Part)], derivation: Derivation, field: &Field) -> Option<Write> {
+fn derive_lowest(readers: &[(usize, &Part)], derivation: Derivation, field: &Field) -> Option<Write> {
+    derive_each(readers, derivation, field)?.into_iter().min_by_key(Write::maxmemory)
+}
+
+/// Derives the maxmemory of the component with the highest limit. A lower one would evict keys that it can hold.
+pub(super) fn derive_highest(readers: &[(usize, &Part)], derivation: Derivation, field: &Field) -> Option<Write> {
+    derive_each(readers, derivation, field)?.into_iter().max_by_key(Write::maxmemory)
+}
+
+fn derive_each(readers: &[(usize, &Part)], derivation: Derivation, field: &Field) -> Option<Vec<Write>> {
     let mut writes = Vec::new();
     for (_, part) in readers {
         let server = part.server()?;
@@ -162,5 +171,5 @@ pub(super) fn derive_lowest(readers: &[(usize, &Part)], derivation: Derivation, 
         let derived = Some(Derived { limit: server.memory.limit_text()?, by: derivation.name() });
         writes.push(Write { field: field.clone(), value: size::directive(bytes).into(), derived });
     }
-    writes.into_iter().min_by_key(Write::maxmemory)
+    Some(writes)
 }

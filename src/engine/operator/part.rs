@@ -6,9 +6,10 @@ use serde_json::Value;
 
 use crate::engine::findings::evaluate::evaluate;
 use crate::engine::findings::resource::{advise, move_to_resource};
-use crate::kubernetes::{Inventory, Lookup, ObjectRef};
+use crate::kubernetes::{Inventory, Lookup, ObjectRef, Pointer};
 use crate::operators::{CONTAINER, Component, Note, expand};
 use crate::policy::Policy;
+use crate::rules::maxmemory::size;
 use crate::rules::{Context, Finding, Fix, Scene};
 use crate::workload::{Container, Delivery, Surroundings, Workload};
 
@@ -39,6 +40,10 @@ impl Part {
     pub(crate) fn new(component: Component, mut model: Workload, notes: Vec<Note>) -> Self {
         if let Some(server) = model.containers.iter_mut().find(|container| container.at.as_str() == CONTAINER) {
             server.delivery = Delivery::Args; // The resource's fields decide where a directive goes.
+        }
+        // Admission reads a resource by itself, so only its own Sentinels count, wherever it is judged.
+        for master in model.sentinels.iter_mut().flat_map(|sentinels| &mut sentinels.masters) {
+            master.fellows = Some(0);
         }
         Self { component, model, notes, expansion_references: Vec::new() }
     }
@@ -78,6 +83,19 @@ impl Part {
         self.model.servers().find(|server| server.at.as_str() == CONTAINER)
     }
 
+    /// Returns the memory limit of its server.
+    pub(super) fn limit_bytes(&self) -> Option<u64> {
+        self.server()?.memory.limit_bytes()
+    }
+
+    pub(super) fn refused_line(&self) -> Option<&Pointer> {
+        self.component.refused_line()
+    }
+
+    pub(super) fn is_freshworks(&self) -> bool {
+        self.component.is_freshworks()
+    }
+
     /// Lists the look-ups that its model depends on, without the objects that the operator makes.
     pub(super) fn references(&self, inventory: &dyn Inventory) -> Vec<Lookup> {
         let made = self.component.inventory(inventory);
@@ -89,10 +107,25 @@ impl Part {
     /// Runs the rules. Places and edits are those of the component.
     pub(super) fn evaluate(&self, policy: &Policy, context: &Context, surroundings: Surroundings) -> Vec<Finding> {
         let inventory = self.component.inventory(surroundings.inventory);
-        evaluate(
-            policy,
-            &Scene::new(context, &self.model, self.object(), &inventory).in_resource(&self.component, &self.notes),
-        )
+        let scene = Scene::new(context, &self.model, self.object(), &inventory);
+        let mut findings = evaluate(policy, &scene.in_resource(&self.component, &self.notes));
+        if let Some([one, all]) = self.describe_increase() {
+            for fix in findings.iter_mut().filter_map(|finding| finding.fix.as_mut()) {
+                fix.description = fix.description.replace(&one, &all);
+            }
+        }
+        findings
+    }
+
+    /// Words the cost of raising the memory request to the limit: for one workload, as a rule does, and with all its twins.
+    fn describe_increase(&self) -> Option<[String; 2]> {
+        let memory = &self.container().filter(|_| !self.component.twins.is_empty())?.memory;
+        let request = memory.request.as_ref().map(|request| request.bytes).or(memory.default_request)?;
+        let (added, pods) = (memory.limit_bytes()?.checked_sub(request)?, self.pods());
+        Some([
+            format!("({} more to schedule)", size::rounded_up(added)),
+            format!("({} more to schedule over {pods} replicas)", size::rounded_up(added.saturating_mul(pods))),
+        ])
     }
 
     /// Words the fix of a finding as advice.

@@ -11,7 +11,7 @@ use crate::operators::Field;
 use crate::patch::ownership::owned::list_values;
 use crate::patch::resource::{Entries, Marked};
 use crate::patch::{Key, Mark};
-use crate::rules::maxmemory::size;
+use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{Context, Door};
 
 impl<'a> State<'a> {
@@ -25,7 +25,7 @@ impl<'a> State<'a> {
         self.share_directives(&mut found, resource, parts);
         for one in &mut found {
             self.bound_live_field(one, resource, parts, marked);
-            self.respect_ceiling(one, resource);
+            self.respect_ceiling(one, resource, parts);
         }
         found.retain_mut(|one| self.defer_advice(one, (resource, parts), marked));
         self.check_quotas(&mut found, resource, parts);
@@ -75,6 +75,7 @@ impl<'a> State<'a> {
             let is_excused = running.as_ref().is_some_and(|running| running.excuses(&finding, part.object()));
             let mut one = Found { part: index, policy, finding, writes: Vec::new(), is_excused, held_back: None };
             one.choose_fields(self.writer, resource, part);
+            one.respect_written_lines(resource, part);
             found.push(one);
         }
     }
@@ -92,8 +93,8 @@ impl<'a> State<'a> {
         mark
     }
 
-    /// Gives components that share a directive one value, the lowest maxmemory. It becomes advice unless all of them ask for it:
-    /// it would override what the others have.
+    /// Gives components that share a directive one value. It becomes advice unless all of them ask for it, since it would
+    /// override what the others have. So does a maxmemory under different limits: no value fits them all.
     fn share_directives(&self, found: &mut [Found], resource: &Value, parts: &[Part]) {
         let mut fields: Vec<Field> =
             found.iter().flat_map(|one| &one.writes).map(|write| write.field.clone()).collect();
@@ -106,8 +107,14 @@ impl<'a> State<'a> {
             let readers = self.readers(resource, parts, field);
             let other = readers.iter().find(|(index, _)| sharing.iter().all(|one| one.part != *index));
             for one in &mut sharing {
-                match other {
-                    Some((_, other)) => one.advise(&format!("{} would set it for {} too", field.path(), other.name())),
+                let limit = parts.get(one.part).and_then(Part::limit_bytes);
+                let unlike = readers.iter().find(|(_, part)| field.name() == MAXMEMORY && part.limit_bytes() != limit);
+                match other.or(unlike) {
+                    Some((_, other)) => one.advise(&format!(
+                        "{} would set it for {} too, so use the role's additionalRedisConfig",
+                        field.path(),
+                        other.name()
+                    )),
                     None => one.writes = Vec::from_iter(lowest.clone()),
                 }
             }
@@ -115,12 +122,14 @@ impl<'a> State<'a> {
     }
 
     /// Turns a maxmemory into advice if the operator would refuse the resource for it.
-    fn respect_ceiling(&self, one: &mut Found, resource: &Value) {
+    fn respect_ceiling(&self, one: &mut Found, resource: &Value, parts: &[Part]) {
         let Some(write) = one.writes.first() else { return };
         let ceiling = self.writer.ceiling(resource, &write.field);
         if let Some(ceiling) = ceiling.filter(|ceiling| write.maxmemory() > Some(*ceiling)) {
             let (most, path) = (size::about(ceiling), write.field.path());
-            one.advise(&format!("first raise the memory request: Freshworks' operator refuses over {most} in {path}"));
+            let is_freshworks = parts.get(one.part).is_some_and(Part::is_freshworks);
+            let bound = if is_freshworks { "Freshworks' operator refuses over" } else { "Plimsoll writes at most" };
+            one.advise(&format!("first raise the memory request: {bound} {most} in {path}"));
         }
     }
 }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::set::{CLAIM, Set};
-use crate::kubernetes::{Quantity, Seen, field, list, plain, text};
+use crate::kubernetes::{Pointer, Quantity, Seen, field, list, plain, text};
 use crate::operators::component::CONTAINER;
 use crate::operators::draft::{Draft, Line, POD};
 use crate::operators::expansion::Note;
@@ -83,8 +83,22 @@ pub(super) fn configure(draft: &mut Draft, set: &Set, gate: Gate, notes: &mut Ve
     if resource.has(secret) {
         let (name, key) = (resource.text(&format!("{secret}/name")), resource.text(&format!("{secret}/key")));
         draft.require_password((name, key), secret);
+    } else {
+        read_password_variable(draft);
     }
     apply_dynamic_config(draft, notes);
+}
+
+/// The image makes `REDIS_PASSWORD` the server's password, also if it comes from `spec.env`.
+fn read_password_variable(draft: &mut Draft) {
+    let mut variables = draft.resource.list("/spec/env").iter().enumerate();
+    let Some((index, entry)) = variables.rfind(|(_, entry)| text(entry, "/name") == "REDIS_PASSWORD") else { return };
+    if text(entry, "/value").is_empty() && !entry["valueFrom"].is_object() {
+        return;
+    }
+    for word in ["--requirepass", "$(REDIS_PASSWORD)", "--masterauth", "$(REDIS_PASSWORD)"] {
+        draft.push_from(&format!("{CONTAINER}/args"), word, &format!("/spec/env/{index}"));
+    }
 }
 
 /// The model reads the downward API only as a source of a projected volume, which shows the same files.
@@ -182,6 +196,7 @@ fn apply_dynamic_config(draft: &mut Draft, notes: &mut Vec<Note>) {
         }
     }
     if let Some(refusal) = live_config::apply(draft, &lines) {
+        draft.facts.refused_line = Some(Pointer::new(&refusal.field));
         let why = format!("has no effect, nor has any later line: CONFIG SET refuses it ({})", refusal.reason);
         let advice =
             "correct or remove the line; a directive that only a start can set belongs in additionalRedisConfig";

@@ -58,7 +58,9 @@ impl Adapter for Spotahome {
         }
         let has_sentinels = resource.get(BOOTSTRAP).is_none() || resource.is_true("/spec/bootstrapNode/allowSentinels");
         let mut servers = servers(resource, &mut notes);
+        servers.facts.is_freshworks = is_freshworks;
         if let Some(refusal) = live_config::apply(&mut servers, &lines).or(malformed) {
+            servers.facts.refused_line = Some(Pointer::new(&refusal.field));
             let why = format!(
                 "is refused by CONFIG SET ({}): the operator sends no later line, and rolls out no change",
                 refusal.reason

@@ -65,8 +65,9 @@ impl SceneRule for PasswordInPlainText {
             add_directives(&mut places, scene, container);
             add_client_options(&mut places, scene, container);
         }
-        // An operator writes the password into its own ConfigMap, whatever its user does.
-        places.retain(|place| scene.operator_kind().is_none() || place.object == workload.object);
+        // An operator writes the password into its own ConfigMap, whatever its user does. valkey-operator only copies `config`.
+        let is_users_file = matches!(scene.operator_kind(), None | Some("ValkeyCluster"));
+        places.retain(|place| is_users_file || place.object == workload.object);
         let mut places = places.into_iter();
         let Some(first) = places.next() else { return };
         let holder = if first.object == workload.object {

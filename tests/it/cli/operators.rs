@@ -259,6 +259,50 @@ fn an_ignored_rule_is_used_if_any_component_has_its_finding() {
     assert_eq!(unused, ["probe-delay-short"]);
 }
 
+fn check_newest(resource: &Value) -> Value {
+    piped(&["check", "-", "--profile", "production", "--ruleset", "0.2", "-o", "json"], resource.to_string()).json()
+}
+
+#[test]
+fn opstree_takes_its_password_from_a_variable() {
+    for (entry, missing) in [
+        (json!({"name": "REDIS_PASSWORD", "value": "swordfish"}), 0),
+        (json!({"name": "REDIS_PASSWORD", "valueFrom": {"secretKeyRef": {"name": "a", "key": "b"}}}), 0),
+        (json!({"name": "REDIS_PASSWORD", "value": ""}), 1),
+    ] {
+        let report =
+            check_newest(&resource("Redis", &json!({"kubernetesConfig": opstree_config("1Gi"), "env": [entry]})));
+        assert_eq!(of_rule(&report, "auth-missing").len(), missing, "{report}");
+    }
+}
+
+#[test]
+fn only_the_sentinels_of_the_resource_count_as_at_admission() {
+    let embedded = json!({"image": "quay.io/opstree/redis-sentinel:v7.0.15", "size": 2});
+    let replication = json!({"clusterSize": 3, "kubernetesConfig": opstree_config("1Gi"), "sentinel": embedded});
+    let watch = json!({"clusterSize": 5, "kubernetesConfig": opstree_config("64Mi"),
+        "redisSentinelConfig": {"redisReplicationName": "cart"}});
+    let both = [resource("RedisReplication", &replication), resource("RedisSentinel", &watch)];
+    let report = check_newest(&json!({"apiVersion": "v1", "kind": "List", "items": both}));
+    let advice: BTreeSet<&str> =
+        of_rule(&report, "quorum-not-majority").iter().map(|one| one["fix"]["description"].as_str().unwrap()).collect();
+    assert_eq!(advice, ["run three Sentinels with a quorum of 2", "set the quorum to 3, the majority of 5"].into());
+    assert_eq!(of_rule(&report, "too-few-sentinels")[0]["action"], "deny");
+}
+
+#[test]
+fn a_valkey_cluster_counts_all_nodes_and_reports_a_written_password() {
+    for name in ["requirepass", "primaryauth"] {
+        let resources = json!({"requests": {"memory": "256Mi"}, "limits": {"memory": "1Gi"}});
+        let spec = json!({"shards": 3, "replicas": 1, "resources": resources, "config": {name: "swordfish"}});
+        let report = check_newest(&resource("ValkeyCluster", &spec));
+        let advice = of_rule(&report, "memory-request-below-limit")[0]["fix"]["description"].as_str().unwrap();
+        assert!(advice.contains("4608Mi more to schedule over 6 replicas"), "{advice}");
+        assert_eq!(of_rule(&report, "password-in-plain-text")[0]["at"], format!("/spec/config/{name}"));
+        assert!(!report.to_string().contains("swordfish"));
+    }
+}
+
 #[test]
 fn absurd_fields_are_survived() {
     let fields = [

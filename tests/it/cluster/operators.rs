@@ -35,7 +35,9 @@ fn stored(cluster: &ControlPlane, namespace: &str) -> Vec<Value> {
 fn assert_all_fixed_once(stored: &[Value]) {
     assert_eq!(stored.len(), resources_to_fix().len());
     for one in stored {
-        assert!(one[0] == 1 && one[1].is_string() && one[2].to_string().contains("768mb"), "{one}");
+        assert!(one[0] == 1 && one[1].is_string(), "{one}");
+        // The cluster's roles have different limits, so it gets no maxmemory.
+        assert_eq!(one[2].to_string().contains("768mb"), one[2]["redisLeader"].is_null(), "{one}");
     }
 }
 

@@ -45,11 +45,12 @@ fn a_shell_command_gets_custom_config_below_the_ceiling_of_freshworks() {
     assert_eq!(*created.at("/spec/redis/customConfig"), json!(["maxmemory 768mb"]));
     assert_eq!(*created.at("/spec/redis/command"), resource("scripted")["spec"]["redis"]["command"]);
     let reserved = edited(&resource("scripted"), "spec: {redis: {reservedPodMemoryPercent: 30}}");
-    let low_request =
-        Shop::under(policies_with_only("baseline", &["maxmemory-missing"], "")).create(&resource("scripted"));
-    for refused in [Shop::new("baseline").create(&reserved), low_request] {
+    let unlabelled = edited(&resource("scripted"), "metadata: {labels: null}");
+    let low_request = Shop::under(policies_with_only("baseline", &["maxmemory-missing"], "")).create(&unlabelled);
+    let reserved = Shop::new("baseline").create(&reserved);
+    for (refused, why) in [(reserved, "Freshworks' operator refuses over"), (low_request, "Plimsoll writes at most")] {
         assert!(refused.at("/spec/redis/customConfig").is_null());
-        refused.warns("Freshworks' operator refuses over");
+        refused.warns(why);
     }
 }
 
@@ -65,14 +66,47 @@ fn opstree_gets_dynamic_config_with_its_condition_and_a_hidden_mark() {
 }
 
 #[test]
-fn a_cluster_gets_the_maxmemory_of_its_smaller_role_and_no_new_resources_block() {
+fn a_cluster_gets_maxmemory_only_under_equal_limits_and_no_new_resources_block() {
+    let small = edited(&resource("sharded"), "spec: {redisFollower: {resources: {requests: {memory: 256Mi}}}}");
+    assert!(Shop::new("baseline").create(&small).at("/spec/redisConfig").is_null());
     let created = Shop::new("baseline").create(&resource("sharded"));
-    assert_eq!(*created.at("/spec/redisConfig/dynamicConfig"), json!(["maxmemory 768mb"]));
+    assert!(created.at("/spec/redisConfig").is_null());
+    created.warns("set `maxmemory 1536mb`; spec.redisConfig.dynamicConfig would set it for sharded-follower too");
     assert_eq!(created.at("/spec/redisLeader/resources/requests/memory"), "2Gi");
     assert_eq!(created.at("/spec/kubernetesConfig/resources/requests/memory"), "1Gi");
     assert!(created.at("/spec/redisFollower/resources").is_null());
     assert_eq!(created.at("/spec/redisFollower/readinessProbe/timeoutSeconds"), 5);
-    created.warns("only when the cluster becomes Ready");
+    let equal = Shop::new("baseline").create(&edited(&resource("sharded"), "spec: {redisLeader: null}"));
+    assert_eq!(*equal.at("/spec/redisConfig/dynamicConfig"), json!(["maxmemory 768mb"]));
+    equal.warns("only when the cluster becomes Ready");
+}
+
+#[test]
+fn a_smaller_follower_does_not_lower_the_maxmemory_of_running_leaders() {
+    let (mut shop, equal) = (Shop::new("baseline"), edited(&resource("sharded"), "spec: {redisLeader: null}"));
+    let stored = shop.create(&equal).stored;
+    let change = "spec: {kubernetesConfig: {image: 'quay.io/opstree/redis:v7.2.3'}, \
+        redisFollower: {resources: {limits: {memory: 256Mi}}}}";
+    let updated = shop.admit(&edited(&equal, change), Some(&stored));
+    assert_eq!(*updated.at("/spec/redisConfig/dynamicConfig"), json!(["maxmemory 768mb"]));
+}
+
+#[test]
+fn the_users_own_maxmemory_line_is_never_replaced() {
+    for (lines, advice) in [
+        (json!(["maxmemory 512Mi"]), "first correct spec.redisConfig.dynamicConfig[0]"),
+        (json!(["hz 20", "databases 4", "maxmemory 100mb"]), "first correct spec.redisConfig.dynamicConfig[1]"),
+        (json!(["maxmemory 0"]), "your own value in spec.redisConfig.dynamicConfig is not replaced"),
+    ] {
+        let single = edited(&resource("single"), &format!("spec: {{redisConfig: {{dynamicConfig: {lines}}}}}"));
+        let created = Shop::new("baseline").create(&single);
+        assert_eq!(*created.at("/spec/redisConfig/dynamicConfig"), lines);
+        created.warns(advice);
+    }
+    let failover = edited(&resource("failover"), "spec: {redis: {customConfig: [databases 4, maxmemory 500mb]}}");
+    let created = Shop::new("baseline").create(&failover);
+    assert_eq!(*created.at("/spec/redis/customConfig"), json!(["databases 4", "maxmemory 500mb"]));
+    created.warns("first correct spec.redis.customConfig[0]");
 }
 
 #[test]
