@@ -1,5 +1,7 @@
 //! A Redis server whose CPU limit is less than its one thread can use.
 
+use std::fmt::Write as _;
+
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::gap::share;
@@ -9,6 +11,8 @@ use crate::rules::registry::{SceneRule, rule};
 use crate::rules::scene::Scene;
 
 const ONE_CORE: u64 = 1000;
+/// The limits of the presets nano, micro and small of Bitnami's charts: millicores, and memory in Mi.
+const PRESETS: [(u64, u64); 3] = [(150, 192), (375, 384), (750, 768)];
 
 rule! {
     /// The CPU limit of a server is below one core
@@ -57,11 +61,18 @@ impl SceneRule for CpuLimitBelowOneCore {
             if limit.0 >= ONE_CORE || scene.most_threads(server).is_some() {
                 continue;
             }
-            let message = format!(
+            let mut message = format!(
                 "container {}: the CPU limit {limit} is below one core: under load Redis is stopped for {} ms of every 100",
                 server.name,
                 (ONE_CORE - limit.0) / 10,
             );
+            let memory = server.memory.limit_bytes().unwrap_or_default() >> 20;
+            if workload.flavour.name().starts_with("bitnami") && PRESETS.contains(&(limit.0, memory)) {
+                let _ = write!(
+                    message,
+                    "; this and the memory limit {memory}Mi are the chart's preset, so no resources of yours arrive"
+                );
+            }
             let own = server.at.join("resources/limits/cpu");
             let (at, fix) = match own.find(scene.object()) {
                 Some(_) => (own, "raise the CPU limit to 1, or remove it"),
@@ -96,6 +107,12 @@ mod tests {
         for limit in ["1", "1000m", "0", "~", "'${CPU}'"] {
             passes::<Rule>(&format!("resources: {{requests: {{cpu: 100m}}, limits: {{cpu: {limit}}}}}"));
         }
+    }
+
+    #[test]
+    fn the_preset_of_a_bitnami_chart_is_named() {
+        let preset = "{image: 'bitnami/redis-cluster:8.2.1', resources: {limits: {cpu: 150m, memory: 192Mi}}}";
+        finds::<Rule>(preset, "192Mi are the chart's preset");
     }
 
     #[test]
