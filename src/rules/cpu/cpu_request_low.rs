@@ -11,6 +11,7 @@ use crate::rules::parameters::CpuParam;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::{SceneRule, rule};
 use crate::rules::scene::{Millicores, Scene};
+use crate::workload::FactName;
 
 /// The parameters, as a `RedisPolicy` writes them.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -31,7 +32,8 @@ rule! {
     ///
     /// ## What it checks
     /// Each Redis server requests at least `minimum` of CPU. A limit without a request counts as the request, and so does
-    /// the default of a LimitRange. Sentinels and sidecars are not checked.
+    /// the default of a LimitRange. Admission looks up no LimitRange for this rule, so it only warns of a request that
+    /// is missing. Sentinels and sidecars are not checked.
     ///
     /// ## Why it matters
     /// On a busy node a container gets CPU in proportion to its request. Redis runs all commands on one thread, so every
@@ -88,7 +90,9 @@ impl SceneRule for CpuRequestLow {
                 }
                 _ => Fix::unsafe_(&format!("request {minimum} of CPU")).replace(at.clone(), minimum.to_string()),
             };
-            let finding = Self::finding(workload, &server.name, workload.place(at), message);
+            let mut finding = Self::finding(workload, &server.name, workload.place(at), message);
+            // It then rests on the assumption that the namespace has no default, and is never denied.
+            finding.fact = cpu.may_get_default.then_some(FactName::Memory);
             findings.push(finding.gap(share(minimum.0 - request.0, minimum.0)).fix(fix));
         }
     }
@@ -103,7 +107,8 @@ pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
 #[cfg(test)]
 mod tests {
     use super::CpuRequestLow;
-    use crate::rules::testing::{advises, finds, passes, shows};
+    use crate::kubernetes::Snapshot;
+    use crate::rules::testing::{Fixture, advises, finds, passes, shows};
 
     #[test]
     fn the_request_is_compared_as_a_quantity() {
@@ -127,6 +132,15 @@ mod tests {
         passes::<CpuRequestLow>(range);
         finds::<CpuRequestLow>(&range.replace("500m", "10m"), "requests 10m");
         passes::<CpuRequestLow>("pod: {resources: {requests: {cpu: 1}}}");
+    }
+
+    #[test]
+    fn a_missing_request_is_assumed_if_limit_ranges_are_unknown() {
+        let rule = crate::rules::entry("cpu-request-low").unwrap().build(None).unwrap();
+        for (fragment, is_assumed) in [("{}", true), ("resources: {requests: {cpu: 10m}}", false)] {
+            let findings = Fixture::new(fragment).findings_among(&*rule, &Snapshot::new());
+            assert_eq!(findings[0].is_assumed(), is_assumed, "{fragment}");
+        }
     }
 
     #[test]

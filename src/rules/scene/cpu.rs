@@ -33,24 +33,26 @@ impl fmt::Display for Millicores {
 pub(crate) struct Cpu {
     pub(crate) request: Option<Millicores>,
     pub(crate) limit: Option<Millicores>,
+    /// Whether a LimitRange that was not looked up may give it a request.
+    pub(crate) may_get_default: bool,
 }
 
 impl Scene<'_> {
-    /// Returns a container's CPU; `None` if an amount is not a quantity, or depends on LimitRanges that are unknown.
+    /// Returns a container's CPU; `None` if an amount is not a quantity.
     pub(crate) fn cpu(&self, container: &Container) -> Option<Cpu> {
         let own = read_resources(self.container(container))?;
         let pod = read_resources(self.pod_spec())?;
         // A lone limit is copied to the request before any LimitRange applies.
-        let mut cpu = Cpu { request: own.request.or(own.limit), limit: own.limit };
+        let mut cpu = Cpu { request: own.request.or(own.limit), ..own };
         if cpu.limit.is_none() {
             let lookup = Lookup::All(&Kind::LIMIT_RANGE, self.workload().object.namespace.clone());
             match self.inventory().look(&lookup) {
                 Seen::Found(ranges) => ranges.iter().for_each(|range| add_defaults(&mut cpu, range)),
-                Seen::Unknown(_) if cpu.request.is_none() => return None,
-                Seen::Absent | Seen::Unknown(_) => {}
+                Seen::Unknown(_) => cpu.may_get_default = cpu.request.is_none(),
+                Seen::Absent => {}
             }
         }
-        Some(Cpu { request: cpu.request.or(pod.request).or(pod.limit), limit: cpu.limit.or(pod.limit) })
+        Some(Cpu { request: cpu.request.or(pod.request).or(pod.limit), limit: cpu.limit.or(pod.limit), ..cpu })
     }
 }
 
