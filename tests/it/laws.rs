@@ -131,7 +131,11 @@ fn a_mutation_makes_nothing_worse() {
     for_each_workload("baseline", |name, namespace, object| {
         let before = namespace.judge(object);
         let (stored, _) = namespace.apply(object, None);
-        for judged in namespace.judge(&stored) {
+        // The guide's ratio, which we derive, leaves no room for the worst peak: that is told as info.
+        let after = namespace.judge(&stored).into_iter();
+        for judged in after.filter(|judged| {
+            judged.finding.rule != "fork-headroom-thin" || judged.finding.severity > rules::Severity::Info
+        }) {
             let was = before.iter().find(|before| before.finding.is_same(&judged.finding));
             let gap = was.map(|was| was.finding.gap);
             assert!(gap.is_some_and(|gap| judged.finding.gap <= gap), "{name}: {:#?}", judged.finding);
@@ -154,7 +158,11 @@ fn done(finding: &Finding, mutated: &Verdict, validated: &Verdict) -> Action {
     if let Some(action) = left.max(is_told.then_some(Action::Warn)) {
         return action;
     }
-    let is_fixed = !mutated.patch.is_empty() && is_checked_at_admission(&finding.rule) && finding.needs.is_none();
+    // Rules after 0.1 also speak of objects that admission does not look up: without a fix of theirs, gone is not fixed.
+    let may_be_fixed =
+        rules::entry(&finding.rule).is_none_or(|entry| entry.info.since == (0, 1) || entry.info.fix.is_ever_safe());
+    let is_fixed =
+        !mutated.patch.is_empty() && is_checked_at_admission(&finding.rule) && may_be_fixed && finding.needs.is_none();
     if is_fixed { Action::Mutate } else { Action::Audit }
 }
 

@@ -208,7 +208,7 @@ fn only_what_a_change_concerns_is_judged_again() {
     // The Sentinels watch another one now.
     assert_eq!(
         changed_reports("ConfigMap", "watchers", Presence::Changed),
-        ["statefulset-prices-master", "statefulset-watchers"]
+        ["deployment-sessions", "statefulset-prices-master", "statefulset-watchers"]
     );
     assert!(changed_reports("RedisPolicy", "gold", Presence::Gone).len() > 4);
 }

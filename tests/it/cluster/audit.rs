@@ -34,8 +34,9 @@ fn findings(answer: &Answer) -> Findings {
 /// Runs a command that judges, as JSON, by a policy of its own: those of the cluster are other tests'.
 fn judge(cluster: &ControlPlane, arguments: &[&str]) -> Answer {
     let policy = cluster.folder().join("audit-policy.yaml");
-    let text =
-        "{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {name: tests}, spec: {extends: baseline}}";
+    // Only a cluster proves that an object is missing; files and dumps don't.
+    let text = "{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {name: tests}, spec: {extends: baseline, rules: \
+                {network-policy-missing: 'off', exporter-missing: 'off', monitor-missing: 'off', alerts-missing: 'off'}}}";
     fs::write(&policy, text).unwrap();
     plimsoll(cluster, &[arguments, &["-o", "json", "--policy", policy.to_str().unwrap()]].concat())
 }

@@ -47,7 +47,8 @@ fn the_shipped_configurations_ask_for_little() {
             let name = hook["name"].as_str().unwrap();
             assert_eq!(hook["timeoutSeconds"], 3, "{name}");
             assert_eq!(hook["sideEffects"], "None", "{name}");
-            let is_of_servers = name.contains("workloads.") || name.starts_with("controllers.");
+            let is_of_servers =
+                name.contains("workloads.") || name.starts_with("controllers.") || name.starts_with("resources.");
             let must = !mutating && is_of_servers;
             assert_eq!(hook["failurePolicy"], if must { "Fail" } else { "Ignore" }, "{name}");
             for rule in hook["rules"].as_array().unwrap() {
