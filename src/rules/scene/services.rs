@@ -14,7 +14,7 @@ impl<'a> Scene<'a> {
     pub(crate) fn services(&self) -> &[&'a Value] {
         self.services.get_or_init(|| {
             let labels = self.pod_labels();
-            let Some(listed) = self.list(&Kind::SERVICE) else {
+            let Some(listed) = self.list(&Kind::SERVICE).filter(|listed| !listed.is_empty()) else {
                 return self
                     .governing_service()
                     .filter(|service| service_selects(service, labels))
