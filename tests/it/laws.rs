@@ -285,6 +285,29 @@ fn is_checked_at_admission(rule: &str) -> bool {
     rules::entry(rule).is_none_or(|entry| entry.info.doors.include(Door::Admission))
 }
 
+/// Rules that also read Services, workloads or scripts which admission does not look up.
+const READ_MORE_IN_FILES: &[&str] = &[
+    "cluster-loses-peers",
+    "cluster-not-reachable-by-pod",
+    "cluster-too-small",
+    "config-file-not-read",
+    "exposed-outside",
+    "image-known-rce",
+    "min-replicas-unreachable",
+    "no-failover",
+    "no-promotable-replica",
+    "not-ready-addresses-hidden",
+    "password-in-plain-text",
+    "renamed-command-breaks-failover",
+    "replication-cannot-authenticate",
+    "sentinel-monitors-service",
+    "server-leaves-container",
+    "servers-split-data",
+    "service-mixes-roles",
+    "spread-missing",
+    "unreachable-by-clients",
+];
+
 #[test]
 fn the_same_inventory_gives_the_same_findings_at_admission_and_in_files() {
     for_each_workload("production", |name, namespace, object| {
@@ -308,7 +331,11 @@ fn the_same_inventory_gives_the_same_findings_at_admission_and_in_files() {
                 }
                 format!("{} {severity} {message} {:?} {}", finding.fingerprint(), finding.at, finding.gap)
             };
-            judged.iter().map(told).collect()
+            judged
+                .iter()
+                .filter(|judged| !READ_MORE_IN_FILES.contains(&judged.finding.rule.as_str()))
+                .map(told)
+                .collect()
         };
         let mut in_files = namespace.judge(object);
         in_files.retain(|judged| is_checked_at_admission(&judged.finding.rule));
