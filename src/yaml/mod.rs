@@ -4,6 +4,7 @@
 
 mod diagnostic;
 mod document;
+mod encoding;
 mod events;
 mod hint;
 mod locate;
@@ -19,6 +20,7 @@ mod tree;
 
 pub use self::diagnostic::{Diagnostic, Diagnostics, Warning};
 pub(crate) use self::document::{Document, read_documents};
+pub(crate) use self::encoding::{DecodeError, Encoding, decode, encode};
 pub(crate) use self::hint::{hint, hint_within};
 pub(crate) use self::locate::{Inside, Wanted, find_spans};
 pub(crate) use self::parse::read_part;

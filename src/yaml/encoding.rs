@@ -1,0 +1,153 @@
+//! The encodings that kubectl reads: UTF-8, UTF-16 with a byte order mark, and UTF-8 with stray bytes of a Western code page.
+
+use std::fmt;
+
+/// The encoding of a file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Encoding {
+    Utf8,
+    /// UTF-8 after a byte order mark.
+    Utf8Bom,
+    /// PowerShell's `>` writes this.
+    Utf16Le,
+    Utf16Be,
+    /// One byte a character, as in Windows-1252.
+    Latin1,
+    /// UTF-8 with invalid bytes, which are read as U+FFFD. It can't be written back.
+    Mixed,
+}
+
+/// Why bytes are not a text.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum DecodeError {
+    #[error("is UTF-32, which kubectl does not read; save it as UTF-8")]
+    Utf32,
+    #[error("is UTF-16 without a byte order mark, which kubectl does not read; save it as UTF-8")]
+    Utf16WithoutMark,
+    #[error("is UTF-16 that is cut off or damaged on line {0}; save it again as UTF-8")]
+    BrokenUtf16(usize),
+    #[error("is compressed; unpack it first")]
+    Compressed,
+    #[error("is binary, not UTF-8 or UTF-16 text")]
+    Binary,
+}
+
+/// The characters of Windows-1252 from 0x80 to 0x9F. Its five unused bytes get private characters, as YAML takes no controls.
+const WINDOWS: [char; 32] = [
+    '€', '\u{F781}', '‚', 'ƒ', '„', '…', '†', '‡', 'ˆ', '‰', 'Š', '‹', 'Œ', '\u{F78D}', 'Ž', '\u{F78F}', '\u{F790}',
+    '‘', '’', '“', '”', '•', '–', '—', '˜', '™', 'š', '›', 'œ', '\u{F79D}', 'ž', 'Ÿ',
+];
+
+/// Decodes a file. A leading byte order mark is not part of the text.
+pub(crate) fn decode(mut bytes: Vec<u8>) -> Result<(String, Encoding), DecodeError> {
+    match bytes.as_slice() {
+        [0xFF, 0xFE, 0, 0, ..] | [0, 0, 0xFE, 0xFF, ..] => Err(DecodeError::Utf32),
+        [0xFF, 0xFE, rest @ ..] => Ok((decode_utf16(rest, u16::from_le_bytes)?, Encoding::Utf16Le)),
+        [0xFE, 0xFF, rest @ ..] => Ok((decode_utf16(rest, u16::from_be_bytes)?, Encoding::Utf16Be)),
+        [1..=0x7F, 0, 1..=0x7F, 0, ..] | [0, 1..=0x7F, 0, 1..=0x7F, ..] => Err(DecodeError::Utf16WithoutMark),
+        [0x1F, 0x8B, ..] | [b'P', b'K', 3, 4, ..] => Err(DecodeError::Compressed),
+        [0xEF, 0xBB, 0xBF, ..] => {
+            bytes.drain(..3);
+            match String::from_utf8(bytes) {
+                Ok(text) => Ok((text, Encoding::Utf8Bom)),
+                Err(error) => Ok((String::from_utf8_lossy(error.as_bytes()).into_owned(), Encoding::Mixed)),
+            }
+        }
+        _ => match String::from_utf8(bytes) {
+            Ok(text) => Ok((text, Encoding::Utf8)),
+            Err(error) => decode_invalid(error.as_bytes()),
+        },
+    }
+}
+
+/// Encodes a text as [`decode`] found it; `None` if the encoding can't hold it.
+pub(crate) fn encode(text: &str, encoding: Encoding) -> Option<Vec<u8>> {
+    let units = std::iter::once(0xFEFF).chain(text.encode_utf16());
+    match encoding {
+        Encoding::Utf8 => Some(text.as_bytes().to_vec()),
+        Encoding::Utf8Bom => Some(["\u{FEFF}", text].concat().into_bytes()),
+        Encoding::Utf16Le => Some(units.flat_map(u16::to_le_bytes).collect()),
+        Encoding::Utf16Be => Some(units.flat_map(u16::to_be_bytes).collect()),
+        Encoding::Latin1 => text.chars().map(to_latin1).collect(),
+        Encoding::Mixed => None,
+    }
+}
+
+fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, DecodeError> {
+    let (pairs, rest) = bytes.as_chunks::<2>();
+    let mut text = String::with_capacity(pairs.len());
+    for character in char::decode_utf16(pairs.iter().copied().map(unit)) {
+        match character {
+            Ok(character) => text.push(character),
+            Err(_) => return Err(DecodeError::BrokenUtf16(text.split('\n').count())),
+        }
+    }
+    if rest.is_empty() { Ok(text) } else { Err(DecodeError::BrokenUtf16(text.split('\n').count())) }
+}
+
+/// Decodes bytes that are not valid UTF-8.
+fn decode_invalid(bytes: &[u8]) -> Result<(String, Encoding), DecodeError> {
+    if bytes.contains(&0) {
+        return Err(DecodeError::Binary);
+    }
+    if bytes.utf8_chunks().all(|chunk| chunk.valid().is_ascii()) {
+        return Ok((bytes.iter().copied().map(from_latin1).collect(), Encoding::Latin1));
+    }
+    Ok((String::from_utf8_lossy(bytes).into_owned(), Encoding::Mixed))
+}
+
+fn from_latin1(byte: u8) -> char {
+    let special = byte.checked_sub(0x80).and_then(|index| WINDOWS.get(usize::from(index)));
+    special.copied().unwrap_or(char::from(byte))
+}
+
+fn to_latin1(character: char) -> Option<u8> {
+    match u8::try_from(character) {
+        Ok(0x80..=0x9F) => None,
+        Ok(byte) => Some(byte),
+        Err(_) => (0x80..=0x9F).find(|byte| from_latin1(*byte) == character),
+    }
+}
+
+impl fmt::Display for Encoding {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match self {
+            Self::Utf8 | Self::Utf8Bom => "UTF-8",
+            Self::Utf16Le | Self::Utf16Be => "UTF-16",
+            Self::Latin1 => "Latin-1",
+            Self::Mixed => "UTF-8 with invalid bytes",
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_encoding_gives_the_same_text_and_the_same_bytes_back() {
+        let text = "# Größe – 1 €\r\na: b\n";
+        for encoding in [Encoding::Utf8, Encoding::Utf8Bom, Encoding::Utf16Le, Encoding::Utf16Be, Encoding::Latin1] {
+            let bytes = encode(text, encoding).unwrap();
+            assert_eq!(decode(bytes), Ok((text.to_owned(), encoding)));
+        }
+        let all: Vec<u8> = (1..=255).flat_map(|byte| [byte, b' ']).collect();
+        let (text, encoding) = decode(all.clone()).unwrap();
+        assert_eq!(encode(&text, encoding), Some(all));
+        assert_eq!(encode("→", Encoding::Latin1), None);
+    }
+
+    #[test]
+    fn invalid_bytes_beside_utf8_are_replaced_and_never_written_back() {
+        assert_eq!(decode(b"\xC3\xA9 \xE9".to_vec()), Ok(("é \u{FFFD}".to_owned(), Encoding::Mixed)));
+        assert_eq!(encode("a", Encoding::Mixed), None);
+    }
+
+    #[test]
+    fn other_encodings_are_named() {
+        assert_eq!(decode(b"a\0:\0".to_vec()), Err(DecodeError::Utf16WithoutMark));
+        assert_eq!(decode(b"\xFF\xFE\0\0a\0\0\0".to_vec()), Err(DecodeError::Utf32));
+        assert_eq!(decode(b"\xFF\xFEa\0\n\0b".to_vec()), Err(DecodeError::BrokenUtf16(2)));
+        assert_eq!(decode(b"\x89PNG\0".to_vec()), Err(DecodeError::Binary));
+    }
+}
