@@ -53,5 +53,6 @@ pub mod rules;
 mod sandbox;
 mod shell;
 mod sizing;
+mod trust;
 pub mod workload;
 pub mod yaml;

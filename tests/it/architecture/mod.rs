@@ -10,7 +10,8 @@ use std::path::Path;
 use self::source::{SourceFile, read_all};
 
 /// A room, and the rooms that it may import.
-const MAY_IMPORT: [(&str, &[&str]); 23] = [
+const MAY_IMPORT: [(&str, &[&str]); 24] = [
+    ("trust", &[]),
     ("budget", &[]),
     ("redis", &[]),
     ("kubernetes", &["budget"]),
@@ -26,10 +27,10 @@ const MAY_IMPORT: [(&str, &[&str]); 23] = [
     ("engine", &["operators", "policy", "patch", "rules", "workload", "kubernetes"]),
     ("report", &["impact", "engine", "policy", "patch", "rules", "workload", "redis", "kubernetes", "yaml"]),
     ("manifests", &["operators", "engine", "policy", "patch", "workload", "kubernetes", "yaml"]),
-    ("cluster", &["policy", "kubernetes"]),
+    ("cluster", &["policy", "kubernetes", "trust"]),
     ("admission", &["engine", "policy", "cluster", "kubernetes", "budget"]),
     ("audit", &["operators", "report", "engine", "policy", "rules", "manifests", "cluster", "workload", "kubernetes"]),
-    ("live", &["cluster", "workload", "redis", "kubernetes"]),
+    ("live", &["cluster", "workload", "redis", "kubernetes", "trust"]),
     ("sandbox", &["engine", "policy", "manifests", "kubernetes", "cel", "admission", "cluster"]),
     ("impact", &["operators", "engine", "policy", "manifests", "kubernetes", "cel"]),
     ("sizing", &["rules", "workload", "kubernetes"]),

@@ -12,6 +12,7 @@ mod faults;
 mod gitops;
 mod impact;
 mod kinds;
+mod kubeconfigs;
 mod lookups;
 mod manifests;
 mod messages;

@@ -1,5 +1,15 @@
 //! The certificates of a run.
 
+use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
+
+/// Returns the parameters and the key of a new authority.
+pub(super) fn authority(name: &str) -> (CertificateParams, KeyPair) {
+    let mut params = CertificateParams::new(Vec::new()).unwrap();
+    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    params.distinguished_name.push(rcgen::DnType::CommonName, name);
+    (params, KeyPair::generate().unwrap())
+}
+
 /// A certificate authority and a leaf that it signed, as PEM.
 #[derive(Debug)]
 pub(crate) struct Identity {
@@ -15,11 +25,7 @@ impl Identity {
     }
 
     pub(crate) fn for_names(names: &[&str]) -> Self {
-        use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
-        let mut params = CertificateParams::new(Vec::new()).unwrap();
-        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        params.distinguished_name.push(rcgen::DnType::CommonName, "authority of the tests");
-        let authority_key = KeyPair::generate().unwrap();
+        let (params, authority_key) = authority("authority of the tests");
         let authority = params.self_signed(&authority_key).unwrap().pem();
         let issuer = Issuer::new(params, authority_key);
         let key = KeyPair::generate().unwrap();

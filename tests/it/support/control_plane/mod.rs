@@ -178,6 +178,7 @@ impl ControlPlane {
             .arg(format!("--tls-cert-file={}", path("server.pem")))
             .arg(format!("--tls-private-key-file={}", path("server.key")))
             .arg(format!("--admission-control-config-file={}", path("admission.json")))
+            .arg(format!("--client-ca-file={}", path("clients.pem")))
             .arg(format!("--token-auth-file={}", path("tokens.csv")))
             .arg(format!("--service-account-key-file={}", path("accounts.pub")))
             .arg(format!("--service-account-signing-key-file={}", path("accounts.key")));
@@ -377,6 +378,7 @@ fn admission_configuration(webhooks: &Path) -> Value {
 fn write_identity(dir: &Path, port: u16) {
     let identity = Identity::for_loopback();
     let accounts = rcgen::KeyPair::generate().unwrap();
+    let (clients, clients_key) = identity::authority("authority of the clients");
     let kubeconfig = serde_json::json!({
         "apiVersion": "v1",
         "kind": "Config",
@@ -400,6 +402,8 @@ fn write_identity(dir: &Path, port: u16) {
         ("webhooks.kubeconfig", shown.to_string()),
         ("admission.json", admission_configuration(&dir.join("webhooks.kubeconfig")).to_string()),
         ("authority.pem", identity.authority),
+        ("clients.pem", clients.self_signed(&clients_key).unwrap().pem()),
+        ("clients.key", clients_key.serialize_pem()),
         ("server.pem", identity.certificate),
         ("server.key", identity.key),
         ("accounts.key", accounts.serialize_pem()),

@@ -1,0 +1,136 @@
+//! Builds an HTTP client for one API server and one set of credentials.
+
+use std::sync::Arc;
+
+use hyper::Uri;
+use hyper::header::{AUTHORIZATION, HeaderValue};
+use hyper_rustls::{FixedServerNameResolver, HttpsConnector, HttpsConnectorBuilder, MaybeHttpsStream};
+use hyper_timeout::TimeoutConnector;
+use hyper_util::client::legacy::connect::HttpConnector;
+use hyper_util::client::legacy::connect::proxy::{SocksV5, Tunnel};
+use hyper_util::client::proxy::matcher::Intercept;
+use hyper_util::rt::{TokioExecutor, TokioIo};
+use kube::client::retry::RetryPolicy;
+use kube::client::{AuthError, Body, ConfigExt as _};
+use kube::{Client, Config};
+use rustls::ClientConfig;
+use rustls::pki_types::{CertificateDer, ServerName};
+use rustls::sign::SingleCertAndKey;
+use tokio::net::TcpStream;
+use tower::retry::RetryLayer;
+use tower::util::BoxCloneSyncService;
+use tower::{BoxError, ServiceBuilder, ServiceExt as _};
+use tower_http::decompression::DecompressionLayer;
+
+use super::credentials::Credentials;
+use super::error::{Problem, describe_auth};
+use crate::trust;
+
+/// Opens a byte stream to the API server, directly or through a proxy.
+type Dialer = BoxCloneSyncService<Uri, MaybeHttpsStream<TokioIo<TcpStream>>, BoxError>;
+
+/// An API server and the way to it.
+pub(super) struct Endpoint {
+    pub(super) config: Config,
+    pub(super) proxy: Option<Intercept>,
+}
+
+impl Endpoint {
+    pub(super) fn client(&self, credentials: &Credentials) -> Result<Client, Problem> {
+        let mut config = self.config.clone();
+        if let Some(token) = &credentials.token {
+            let mut header = HeaderValue::try_from(format!("Bearer {token}")).map_err(|_| Problem::Token)?;
+            header.set_sensitive(true);
+            config.headers.push((AUTHORIZATION, header));
+        }
+        let mut connector = TimeoutConnector::new(self.connector(credentials)?);
+        connector.set_connect_timeout(config.connect_timeout);
+        connector.set_write_timeout(config.write_timeout);
+        let http = hyper_util::client::legacy::Client::builder(TokioExecutor::new()).build::<_, Body>(connector);
+        let service = ServiceBuilder::new()
+            .map_err(explained)
+            .layer(config.base_uri_layer())
+            .layer(DecompressionLayer::new().gzip(!config.disable_compression))
+            .option_layer(config.default_retry.then(|| RetryLayer::new(RetryPolicy::server_retry())))
+            .option_layer(config.auth_layer()?)
+            .layer(config.extra_headers_layer()?)
+            .map_err(BoxError::from)
+            .service(http);
+        Ok(Client::new(service, config.default_namespace))
+    }
+
+    fn connector(&self, credentials: &Credentials) -> Result<HttpsConnector<Dialer>, Problem> {
+        let mut tls = self.tls()?;
+        if let Some(identity) = &credentials.identity {
+            tls.client_auth_cert_resolver = Arc::new(SingleCertAndKey::from(Arc::clone(identity)));
+        }
+        let mut builder = HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http();
+        if let Some(name) = &self.config.tls_server_name {
+            let name = ServerName::try_from(name.clone());
+            let name = name.map_err(|error| Problem::Field { field: "tls-server-name", why: error.to_string() })?;
+            builder = builder.with_server_name_resolver(FixedServerNameResolver::new(name));
+        }
+        Ok(builder.enable_http1().wrap_connector(self.dialer()?))
+    }
+
+    fn tls(&self) -> Result<ClientConfig, Problem> {
+        // A caller of the library may not have chosen a provider.
+        let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+        let mut config = self.config.clone();
+        let is_plain = config.cluster_url.scheme_str() == Some("http") && self.proxy.is_none();
+        if config.root_cert.is_none() && (is_plain || config.accept_invalid_certs) {
+            // The system's authorities are not used, so it need not have any.
+            config.root_cert = Some(Vec::new());
+        }
+        let mut tls = config.rustls_client_config()?;
+        // In a Pod the library follows the authority's file, which may be replaced.
+        let is_verified_here = !config.accept_invalid_certs && config.root_cert_file.is_none();
+        if let Some(authorities) = self.config.root_cert.clone().filter(|_| is_verified_here) {
+            let verifier = trust::verifier(authorities.into_iter().map(CertificateDer::from).collect());
+            tls.dangerous().set_certificate_verifier(verifier.map_err(|error| Problem::Other(error.to_string()))?);
+        }
+        Ok(tls)
+    }
+
+    fn dialer(&self) -> Result<Dialer, Problem> {
+        let mut tcp = HttpConnector::new();
+        tcp.enforce_http(false);
+        let Some(proxy) = &self.proxy else {
+            return Ok(Dialer::new(tcp.map_response(MaybeHttpsStream::Http).map_err(BoxError::from)));
+        };
+        let address = proxy.uri().clone();
+        let name = address.to_string();
+        if matches!(address.scheme_str(), Some("socks5" | "socks5h")) {
+            let mut socks = SocksV5::new(address, tcp);
+            if let Some((user, password)) = proxy.raw_auth() {
+                socks = socks.with_auth(user.to_owned(), password.to_owned());
+            }
+            let socks = socks.map_response(MaybeHttpsStream::Http);
+            return Ok(Dialer::new(socks.map_err(move |error| proxy_error(&name, &error))));
+        }
+        // Like kubectl, we trust the cluster's authorities for an https proxy.
+        let to_proxy = HttpsConnectorBuilder::new().with_tls_config(self.tls()?).https_or_http().enable_http1();
+        let mut tunnel = Tunnel::new(address, to_proxy.wrap_connector(tcp));
+        if let Some(header) = proxy.basic_auth() {
+            tunnel = tunnel.with_auth(header.clone());
+        }
+        Ok(Dialer::new(tunnel.map_err(move |error| proxy_error(&name, &error))))
+    }
+}
+
+/// Names the proxy in an error. The name has no user and no password.
+fn proxy_error(proxy: &str, error: &dyn std::error::Error) -> BoxError {
+    let cause = crate::cluster::lists::innermost(error);
+    format!("proxy {}: {cause}", proxy.trim_end_matches('/')).into()
+}
+
+/// Replaces errors that would quote a secret, or that say nothing to a user.
+fn explained(error: BoxError) -> BoxError {
+    if let Some(advice) = trust::tls_cause(&*error).and_then(trust::explain) {
+        return advice.into();
+    }
+    match error.downcast_ref::<AuthError>() {
+        Some(cause) => describe_auth(cause).into(),
+        None => error,
+    }
+}

@@ -1,0 +1,163 @@
+//! Obtains a user's token or client certificate: from the kubeconfig, from a token file or from a credential plugin.
+
+use std::io::{self, IsTerminal as _};
+use std::process::{Command, Stdio};
+use std::sync::Arc;
+
+use jiff::{SignedDuration, Timestamp};
+use kube::config::{AuthInfo, Cluster, ExecAuthCluster, ExecConfig, ExecInteractiveMode};
+use rustls::crypto::aws_lc_rs::sign::any_supported_type;
+use rustls::pki_types::pem::PemObject as _;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::sign::CertifiedKey;
+use secrecy::ExposeSecret;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::error::Problem;
+use super::kubeconfig::data_or_file;
+
+/// Time after which a token file is read again, as in client-go.
+const TOKEN_FILE_LIFETIME: SignedDuration = SignedDuration::from_mins(1);
+
+/// A user's credentials at one time. No `Debug`: they are secret.
+#[derive(Default)]
+pub(super) struct Credentials {
+    pub(super) token: Option<String>,
+    pub(super) identity: Option<Arc<CertifiedKey>>,
+    pub(super) expires: Option<Timestamp>,
+}
+
+/// The origin of the credentials. Basic authentication and `auth-provider` stay with the client library.
+#[derive(Default)]
+pub(super) struct Source {
+    token: Option<String>,
+    token_file: Option<String>,
+    identity: Option<Arc<CertifiedKey>>,
+    plugin: Option<ExecConfig>,
+}
+
+impl Source {
+    /// Moves the credentials out of a kubeconfig's user, so that the client library does not use them too.
+    pub(super) fn take_from(user: &mut AuthInfo, cluster: &Cluster) -> Result<Self, Problem> {
+        let (data, file) = (user.client_certificate_data.take(), user.client_certificate.take());
+        let certificate = data_or_file("client-certificate", data.as_deref(), file.as_deref())?;
+        let (data, file) = (user.client_key_data.take(), user.client_key.take());
+        let key = data_or_file("client-key", data.as_ref().map(ExposeSecret::expose_secret), file.as_deref())?;
+        let identity = match certificate {
+            Some(certificate) => {
+                Some(identity("client-certificate with client-key", &certificate, &key.unwrap_or_default())?)
+            }
+            None => None,
+        };
+        let token =
+            user.token.take().map(|token| token.expose_secret().trim().to_owned()).filter(|token| !token.is_empty());
+        let token_file = user.token_file.take().filter(|file| !file.is_empty());
+
+        // Like kubectl, we run no plugin for a user who has other credentials.
+        let has_others = token.is_some() || token_file.is_some() || identity.is_some() || user.password.is_some();
+        let mut plugin = user.exec.take().filter(|_| !has_others);
+        if let Some(plugin) = plugin.as_mut().filter(|plugin| plugin.provide_cluster_info) {
+            plugin.cluster = ExecAuthCluster::try_from(cluster).ok();
+        }
+        Ok(Self { token, token_file, identity, plugin })
+    }
+
+    /// Returns true if `obtain` may give other credentials later.
+    pub(super) fn can_change(&self) -> bool {
+        self.token_file.is_some() || self.plugin.is_some()
+    }
+
+    /// Returns the current credentials. Blocks while a plugin runs, which may ask the user to log in.
+    pub(super) fn obtain(&self) -> Result<Credentials, Problem> {
+        if let Some(plugin) = &self.plugin {
+            return run(plugin);
+        }
+        let mut credentials = Credentials { token: self.token.clone(), identity: self.identity.clone(), expires: None };
+        if let Some(file) = &self.token_file {
+            match std::fs::read_to_string(file) {
+                Ok(text) => credentials.token = Some(text.trim().to_owned()),
+                Err(_) if self.token.is_some() => {}
+                Err(error) => return Err(Problem::Field { field: "tokenFile", why: format!("{file}: {error}") }),
+            }
+            credentials.expires = Some(Timestamp::now() + TOKEN_FILE_LIFETIME);
+        }
+        Ok(credentials)
+    }
+}
+
+/// Pairs a certificate with its key. The certificate is not parsed: rustls can't read X.509 version 1, and API servers can.
+fn identity(origin: &'static str, certificate: &[u8], key: &[u8]) -> Result<Arc<CertifiedKey>, Problem> {
+    let chain: Vec<CertificateDer<'static>> = CertificateDer::pem_slice_iter(certificate).flatten().collect();
+    let key = PrivateKeyDer::from_pem_slice(key).ok().and_then(|key| any_supported_type(&key).ok());
+    match key {
+        Some(key) if !chain.is_empty() => Ok(Arc::new(CertifiedKey::new(chain, key))),
+        _ => Err(Problem::Identity(origin)),
+    }
+}
+
+/// The output of a credential plugin.
+#[derive(Deserialize)]
+struct ExecCredential {
+    status: Status,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Status {
+    token: Option<String>,
+    client_certificate_data: Option<String>,
+    client_key_data: Option<String>,
+    expiration_timestamp: Option<Timestamp>,
+}
+
+/// Runs a credential plugin. Errors name the program alone: its arguments, variables and output hold secrets.
+fn run(plugin: &ExecConfig) -> Result<Credentials, Problem> {
+    let program = plugin.command.clone().unwrap_or_default();
+    let output = match command(plugin, &program)?.output() {
+        Ok(output) => output,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            let hint = plugin.install_hint.as_ref().map(|hint| format!("\n{}", hint.trim())).unwrap_or_default();
+            return Err(Problem::PluginMissing { program, hint });
+        }
+        Err(why) => return Err(Problem::PluginStart { program, why }),
+    };
+    if !output.status.success() {
+        return Err(Problem::PluginFailed { program, status: output.status });
+    }
+    let Ok(ExecCredential { status }) = serde_saphyr::from_slice(&output.stdout) else {
+        return Err(Problem::PluginOutput(program));
+    };
+    let token = status.token.filter(|token| !token.is_empty());
+    let identity = match status.client_certificate_data.filter(|certificate| !certificate.is_empty()) {
+        Some(certificate) => {
+            let key = status.client_key_data.unwrap_or_default();
+            Some(identity("the output of the credential plugin", certificate.as_bytes(), key.as_bytes())?)
+        }
+        None if token.is_none() => return Err(Problem::PluginOutput(program)),
+        None => None,
+    };
+    Ok(Credentials { token, identity, expires: status.expiration_timestamp })
+}
+
+fn command(plugin: &ExecConfig, program: &str) -> Result<Command, Problem> {
+    let interactive = plugin.interactive_mode != Some(ExecInteractiveMode::Never) && io::stdin().is_terminal();
+    if !interactive && plugin.interactive_mode == Some(ExecInteractiveMode::Always) {
+        return Err(Problem::PluginTerminal(program.to_owned()));
+    }
+    let mut info =
+        json!({"apiVersion": plugin.api_version, "kind": "ExecCredential", "spec": {"interactive": interactive}});
+    if let Some(cluster) = &plugin.cluster {
+        info["spec"]["cluster"] = json!(cluster);
+    }
+    let mut command = Command::new(program);
+    command.args(plugin.args.iter().flatten());
+    for variable in plugin.env.iter().flatten() {
+        if let (Some(name), Some(value)) = (variable.get("name"), variable.get("value")) {
+            command.env(name, value);
+        }
+    }
+    command.env("KUBERNETES_EXEC_INFO", info.to_string());
+    command.stdin(if interactive { Stdio::inherit() } else { Stdio::null() }).stderr(Stdio::inherit());
+    Ok(command)
+}

@@ -1,0 +1,114 @@
+//! Errors of connecting, in words that quote no secret.
+
+use std::io;
+use std::path::PathBuf;
+use std::process::ExitStatus;
+
+use kube::client::AuthError;
+use kube::config::{InferConfigError, KubeconfigError};
+
+/// Why no API server can be asked.
+#[derive(Debug, thiserror::Error)]
+pub enum ConnectionError {
+    /// The kubeconfig can't be used.
+    #[error("{}: {}", .path.display(), describe_kubeconfig(.error))]
+    File {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong with it.
+        error: KubeconfigError,
+    },
+    /// The context can't be used.
+    #[error("context {context}: {}", describe_kubeconfig(.error))]
+    Context {
+        /// Its name.
+        context: String,
+        /// What is wrong with it.
+        error: KubeconfigError,
+    },
+    /// What else was chosen of the kubeconfig can't be used.
+    #[error("the kubeconfig: {}", describe_kubeconfig(.0))]
+    Choice(KubeconfigError),
+    /// No cluster is named anywhere.
+    #[error(
+        "no API server is known: no kubeconfig names one, and this is no Pod with a service account; give --kubeconfig FILE"
+    )]
+    Unknown(InferConfigError),
+    /// The credentials can't be used.
+    #[error("the API server can't be reached: {}", describe_client(.0))]
+    Client(kube::Error),
+}
+
+/// A fault in the address, the proxy or the credentials.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Problem {
+    #[error("its address must begin with https:// or http://")]
+    Scheme,
+    #[error("{0} is not a proxy URL; write http://, https:// or socks5://, then HOST:PORT")]
+    Proxy(&'static str),
+    #[error("{field} of the kubeconfig can't be read: {why}")]
+    Field { field: &'static str, why: String },
+    #[error("{0} is not a certificate with its private key, as PEM")]
+    Identity(&'static str),
+    #[error("the token has characters that an HTTP header can't hold")]
+    Token,
+    #[error("the credential plugin {program} is not installed{hint}")]
+    PluginMissing { program: String, hint: String },
+    #[error("the credential plugin {program} can't be started: {why}")]
+    PluginStart { program: String, why: io::Error },
+    #[error("the credential plugin {program} failed ({status}); log in again")]
+    PluginFailed { program: String, status: ExitStatus },
+    #[error("the credential plugin {0} printed no ExecCredential with a token or a certificate")]
+    PluginOutput(String),
+    #[error("the credential plugin {0} has interactiveMode Always, and standard input is no terminal")]
+    PluginTerminal(String),
+    #[error("{0}")]
+    Other(String),
+}
+
+impl From<kube::Error> for Problem {
+    fn from(error: kube::Error) -> Self {
+        Self::Other(describe_client(&error))
+    }
+}
+
+impl From<Problem> for ConnectionError {
+    fn from(problem: Problem) -> Self {
+        Self::Client(kube::Error::Service(Box::new(problem)))
+    }
+}
+
+fn describe_kubeconfig(error: &KubeconfigError) -> String {
+    match error {
+        // The parser's own message quotes lines of the file, which hold tokens and keys.
+        KubeconfigError::Parse(error) => match error.location() {
+            Some(at) => format!("not a valid kubeconfig at line {}, column {}", at.line(), at.column()),
+            None => "not a valid kubeconfig".to_owned(),
+        },
+        KubeconfigError::ReadConfig(error, _) => format!("can't be read: {error}"),
+        KubeconfigError::CurrentContextNotSet => "no current-context is set; give --context NAME".to_owned(),
+        KubeconfigError::LoadContext(name) => {
+            format!("no context is named {name}; `kubectl config get-contexts` lists them")
+        }
+        KubeconfigError::LoadClusterOfContext(name) => {
+            format!("no cluster is named {name}; `kubectl config get-clusters` lists them")
+        }
+        other => other.to_string(),
+    }
+}
+
+fn describe_client(error: &kube::Error) -> String {
+    match error {
+        kube::Error::Service(cause) => cause.to_string(),
+        kube::Error::Auth(cause) => describe_auth(cause),
+        other => other.to_string(),
+    }
+}
+
+pub(super) fn describe_auth(error: &AuthError) -> String {
+    match error {
+        // The library's message holds the command's arguments and output.
+        AuthError::AuthExecRun { out, .. } => format!("the command of the auth-provider failed ({})", out.status),
+        other => other.to_string(),
+    }
+}

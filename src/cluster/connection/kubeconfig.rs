@@ -1,0 +1,158 @@
+//! Reads and merges kubeconfig files, and selects a cluster and a user as kubectl does.
+
+use std::path::{Path, PathBuf};
+use std::{env, fs, io};
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use hyper::Uri;
+use kube::config::{Cluster, Config, Context, Kubeconfig, KubeconfigError};
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject as _;
+
+use super::error::{ConnectionError, Problem};
+
+/// The options that select within the kubeconfig.
+pub(super) struct Choice<'a> {
+    pub(super) file: Option<&'a Path>,
+    pub(super) context: Option<&'a str>,
+    pub(super) cluster: Option<&'a str>,
+    pub(super) user: Option<&'a str>,
+    pub(super) server: Option<&'a Uri>,
+}
+
+/// The client's settings, and the entry of the cluster that they came from.
+pub(super) struct Selection {
+    pub(super) config: Config,
+    pub(super) cluster: Cluster,
+}
+
+impl Choice<'_> {
+    /// Returns `None` only if nothing is chosen and no kubeconfig has a context: then a Pod's own account applies.
+    pub(super) fn select(&self) -> Result<Option<Selection>, ConnectionError> {
+        let kubeconfig = self.read()?;
+        let is_chosen =
+            self.file.is_some() || self.server.is_some() || self.context.or(self.cluster).or(self.user).is_some();
+        if !is_chosen && kubeconfig.contexts.is_empty() && kubeconfig.current_context.is_none() {
+            return Ok(None);
+        }
+        let context = self.find_context(&kubeconfig).map_err(|error| self.blame(error))?;
+        let cluster = self.find_cluster(&kubeconfig, &context).map_err(|error| self.blame(error))?;
+        let mut config = Config::new(self.address(&cluster)?);
+        if let Some(namespace) = context.namespace.filter(|namespace| !namespace.is_empty()) {
+            config.default_namespace = namespace;
+        }
+        config.root_cert = authorities(&cluster)?;
+        config.accept_invalid_certs = cluster.insecure_skip_tls_verify.unwrap_or(false);
+        config.disable_compression = cluster.disable_compression.unwrap_or(false);
+        config.tls_server_name = cluster.tls_server_name.clone().filter(|name| !name.is_empty());
+
+        let name = self.user.or(context.user.as_deref());
+        match kubeconfig.auth_infos.into_iter().find(|user| Some(user.name.as_str()) == name) {
+            Some(user) => config.auth_info = user.auth_info.unwrap_or_default(),
+            None => {
+                if let Some(name) = self.user {
+                    return Err(Problem::Other(format!("the kubeconfig has no user named {name}")).into());
+                }
+            }
+        }
+        Ok(Some(Selection { config, cluster }))
+    }
+
+    /// Merges the files; the first that sets a value wins. Only a file given by `--kubeconfig` has to exist.
+    fn read(&self) -> Result<Kubeconfig, ConnectionError> {
+        let paths = self.file.map_or_else(default_paths, |file| vec![file.to_owned()]);
+        let mut merged = Kubeconfig::default();
+        for path in paths {
+            let mut next = match Kubeconfig::read_from(&path) {
+                Ok(next) => next,
+                Err(KubeconfigError::ReadConfig(error, _))
+                    if error.kind() == io::ErrorKind::NotFound && self.file.is_none() =>
+                {
+                    continue;
+                }
+                Err(error) => return Err(ConnectionError::File { path, error }),
+            };
+            next.current_context = next.current_context.filter(|name| !name.is_empty());
+            merged = merged.merge(next).map_err(|error| ConnectionError::File { path, error })?;
+        }
+        Ok(merged)
+    }
+
+    fn find_context(&self, kubeconfig: &Kubeconfig) -> Result<Context, KubeconfigError> {
+        let Some(name) = self.context.or(kubeconfig.current_context.as_deref()) else {
+            if self.cluster.is_some() || self.server.is_some() {
+                return Ok(Context::default());
+            }
+            return Err(KubeconfigError::CurrentContextNotSet);
+        };
+        let named = kubeconfig.contexts.iter().find(|context| context.name == name);
+        named.and_then(|named| named.context.clone()).ok_or_else(|| KubeconfigError::LoadContext(name.to_owned()))
+    }
+
+    fn find_cluster(&self, kubeconfig: &Kubeconfig, context: &Context) -> Result<Cluster, KubeconfigError> {
+        let name = self.cluster.unwrap_or(&context.cluster);
+        match kubeconfig.clusters.iter().find(|cluster| cluster.name == name) {
+            Some(named) => Ok(named.cluster.clone().unwrap_or_default()),
+            None if self.server.is_some() && self.cluster.is_none() => Ok(Cluster::default()),
+            None => Err(KubeconfigError::LoadClusterOfContext(name.to_owned())),
+        }
+    }
+
+    fn address(&self, cluster: &Cluster) -> Result<Uri, ConnectionError> {
+        let address: Uri = match (self.server, &cluster.server) {
+            (Some(server), _) => server.clone(),
+            (None, Some(text)) => text.parse().map_err(|error| self.blame(KubeconfigError::ParseClusterUrl(error)))?,
+            (None, None) => return Err(self.blame(KubeconfigError::MissingClusterUrl)),
+        };
+        match address.scheme_str() {
+            Some("http" | "https") => Ok(address),
+            _ => Err(Problem::Scheme.into()),
+        }
+    }
+
+    /// Attaches an error to the option that the user should look at.
+    fn blame(&self, error: KubeconfigError) -> ConnectionError {
+        match (self.file, self.context) {
+            (Some(path), _) => ConnectionError::File { path: path.to_owned(), error },
+            (None, Some(context)) => ConnectionError::Context { context: context.to_owned(), error },
+            (None, None) => ConnectionError::Choice(error),
+        }
+    }
+}
+
+fn default_paths() -> Vec<PathBuf> {
+    match env::var_os("KUBECONFIG").filter(|list| !list.is_empty()) {
+        Some(list) => env::split_paths(&list).filter(|path| !path.as_os_str().is_empty()).collect(),
+        None => env::home_dir().map(|home| home.join(".kube/config")).into_iter().collect(),
+    }
+}
+
+/// Returns the cluster's own authorities as DER, or `None` for those of the system.
+fn authorities(cluster: &Cluster) -> Result<Option<Vec<Vec<u8>>>, Problem> {
+    let field = "certificate-authority";
+    let data = cluster.certificate_authority_data.as_deref();
+    let Some(pem) = data_or_file(field, data, cluster.certificate_authority.as_deref())? else { return Ok(None) };
+    let found: Vec<Vec<u8>> = CertificateDer::pem_slice_iter(&pem).flatten().map(|der| der.to_vec()).collect();
+    if found.is_empty() {
+        return Err(Problem::Field { field, why: "it holds no certificate as PEM".to_owned() });
+    }
+    Ok(Some(found))
+}
+
+/// Reads a field that is given inline as base64 (`FIELD-data`) or as the path of a file.
+pub(super) fn data_or_file(
+    field: &'static str,
+    data: Option<&str>,
+    file: Option<&str>,
+) -> Result<Option<Vec<u8>>, Problem> {
+    if let Some(data) = data.filter(|data| !data.is_empty()) {
+        let joined: String = data.split_whitespace().collect();
+        return STANDARD
+            .decode(joined)
+            .map(Some)
+            .map_err(|_| Problem::Field { field, why: "it is not base64".to_owned() });
+    }
+    let Some(file) = file.filter(|file| !file.is_empty()) else { return Ok(None) };
+    fs::read(file).map(Some).map_err(|error| Problem::Field { field, why: format!("{file}: {error}") })
+}

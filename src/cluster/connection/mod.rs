@@ -1,0 +1,99 @@
+//! Connects to the API server of a cluster, as kubectl does or as a Pod does.
+//!
+//! The client library's own set-up differs from kubectl's in proxies, credential plugins and certificates, and its errors
+//! quote secrets. So this module chooses the settings and builds the client from the library's parts.
+
+mod client;
+mod credentials;
+mod error;
+mod kubeconfig;
+mod proxy;
+mod renewal;
+
+use std::path::PathBuf;
+
+use hyper::Uri;
+use hyper::header::{HeaderValue, USER_AGENT};
+use kube::Client;
+use kube::config::{AuthInfo, Config};
+
+use self::client::Endpoint;
+use self::credentials::Source;
+pub use self::error::ConnectionError;
+use self::kubeconfig::Selection;
+
+/// What somebody chose; all else is as kubectl has it.
+#[derive(Debug, Clone, Default)]
+pub struct Connection {
+    /// The kubeconfig file. Without it `$KUBECONFIG` and `~/.kube/config` are read, and else the service account of a Pod.
+    pub kubeconfig: Option<PathBuf>,
+    /// The context in it; without one the current one.
+    pub context: Option<String>,
+    /// The cluster in it; without one that of the context.
+    pub cluster_entry: Option<String>,
+    /// The user in it; without one that of the context.
+    pub user_entry: Option<String>,
+    /// The address of the API server; without one that of the cluster.
+    pub server: Option<Uri>,
+    /// Whom to act as.
+    pub user: Option<String>,
+    /// The groups of whom to act as.
+    pub groups: Vec<String>,
+    /// Whether to ask again, after a pause that the API server names, where it has too much to do.
+    pub retries: bool,
+}
+
+impl Connection {
+    /// Returns a client of the API server. A credential plugin runs now; no request is sent yet.
+    ///
+    /// # Errors
+    /// When no API server is known, or the credentials for it can't be read.
+    pub async fn connect(self) -> Result<Client, ConnectionError> {
+        let choice = kubeconfig::Choice {
+            file: self.kubeconfig.as_deref(),
+            context: self.context.as_deref(),
+            cluster: self.cluster_entry.as_deref(),
+            user: self.user_entry.as_deref(),
+            server: self.server.as_ref(),
+        };
+        let (mut config, proxy, source) = match choice.select()? {
+            Some(Selection { mut config, cluster }) => {
+                if config.cluster_url.scheme_str() == Some("http") {
+                    config.auth_info = without_credentials(config.auth_info);
+                }
+                let proxy = proxy::choose(&config.cluster_url, cluster.proxy_url.as_deref(), &proxy::variable)?;
+                let source = Source::take_from(&mut config.auth_info, &cluster)?;
+                (config, proxy, source)
+            }
+            None => (in_cluster().await?, None, Source::default()),
+        };
+        config.default_retry = self.retries;
+        config.headers.push((USER_AGENT, HeaderValue::from_static(concat!("plimsoll/", env!("CARGO_PKG_VERSION")))));
+        if self.user.is_some() {
+            config.auth_info.impersonate = self.user;
+        }
+        if !self.groups.is_empty() {
+            config.auth_info.impersonate_groups = Some(self.groups);
+        }
+        Ok(renewal::client(Endpoint { config, proxy }, source).await?)
+    }
+}
+
+/// Returns the settings of a Pod's service account. The caller found no kubeconfig.
+async fn in_cluster() -> Result<Config, ConnectionError> {
+    let mut config = Config::infer().await.map_err(ConnectionError::Unknown)?;
+    // Inside the cluster, compression costs the API server more than it saves.
+    config.disable_compression = true;
+    Ok(config)
+}
+
+/// Keeps only the impersonation of a user: like kubectl, we send no credentials without TLS.
+fn without_credentials(user: AuthInfo) -> AuthInfo {
+    AuthInfo {
+        impersonate: user.impersonate,
+        impersonate_uid: user.impersonate_uid,
+        impersonate_groups: user.impersonate_groups,
+        impersonate_user_extra: user.impersonate_user_extra,
+        ..AuthInfo::default()
+    }
+}

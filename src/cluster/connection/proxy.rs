@@ -1,0 +1,107 @@
+//! Chooses the proxy for an API server by kubectl's rules.
+
+use std::net::IpAddr;
+
+use hyper::Uri;
+use hyper_util::client::proxy::matcher::{Intercept, Matcher};
+
+use super::error::Problem;
+
+/// Returns an environment variable that is not empty; its lower-case name counts too.
+pub(super) fn variable(name: &str) -> Option<String> {
+    let names = [name.to_owned(), name.to_lowercase()];
+    names.into_iter().find_map(|name| std::env::var(name).ok().filter(|value| !value.is_empty()))
+}
+
+/// Returns the proxy to use. `proxy-url` always holds; the variables hold unless the server is on loopback or in `NO_PROXY`.
+pub(super) fn choose(
+    server: &Uri,
+    proxy_url: Option<&str>,
+    variable: &dyn Fn(&str) -> Option<String>,
+) -> Result<Option<Intercept>, Problem> {
+    if let Some(url) = proxy_url.filter(|url| !url.is_empty()) {
+        return parse("proxy-url", url, server).map(Some);
+    }
+    let name = if server.scheme_str() == Some("https") { "HTTPS_PROXY" } else { "HTTP_PROXY" };
+    let Some(url) = variable(name) else { return Ok(None) };
+    if is_loopback(server) || is_listed(server, &variable("NO_PROXY").unwrap_or_default()) {
+        return Ok(None);
+    }
+    parse(name, &url, server).map(Some)
+}
+
+/// Parses the URL of a proxy. The error names the setting and not the URL, which may hold a password.
+fn parse(setting: &'static str, url: &str, server: &Uri) -> Result<Intercept, Problem> {
+    let proxy = Matcher::builder().all(url).build().intercept(server);
+    let is_supported =
+        |proxy: &Intercept| matches!(proxy.uri().scheme_str(), Some("http" | "https" | "socks5" | "socks5h"));
+    proxy.filter(is_supported).ok_or(Problem::Proxy(setting))
+}
+
+fn is_loopback(server: &Uri) -> bool {
+    let host = server.host().unwrap_or_default();
+    host == "localhost" || host.trim_matches(['[', ']']).parse().is_ok_and(|address: IpAddr| address.is_loopback())
+}
+
+/// Returns true if `NO_PROXY` names the server. Go also reads `*`, `*.DOMAIN` and `HOST:PORT`, which the matcher does not.
+fn is_listed(server: &Uri, no_proxy: &str) -> bool {
+    let usual_port = if server.scheme_str() == Some("https") { 443 } else { 80 };
+    let port = format!(":{}", server.port_u16().unwrap_or(usual_port));
+    let mut hosts = Vec::new();
+    for entry in no_proxy.split(',').map(str::trim) {
+        if entry == "*" {
+            return true;
+        }
+        let host = entry.strip_suffix(&port).filter(|_| entry.parse::<IpAddr>().is_err()).unwrap_or(entry);
+        hosts.push(host.trim_start_matches('*').trim_matches(['[', ']']));
+    }
+    Matcher::builder().all("http://proxy").no(hosts.join(",")).build().intercept(server).is_none()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn chosen(server: &str, proxy_url: Option<&str>, variables: &[(&str, &str)]) -> Result<Option<String>, String> {
+        let variable =
+            |name: &str| variables.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned());
+        let proxy = choose(&server.parse().unwrap(), proxy_url, &variable).map_err(|error| error.to_string())?;
+        Ok(proxy.map(|proxy| proxy.uri().to_string()))
+    }
+
+    #[test]
+    fn no_proxy_is_compared_with_the_api_server() {
+        for (server, no_proxy, is_direct) in [
+            ("https://api.corp.example:6443", "", false),
+            ("https://api.corp.example:6443", "proxy.example", false),
+            ("https://api.corp.example:6443", "other, corp.example", true),
+            ("https://api.corp.example:6443", ".corp.example", true),
+            ("https://api.corp.example:6443", "*.corp.example", true),
+            ("https://api.corp.example:6443", "api.corp.example:6443", true),
+            ("https://api.corp.example:6443", "api.corp.example:443", false),
+            ("https://10.1.2.3", "10.0.0.0/8", true),
+            ("https://10.1.2.3", "10.1.2.3:443", true),
+            ("https://10.1.2.3", "*", true),
+            ("https://[fd00::1]:6443", "[fd00::1]:6443", true),
+            ("https://127.0.0.2:6443", "", true),
+            ("https://[::1]:6443", "", true),
+            ("https://localhost", "", true),
+            ("http://api.corp.example", "", true),
+        ] {
+            let proxy = chosen(server, None, &[("HTTPS_PROXY", "proxy.example:3128"), ("NO_PROXY", no_proxy)]).unwrap();
+            assert_eq!(proxy.as_deref(), (!is_direct).then_some("http://proxy.example:3128/"), "{server} {no_proxy}");
+        }
+    }
+
+    #[test]
+    fn proxy_url_always_holds() {
+        let proxy = chosen("https://localhost", Some("socks5://bastion:1080"), &[("NO_PROXY", "*")]);
+        assert_eq!(proxy, Ok(Some("socks5://bastion:1080/".to_owned())));
+    }
+
+    #[test]
+    fn a_wrong_url_is_not_quoted() {
+        let error = chosen("https://api.example", None, &[("HTTPS_PROXY", "ftp://me:hunter2@proxy")]).unwrap_err();
+        assert!(error.contains("HTTPS_PROXY") && !error.contains("hunter2"), "{error}");
+    }
+}

@@ -1,0 +1,146 @@
+//! Verification of servers' certificates against the user's own authorities, for API servers and Redis servers alike.
+
+use std::error::Error as StdError;
+use std::io;
+use std::sync::Arc;
+
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::client::{WebPkiServerVerifier, verify_server_name};
+use rustls::crypto::aws_lc_rs;
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::ParsedCertificate;
+use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+
+/// Returns a verifier that accepts certificates that one of the authorities issued, and the authorities themselves.
+///
+/// `openssl req -x509` marks a self-signed certificate as an authority. Go and OpenSSL accept it from a server; webpki does not.
+pub(crate) fn verifier(authorities: Vec<CertificateDer<'static>>) -> Result<Arc<dyn ServerCertVerifier>, Error> {
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(authorities.iter().cloned());
+    let builder = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::new(aws_lc_rs::default_provider()));
+    let issued =
+        builder.build().map_err(|_| Error::General("no certificate of an authority can be read".to_owned()))?;
+    Ok(Arc::new(Verifier { issued, authorities }))
+}
+
+/// Says what to do about a server's certificate that other clients accept and rustls refuses.
+pub(crate) fn explain(error: &Error) -> Option<&'static str> {
+    let Error::InvalidCertificate(CertificateError::Other(cause)) = error else { return None };
+    // rustls does not export webpki's error type.
+    match cause.to_string().as_str() {
+        "UnsupportedCertVersion" => Some(
+            "the server's certificate is X.509 version 1, which is not supported; issue it again with a subjectAltName \
+             (`openssl x509 -req -extfile FILE`), which makes it version 3",
+        ),
+        "CaUsedAsEndEntity" => Some(
+            "the server's certificate is marked as an authority (CA:TRUE); give that very certificate as the authority, \
+             or issue one with CA:FALSE",
+        ),
+        _ => None,
+    }
+}
+
+/// Finds the TLS error among the causes of an error.
+pub(crate) fn tls_cause<'a>(error: &'a (dyn StdError + 'static)) -> Option<&'a Error> {
+    if let Some(found) = error.downcast_ref() {
+        return Some(found);
+    }
+    // The `source` of an I/O error skips the error that it wraps.
+    match error.downcast_ref::<io::Error>() {
+        Some(wrapper) => tls_cause(wrapper.get_ref()?),
+        None => tls_cause(error.source()?),
+    }
+}
+
+#[derive(Debug)]
+struct Verifier {
+    issued: Arc<WebPkiServerVerifier>,
+    authorities: Vec<CertificateDer<'static>>,
+}
+
+impl ServerCertVerifier for Verifier {
+    fn verify_server_cert(
+        &self,
+        end_entity: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        name: &ServerName<'_>,
+        ocsp: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        if !self.authorities.iter().any(|authority| authority.as_ref() == end_entity.as_ref()) {
+            return self.issued.verify_server_cert(end_entity, intermediates, name, ocsp, now);
+        }
+        let parsed = ParsedCertificate::try_from(end_entity)?;
+        verify_dates(end_entity, now)?;
+        verify_server_name(&parsed, name)?;
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.issued.verify_tls12_signature(message, certificate, signature)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.issued.verify_tls13_signature(message, certificate, signature)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.issued.supported_verify_schemes()
+    }
+}
+
+fn verify_dates(certificate: &CertificateDer<'_>, now: UnixTime) -> Result<(), CertificateError> {
+    let (_, parsed) = x509_parser::parse_x509_certificate(certificate).map_err(|_| CertificateError::BadEncoding)?;
+    let now = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
+    if now < parsed.validity().not_before.timestamp() {
+        return Err(CertificateError::NotValidYet);
+    }
+    if now > parsed.validity().not_after.timestamp() {
+        return Err(CertificateError::Expired);
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use rcgen::{BasicConstraints, CertificateParams, IsCa, KeyPair, date_time_ymd};
+
+    use super::*;
+
+    fn authority(last_year: i32) -> CertificateDer<'static> {
+        let mut params = CertificateParams::new(vec!["api.example".to_owned()]).unwrap();
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        params.not_after = date_time_ymd(last_year, 1, 1);
+        params.self_signed(&KeyPair::generate().unwrap()).unwrap().der().clone()
+    }
+
+    fn verify(trusted: &CertificateDer<'static>, shown: &CertificateDer<'_>, name: &str) -> Result<(), Error> {
+        let name = ServerName::try_from(name).unwrap();
+        verifier(vec![trusted.clone()])?.verify_server_cert(shown, &[], &name, &[], UnixTime::now()).map(drop)
+    }
+
+    #[test]
+    fn an_authority_may_serve_under_its_own_name_while_it_is_valid() {
+        let (valid, expired) = (authority(2999), authority(2001));
+        assert_eq!(verify(&valid, &valid, "api.example"), Ok(()));
+        assert!(verify(&valid, &valid, "other.example").is_err());
+        assert_eq!(verify(&expired, &expired, "api.example"), Err(CertificateError::Expired.into()));
+    }
+
+    #[test]
+    fn another_authority_is_refused_with_advice() {
+        let error = verify(&authority(2999), &authority(2999), "api.example").unwrap_err();
+        let wrapped = io::Error::other(io::Error::new(io::ErrorKind::InvalidData, error));
+        assert!(tls_cause(&wrapped).and_then(explain).unwrap().contains("CA:FALSE"));
+    }
+}
