@@ -95,6 +95,11 @@ impl ServingCertificate {
         self.authority.as_deref()
     }
 
+    /// The slot that handshakes take their certificate from.
+    pub(crate) fn current(&self) -> Arc<CurrentCertificate> {
+        Arc::clone(&self.current)
+    }
+
     /// How handshakes are made with this certificate, and with those that replace it.
     pub(crate) fn server_config(&self, clients: Option<Arc<dyn ClientCertVerifier>>) -> Result<ServerConfig, TlsError> {
         server_config(Arc::clone(&self.current), clients)

@@ -79,7 +79,7 @@ impl Listener {
     async fn accept(&self, socket: &TcpListener) -> Option<(TcpStream, Arc<Connection>)> {
         let accepting = async {
             let stream = accept_stream(socket).await;
-            let address = stream.peer_addr().map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |address| address.ip());
+            let address = stream.peer_addr().map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |peer| peer.ip().to_canonical());
             Some((stream, self.connections.admit(address).await?))
         };
         tokio::select! {

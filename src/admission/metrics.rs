@@ -94,6 +94,8 @@ pub(crate) struct Metrics {
     handshake_failures: Counter,
     reload_failures: Counter,
     certificate_expiry: Gauge,
+    certificate_problem: Gauge,
+    ready: Gauge,
     reviews_in_flight: Gauge,
     connections: Gauge,
     policies_in_force: Gauge,
@@ -133,6 +135,8 @@ impl Metrics {
             handshake_failures: Counter::default(),
             reload_failures: Counter::default(),
             certificate_expiry: Gauge::default(),
+            certificate_problem: Gauge::default(),
+            ready: Gauge::default(),
             reviews_in_flight: Gauge::default(),
             connections: Gauge::default(),
             policies_in_force: Gauge::default(),
@@ -167,6 +171,9 @@ impl Metrics {
         let help = "When the serving certificate expires, in seconds since 1970";
         let expiry = self.certificate_expiry.clone();
         registry.register_with_unit("certificate_expiry_timestamp", help, Unit::Seconds, expiry);
+        let help = "1 while the managed certificate's Secret or a caBundle is missing, wrong or unreadable";
+        registry.register("certificate_problem", help, self.certificate_problem.clone());
+        registry.register("ready", "1 while /readyz answers 200", self.ready.clone());
         registry.register("reviews_in_flight", "Reviews being answered", self.reviews_in_flight.clone());
         registry.register("connections", "Connections open", self.connections.clone());
         let help = "RedisPolicy objects in force; the profile is not among them";
@@ -236,6 +243,14 @@ impl Metrics {
     /// Seconds since 1970.
     pub(crate) fn set_certificate_expiry(&self, at: i64) {
         self.certificate_expiry.set(at);
+    }
+
+    pub(crate) fn set_certificate_problem(&self, has_problem: bool) {
+        self.certificate_problem.set(has_problem.into());
+    }
+
+    pub(crate) fn set_ready(&self, is_ready: bool) {
+        self.ready.set(is_ready.into());
     }
 
     /// Counts a review in flight until the guard is dropped.

@@ -91,6 +91,7 @@ impl Health for AppState {
     }
 
     fn metrics(&self) -> String {
+        self.metrics.set_ready(self.readiness.obstacle().is_none());
         self.metrics.render()
     }
 }

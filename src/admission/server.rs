@@ -3,7 +3,6 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
@@ -15,9 +14,11 @@ use super::config::{Config, Limits};
 use super::connection_service::Phase;
 use super::limits::connections::Connections;
 use super::listener::Listener;
+use super::managed_certificate::{CertificateFollower, CertificateWatch};
 use super::metrics::Metrics;
 use super::review::Reviewer;
 use super::router::{AppState, Health, probes_and_metrics, webhook};
+use super::socket::bind;
 use super::start_error::StartError;
 use crate::cluster::PolicyWatch;
 
@@ -32,7 +33,13 @@ impl Server {
     ///
     /// # Errors
     /// When a port is taken or the certificate can't be used.
+    #[expect(clippy::unused_async, reason = "released API; it has to run on a tokio runtime")]
     pub async fn start(config: Config) -> Result<Handle, StartError> {
+        Self::start_with(config, None)
+    }
+
+    /// Starts a server. With a `managed` certificate, the one in `config` only stands in until the Secret holds one.
+    pub(crate) fn start_with(config: Config, managed: Option<CertificateWatch>) -> Result<Handle, StartError> {
         let Config { listen, metrics_listen, certificate, client_ca, policies, lookups, limits } = config;
         let metrics = Arc::new(Metrics::new());
         let certificate = ServingCertificate::load(certificate)?;
@@ -42,11 +49,8 @@ impl Server {
         let reviewer = Reviewer::with_metrics(policies, lookups, Arc::clone(&metrics), limits.memory_budget);
         let state = Arc::new(AppState::new(reviewer, Arc::clone(&metrics), &limits));
 
-        let (reviews_socket, addr) = bind(listen).await?;
-        let plain_socket = match metrics_listen {
-            Some(address) => Some(bind(address).await?),
-            None => None,
-        };
+        let (reviews_socket, addr) = bind(listen)?;
+        let plain_socket = metrics_listen.map(bind).transpose()?;
 
         let (phase, reviews_phase) = watch::channel(Phase::Serving);
         let (stop_probes, probes_phase) = watch::channel(Phase::Serving);
@@ -71,8 +75,11 @@ impl Server {
             ..reviews.clone()
         };
 
-        let reload = CertificateReload::new(certificate, Arc::clone(&state));
-        let mut tasks = vec![tokio::spawn(reload.run(limits.certificate_poll_interval))];
+        let shared = Arc::clone(&state);
+        let mut tasks = vec![match managed {
+            Some(watch) => tokio::spawn(CertificateFollower::new(watch, certificate.current(), shared).run()),
+            None => tokio::spawn(CertificateReload::new(certificate, shared).run(limits.certificate_poll_interval)),
+        }];
         let mut metrics_addr = None;
         if let Some((socket, address)) = plain_socket {
             metrics_addr = Some(address);
@@ -153,11 +160,8 @@ impl Drop for Handle {
 }
 
 /// Serves the probes and metrics of a process that answers no reviews, until what it gives is dropped.
-pub(crate) async fn serve_probes<H: Health>(
-    address: SocketAddr,
-    health: Arc<H>,
-) -> Result<watch::Sender<Phase>, StartError> {
-    let (socket, _) = bind(address).await?;
+pub(crate) fn serve_probes<H: Health>(address: SocketAddr, health: Arc<H>) -> Result<watch::Sender<Phase>, StartError> {
+    let (socket, _) = bind(address)?;
     let (end, phase) = watch::channel(Phase::Serving);
     let probes = Listener {
         router: probes_and_metrics(health),
@@ -170,11 +174,4 @@ pub(crate) async fn serve_probes<H: Health>(
     };
     tokio::spawn(probes.serve_plain(socket));
     Ok(end)
-}
-
-async fn bind(address: SocketAddr) -> Result<(TcpListener, SocketAddr), StartError> {
-    let failed = |error| StartError::Listen { address, error };
-    let listener = TcpListener::bind(address).await.map_err(failed)?;
-    let bound = listener.local_addr().map_err(failed)?;
-    Ok((listener, bound))
 }

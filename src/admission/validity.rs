@@ -10,7 +10,7 @@ const SOON: i64 = 7 * 24 * 60 * 60;
 /// When a certificate is valid, in seconds since 1970.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Validity {
-    not_before: i64,
+    pub(crate) not_before: i64,
     pub(crate) not_after: i64,
 }
 
@@ -26,8 +26,12 @@ pub(crate) enum Worth {
 impl Validity {
     /// That of the leaf. What can't be read is never valid.
     pub(crate) fn of(pair: &CertifiedKey) -> Self {
-        let leaf = pair.cert.first().and_then(|leaf| parse_x509_certificate(leaf).ok());
-        leaf.map_or(Self { not_before: i64::MAX, not_after: i64::MIN }, |(_, leaf)| {
+        Self::of_certificate(pair.cert.first().map(|leaf| &**leaf).unwrap_or_default())
+    }
+
+    /// Reads the validity of a certificate in DER. One that can't be read is never valid.
+    pub(crate) fn of_certificate(der: &[u8]) -> Self {
+        parse_x509_certificate(der).map_or(Self { not_before: i64::MAX, not_after: i64::MIN }, |(_, leaf)| {
             let validity = leaf.validity();
             Self { not_before: validity.not_before.timestamp(), not_after: validity.not_after.timestamp() }
         })
@@ -42,6 +46,11 @@ impl Validity {
         } else {
             Worth::Good
         }
+    }
+
+    /// Returns true once two thirds of the lifetime are over.
+    pub(crate) fn is_due(self, now: i64) -> bool {
+        self.not_after.saturating_sub(now) < self.not_after.saturating_sub(self.not_before) / 3
     }
 
     /// Whether a new certificate of this validity takes the place of the one that is served.

@@ -9,14 +9,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
+use futures_util::future::join;
 use kube::Client;
 use serde::Serialize;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::Failure;
 use super::args::log::LogArgs;
+use super::args::managed_certificate::ManagedCertificateArgs;
 use super::args::policies::PolicyArgs;
-use crate::admission::{Certificate, Config, Limits, Server, StartError};
+use crate::admission::{Certificate, CertificateLeader, CertificateWatch, Config, Limits, Server, StartError};
 use crate::cluster::{ClusterLookups, Connection, PolicyWatch, QuotaWatch};
 use crate::kubernetes::Quantity;
 use crate::policy::Policies;
@@ -31,11 +33,11 @@ const MIN_MEMORY_BUDGET: usize = 8 << 20;
 #[derive(Debug, Args, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Serve {
-    /// Where the API server sends reviews, over TLS.
-    #[arg(long, env = "PLIMSOLL_LISTEN", value_name = "ADDRESS", default_value = "0.0.0.0:9443")]
+    /// Where the API server sends reviews, over TLS. `[::]` is IPv6 and IPv4, or IPv4 alone on a machine without IPv6.
+    #[arg(long, env = "PLIMSOLL_LISTEN", value_name = "ADDRESS", default_value = "[::]:9443")]
     listen: SocketAddr,
     /// Where /healthz, /readyz and /metrics are served, over plain HTTP.
-    #[arg(long, env = "PLIMSOLL_METRICS_LISTEN", value_name = "ADDRESS", default_value = "0.0.0.0:8080")]
+    #[arg(long, env = "PLIMSOLL_METRICS_LISTEN", value_name = "ADDRESS", default_value = "[::]:8080")]
     metrics_listen: SocketAddr,
     /// The serving certificate and its chain, as PEM; read again while serving.
     #[arg(long, env = "PLIMSOLL_TLS_CERT", value_name = "FILE")]
@@ -43,6 +45,9 @@ pub(crate) struct Serve {
     /// The private key of the serving certificate, as PEM.
     #[arg(long, env = "PLIMSOLL_TLS_KEY", value_name = "FILE")]
     tls_key: Option<PathBuf>,
+    #[command(flatten)]
+    #[serde(flatten)]
+    managed: ManagedCertificateArgs,
     /// The authorities whose clients may ask for reviews, as PEM: the API server then has to show a certificate of one.
     #[arg(long, env = "PLIMSOLL_CLIENT_CA", value_name = "FILE")]
     client_ca: Option<PathBuf>,
@@ -91,6 +96,9 @@ impl Serve {
         let mut terminate = signal(SignalKind::terminate()).map_err(cannot)?;
         let mut interrupt = signal(SignalKind::interrupt()).map_err(cannot)?;
         let client = self.client().await?;
+        let names = self.managed.names(client.default_namespace());
+        let managed = names.map(|names| CertificateWatch::start(client.clone(), names));
+        let mut leader = managed.clone().map(CertificateLeader::new);
         let quotas = Arc::new(QuotaWatch::start(client.clone()));
         let watch = self.watch_policies(&client, &policies).await;
         let mut watch = watch.map(|watch| watch.beside(Arc::clone(&quotas)));
@@ -105,7 +113,7 @@ impl Serve {
             limits: self.limits(),
         };
         let memory_budget = config.limits.memory_budget;
-        let mut server = Server::start(config).await.map_err(|error| match error {
+        let mut server = Server::start_with(config, managed).map_err(|error| match error {
             StartError::Tls(error) => Failure::Usage(error.to_string()),
             error @ StartError::Listen { .. } => Failure::Run(error.to_string()),
         })?;
@@ -115,12 +123,13 @@ impl Serve {
             server.follow(watch);
         }
         tokio::select! {
+            () = lead(leader.as_mut()) => {}
             _ = terminate.recv() => {}
             _ = interrupt.recv() => {}
         }
         tracing::info!("stopping");
         let drained = tokio::select! {
-            drained = server.shutdown() => drained,
+            (drained, ()) = join(server.shutdown(), resign(leader)) => drained,
             _ = interrupt.recv() => false,
         };
         if !drained {
@@ -147,8 +156,11 @@ impl Serve {
     }
 
     fn certificate(&self) -> Result<Certificate, Failure> {
+        if self.managed.is_given() {
+            return Ok(Certificate::Loopback); // No webhook trusts it; the Secret's replaces it.
+        }
         let (Some(certificate), Some(key)) = (self.tls_cert.clone(), self.tls_key.clone()) else {
-            let what = "the API server calls webhooks over TLS only: give --tls-cert FILE and --tls-key FILE";
+            let what = "the API server calls webhooks over TLS only: give --tls-cert FILE and --tls-key FILE, or --tls-secret NAME";
             return Err(Failure::Usage(what.to_owned()));
         };
         Ok(Certificate::Files { certificate, key })
@@ -158,6 +170,20 @@ impl Serve {
     async fn client(&self) -> Result<Client, Failure> {
         let connection = Connection { kubeconfig: self.kubeconfig.clone(), ..Connection::default() };
         connection.connect().await.map_err(|error| Failure::Usage(error.to_string()))
+    }
+}
+
+/// Looks after a managed certificate, if there is one. Never returns.
+async fn lead(leader: Option<&mut CertificateLeader>) {
+    match leader {
+        Some(leader) => leader.run().await,
+        None => std::future::pending().await,
+    }
+}
+
+async fn resign(leader: Option<CertificateLeader>) {
+    if let Some(mut leader) = leader {
+        leader.resign().await;
     }
 }
 

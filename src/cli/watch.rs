@@ -1,9 +1,9 @@
 //! `plimsoll audit --watch`: the audit as a process that keeps report objects current until it is asked to end.
 
+use std::io;
 use std::net::SocketAddr;
-use std::process::{self, ExitCode};
+use std::process::ExitCode;
 use std::sync::Arc;
-use std::{fs, io};
 
 use clap::Args;
 use tokio::signal::unix::{SignalKind, signal};
@@ -13,7 +13,7 @@ use super::args::log::LogArgs;
 use super::failure::Failure;
 use crate::admission::{Health, serve_probes};
 use crate::audit::{AuditStatus, ContinuousAudit};
-use crate::cluster::Lease;
+use crate::cluster::{Lease, replica_identity};
 use crate::policy::Policies;
 
 /// The Lease of the replica that writes.
@@ -26,7 +26,7 @@ pub(crate) struct WatchArgs {
     /// Go on, and keep a report object for each workload on which anything is found (docs/continuous-audit.md).
     #[arg(short, long, conflicts_with_all = ["selector", "from_dump", "live", "output", "output_file", "threshold"])]
     pub(crate) watch: bool,
-    /// Where /healthz, /readyz and /metrics are served, over plain HTTP; without it they are not.
+    /// Where /healthz, /readyz and /metrics are served, over plain HTTP, such as `[::]:8080`; without it they are not.
     #[arg(long, env = "PLIMSOLL_METRICS_LISTEN", value_name = "ADDRESS")]
     metrics_listen: Option<SocketAddr>,
     /// The namespace of the Lease by which one of several replicas writes.
@@ -71,14 +71,10 @@ impl WatchArgs {
             follows_cluster: watched.follows_cluster,
             status: Arc::default(),
         };
-        let _probes = match self.metrics_listen {
-            Some(address) => Some(serve_probes(address, Arc::clone(&audit.status)).await),
-            None => None,
-        }
-        .transpose()
-        .map_err(|error| Failure::Run(error.to_string()))?;
+        let probes = self.metrics_listen.map(|address| serve_probes(address, Arc::clone(&audit.status)));
+        let _probes = probes.transpose().map_err(|error| Failure::Run(error.to_string()))?;
         let name = audit.namespace.as_ref().map_or(LEASE.to_owned(), |namespace| format!("{LEASE}-{namespace}"));
-        let mut lease = Lease::new(audit.client.clone(), &self.lease_namespace, &name, &make_identity());
+        let mut lease = Lease::new(audit.client.clone(), &self.lease_namespace, &name, &replica_identity());
         tokio::select! {
             () = lead(&audit, &mut lease) => {}
             _ = terminate.recv() => {}
@@ -108,10 +104,4 @@ async fn lead(audit: &ContinuousAudit, lease: &mut Lease) {
             () = lease.hold() => {}
         }
     }
-}
-
-/// What no other replica is called: in a Pod its name.
-fn make_identity() -> String {
-    let host = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-    format!("{}_{}", host.trim(), process::id())
 }

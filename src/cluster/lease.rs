@@ -3,10 +3,11 @@
 //! Node clocks may differ, so only our clock decides whether the holder is alive, counted from the last renewal seen.
 
 use std::time::Duration;
+use std::{fs, process};
 
 use jiff::Timestamp;
 use k8s_openapi::api::coordination::v1::{Lease as LeaseObject, LeaseSpec};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{MicroTime, OwnerReference};
 use kube::api::{ObjectMeta, PostParams};
 use kube::{Api, Client, ResourceExt as _};
 use tokio::time::{Instant, sleep, timeout};
@@ -28,13 +29,19 @@ pub(crate) struct Lease {
     identity: String,
     /// The version of another's Lease, and when it was first seen.
     seen: Option<(String, Instant)>,
+    owner: Option<OwnerReference>,
 }
 
 impl Lease {
     /// The Lease of this name, which need not be there yet. Each replica has to have an identity of its own.
     pub(crate) fn new(client: Client, namespace: &str, name: &str, identity: &str) -> Self {
         let api = Api::namespaced(client, namespace);
-        Self { api, name: name.to_owned(), identity: identity.to_owned(), seen: None }
+        Self { api, name: name.to_owned(), identity: identity.to_owned(), seen: None, owner: None }
+    }
+
+    /// Names the object with which a Lease that we create is deleted.
+    pub(crate) fn set_owner(&mut self, owner: OwnerReference) {
+        self.owner = Some(owner);
     }
 
     /// Waits until we hold the lease.
@@ -86,7 +93,11 @@ impl Lease {
     async fn take(&mut self) -> Result<bool, LeaseError> {
         let params = PostParams::default();
         let written = match self.api.get_opt(&self.name).await? {
-            None => self.api.create(&params, &self.held_by(LeaseObject::default(), &self.identity)).await,
+            None => {
+                let mut lease = LeaseObject::default();
+                lease.metadata.owner_references = self.owner.clone().map(|owner| vec![owner]);
+                self.api.create(&params, &self.held_by(lease, &self.identity)).await
+            }
             Some(lease) if self.is_free(&lease) => {
                 self.api.replace(&self.name, &params, &self.held_by(lease, &self.identity)).await
             }
@@ -131,6 +142,12 @@ impl Lease {
     }
 }
 
+/// Returns a name that no other replica has: the host name, which in a Pod is the Pod's, and the process id.
+pub(crate) fn replica_identity() -> String {
+    let host = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    format!("{}_{}", host.trim(), process::id())
+}
+
 fn read_holder(lease: &LeaseObject) -> &str {
     lease.spec.as_ref().and_then(|spec| spec.holder_identity.as_deref()).unwrap_or_default()
 }
@@ -138,7 +155,7 @@ fn read_holder(lease: &LeaseObject) -> &str {
 /// Why a Lease can't be taken.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 enum LeaseError {
-    #[error("forbidden; `plimsoll generate rbac --watch` prints the rights")]
+    #[error("forbidden; allow get, create and update on it (for the audit: `plimsoll generate rbac --watch`)")]
     Forbidden,
     #[error("its namespace is missing; create it, or name another with --lease-namespace")]
     NoNamespace,

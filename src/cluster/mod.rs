@@ -27,7 +27,7 @@ pub use self::connection::{Connection, ConnectionError};
 pub(crate) use self::dry_run::AUDIT_MANAGER;
 pub use self::dry_run::DryRunError;
 pub(crate) use self::fair_semaphore::{FairPermit, FairSemaphore};
-pub(crate) use self::lease::Lease;
+pub(crate) use self::lease::{Lease, replica_identity};
 pub use self::lists::{ClusterReader, ListScope, ReadError, item_of_list, name_of_item};
 pub use self::lookups::ClusterLookups;
 pub(crate) use self::observed::{Observed, observed_channel, watch_kind};

@@ -5,6 +5,7 @@ pub(crate) mod diagnostics;
 pub(crate) mod gate;
 pub(crate) mod live;
 pub(crate) mod log;
+pub(crate) mod managed_certificate;
 pub(crate) mod manifests;
 pub(crate) mod outputs;
 pub(crate) mod policies;

@@ -1,6 +1,7 @@
 //! The webhook on a real control plane: what the API server stores and what `kubectl` prints with Plimsoll in between.
 
 mod audit;
+mod certificates;
 mod claims;
 mod connections;
 mod continuous;

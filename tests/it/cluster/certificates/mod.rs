@@ -1,0 +1,150 @@
+//! The managed certificate on a real API server: first start, renewal, repairs and the takeover of another certificate.
+
+mod installation;
+
+use std::fs;
+use std::process::Command;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+
+use self::installation::{Installation, Replica, SECRET};
+use crate::support::control_plane::{Identity, PATIENCE, run, shared, wait_until};
+use crate::support::left_out::only_in_test_all;
+use crate::support::webhook::{decoded, root, with_controllers};
+
+fn request_renewal(installation: &Installation, value: &str) {
+    installation.kubectl(&["annotate", "secret", SECRET, &format!("plimsoll.dev/renew={value}"), "--overwrite"]);
+}
+
+fn wait_for_renewal(installation: &Installation, value: &str) {
+    let condition = format!(r"--for=jsonpath={{.metadata.annotations.plimsoll\.dev/renewed}}={value}");
+    installation.kubectl(&["wait", "secret", SECRET, &condition, "--timeout=90s"]);
+}
+
+#[test]
+fn a_forced_renewal_loses_no_request_and_logs_no_key() {
+    let Some(cluster) = shared("a_forced_renewal_loses_no_request_and_logs_no_key") else { return };
+    let installation = Installation::running(cluster, "renewed");
+    let first = cluster.get("secret", installation.name, SECRET);
+    installation.assert_lossless(|| request_renewal(&installation, "monday"));
+    wait_for_renewal(&installation, "monday");
+
+    let second = cluster.get("secret", installation.name, SECRET);
+    let logs: String = installation.replicas.iter().map(Replica::log).collect();
+    assert_eq!(logs.matches("issued a new certificate").count(), 2, "{logs}");
+    for key in ["ca.key", "tls.key"] {
+        assert_ne!(first["data"][key], second["data"][key]);
+        for secret in [&first, &second] {
+            let encoded = secret["data"][key].as_str().unwrap();
+            let pem = String::from_utf8(decoded(encoded)).unwrap();
+            assert!(!logs.contains(encoded) && pem.lines().all(|line| !logs.contains(line)));
+        }
+    }
+    let lease = cluster.get("lease", installation.name, SECRET);
+    assert_eq!(lease["metadata"]["ownerReferences"][0]["uid"], second["metadata"]["uid"]);
+    let metrics = installation.replicas[1].metrics();
+    assert!(
+        metrics.contains("plimsoll_ready 1\n") && metrics.contains("plimsoll_certificate_problem 0\n"),
+        "{metrics}"
+    );
+}
+
+#[test]
+fn an_emptied_or_wrong_ca_bundle_is_repaired() {
+    let Some(cluster) = shared("an_emptied_or_wrong_ca_bundle_is_repaired") else { return };
+    let installation = Installation::running(cluster, "wrong-bundle");
+    let bundle = installation.ca_bundle();
+    for wrong in [String::new(), STANDARD.encode("nonsense"), STANDARD.encode(Identity::for_loopback().authority)] {
+        installation.set_ca_bundles(&wrong);
+        wait_until(
+            "caBundle",
+            PATIENCE,
+            || if installation.ca_bundle() == bundle { Ok(()) } else { Err(wrong.clone()) },
+        );
+        installation.wait_until_answered();
+    }
+}
+
+#[test]
+fn an_emptied_corrupt_or_deleted_secret_loses_no_request() {
+    const TEST: &str = "an_emptied_corrupt_or_deleted_secret_loses_no_request";
+    if only_in_test_all(TEST) {
+        return;
+    }
+    let Some(cluster) = shared(TEST) else { return };
+    let installation = Installation::running(cluster, "damaged-secret");
+    for patch in [r#"{"data": null}"#, r#"{"data": {"tls.key": "bm9uc2Vuc2U="}}"#] {
+        installation
+            .assert_lossless(|| drop(installation.kubectl(&["patch", "secret", SECRET, "--type=merge", "-p", patch])));
+    }
+    installation.kubectl(&["delete", "secret", SECRET]);
+    for index in [0, 1] {
+        installation.wait_for_log(index, "Secret damaged-secret/plimsoll-tls does not exist");
+        assert!(installation.replicas[index].metrics().contains("plimsoll_certificate_problem 1\n"));
+    }
+    installation.assert_lossless(|| drop(installation.kubectl(&["create", "secret", "generic", SECRET])));
+}
+
+#[test]
+fn another_replica_completes_the_renewal_of_a_killed_leader() {
+    const TEST: &str = "another_replica_completes_the_renewal_of_a_killed_leader";
+    if only_in_test_all(TEST) {
+        return;
+    }
+    let Some(cluster) = shared(TEST) else { return };
+    let mut installation = Installation::running(cluster, "killed-leader");
+    let leader = installation.replicas.iter().position(|replica| replica.log().contains("this replica leads")).unwrap();
+    request_renewal(&installation, "1");
+    installation.wait_for_log(leader, "a renewal was requested");
+    installation.replicas[leader].server = None;
+    wait_for_renewal(&installation, "1");
+    installation.start(leader);
+    installation.wait_until_answered();
+}
+
+#[test]
+fn a_certificate_of_the_script_is_taken_over_and_stays_trusted() {
+    const TEST: &str = "a_certificate_of_the_script_is_taken_over_and_stays_trusted";
+    if only_in_test_all(TEST) {
+        return;
+    }
+    let Some(cluster) = with_controllers(TEST) else { return };
+    let mut installation = Installation::new(cluster, "taken-over");
+    let made = installation.folder.join("made");
+    let mut script = Command::new(root().join("certs/self-signed.sh"));
+    run(script.arg("--out").arg(&made).args(["--namespace", installation.name]), "").done();
+    cluster.apply(installation.name, &fs::read_to_string(made.join("secret.yaml")).unwrap());
+    let authority = fs::read(made.join("ca.crt")).unwrap();
+    installation.set_ca_bundles(&STANDARD.encode(&authority));
+    installation.grant_rights();
+    installation.start(0);
+    installation.start(1);
+    installation.wait_until_answered();
+    wait_until("Plimsoll's own certificate", PATIENCE, || {
+        installation.send_requests().unwrap();
+        installation.shake_hands(1, &authority).err().ok_or_else(|| installation.replicas[1].log())
+    });
+    let bundle = installation.ca_bundle();
+    installation.shake_hands(1, &bundle).unwrap();
+    assert!(bundle.ends_with(&authority), "a replica with the old certificate may still run");
+}
+
+#[test]
+fn missing_rights_and_a_missing_secret_are_named_until_they_are_there() {
+    const TEST: &str = "missing_rights_and_a_missing_secret_are_named_until_they_are_there";
+    if only_in_test_all(TEST) {
+        return;
+    }
+    let Some(cluster) = shared(TEST) else { return };
+    let mut installation = Installation::new(cluster, "no-rights");
+    installation.start(0);
+    installation.start(1);
+    installation.wait_for_log(0, "can't watch Secret no-rights/plimsoll-tls: the API server answered 403; allow");
+    assert!(!installation.replicas[0].is_ready());
+    installation.grant_rights();
+    installation.wait_for_log(0, "kubectl create secret generic plimsoll-tls -n no-rights");
+    assert!(!installation.replicas[0].is_ready());
+    installation.kubectl(&["create", "secret", "generic", SECRET]);
+    installation.wait_until_answered();
+}
