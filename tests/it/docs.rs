@@ -252,7 +252,8 @@ fn the_readme_lists_all_pages() {
 
 /// The value in a note of `--help`, such as `[default: 5]`.
 fn help_note<'a>(option: &'a str, start: &str) -> &'a str {
-    option.split_once(start).and_then(|(_, rest)| rest.split([']', '=']).next()).unwrap_or_default()
+    let note = option.split_once(start).and_then(|(_, rest)| rest.split(['\n', '=']).next()).unwrap_or_default();
+    note.strip_suffix(']').unwrap_or(note)
 }
 
 #[test]
