@@ -169,7 +169,7 @@ spec:
                     description: "How the servers belong together; empty: all."
                     type: array
                     items:
-                      description: "How the servers belong together. standalone: One server, or several that know nothing of each other. replication: A master and replicas without Sentinels. sentinel: Sentinels watch a master. cluster: Redis Cluster. unknown: Not to be seen."
+                      description: "How the servers belong together. standalone: One server, or several that know nothing of each other. replication: A master and replicas without Sentinels. sentinel: Sentinels watch a master. cluster: Redis Cluster. unknown: Could not be determined."
                       type: string
                       enum:
                       - standalone
@@ -263,7 +263,7 @@ spec:
                     description: A Redis server has no memory limit
                     x-kubernetes-preserve-unknown-fields: true
                   memory-request-missing:
-                    description: A Redis container asks the scheduler for no memory
+                    description: A Redis container has no memory request
                     x-kubernetes-preserve-unknown-fields: true
                   memory-request-below-limit:
                     description: The memory request of a Redis container is not its limit
@@ -308,7 +308,7 @@ spec:
                     description: A server runs more threads than its CPU limit has cores
                     x-kubernetes-preserve-unknown-fields: true
                   probe-timeout-short:
-                    description: A probe gives up before a busy Redis can answer
+                    description: A probe times out before a busy Redis can answer
                     x-kubernetes-preserve-unknown-fields: true
                   probe-delay-short:
                     description: A liveness probe starts before Redis could
@@ -428,13 +428,13 @@ spec:
                     description: The master does not hand over before it stops
                     x-kubernetes-preserve-unknown-fields: true
                   storage-ephemeral:
-                    description: Persistent data is on storage that ends with its Pod
+                    description: Persistent data is on storage that is deleted with its Pod
                     x-kubernetes-preserve-unknown-fields: true
                   dir-off-volume:
                     description: The data directory is outside every mounted volume
                     x-kubernetes-preserve-unknown-fields: true
                   volume-too-small:
-                    description: The claim is too small for two copies of the data set
+                    description: The volume is too small for two copies of the data set
                     x-kubernetes-preserve-unknown-fields: true
                   save-cannot-write:
                     description: The server can't write to its data directory
@@ -461,7 +461,7 @@ spec:
                     description: Turning the append-only file on by a restart loses the data set
                     x-kubernetes-preserve-unknown-fields: true
                   server-leaves-container:
-                    description: "`daemonize yes` ends the container"
+                    description: "`daemonize yes` makes the container exit"
                     x-kubernetes-preserve-unknown-fields: true
                   sentinel-config-read-only:
                     description: A Sentinel's configuration file is read-only
@@ -476,7 +476,7 @@ spec:
                     description: An update renames a command that the append-only file may hold
                     x-kubernetes-preserve-unknown-fields: true
                   auth-missing:
-                    description: A server demands no password
+                    description: A server requires no password
                     x-kubernetes-preserve-unknown-fields: true
                   password-in-plain-text:
                     description: A password is written in plain text

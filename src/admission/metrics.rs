@@ -180,7 +180,7 @@ impl Metrics {
         registry.register("policies_in_force", help, self.policies_in_force.clone());
         let help = "RedisPolicy and RedisPolicyException objects with an error; the last good policies stay in force";
         registry.register("policies_refused", help, self.policies_refused.clone());
-        let help = "Kinds that can't be watched now; what was last seen of them stays in force";
+        let help = "Kinds that can't be watched now; their last known state stays in force";
         registry.register("watches_failing", help, self.watches_failing.clone());
         self
     }

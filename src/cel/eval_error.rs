@@ -10,7 +10,7 @@ pub enum EvalError {
     #[error("it is not a string")]
     NotString,
     /// The model does not know this field.
-    #[error("{0} could not be seen")]
+    #[error("{0} could not be determined")]
     Unseen(String),
     /// The object under a match condition lacks this field.
     #[error("the object has no `{0}`")]

@@ -79,8 +79,8 @@ fn values_are_those_of_the_schema() {
 
 #[test]
 fn what_could_not_be_seen_is_an_error() {
-    answers("box.parts.all(p, p.colour == 'red')", &[], Err("colour could not be seen"));
-    answers("box.size == 24", &["size"], Err("size could not be seen"));
-    answers("box.unit == 'cm'", &["size"], Err("unit could not be seen"));
+    answers("box.parts.all(p, p.colour == 'red')", &[], Err("colour could not be determined"));
+    answers("box.size == 24", &["size"], Err("size could not be determined"));
+    answers("box.unit == 'cm'", &["size"], Err("unit could not be determined"));
     answers("box.parts.size() == 2 || box.size == 24", &["size"], Ok(true));
 }

@@ -43,8 +43,8 @@ pub(crate) struct Audit {
     /// Read saved lists instead of a cluster: files and folders of `kubectl get -A -o yaml` or `kubectl cluster-info dump`.
     #[arg(long, value_name = "PATH", num_args = 1..)]
     from_dump: Vec<PathBuf>,
-    /// Ask the API server what it says to each fix: immutable fields, policies, other webhooks. Nothing is stored; it takes
-    /// the right to patch.
+    /// Ask the API server what it says to each fix: immutable fields, policies, other webhooks. Nothing is stored, but
+    /// the `patch` permission is required.
     #[arg(long, conflicts_with_all = ["from_dump", "watch"])]
     server_dry_run: bool,
     /// Audit one part of the namespaces, such as 0/8: each is in one of the eight. For the

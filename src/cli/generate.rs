@@ -23,7 +23,7 @@ pub(crate) struct Generate {
 enum What {
     /// The custom resource definitions of RedisPolicy and RedisPolicyException, for `kubectl apply --server-side -f -`.
     Crds,
-    /// The rights that `plimsoll audit` takes, as a `ClusterRole`: to read, and no Secrets.
+    /// The `ClusterRole` for `plimsoll audit`: read-only, and without Secrets.
     Rbac(Rbac),
     /// What Plimsoll wrote into a workload, as lines for its manifest: a patch that Kustomize takes as it is.
     ///

@@ -37,7 +37,7 @@ pub(crate) use self::failure::Failure;
 
 /// The load line for Redis on Kubernetes: an admission webhook and a checker of manifests.
 ///
-/// Start with `plimsoll try`: it needs no cluster.
+/// Start with `plimsoll try`, which works without a cluster.
 #[derive(Debug, Parser)]
 #[command(name = "plimsoll", version, propagate_version = true, max_term_width = 100)]
 struct Plimsoll {
@@ -56,12 +56,13 @@ enum Command {
     ///
     /// The exit code is 0 where nothing at or above the threshold is found; 11, 12, 13 or 14 where the highest finding is
     /// info, low, medium or high; 3 where nothing could be read; 2 for wrong arguments or policies, or where a path is not there; 1 where it could not run,
-    /// or where under `--strict` anything could not be read or seen.
+    /// or where under `--strict` anything could not be read or determined.
     Check(check::Check),
     /// Audit the Redis that runs in a cluster, read only.
     ///
-    /// It also says what enforcing the policies would do to each workload. Its findings, words and exit codes are those of `check`; policies and exceptions of the cluster count as at
-    /// admission. Secrets are never read; `plimsoll generate rbac` prints the rights that it takes.
+    /// It also says what enforcing the policies would do to each workload. Its findings and exit codes are those of
+    /// `check`; policies and exceptions of the cluster count as at
+    /// admission. Secrets are never read; `plimsoll generate rbac` prints the permissions that it requires.
     Audit(Box<audit::Audit>),
     /// Show saved findings again, or what is new between two reports.
     ///
@@ -87,11 +88,12 @@ enum Command {
     Exception(exception::ExceptionCommand),
     /// Show what Plimsoll wrote into a workload, and what was there before.
     ///
-    /// And whether it still holds: `plimsoll why sts/redis` asks the cluster, `plimsoll why -` reads what is piped in.
+    /// It also says whether those values still apply. `plimsoll why sts/redis` asks the cluster, `plimsoll why -` reads
+    /// what is piped in.
     Why(why::Why),
     /// Print the objects that a cluster needs.
     Generate(generate::Generate),
-    /// Print the script by which a shell completes commands and options.
+    /// Print a completion script for a shell.
     ///
     /// Bash reads it from `/etc/bash_completion.d/plimsoll`, zsh from a file `_plimsoll` in a folder of `$fpath`, fish from
     /// `~/.config/fish/completions/plimsoll.fish`.

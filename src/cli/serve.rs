@@ -66,7 +66,7 @@ pub(crate) struct Serve {
     /// For how many seconds connections are still accepted after readiness has ended: until then others may be sent here.
     #[arg(long, env = "PLIMSOLL_SHUTDOWN_DELAY", value_name = "SECONDS", default_value_t = 5)]
     shutdown_delay: u32,
-    /// Print the configuration that options and environment come to, as JSON, and end.
+    /// Print the effective configuration as JSON, and exit.
     #[arg(long)]
     #[serde(skip)]
     print_config: bool,
@@ -85,14 +85,14 @@ impl Serve {
         self.log.start();
         let mut runtime = tokio::runtime::Builder::new_multi_thread();
         let runtime = runtime.enable_all().max_blocking_threads(BLOCKING_THREADS).build();
-        let runtime = runtime.map_err(|error| Failure::Run(format!("no threads can be started: {error}")))?;
+        let runtime = runtime.map_err(|error| Failure::Run(format!("can't start threads: {error}")))?;
         let result = runtime.block_on(self.serve(policies, certificate));
         runtime.shutdown_background(); // A review that computes past its deadline must not hold the process.
         result.map(|()| ExitCode::SUCCESS)
     }
 
     async fn serve(&self, policies: Policies, certificate: Certificate) -> Result<(), Failure> {
-        let cannot = |error: io::Error| Failure::Run(format!("signals can't be received: {error}"));
+        let cannot = |error: io::Error| Failure::Run(format!("can't install signal handlers: {error}"));
         let mut terminate = signal(SignalKind::terminate()).map_err(cannot)?;
         let mut interrupt = signal(SignalKind::interrupt()).map_err(cannot)?;
         let client = self.client().await?;

@@ -119,7 +119,7 @@ fn describe_words(container: &Map<String, Value>, vias: &[&str], owned: &Mark) -
         let place =
             if path == "script" { "script's server command" } else { path.strip_prefix("env:").unwrap_or("args") };
         let set = entry.set.as_str().unwrap_or_default();
-        let words = format!("container {name}: end its {place} in `--{} {set}` by hand", key.path);
+        let words = format!("container {name}: append `--{} {set}` to its {place} by hand", key.path);
         described.push(format!("{words}: the value may also contain a password, so it is not shown"));
     }
     described
@@ -145,6 +145,9 @@ mod tests {
         let by_hand = take_out_secrets(&mut lines, &still_owned(&object));
         assert!(!lines.to_string().contains("hunter2"), "{lines}");
         assert!(lines["spec"]["template"]["spec"]["containers"][0]["args"].is_null(), "{lines}");
-        assert!(by_hand[0].starts_with("container redis: end its args in `--maxmemory 768mb` by hand"), "{by_hand:?}");
+        assert!(
+            by_hand[0].starts_with("container redis: append `--maxmemory 768mb` to its args by hand"),
+            "{by_hand:?}"
+        );
     }
 }

@@ -51,14 +51,14 @@ impl WatchArgs {
     pub(crate) fn run(&self, cluster: &ClusterArgs, watched: Watched) -> Result<ExitCode, Failure> {
         self.log.start();
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
-        let runtime = runtime.map_err(|error| Failure::Run(format!("no threads can be started: {error}")))?;
+        let runtime = runtime.map_err(|error| Failure::Run(format!("can't start threads: {error}")))?;
         let result = runtime.block_on(self.watch(cluster, watched));
         runtime.shutdown_background(); // A look that computes on must not hold the process.
         result.map(|()| ExitCode::SUCCESS)
     }
 
     async fn watch(&self, cluster: &ClusterArgs, watched: Watched) -> Result<(), Failure> {
-        let cannot = |error: io::Error| Failure::Run(format!("signals can't be received: {error}"));
+        let cannot = |error: io::Error| Failure::Run(format!("can't install signal handlers: {error}"));
         let mut terminate = signal(SignalKind::terminate()).map_err(cannot)?;
         let mut interrupt = signal(SignalKind::interrupt()).map_err(cannot)?;
         let cluster = cluster.connect().await?;

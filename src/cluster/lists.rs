@@ -45,7 +45,7 @@ pub enum ReadError {
     #[error("the API server knows nothing of it")]
     NotFound,
     /// The right is missing.
-    #[error("forbidden; `plimsoll generate rbac` prints the rights")]
+    #[error("forbidden; `plimsoll generate rbac` prints the RBAC rules")]
     Forbidden,
     /// The API server knows neither token nor certificate.
     #[error("the API server does not accept the credentials")]

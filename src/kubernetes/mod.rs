@@ -43,7 +43,7 @@ pub(crate) use self::names::{LABEL, is_label, is_rule_name, is_subdomain};
 pub use self::object::{ObjectRef, Place, Pointer};
 pub(crate) use self::owner::{controller, is_custom, is_made_from_another, is_named_after, owning_workloads};
 pub(crate) use self::parse::{deserialize_object, parse_object};
-pub(crate) use self::printable::{is_unprintable, printable, printable_lines};
+pub(crate) use self::printable::{is_unprintable, printable, printable_lines, shell_word};
 pub use self::quantity::Quantity;
 pub(crate) use self::recorder::{Recorder, Recording};
 pub(crate) use self::redis_words::may_concern_redis;

@@ -18,6 +18,12 @@ pub(crate) fn printable_lines(text: &str) -> String {
     replace(text, |letter| letter != '\n' && is_unprintable(letter))
 }
 
+/// Quotes an argument of a command that a message suggests, so that a shell takes it as one word.
+pub(crate) fn shell_word(text: &str) -> String {
+    // Only NUL can't be quoted, and that is not printable.
+    shlex::try_quote(&printable(text)).unwrap_or_default().into_owned()
+}
+
 fn replace(text: &str, is_replaced: impl Fn(char) -> bool) -> String {
     text.chars().map(|letter| if is_replaced(letter) { ' ' } else { letter }).collect()
 }

@@ -47,6 +47,8 @@ pub enum Words {
 pub struct Named {
     words: &'static str,
     names: Vec<Name>,
+    /// The clause that messages show in place of "depends on" and the words. It takes the same names.
+    reason: Option<&'static str>,
     /// How many needs speak of one another here.
     depth: usize,
 }
@@ -84,16 +86,16 @@ impl Needs {
     /// The value of this directive, which something fills in when the server starts.
     #[must_use]
     pub fn directive(name: &str) -> Self {
-        Self::thing("the value that {} gets at the start").with(Name::Directive(name.to_owned()))
+        Self::thing("the value that {} gets at startup").with(Name::Directive(name.to_owned()))
     }
 
-    /// Something that follows "it needs": `the text of {}`. [`Needs::with`] says which.
+    /// A noun phrase that follows "depends on": `the text of {}`. [`Needs::with`] says which.
     #[must_use]
     pub const fn thing(words: &'static str) -> Self {
         Self::Thing(Words::Plain(words))
     }
 
-    /// What follows "it needs to know": `what {} prints`. [`Needs::with`] says which.
+    /// An open question that follows "depends on": `what {} prints`. [`Needs::with`] says which.
     #[must_use]
     pub const fn answer(words: &'static str) -> Self {
         Self::Answer(Words::Plain(words))
@@ -113,6 +115,34 @@ impl Needs {
             Self::Answer(words) => Self::Answer(words.with(name.into())),
             Self::Branch(words) => Self::Branch(words.with(name.into())),
             other => other,
+        }
+    }
+
+    /// Gives a [`Needs::thing`] its own [reason](Needs::reason), for words that can't follow "depends on".
+    pub(crate) fn because(self, reason: &'static str) -> Self {
+        let Self::Thing(words) = self else { return self };
+        let mut named = words.into_named();
+        Arc::make_mut(&mut named).reason = Some(reason);
+        Self::Thing(Words::Named(named))
+    }
+
+    /// Says why the fact is unknown, as a clause: `ConfigMap shop/cart was not read`.
+    pub(crate) fn reason(&self) -> String {
+        let part = Part(self);
+        match self {
+            Self::Lookup(lookup) if matches!(**lookup, Lookup::Object(_)) => format!("{part} was not read"),
+            Self::Lookup(_) => format!("the {part} were not read"),
+            Self::Absent(name) => format!("{name} does not exist (yet)"),
+            Self::Reported(text) => format!("requires {text}"),
+            Self::Budget => "the scripts and configuration files are too large to analyse".to_owned(),
+            Self::All(all) => all.iter().map(Self::reason).collect::<Vec<_>>().join("; "),
+            Self::Thing(Words::Named(named)) => match named.reason {
+                Some(reason) => {
+                    Self::Thing(Words::Named(Arc::new(Named { words: reason, ..Named::clone(named) }))).to_string()
+                }
+                None => format!("depends on {part}"),
+            },
+            Self::Variable(_) | Self::Thing(_) | Self::Answer(_) | Self::Branch(_) => format!("depends on {part}"),
         }
     }
 
@@ -171,7 +201,7 @@ impl Needs {
     }
 }
 
-/// Worded to follow "it needs": `ConfigMap shop/cart`, `to know what sed prints`.
+/// The missing input, as the JSON field `needs` has it: `ConfigMap shop/cart`, `to know what sed prints`.
 impl fmt::Display for Needs {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         if matches!(self, Self::Answer(_) | Self::Branch(_)) {
@@ -181,12 +211,25 @@ impl fmt::Display for Needs {
     }
 }
 
+/// A need without the "to know" before a question.
+struct Part<'a>(&'a Needs);
+
+impl fmt::Display for Part<'_> {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.write_part(formatter)
+    }
+}
+
 impl Words {
-    fn with(self, name: Name) -> Self {
-        let mut named = match self {
-            Self::Plain(words) => Arc::new(Named { words, names: Vec::new(), depth: 1 }),
+    fn into_named(self) -> Arc<Named> {
+        match self {
+            Self::Plain(words) => Arc::new(Named { words, names: Vec::new(), reason: None, depth: 1 }),
             Self::Named(named) => named,
-        };
+        }
+    }
+
+    fn with(self, name: Name) -> Self {
+        let mut named = self.into_named();
         let changed = Arc::make_mut(&mut named);
         match name {
             Name::Needs(needs) if needs.depth() == MAX_DEPTH => changed.names.push(Name::from("…")),
@@ -268,7 +311,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reads_behind_it_needs() {
+    fn names_the_missing_input() {
         let reads = |needs: Needs, text: &str| assert_eq!(needs.to_string(), text);
         reads(Needs::answer("what {} prints").with("sed"), "to know what sed prints");
         reads(Needs::branch("sets {}").with("A"), "to know which branch of the start script sets A");
@@ -276,6 +319,17 @@ mod tests {
             Needs::thing("the text of {} after {}").with("/r.conf").with(Needs::answer("what {} prints").with("sed"));
         reads(after, "the text of /r.conf after what sed prints");
         reads(Needs::absent(ObjectRef::new("v1", "Secret", "shop", "a")), "Secret shop/a, which is not there (yet)");
+    }
+
+    #[test]
+    fn a_reason_is_a_clause() {
+        let config_map = ObjectRef::new("v1", "ConfigMap", "shop", "a");
+        assert_eq!(Needs::object(config_map.clone()).reason(), "ConfigMap shop/a was not read");
+        assert_eq!(Needs::absent(config_map).reason(), "ConfigMap shop/a does not exist (yet)");
+        assert_eq!(Needs::answer("what {} prints").with("sed").reason(), "depends on what sed prints");
+        let own = Needs::thing("a valid {}").because("{} is broken").with("start.sh");
+        assert_eq!((own.to_string().as_str(), own.reason().as_str()), ("a valid start.sh", "start.sh is broken"));
+        assert_eq!(own.with_names(&|_| "…".to_owned()).reason(), "… is broken");
     }
 
     #[test]

@@ -32,7 +32,7 @@ pub(crate) fn describe_shared_lists(resource: &Value) -> Vec<String> {
         let dashes = if field.is_live() { "" } else { "--" };
         let words = format!("{dashes}{} {}", field.name(), plain(&entry.set));
         described.push(format!(
-            "end {} in `{words}` by hand: the list may hold a password, so it is not shown",
+            "append `{words}` to {} by hand: the list may hold a password, so it is not shown",
             field.path()
         ));
     }

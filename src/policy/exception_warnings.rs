@@ -39,11 +39,11 @@ impl Policies {
         let mut limits = Vec::new();
         if !Kind::of(&exception.workload).is_some_and(Kind::is_judged) {
             let ObjectRef { kind, api_version, .. } = &exception.workload;
-            let what = format!("it lets nothing through: no {kind} of {api_version} is judged");
+            let what = format!("it lets nothing through: no {kind} of {api_version} is checked");
             limits.push(Diagnostic::new(spec.key("workload").key("kind"), what));
         }
         if self.now.is_some_and(|now| exception.expires <= now) {
-            let what = "it has expired already".to_owned();
+            let what = "it has already expired".to_owned();
             limits.push(Diagnostic::new(spec.key("expires"), what));
         }
         limits
@@ -113,7 +113,7 @@ mod tests {
         assert!(warnings(&both, "", "").is_empty());
         assert_eq!(
             warnings(&both, "expires: 2027-03-01", "expires: 2027-02-20"),
-            ["1.yaml:8:12: warning: spec.expires: it has expired already"]
+            ["1.yaml:8:12: warning: spec.expires: it has already expired"]
         );
         assert_eq!(
             warnings(&both, "expires: 2027-03-01", "expires: 2028-03-01"),
@@ -134,7 +134,7 @@ mod tests {
         );
         assert_eq!(
             warnings(&both, "apps/v1, kind: StatefulSet", "batch/v1, kind: CronJob"),
-            ["1.yaml:5:42: warning: spec.workload.kind: it lets nothing through: no CronJob of batch/v1 is judged"]
+            ["1.yaml:5:42: warning: spec.workload.kind: it lets nothing through: no CronJob of batch/v1 is checked"]
         );
     }
 

@@ -50,7 +50,7 @@ pub enum InactiveError {
     #[error("no policy honours exceptions of namespace {0}")]
     NotHonoured(String),
     /// It has ended.
-    #[error("its time is over")]
+    #[error("it has expired")]
     Expired,
 }
 

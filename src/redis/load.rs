@@ -16,7 +16,7 @@ use super::loaded::{
     Applied, FileSeen, Files, Loaded, Mode, Origin, Problem, ProblemKind, Stage, Start, Unseen, UnseenPart,
 };
 use super::redacted::is_secret_directive;
-use super::refused::{Line, Refused};
+use super::refused::{Line, Refused, describe_invisible, is_invisible, shown_name};
 use super::sentinel;
 use super::server::Knowledge;
 use super::text::{Part, Text};
@@ -220,9 +220,14 @@ impl Loader<'_> {
             self.unseen("", UnseenPart::Include, Some(line.origin));
         }
         if let Err(refused) = self.directive(line, &name, words) {
-            // What follows a `=` may be a password.
-            let shown: String = name.chars().take_while(|letter| *letter != '=').take(64).collect();
-            let message = format!("{shown}: {}", refused.message);
+            let shown = shown_name(&name);
+            let message = match describe_invisible(line.text) {
+                Some(found) if name.contains(is_invisible) => {
+                    format!("{shown}: the line has {found}; retype it with plain spaces")
+                }
+                Some(found) => format!("{shown}: {}; the line has {found}", refused.message),
+                None => format!("{shown}: {}", refused.message),
+            };
             keep_problem(&mut self.loaded.problems, line.refuse(Some(&shown), Refused { message, ..refused }));
         }
     }

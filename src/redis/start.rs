@@ -51,7 +51,7 @@ fn comment_in_bind(loaded: &Loaded) -> Option<Problem> {
 fn tls(loaded: &Loaded) -> Option<Problem> {
     let on = !matches!(first(loaded, "tls-port"), b"" | b"0");
     let none = on && first(loaded, "tls-cert-file").is_empty();
-    none.then(|| problem(loaded.last("tls-port"), "tls-port: it needs a tls-cert-file".to_owned()))
+    none.then(|| problem(loaded.last("tls-port"), "tls-port: tls-cert-file is not set".to_owned()))
 }
 
 fn modules(loaded: &Loaded, files: &dyn Files) -> Option<Problem> {

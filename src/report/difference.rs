@@ -76,7 +76,7 @@ impl DiffStatus {
             Self::Fixed => "Fixed",
             Self::Suppressed => "Suppressed since",
             Self::Gone => "Gone with their workloads",
-            Self::Unseen => "Maybe still there: something about the workload can't be seen any more",
+            Self::Unseen => "Possibly still there: the workload could not be checked in full",
             Self::Unchanged => "Unchanged",
         }
     }

@@ -122,7 +122,7 @@ fn describe_directive(workload: &Workload, key: &Key) -> String {
             format!("{name} {} at {} {}", setting.value, setting.origin.object, setting.origin.at)
         }
         Some(Fact::Unset) => format!("no {name}"),
-        Some(Fact::Unknown(needs)) => format!("unknown, needs {needs}"),
+        Some(Fact::Unknown(needs)) => format!("unknown: {}", needs.reason()),
         None => "no such container".to_owned(),
     }
 }

@@ -56,12 +56,12 @@ impl<'a> ChartFix<'a> {
 
     /// Names the chart after the text: as a subchart its keys are below that name.
     pub(super) fn advise(&self, text: &str) -> Advice {
-        Advice::Set(format!("{text} (values of chart {})", self.release.chart.name))
+        Advice::Set(format!("{text} (Helm values of {})", self.release.chart.name))
     }
 
     /// Keeps the description, and adds the key that it is about.
     pub(super) fn point_to(&self, key: &str) -> Advice {
-        Advice::Note(format!("see {key} (values of chart {})", self.release.chart.name))
+        Advice::Note(format!("see {key} (Helm values of {})", self.release.chart.name))
     }
 
     pub(super) fn no_value(&self) -> Advice {

@@ -55,7 +55,7 @@ impl Fix {
                 None => format!("add `--{name} {text}` to args{reason}"),
             },
             Delivery::Env(variable) => format!("add `--{name} {text}` to env {variable}{reason}"),
-            Delivery::Overlay(overlay) => format!("end {} with `{name} {text}`{reason}", overlay.key),
+            Delivery::Overlay(overlay) => format!("append `{name} {text}` to {}{reason}", overlay.key),
             Delivery::Display(why) => return Self::display(&format!("set `{name} {text}`{reason}; {why}")),
             Delivery::Unknown(needs) => {
                 return Self::waiting_for(&format!("set `{name} {text}`{reason}; where it takes effect"), needs);

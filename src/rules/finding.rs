@@ -191,7 +191,7 @@ pub enum Applicability {
     Safe,
     /// It may evict data, restart, or cost money: only on the user's word.
     Unsafe,
-    /// A human must choose.
+    /// Manual fix.
     Display,
 }
 
@@ -251,10 +251,7 @@ impl Fix {
     /// The same where something could not be seen that it depends on: the description says so, up to what that needs.
     #[must_use]
     pub fn waiting_for(description: &str, needs: &Needs) -> Self {
-        Self {
-            needs: Some(needs.clone()),
-            ..Self::display(&format!("{description} could not be seen: it needs {needs}"))
-        }
+        Self { needs: Some(needs.clone()), ..Self::display(&format!("{description} is unknown: {}", needs.reason())) }
     }
 
     /// A fix of the given trust.

@@ -107,7 +107,7 @@ pub enum FixSafety {
     SafeOnCreate,
     /// Only on the user's word.
     Unsafe,
-    /// A human must choose.
+    /// Manual fix.
     Display,
 }
 

@@ -36,30 +36,30 @@ pub const NOTICES: [Notice; 5] = [
         id: UNKNOWN_FACT,
         severity: Severity::Info,
         doors: Doors::WARN_AT_ADMISSION,
-        summary: "Something could not be seen",
+        summary: "A fact could not be determined",
         page: "\
 ## What it says
-A rule had to know something that is not there to see: a ConfigMap that was not given or does not exist yet, a start
-script that can't be followed, a directive that only some versions of Redis know. The finding names what it would take.
-Facts that one cause hides are one finding; `plimsoll inspect` lists each.
+A rule depends on something that Plimsoll could not determine: a ConfigMap that was not given or does not exist yet, a start
+script that can't be followed, a directive that only some versions of Redis know. The finding names the cause.
+Facts with the same cause share one finding; `plimsoll inspect` lists each.
 
 ## Why it matters
-What was not seen is neither right nor wrong. It is never a silent pass and never a denial, and no fix that depends on
+An unknown fact is neither right nor wrong. It is never a silent pass and never a denial, and no fix that depends on
 it is applied.
 
 ## What to do
 Give the missing object too (`helm template` prints all of them), or apply it before the workload. `plimsoll inspect`
-shows what was understood. `check --strict` ends with 1 where anything could not be seen.
+shows what was understood. `check --strict` exits with 1 if any fact is unknown.
 ",
     },
     Notice {
         id: EXCEPTION_EXPIRED,
         severity: Severity::Low,
         doors: Doors::FILES_AND_CLUSTER,
-        summary: "The time of a RedisPolicyException is over",
+        summary: "A RedisPolicyException has expired",
         page: "\
 ## What it says
-The exception's day has come, or the days that a policy allows (`spec.exceptions.maxDays`) are over.
+The exception's expiry date has passed, or it is older than a policy allows (`spec.exceptions.maxDays`).
 
 ## Why it matters
 The findings that it let through count again: the next change of the workload may be denied for them.
@@ -72,7 +72,7 @@ Fix the workload, then delete the exception. `plimsoll exception create` writes 
         id: EXCEPTION_EXPIRING,
         severity: Severity::Info,
         doors: Doors::FILES_AND_CLUSTER,
-        summary: "The time of a RedisPolicyException is over within a week",
+        summary: "A RedisPolicyException expires within a week",
         page: "\
 ## What it says
 The exception still lets findings through, for seven days at most.
@@ -88,14 +88,14 @@ Fix the workload in time. `plimsoll check` without the exception shows what it l
         id: EXCEPTION_UNUSED,
         severity: Severity::Low,
         doors: Doors::FILES_AND_CLUSTER,
-        summary: "A RedisPolicyException lets nothing through",
+        summary: "A RedisPolicyException matches no finding",
         page: "\
 ## What it says
 The workload breaks none of the rules that the exception names, or no policy honours exceptions of its namespace
 (`spec.exceptions.namespaces`). `check` says the first only of workloads that it was given.
 
 ## Why it matters
-It would let a later error through that nobody has thought of.
+It could hide a later, unrelated mistake.
 
 ## What to do
 Delete it; or, where it ought to count, put it into a namespace that a policy names.
@@ -111,7 +111,7 @@ Delete it; or, where it ought to count, put it into a namespace that a policy na
 The annotation `plimsoll.dev/ignore` of a workload names a rule of which there is no finding on it.
 
 ## Why it matters
-It would hide a later error that nobody has thought of.
+It could hide a later, unrelated mistake.
 
 ## What to do
 Take the rule's id out of the annotation.

@@ -87,7 +87,7 @@ fn find_delivery(start: &Startup, read: &Read, servers: usize) -> Delivery {
     let takes_options = read.ways.iter().all(|way| way.takes_options);
     if !takes_options && !process.scripted {
         return Delivery::Display(
-            "redis-server may take what is added for a value of the last option: write each word of that apart first"
+            "redis-server may take what is added for a value of the last option: first split that option into separate arguments"
                 .to_owned(),
         );
     }
@@ -144,7 +144,7 @@ fn deliver_by_env(start: &Startup, variable: FlagsVariable) -> Delivery {
         file.filter(|file| start.environment.get(file) != Some("") && start.environment.contains_key(file))
     {
         return Delivery::Display(format!(
-            "the file that env {file} names comes in place of {name}: write the words there"
+            "the file that env {file} names comes in place of {name}: add the option there"
         ));
     }
     let entry = list(start.container, "/env").iter().rfind(|entry| text(entry, "/name") == name);
@@ -154,11 +154,11 @@ fn deliver_by_env(start: &Startup, variable: FlagsVariable) -> Delivery {
         None => start.environment.may_hold(name),
     };
     if is_from_elsewhere {
-        return Delivery::Display(format!("env {name} comes from elsewhere: write the words there"));
+        return Delivery::Display(format!("env {name} comes from elsewhere: add the option there"));
     }
     let value = entry.map_or("", |entry| text(entry, "/value"));
     if is_one_line && value.trim_end().contains('\n') {
-        return Delivery::Display(format!("the image reads only the first line of env {name}: write the words there"));
+        return Delivery::Display(format!("the image reads only the first line of env {name}: add the option there"));
     }
     Delivery::Env(name.to_owned())
 }

@@ -97,7 +97,9 @@ pub(crate) fn needs_of_role(container: &Value, process: &Process) -> Needs {
         Some((name, _)) if is_server(base_name(name)) => {
             let needs =
                 "its command as a list, one word an entry: no program is called `{} …`, so the container can't start";
-            Needs::thing(needs).with(name)
+            let reason =
+                "no program is called `{} …`, so the container can't start; write the command as a list of words";
+            Needs::thing(needs).because(reason).with(name)
         }
         _ => process.unseen.clone().unwrap_or_else(|| Needs::answer("whether this container runs a Redis server")),
     }

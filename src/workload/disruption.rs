@@ -31,6 +31,7 @@ pub(crate) fn read_disruption_budgets(pod: &Pod, replicas: Option<u64>) -> Fact<
     match former.first() {
         Some(former) if covering.is_empty() => Fact::Unknown(
             Needs::thing("{} as policy/v1, since no API server serves {} any more")
+                .because("{} uses {}, which Kubernetes no longer serves; use policy/v1")
                 .with(Needs::object(former.clone()))
                 .with(FORMER),
         ),

@@ -10,7 +10,7 @@ pub enum Fact<T> {
     Set(T),
     /// Certainly set by nobody.
     Unset,
-    /// Not seen, and what it would take.
+    /// Not determined, and what it would take.
     Unknown(Needs),
 }
 

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::unknown_fact::FactName;
 
-/// Null where unset; what could not be seen is null too and named under `unknown`. `memory`, `maxmemory_*`, `storage` and
+/// Null where unset; an unknown value is null too and named under `unknown`. `memory`, `maxmemory_*`, `storage` and
 /// `probes` speak of the server container, or of the Sentinel in a workload of Sentinels alone.
 #[derive(Debug, Serialize, JsonSchema)]
 #[schemars(deny_unknown_fields, rename = "workload")]
@@ -59,7 +59,7 @@ pub struct WorkloadView<'a> {
     pub(crate) governing_service_headless: Option<bool>,
     /// Probes of the server container, or of the Sentinel container where there is no server.
     pub(crate) probes: Option<ProbesView>,
-    /// What could not be seen.
+    /// The facts that could not be determined.
     pub(crate) unknown: Vec<UnknownView>,
     /// The assumptions that values rest on. Nothing is denied for such a value.
     pub(crate) assumed: Vec<AssumedView>,
@@ -73,7 +73,7 @@ pub(crate) struct ContainerView<'a> {
     pub(crate) name: &'a str,
     /// Its image, as written.
     pub(crate) image: &'a str,
-    /// `server`, `sentinel`, `exporter`, `client`, `proxy` or `other`; `unknown`, which is unseen, where that is not known.
+    /// `server`, `sentinel`, `exporter`, `client`, `proxy` or `other`; `unknown` where it could not be determined.
     #[schemars(extend("enum" = ["server", "sentinel", "exporter", "client", "proxy", "other", "unknown"]))]
     pub(crate) role: &'static str,
     /// Its memory.
@@ -137,7 +137,7 @@ pub(crate) struct StorageView<'a> {
     pub(crate) source: &'static str,
     /// The claim that the volume names; null for any other source than `claim`.
     pub(crate) claim: Option<&'a str>,
-    /// What is claimed, or what a bound claim got where that is more; of a set's claims the smallest that is seen; null
+    /// What is claimed, or what a bound claim got where that is more; of a StatefulSet's claims the smallest known one; null
     /// where nothing is claimed.
     pub(crate) storage_bytes: Option<u64>,
     /// The access modes of the claim.
@@ -158,14 +158,14 @@ pub(crate) struct ProbesView {
     pub(crate) startup: Option<ProbeView>,
 }
 
-/// A field that could not be seen.
+/// A field that could not be determined.
 #[derive(Debug, Serialize, JsonSchema)]
 #[schemars(deny_unknown_fields, rename = "unknown")]
 pub(crate) struct UnknownView {
-    /// The field that could not be seen.
+    /// The field that could not be determined.
     #[schemars(with = "String")]
     pub(crate) fact: FactName,
-    /// What it would take to see it.
+    /// The missing input.
     pub(crate) needs: String,
 }
 

@@ -6,6 +6,9 @@ use super::probe_timeout::{Inner, InnerTimeout, find_inner_timeout};
 use crate::kubernetes::{Pointer, json, member, words};
 use crate::shell::base_name;
 
+/// The integer fields of a probe that rules read.
+pub(super) const NUMBERS: [&str; 4] = ["initialDelaySeconds", "timeoutSeconds", "periodSeconds", "failureThreshold"];
+
 /// The probes of a container.
 #[derive(Debug, Clone, Default)]
 pub struct Probes {
@@ -70,14 +73,13 @@ fn read_field(container: &Value, field: &str, at: &Pointer, before: Option<Probe
 fn read_probe(declared: &Value, at: &Pointer) -> Probe {
     let command = words(declared, "/exec/command");
     let inner = find_inner_timeout(&command, &at.join("exec/command"));
-    let numbers = ["initialDelaySeconds", "timeoutSeconds", "periodSeconds", "failureThreshold"];
     Probe {
         at: at.clone(),
         initial_delay_seconds: read_number(declared, "initialDelaySeconds", 0),
         timeout_seconds: read_number(declared, "timeoutSeconds", 1),
         period_seconds: read_number(declared, "periodSeconds", 10),
         failure_threshold: read_number(declared, "failureThreshold", 3),
-        is_open: numbers.iter().any(|field| member(declared, field).is_some_and(Value::is_string)),
+        is_open: NUMBERS.iter().any(|field| member(declared, field).is_some_and(Value::is_string)),
         script_unknown: match inner {
             Inner::Unlimited => runs_unknown_script(&command),
             Inner::Limited(_) => false,

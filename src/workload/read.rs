@@ -191,7 +191,8 @@ impl<'a> StartedContainer<'a> {
         *found += usize::from(role.is_redis());
         if role.is_redis() && *found > MAX_REDIS_CONTAINERS {
             role = Role::Unknown;
-            let needs = Needs::thing("a Pod with at most {} servers and Sentinels");
+            let needs = Needs::thing("a Pod with at most {} servers and Sentinels")
+                .because("the Pod has more than {} servers and Sentinels");
             start.process.unseen = Some(needs.with(MAX_REDIS_CONTAINERS.to_string()));
         }
         let mut read = role.is_redis().then(|| read_config(&start, role == Role::Sentinel));
@@ -272,9 +273,10 @@ fn read_replicas(kind: &str, object: &Value) -> Fact<u64> {
         return Fact::Set(1);
     };
     let needs = if replicas.as_str().is_some_and(is_to_be_filled_in) {
-        Needs::thing("the number that is filled in before it is applied")
+        Needs::thing("the number that is filled in before it is applied").because("spec.replicas is a placeholder")
     } else {
         Needs::thing("a whole number in spec.replicas: Kubernetes refuses the current value")
+            .because("spec.replicas is not an integer, so Kubernetes rejects it")
     };
     replicas.as_u64().map_or(Fact::Unknown(needs), Fact::Set)
 }

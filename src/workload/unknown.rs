@@ -1,13 +1,15 @@
 //! What the model could not see.
 
 use super::model::{Container, Delivery, Workload};
+use super::placeholder::is_to_be_filled_in;
+use super::probes::{NUMBERS, Probe};
 use super::resources::Wrong;
 use super::role::Role;
 use super::storage::Storage;
 use super::topology::Topology;
 use super::unknown_fact::{FactName, UnknownFact};
 use crate::kubernetes::Pointer;
-use crate::needs::Needs;
+use crate::needs::{Name, Needs};
 
 /// The facts that could not be seen, each once.
 pub(crate) fn unknown_facts(workload: &Workload) -> Vec<UnknownFact> {
@@ -50,8 +52,7 @@ fn add_container(facts: &mut Facts, container: &Container) {
     }
     if let Some((_, probe)) = container.probes.declared().find(|(_, probe)| probe.is_open && container.role.is_redis())
     {
-        let needs = Needs::thing("whole numbers, which somebody fills in or Kubernetes refuses");
-        facts.add(FactName::Probes, Some(&needs), &probe.at);
+        facts.add(FactName::Probes, explain_string_number(probe).as_ref(), &probe.at);
     }
     let Some(config) = container.config.as_ref().filter(|_| container.role == Role::Server) else { return };
     facts.add(FactName::MaxmemoryBytes, config.maxmemory.needs(), &container.at);
@@ -65,8 +66,10 @@ fn add_memory(facts: &mut Facts, workload: &Workload) {
     let containers = workload.redis_containers().flat_map(|redis| &redis.memory.malformed);
     if let Some(malformed) = containers.chain(&workload.pod_memory.malformed).next() {
         let needs = match malformed.wrong {
-            Wrong::Open => Needs::thing("the amount that is filled in before it is applied"),
-            _ => Needs::thing("an amount of memory that Kubernetes takes"),
+            Wrong::Open => Needs::thing("the amount that is filled in before it is applied")
+                .because("the request or limit is a placeholder"),
+            _ => Needs::thing("an amount of memory that Kubernetes takes")
+                .because("the request or limit is not a valid quantity"),
         };
         facts.add(FactName::Memory, Some(&needs), &malformed.at);
     }
@@ -77,6 +80,17 @@ fn add_memory(facts: &mut Facts, workload: &Workload) {
             facts.add(FactName::Memory, Some(&needs), &redis.at);
         }
     }
+}
+
+/// Names the first number of a probe that is written as a string.
+fn explain_string_number(probe: &Probe) -> Option<Needs> {
+    let (field, text) = NUMBERS.into_iter().find_map(|field| Some((field, probe.declared.get(field)?.as_str()?)))?;
+    let needs = Needs::thing("an integer in {}").with(Name::Directive(field.to_owned()));
+    Some(match text.parse::<u32>() {
+        Ok(_) => needs.because("{} is the string \"{}\"; remove the quotes").with(text),
+        Err(_) if is_to_be_filled_in(text) => needs.because("{} is a placeholder"),
+        Err(_) => needs.because("{} is not an integer, so Kubernetes rejects it"),
+    })
 }
 
 struct Facts(Vec<UnknownFact>);

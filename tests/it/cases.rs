@@ -92,7 +92,7 @@ fn a_first_limit_holds_the_maxmemory_that_the_user_wrote() {
     finds(
         "limit-below-maxmemory",
         "memory-limit-missing",
-        "set the memory limit and the request to 2731Mi (maxmemory 2048mb needs 2731Mi)",
+        "set the memory limit and the request to 2731Mi (maxmemory 2gb needs 2731Mi)",
     );
     let (stored, _) = created("baseline", "limit-below-maxmemory");
     assert_eq!(container(&stored)["resources"]["limits"]["memory"], "2731Mi");
@@ -104,7 +104,7 @@ fn no_limit_is_put_onto_a_maxmemory_that_can_not_be_seen() {
     finds(
         "limit-onto-unknown-maxmemory",
         "memory-limit-missing",
-        "which could not be seen: it needs /etc/redis/redis.conf, which is in the claim",
+        "which is unknown: depends on /etc/redis/redis.conf, which is on the volume of claim template",
     );
     let (object, _) = case("baseline", "limit-onto-unknown-maxmemory");
     let (stored, warnings) = created("baseline", "limit-onto-unknown-maxmemory");
@@ -123,7 +123,7 @@ fn a_server_over_the_claim_of_another_is_told_as_admission_treats_it() {
 
 #[test]
 fn a_request_that_the_start_reads_is_left_to_people() {
-    finds("request-is-maxmemory", "memory-request-below-limit", "a resourceFieldRef hands the request on");
+    finds("request-is-maxmemory", "memory-request-below-limit", "a resourceFieldRef passes the request");
     let (object, _) = case("baseline", "request-is-maxmemory");
     let (stored, _) = created("baseline", "request-is-maxmemory");
     assert_eq!(container(&stored)["resources"], container(&object)["resources"]);
@@ -147,11 +147,7 @@ fn a_raised_limit_with_the_old_maxmemory_is_told_on_the_update() {
 
 #[test]
 fn a_maxmemory_that_leaves_no_room_is_high() {
-    finds(
-        "maxmemory-is-limit",
-        "maxmemory-above-ratio",
-        "high maxmemory-above-ratio: container redis: maxmemory 36864mb",
-    );
+    finds("maxmemory-is-limit", "maxmemory-above-ratio", "high maxmemory-above-ratio: container redis: maxmemory 36gb");
     finds("maxmemory-close-to-limit", "maxmemory-above-ratio", "high maxmemory-above-ratio");
     finds("maxmemory-close-to-limit", "memory-request-below-limit", "512Mi is below the limit 768Mi");
 }
@@ -217,7 +213,7 @@ fn a_cache_that_is_given_a_maxmemory_is_given_a_policy_or_told() {
 
 #[test]
 fn an_option_is_certain_behind_a_file_that_can_not_be_seen() {
-    let says = "high maxmemory-above-ratio: container redis: maxmemory 1024mb is above 0.75 of the memory limit 1Gi";
+    let says = "high maxmemory-above-ratio: container redis: maxmemory 1gb is above 0.75 of the memory limit 1Gi";
     finds("unseen-file-before-options", "maxmemory-above-ratio", says);
     does_not_find("unseen-file-before-options", "maxmemory-missing");
     does_not_find("unseen-file-before-options", "maxmemory-policy-missing");
@@ -244,7 +240,7 @@ fn a_limit_that_a_limit_range_may_give_is_not_missing() {
     let (stored, verdict) = namespace.apply(&object, None);
     assert_eq!(container(&stored)["resources"], container(&object)["resources"]);
     assert!(!verdict.denial.unwrap_or_default().contains("memory-limit-missing"));
-    let says = "could not be seen: it needs LimitRange objects of shop";
+    let says = "cannot determine memory: requires LimitRange objects of shop";
     assert!(verdict.warnings.iter().any(|warning| warning.contains(says)), "{:#?}", verdict.warnings);
 }
 

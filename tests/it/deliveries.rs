@@ -41,8 +41,8 @@ fn each_cause_gets_its_maxmemory_and_says_what_it_assumed() {
         ("option-and-secret-in-one-word", "to args", Some("a password is one word")),
         ("password-through-a-function", "to args", Some("a password is one word")),
         ("tangled-init-script", "to args", Some("no script sets a directive without naming it")),
-        ("undeclared-name-in-announce", "end node.conf", Some("undeclared variables are unset")),
-        ("undeclared-password-file", "end node.conf", Some("undeclared variables are unset")),
+        ("undeclared-name-in-announce", "` to node.conf", Some("undeclared variables are unset")),
+        ("undeclared-password-file", "` to node.conf", Some("undeclared variables are unset")),
     ] {
         let manifests = text_of(&case(name));
         let report = run(&["check"], &manifests);

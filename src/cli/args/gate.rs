@@ -29,7 +29,7 @@ enum Level {
 enum FailOn {
     /// What is refused.
     Deny,
-    /// Whatever the user is told of: what is refused, patched or warned of.
+    /// Everything that is refused, patched or warned about.
     Warn,
 }
 

@@ -41,10 +41,11 @@ impl LiveObjects {
             let scope =
                 AuditScope { namespace: (!scope.all_namespaces).then_some(namespace), selector: scope.selector };
             let found = scan(&cluster.reader, &scope).await;
-            let found = found.map_err(|error| Failure::Run(format!("no workloads can be listed: {error}")))?;
+            let found = found.map_err(|error| Failure::Run(format!("can't list workloads: {error}")))?;
             let mut diagnostics = Vec::with_capacity(found.unread.len());
             for (kind, error) in &found.unread {
-                let message = format!("{} can't be read, so what hangs on them is unknown: {error}", kind.plural);
+                let message =
+                    format!("{} can't be read, so the facts that depend on them are unknown: {error}", kind.plural);
                 diagnostics.push(Diagnostic { message, ..Diagnostic::default() });
             }
             print_diagnostics(&diagnostics);

@@ -14,12 +14,12 @@ use crate::policy::{self, Policies, Ruleset};
 #[derive(Debug, Args, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct PolicyArgs {
-    /// The shipped policy to judge by: baseline, production or cache.
+    /// The built-in profile to check against: baseline, production or cache.
     ///
-    /// `serve` judges by it where no RedisPolicy of the cluster matches.
+    /// `serve` uses it where no RedisPolicy of the cluster matches.
     #[arg(long, env = "PLIMSOLL_PROFILE", value_name = "NAME", default_value = "baseline")]
     profile: String,
-    /// A file with RedisPolicy objects to judge by instead (docs/policies.md); may be repeated.
+    /// A file with RedisPolicy objects to use instead (docs/policies.md); may be repeated.
     ///
     /// Several may also be given at once, separated by commas. Where none of them matches a workload, baseline holds.
     #[arg(long, env = "PLIMSOLL_POLICY", value_name = "FILE", value_delimiter = ',', conflicts_with = "profile")]
@@ -30,7 +30,7 @@ pub(crate) struct PolicyArgs {
     #[arg(long, env = "PLIMSOLL_RULESET", value_name = "VERSION", conflicts_with = "policy")]
     #[serde(skip_serializing_if = "Option::is_none")]
     ruleset: Option<Ruleset>,
-    /// The most that any policy may do.
+    /// The upper limit on what any policy may do.
     #[arg(long, env = "PLIMSOLL_MODE", value_name = "MODE", value_enum, default_value_t = Mode::Enforce)]
     mode: Mode,
 }

@@ -39,7 +39,7 @@ pub(crate) struct AccessArgs {
     /// A file with the password of the servers; without one that in `$REDISCLI_AUTH` counts.
     #[arg(long, value_name = "FILE")]
     live_password_file: Option<PathBuf>,
-    /// Speak TLS with the servers, whose certificates are of the authority in this file.
+    /// Connect to the servers over TLS, and trust the CA in this file.
     #[arg(long, value_name = "FILE")]
     live_ca: Option<PathBuf>,
     /// The client certificate that the servers want.
@@ -119,7 +119,7 @@ impl RunningArgs {
                             pods.add_servers(&asker.access, &mut workloads, &mut targets);
                         }
                     }
-                    Err(error) if self.live => return Err(Failure::Run(format!("no Pods can be listed: {error}"))),
+                    Err(error) if self.live => return Err(Failure::Run(format!("can't list Pods: {error}"))),
                     Err(_) => {} // The limits that are declared count.
                 }
             }

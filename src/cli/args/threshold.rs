@@ -18,7 +18,7 @@ const UNSEEN: u8 = 1;
 pub(crate) struct ThresholdArgs {
     #[command(flatten)]
     gate: GateArgs,
-    /// Exit with 1 where anything could not be read or seen.
+    /// Exit with 1 where anything could not be read or determined.
     #[arg(long)]
     strict: bool,
     /// Exit with 3 where there is no Redis workload.

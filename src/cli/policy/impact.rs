@@ -27,13 +27,13 @@ const NOTHING: u8 = 3;
 /// The arguments of `policy impact`.
 #[derive(Debug, Args)]
 pub(crate) struct ImpactCommand {
-    /// The policy to judge: a file with RedisPolicy objects, or a profile: baseline, production or cache.
+    /// The new policy: a file with RedisPolicy objects, or a profile: baseline, production or cache.
     #[arg(value_name = "NEW")]
     new: String,
     /// Manifests: files and folders, or `-` for standard input.
     #[arg(value_name = "PATH", required_unless_present = "against")]
     paths: Vec<PathBuf>,
-    /// Judge what a cluster runs instead of manifests.
+    /// Check the workloads of a cluster instead of manifests.
     #[arg(long, value_name = "WHAT", value_enum, conflicts_with = "paths")]
     against: Option<Against>,
     /// The policy in force now: a file, a profile, or `none` where Plimsoll is not installed.

@@ -29,7 +29,8 @@ pub(crate) enum PolicyCommand {
     ///
     /// The manifests count as stored already, as the old policy would have stored them. The annotation
     /// `plimsoll.dev/ignore` does not count, as at admission. Quotas, LimitRanges and
-    /// namespaces among the manifests count. With `--against cluster` what runs in a cluster is judged, as `audit` reads it.
+    /// namespaces among the manifests count. With `--against cluster` the workloads of a cluster are checked, as `audit`
+    /// reads them.
     Impact(Box<impact::ImpactCommand>),
 }
 

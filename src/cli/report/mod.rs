@@ -21,7 +21,7 @@ use crate::report::{GroupBy, Overview, TrendPoint};
 pub(crate) struct ReportCommand {
     #[command(subcommand)]
     command: Option<Command>,
-    /// Files that `plimsoll audit -o json=FILE` or `check` wrote; of several the newest is shown, the others are its past.
+    /// Files that `plimsoll audit -o json=FILE` or `check` wrote; the newest is shown, with the others as its history.
     #[arg(value_name = "FILE", required_unless_present = "from_cluster")]
     files: Vec<PathBuf>,
     /// What findings are counted by: namespace, rule, severity, or a label of their workloads (label=KEY).

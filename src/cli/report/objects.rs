@@ -47,7 +47,7 @@ impl ReportObjectArgs {
                     }
                     Err(ReadError::NotFound) => {}
                     Err(ReadError::Forbidden) => {
-                        diagnostics.push(format!("it takes the right to list {}.{}", kind.plural, kind.group()));
+                        diagnostics.push(format!("requires the permission to list {}.{}", kind.plural, kind.group()));
                     }
                     Err(error) => diagnostics.push(format!("{}.{} can't be read: {error}", kind.plural, kind.group())),
                 }
@@ -67,7 +67,8 @@ impl ReportObjectArgs {
         }
         let left_out: usize = reports.iter().map(ObjectReport::left_out).sum();
         if left_out > 0 {
-            diagnostics.push(format!("{left_out} findings had no room in their reports: `plimsoll audit` shows them"));
+            diagnostics
+                .push(format!("{left_out} findings did not fit into their reports: `plimsoll audit` shows them"));
         }
         let diagnostics = diagnostics.into_iter().map(|message| Diagnostic { message, ..Diagnostic::default() });
         print_diagnostics(&diagnostics.collect::<Vec<_>>());

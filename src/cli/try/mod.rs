@@ -39,7 +39,7 @@ impl Try {
         let manifests = (!self.paths.is_empty()).then(|| Manifests::read(&self.paths));
         hide_panic_messages();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        let runtime = runtime.map_err(|error| Failure::Run(format!("no threads can be started: {error}")))?;
+        let runtime = runtime.map_err(|error| Failure::Run(format!("can't start threads: {error}")))?;
         let mut trial = Trial::default();
         let tried = runtime.block_on(async {
             match manifests {

@@ -92,7 +92,7 @@ impl<'a> Namespace<'a> {
     fn refusal_unseen(&self, before: &Pods, after: &Pods, needs: &str) -> Option<String> {
         let running = self.stored.map(|stored| Pods::read(stored, self.inventory));
         let grows = takes_more_memory(after, before) && running.is_none_or(|old| takes_more_memory(after, &old));
-        grows.then(|| format!("whether a ResourceQuota holds it can't be seen: it needs {needs}"))
+        grows.then(|| format!("cannot check it against the ResourceQuotas without {needs}"))
     }
 
     /// The look-ups of the `RuntimeClasses` of a workload and of the others, where a quota counts their overhead.

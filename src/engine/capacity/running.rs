@@ -37,7 +37,7 @@ impl<'a> Running<'a> {
             };
             let Some(revision) = self.revision else {
                 if !self.is_adopted && !self.owned.entries.contains_key(&key) {
-                    withhold_fix(fix, "it may then fit no node", true);
+                    withhold_fix(fix, "it might then fit on no node", true);
                 }
                 continue;
             };

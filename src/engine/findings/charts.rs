@@ -56,6 +56,6 @@ impl<'a> ChartWording<'a> {
         let server = self.workload.servers().next()?;
         let bytes = self.context.maxmemory_for(self.workload, server, server.memory.limit_bytes()?)?;
         let assignment = release.section(false)?.directives?.assignment(size::MAXMEMORY, &size::directive(bytes));
-        Some(format!("; if it has no maxmemory, set {assignment} (values of chart {})", release.chart.name))
+        Some(format!("; if it has no maxmemory, set {assignment} (Helm values of {})", release.chart.name))
     }
 }

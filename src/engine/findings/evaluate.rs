@@ -62,7 +62,8 @@ fn distrust_read_request(finding: &mut Finding, workload: &Workload) {
         let changes_request = fix.edits.iter().any(|edit| matches!(edit, Edit::Set { at, .. } if *at == request));
         if changes_request && container.memory.is_request_read {
             fix.applicability = Applicability::Unsafe;
-            fix.description.push_str("; a resourceFieldRef hands the request on, so see first what is made of it");
+            fix.description
+                .push_str("; a resourceFieldRef passes the request to the container, so check its use first");
         }
     }
 }

@@ -23,10 +23,10 @@ pub(crate) fn why_unapplied(
         return Some(why);
     }
     if let Some(kind) = maker_kind(object) {
-        return Some(format!("it is made from a {kind}, which is to be changed instead"));
+        return Some(format!("it is created from a {kind}; change that instead"));
     }
     if is_restored_pod(object) {
-        return Some("a Pod from a backup comes back as it ran".to_owned());
+        return Some("a Pod from a backup is restored unchanged".to_owned());
     }
     let name = &policy.name;
     if action != Action::Mutate {

@@ -62,7 +62,7 @@ pub(crate) fn warnings(findings: &[&Finding], target: &ObjectRef) -> Vec<String>
 /// What is said of facts that wait for the same thing to be seen.
 pub(crate) fn describe_unseen(facts: &[FactName], needs: &Needs) -> String {
     let facts: Vec<&str> = facts.iter().map(|fact| fact.words()).collect();
-    format!("{} could not be seen: it needs {needs}", facts.join(", "))
+    format!("cannot determine {}: {}", facts.join(", "), needs.reason())
 }
 
 /// A warning of a finding that is left as it is.
@@ -84,7 +84,7 @@ fn describe_fix(fix: &Fix) -> String {
     }
     let Some(Withheld { why, is_adoptable }) = &fix.withheld else { return format!("; {}", fix.description) };
     let adopt = if *is_adoptable { format!(", or annotate {ADOPT}=true") } else { String::new() };
-    format!("; {}{adopt}; not done, as {why}", fix.description)
+    format!("; {}{adopt}; not applied: {why}", fix.description)
 }
 
 /// The workload of a finding, where the user is writing something else (a ConfigMap, a Service, a claim).

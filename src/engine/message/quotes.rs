@@ -84,7 +84,7 @@ impl<'a> Quotes<'a> {
     fn hide_in_text(&self, text: &mut String, needs: Option<&mut Needs>) {
         if let Some(needs) = needs {
             let shown = needs.with_names(&|name| self.without_foreign(name));
-            *text = text.replace(&needs.to_string(), &shown.to_string());
+            *text = text.replace(&needs.reason(), &shown.reason()).replace(&needs.to_string(), &shown.to_string());
             *needs = shown;
         }
         let words = text.split_inclusive(' ');
@@ -156,11 +156,11 @@ mod tests {
         let at = Place::new(workload, Pointer::root());
         let needs = Needs::thing("the text of {} after {}").with("/secret/place.conf");
         let needs = needs.with(Needs::directive("maxmemory-policy"));
-        let message = format!("maxmemory-policy could not be seen: it needs {needs}");
+        let message = format!("cannot determine maxmemory-policy: {}", needs.reason());
         let mut finding = Finding::new(identity, Severity::Info, at, message).needs(needs);
         quotes.hide_with_subject(&mut finding);
-        let shown = "the text of /…/… after the value that maxmemory-policy gets at the start";
-        assert_eq!(finding.message, format!("maxmemory-policy could not be seen: it needs {shown}"));
+        let shown = "the text of /…/… after the value that maxmemory-policy gets at startup";
+        assert_eq!(finding.message, format!("cannot determine maxmemory-policy: depends on {shown}"));
         assert_eq!(finding.needs.unwrap().to_string(), shown);
     }
 

@@ -79,7 +79,7 @@ impl State<'_> {
                 return Some(format!(
                     "maxmemory {} in {} reaches the running Pods of {} at once, and their memory limit is {}; raise the limit \
                      first, and maxmemory after the rollout",
-                    size::directive(now?),
+                    field.get(resource)?.as_str()?,
                     field.path(),
                     old.name(),
                     memory.limit_text()?

@@ -44,7 +44,7 @@ pub(crate) fn describe_deferred(rules: BTreeSet<String>) -> Option<String> {
     let rules = Vec::from_iter(rules).join(", ");
     (!rules.is_empty()).then(|| {
         format!(
-            "dry run: judged with the other objects as they are stored; unless the same apply changes them first, it is \
+            "dry run: checked against the other objects as they are stored; unless the same apply changes them first, it is \
              denied for {rules}"
         )
     })

@@ -13,7 +13,7 @@ use crate::engine::mutate::config_map::{choose_policy, patch_config_map};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::{Earlier, Review};
 use crate::engine::verdict::{Hook, Request, Verdict};
-use crate::kubernetes::{field, printable};
+use crate::kubernetes::{field, printable, shell_word};
 use crate::patch::ownership::{self, Record};
 use crate::patch::{self, MARK_ANNOTATION, Mark};
 use crate::policy::{Mode, Policies, Target};
@@ -46,7 +46,7 @@ pub(crate) fn answer_dropped(mode: Mode, request: &Request, mut dropped: Vec<Str
             let denial = format!(
                 "try again: the mutating webhook gave no answer, so this update would drop what Plimsoll wrote ({dropped}). \
                  To store it as it is: kubectl label namespace {} plimsoll.dev/mode=off",
-                request.target.namespace
+                shell_word(&request.target.namespace)
             );
             return Verdict { denial: Some(printable(&denial)), ..Verdict::default() };
         }

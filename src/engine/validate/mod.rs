@@ -100,7 +100,7 @@ fn explain_waived_denial(policies: &Policies, review: &Review, findings: &Findin
             && action_at_admission(policy, review, finding, &findings.before) < Action::Deny
         {
             return Some(format!(
-                "{leftover}: what is denied of a new {} is only warned of",
+                "{leftover}: findings that would deny a new {} are only warnings",
                 review.request.target.kind
             ));
         }

@@ -75,7 +75,7 @@ fn check_workload(raw: &RawWorkload, at: &Path, errors: &mut Vec<Diagnostic>) {
         }
         None if matches!(raw.api_version.as_str(), "v1" | "apps/v1") => {
             let names: Vec<&str> = Kind::workloads().filter(|kind| !kind.is_optional()).map(|kind| kind.name).collect();
-            refuse("kind", format!("`{kind}` is not a kind of workload that Plimsoll judges{}", hint(kind, &names)));
+            refuse("kind", format!("`{kind}` is not a kind of workload that Plimsoll checks{}", hint(kind, &names)));
         }
         None => {}
     }
@@ -97,7 +97,7 @@ fn wrong_rule(id: &str) -> Option<String> {
 
 fn no_rule(id: &str) -> String {
     if rules::notice(id).is_some() {
-        return format!("`{id}` is reported and never denied, so it needs no exception");
+        return format!("`{id}` is reported and never denied, so no exception applies to it");
     }
     let custom = if id.contains('*') { "" } else { "; a custom rule is written custom/POLICY/NAME" };
     let ids: Vec<&str> = rules::entries().map(|entry| entry.info.id).collect();

@@ -117,7 +117,7 @@ pub(crate) enum RawTopology {
     Sentinel,
     /// Redis Cluster.
     Cluster,
-    /// Not to be seen.
+    /// Could not be determined.
     Unknown,
 }
 

@@ -204,7 +204,9 @@ impl CustomRule {
         let mut needs: Vec<Needs> = read.map(|unknown| unknown.needs.clone()).collect();
         needs.dedup();
         let needs = if needs.is_empty() {
-            Needs::thing("an expression that can be answered: {}").with(why.to_string())
+            Needs::thing("an expression that can be answered: {}")
+                .because("the expression can't be evaluated: {}")
+                .with(why.to_string())
         } else {
             Needs::All(needs.into())
         };

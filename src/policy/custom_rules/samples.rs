@@ -19,7 +19,7 @@ pub(crate) fn all() -> Vec<Sample> {
     vec![
         sample("in which everything is set", full(), &[]),
         sample("in which nothing is set", empty(), &[]),
-        sample("in which nothing could be seen", empty(), &facts),
+        sample("in which every fact is unknown", empty(), &facts),
         sample("with odd values", build_odd_sample(), &[]),
     ]
 }

@@ -120,7 +120,7 @@ fn write_unseen(out: &mut dyn Write, report: &SavedReport) -> io::Result<()> {
     if unseen.is_empty() {
         return Ok(());
     }
-    writeln!(out, "\n<details><summary>{} could not be seen</summary>\n", counted(unseen.len(), "fact"))?;
+    writeln!(out, "\n<details><summary>{} could not be determined</summary>\n", counted(unseen.len(), "fact"))?;
     for finding in unseen.into_iter().take(MAX_LISTED) {
         writeln!(out, "- {}: {}", escape_markdown(&finding.workload.to_string()), escape_markdown(&finding.message))?;
     }

@@ -14,9 +14,9 @@ pub struct SavedServer {
     pub container: String,
     /// The memory request; nothing where none is declared.
     pub request_bytes: Option<u64>,
-    /// The memory limit that holds; nothing where there is none, and where it could not be seen.
+    /// The memory limit that holds; nothing where there is none, and where it is unknown.
     pub limit_bytes: Option<u64>,
-    /// The effective maxmemory; nothing for none, and where it could not be seen.
+    /// The effective maxmemory; nothing for none, and where it is unknown.
     pub maxmemory_bytes: Option<u64>,
     /// Where maxmemory comes from; nothing where nobody sets one.
     pub maxmemory_origin: Option<SavedOrigin>,

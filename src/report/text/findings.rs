@@ -59,7 +59,7 @@ impl Report {
             page.finding(found)?;
         }
         page.folded(&folded)?;
-        page.quiet_section("Not seen", self, |found| found.counts() && found.is_unknown())?;
+        page.quiet_section("Not determined", self, |found| found.counts() && found.is_unknown())?;
         page.quiet_section("Suppressed", self, |found| !found.counts())?;
         page.repairs(&self.repairs)?;
         page.rollouts(self)?;
@@ -77,7 +77,7 @@ impl Page<'_> {
         let action = found.judged.action;
         let strong = if action == Action::Deny { BOLD } else { DIM };
         write!(self.out, "  {style}{severity:<6}{style:#}  {BOLD}{}{BOLD:#}  {DIM}{spot}{DIM:#}", finding.rule)?;
-        writeln!(self.out, "  {strong}{}{strong:#}", action.name())?;
+        writeln!(self.out, "  {strong}{}{strong:#}", describe_action(action))?;
         self.wrapped(&finding.message, INDENT)?;
         if let Some(fix) = &finding.fix {
             let introduction = introduce_fix(fix.applicability, action);
@@ -116,7 +116,7 @@ impl Page<'_> {
         if named.is_empty() {
             return Ok(());
         }
-        writeln!(self.out, "{BOLD}Will be killed as their data grow{BOLD:#}")?;
+        writeln!(self.out, "{BOLD}Will be OOMKilled as their data grows{BOLD:#}")?;
         for reported in named {
             writeln!(self.out, "  {}", printable(&reported.workload.title()))?;
         }
@@ -198,6 +198,16 @@ impl Page<'_> {
             writeln!(self.out, "{DIM}`plimsoll explain RULE` says why a rule matters and how to fix it.{DIM:#}")?;
         }
         Ok(())
+    }
+}
+
+/// Says what the webhook does about a finding.
+fn describe_action(action: Action) -> &'static str {
+    match action {
+        Action::Deny => "webhook: denies",
+        Action::Mutate => "webhook: fixes",
+        Action::Warn => "webhook: warns",
+        Action::Audit | Action::Off => "webhook: allows",
     }
 }
 

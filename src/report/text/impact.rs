@@ -70,9 +70,9 @@ fn rule_lines(changes: &RuleChanges) -> Vec<String> {
         ("denied", &changes.denied),
         ("patched", &changes.patched),
         ("warned", &changes.warned),
-        ("denied no more", &changes.no_longer_denied),
-        ("patched no more", &changes.no_longer_patched),
-        ("warned no more", &changes.no_longer_warned),
+        ("no longer denied", &changes.no_longer_denied),
+        ("no longer patched", &changes.no_longer_patched),
+        ("no longer warned", &changes.no_longer_warned),
     ];
     let mut lines = Vec::new();
     for (what, rules) in named {
@@ -91,7 +91,7 @@ fn write_summary(page: &mut Page<'_>, summary: &Summary) -> io::Result<()> {
         page.out,
         "\nNew: {} denied when created, {} at the next rollout; {} patched when created;\n\
          the Pods of {} change at the next rollout; {} warned.\n\
-         Nothing restarts by a policy alone: running Pods stay until somebody rolls them out.",
+         Nothing restarts by a policy alone: running Pods stay until their next rollout.",
         summary.denied, summary.denied_at_rollout, summary.patched, summary.changed_at_rollout, summary.warned
     )?;
     let (given, left) = (summary.given_maxmemory, summary.left_without_maxmemory);

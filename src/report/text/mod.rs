@@ -112,7 +112,7 @@ impl Page<'_> {
         if !workload.unknown.is_empty() {
             self.head("unknown", "", "")?;
             for unknown in &workload.unknown {
-                self.line(2, unknown.fact.field(), &format!("needs {}", unknown.needs))?;
+                self.line(2, unknown.fact.field(), &unknown.needs.reason())?;
             }
         }
         let assumptions = workload.assumptions();
@@ -166,12 +166,12 @@ impl Page<'_> {
     }
 
     fn config(&mut self, model: &Model, config: &Config, stored: Option<&Storage>) -> io::Result<()> {
-        self.line(2, "maxmemory", &model.show(&config.maxmemory, |bytes| show_maxmemory(*bytes), "unset"))?;
+        self.line(2, "maxmemory", &model.show(&config.maxmemory, |bytes| show_maxmemory(config, *bytes), "unset"))?;
         self.line(2, "policy", &model.show(&config.maxmemory_policy, Clone::clone, "unset, so noeviction"))?;
         let persistence = match &config.persistence {
             Fact::Set(persistence) => persistence.name().to_owned(),
             Fact::Unset => Persistence::None.name().to_owned(),
-            Fact::Unknown(needs) => format!("unknown, needs {needs}"),
+            Fact::Unknown(needs) => format!("unknown: {}", needs.reason()),
         };
         self.line(2, "persistence", &persistence)?;
         if let Some(found) = stored {
@@ -186,8 +186,11 @@ impl Page<'_> {
     }
 }
 
-fn show_maxmemory(bytes: u64) -> String {
-    if bytes == 0 { "0, which means no limit".to_owned() } else { size(bytes) }
+fn show_maxmemory(config: &Config, bytes: u64) -> String {
+    if bytes == 0 {
+        return "0, which means no limit".to_owned();
+    }
+    config.maxmemory_as_written(bytes).map_or_else(|| size(bytes), str::to_owned)
 }
 
 impl Model {
@@ -196,7 +199,7 @@ impl Model {
         match fact {
             Fact::Set(setting) => format!("{}, from {}", show(&setting.value), self.origin(&setting.origin)),
             Fact::Unset => unset.to_owned(),
-            Fact::Unknown(needs) => format!("unknown, needs {needs}"),
+            Fact::Unknown(needs) => format!("unknown: {}", needs.reason()),
         }
     }
 
@@ -218,16 +221,16 @@ fn describe_service(governing: &GoverningService) -> String {
         Fact::Set(service) if service.headless => "headless".to_owned(),
         Fact::Set(_) => "not headless".to_owned(),
         Fact::Unset => "not found".to_owned(),
-        Fact::Unknown(needs) => format!("unknown, needs {needs}"),
+        Fact::Unknown(needs) => format!("unknown: {}", needs.reason()),
     };
     format!("{}, {what}", governing.name)
 }
 
 fn describe_strategy(strategy: Strategy) -> &'static str {
     match strategy {
-        Strategy::Recreate => "Recreate: the old Pods end before new ones start",
-        Strategy::Rolling { surges: true } => "RollingUpdate: new Pods start before old ones end",
-        Strategy::Rolling { surges: false } => "RollingUpdate: new Pods start while old ones end",
+        Strategy::Recreate => "Recreate: old Pods stop before new ones start",
+        Strategy::Rolling { surges: true } => "RollingUpdate: new Pods start before old ones stop",
+        Strategy::Rolling { surges: false } => "RollingUpdate: new Pods start while old ones terminate",
     }
 }
 
@@ -251,7 +254,7 @@ fn describe_memory(memory: &Memory) -> String {
 fn describe_malformed(memory: &Memory) -> String {
     let wrong = memory.malformed.iter().map(|wrong| {
         let name = if wrong.is_limit { "limit" } else { "request" };
-        let why = if wrong.wrong == Wrong::Open { "is to be filled in" } else { "is not an amount of memory" };
+        let why = if wrong.wrong == Wrong::Open { "is a placeholder" } else { "is not an amount of memory" };
         format!("{name} {}, which {why}", wrong.text)
     });
     let request = memory.request.iter().map(|amount| format!("request {}", amount.text));
@@ -270,18 +273,18 @@ fn describe_defaults(memory: &Memory) -> String {
 fn describe_delivery(server: &Container) -> String {
     match &*server.delivery_of("maxmemory") {
         _ if server.delivers_in_script("maxmemory") => {
-            "a maxmemory would go to the end of the server's command in the inline script".to_owned()
+            "maxmemory would be appended to the server's command in the inline script".to_owned()
         }
-        Delivery::Args => "a maxmemory would go to the end of args".to_owned(),
-        Delivery::Env(name) => format!("a maxmemory would go into the variable {name}"),
+        Delivery::Args => "maxmemory would be appended to args".to_owned(),
+        Delivery::Env(name) => format!("maxmemory would be added to the variable {name}"),
         Delivery::Overlay(overlay) => {
             format!(
-                "a maxmemory would be a line at the end of {}/{}, over ConfigMap {}",
+                "maxmemory would be appended to {}/{}, over ConfigMap {}",
                 overlay.mount_path, overlay.key, overlay.config_map
             )
         }
         Delivery::Display(why) => format!("by hand: {why}"),
-        Delivery::Unknown(needs) => format!("unknown, needs {needs}"),
+        Delivery::Unknown(needs) => format!("unknown: {}", needs.reason()),
     }
 }
 

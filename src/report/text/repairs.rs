@@ -13,7 +13,7 @@ impl Page<'_> {
         if repairs.is_empty() {
             return Ok(());
         }
-        writeln!(self.out, "{BOLD}Fixes, as the API server takes them, the safest first{BOLD:#}")?;
+        writeln!(self.out, "{BOLD}Fixes, checked by a server-side dry run, the safest first{BOLD:#}")?;
         for repair in repairs {
             let trust = if repair.applicability == Applicability::Safe { "safe" } else { "unsafe" };
             let effect = if repair.restarts { "restarts its Pods" } else { "restarts nothing" };

@@ -29,7 +29,7 @@ impl Page<'_> {
                 match refused.get(&rollout.workload) {
                     Some(rules) => {
                         let rules = rules.join(", ");
-                        writeln!(self.out, "  {name}: nothing changes, but made anew it is denied by {rules}")?;
+                        writeln!(self.out, "  {name}: nothing changes, but if recreated it is denied by {rules}")?;
                     }
                     None => unchanged += 1,
                 }

@@ -31,8 +31,8 @@ impl ToText for RuleTable {
 
 fn describe_fix(fix: FixSafety) -> &'static str {
     match fix {
-        FixSafety::Safe => "safe fix",
-        FixSafety::SafeOnCreate => "safe on create",
+        FixSafety::Safe => "auto-fix",
+        FixSafety::SafeOnCreate => "auto-fix on create",
         FixSafety::Unsafe => "unsafe fix",
         FixSafety::Display => "manual fix",
     }

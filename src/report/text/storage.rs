@@ -6,8 +6,8 @@ use crate::workload::{Claim, Fact, Storage, VolumeSource};
 pub(crate) fn storage(storage: &Storage) -> String {
     let directory = storage.directory.value().map_or("directory unknown", String::as_str);
     match &storage.volume {
-        Fact::Unknown(needs) => format!("unknown, needs {needs}"),
-        Fact::Unset => format!("{directory}, in no volume: it ends with the container"),
+        Fact::Unknown(needs) => format!("unknown: {}", needs.reason()),
+        Fact::Unset => format!("{directory}, on no volume: lost when the container restarts"),
         Fact::Set(volume) => format!("{directory}, in volume {}: {}", volume.name, describe_source(&volume.source)),
     }
 }
@@ -19,13 +19,15 @@ fn describe_source(source: &VolumeSource) -> String {
         }
         VolumeSource::ClaimTemplate(claim) => format!("a claim for each Pod, of {}", describe_claim(claim)),
         VolumeSource::Claim(name, Fact::Set(claim)) => format!("claim {name}, of {}", describe_claim(claim)),
-        VolumeSource::Claim(name, Fact::Unknown(needs)) => format!("claim {name}, unknown, needs {needs}"),
+        VolumeSource::Claim(name, Fact::Unknown(needs)) => format!("claim {name}, unknown: {}", needs.reason()),
         VolumeSource::Claim(name, Fact::Unset) => format!("claim {name}, not found"),
-        VolumeSource::EphemeralClaim(claim) => format!("a claim that ends with the Pod, of {}", describe_claim(claim)),
-        VolumeSource::EmptyDir => "an emptyDir, which ends with the Pod".to_owned(),
-        VolumeSource::Memory => "an emptyDir in memory, which ends with the Pod".to_owned(),
-        VolumeSource::HostPath => "a directory of the node".to_owned(),
-        VolumeSource::Other => "neither a claim nor a directory of the node".to_owned(),
+        VolumeSource::EphemeralClaim(claim) => {
+            format!("an ephemeral claim, deleted with the Pod, of {}", describe_claim(claim))
+        }
+        VolumeSource::EmptyDir => "an emptyDir, deleted with the Pod".to_owned(),
+        VolumeSource::Memory => "an emptyDir in memory, deleted with the Pod".to_owned(),
+        VolumeSource::HostPath => "a hostPath".to_owned(),
+        VolumeSource::Other => "neither a claim nor a hostPath".to_owned(),
     }
 }
 

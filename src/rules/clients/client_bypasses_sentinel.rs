@@ -70,7 +70,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: the client needs a library that supports Sentinel. `plimsoll inspect` names the endpoint to
+    /// Manual fix: the client needs a library that supports Sentinel. `plimsoll inspect` names the endpoint to
     /// use.
     ///
     /// ## Sources

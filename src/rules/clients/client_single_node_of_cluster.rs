@@ -67,7 +67,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose. `plimsoll inspect` names the seeds to use.
+    /// Manual fix. `plimsoll inspect` names the seeds to use.
     ///
     /// ## Sources
     /// The guide, statement 13. Redis, "Cluster specification".

@@ -62,7 +62,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose. If you have emptied the volume, or restored older files to it, make an exception.
+    /// Manual fix. If you have emptied the volume, or restored older files to it, make an exception.
     ///
     /// ## Sources
     /// `RDB_VERSION` in `rdb.h` of each release; tried with Redis 7.0, 8.2, 8.8 and Valkey 9.1.

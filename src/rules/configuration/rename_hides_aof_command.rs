@@ -49,7 +49,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose. `BGREWRITEAOF` before the rollout removes old commands from the file. An ACL rule such as
+    /// Manual fix. `BGREWRITEAOF` before the rollout removes old commands from the file. An ACL rule such as
     /// `-flushall` forbids a command without hiding it.
     ///
     /// ## Sources

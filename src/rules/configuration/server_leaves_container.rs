@@ -10,7 +10,7 @@ use crate::rules::registry::{SceneRule, rule};
 use crate::rules::scene::{MountedFile, Scene, Way};
 
 rule! {
-    /// `daemonize yes` ends the container
+    /// `daemonize yes` makes the container exit
     ///
     /// ## What it checks
     /// A server or Sentinel that is the container's process, or the last command of its start script, does not have
@@ -35,7 +35,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must change the line, where it is written.
+    /// Manual fix: change the line, where it is written.
     ///
     /// ## Sources
     /// redis.conf, "daemonize".
@@ -60,7 +60,7 @@ impl SceneRule for ServerLeavesContainer {
                 continue;
             }
             let message = format!(
-                "container {}: with `daemonize yes` its process exits at once, and is restarted for ever",
+                "container {}: with `daemonize yes` its process exits at once, and is restarted in a loop",
                 redis.name
             );
             let fix = Fix::display("write `daemonize no`, or remove the line");
@@ -110,7 +110,7 @@ mod tests {
             "command: [sh, -c, 'mkdir -p /tmp/a && redis-server /conf/redis.conf']",
             "command: [sh, -c, 'cp /conf/redis.conf /tmp/s.conf; redis-sentinel /tmp/s.conf']",
         ] {
-            finds::<ServerLeavesContainer>(&started_by(container), "restarted for ever");
+            finds::<ServerLeavesContainer>(&started_by(container), "restarted in a loop");
         }
     }
 

@@ -39,7 +39,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose between a higher limit and none: quotas may count limits, or demand one.
+    /// Manual fix between a higher limit and none: quotas may count limits, or demand one.
     ///
     /// ## Sources
     /// The guide, statement 16. Linux, "CFS Bandwidth Control".
@@ -62,7 +62,7 @@ impl SceneRule for CpuLimitBelowOneCore {
                 continue;
             }
             let mut message = format!(
-                "container {}: the CPU limit {limit} is below one core: under load Redis is stopped for {} ms of every 100",
+                "container {}: the CPU limit {limit} is below one core: under load Redis is throttled for {} ms of every 100",
                 server.name,
                 (ONE_CORE - limit.0) / 10,
             );
@@ -70,7 +70,7 @@ impl SceneRule for CpuLimitBelowOneCore {
             if workload.flavour.name().starts_with("bitnami") && PRESETS.contains(&(limit.0, memory)) {
                 let _ = write!(
                     message,
-                    "; this and the memory limit {memory}Mi are the chart's preset, so no resources of yours arrive"
+                    "; this and the memory limit {memory}Mi are the chart's resourcesPreset: your own resources are not set"
                 );
             }
             let own = server.at.join("resources/limits/cpu");
@@ -101,7 +101,7 @@ mod tests {
     fn one_core_or_no_limit_passes() {
         finds::<Rule>(
             "resources: {limits: {cpu: 150m}}",
-            "150m is below one core: under load Redis is stopped for 85 ms",
+            "150m is below one core: under load Redis is throttled for 85 ms",
         );
         finds::<Rule>("resources: {limits: {cpu: 0.999}}", "999m");
         for limit in ["1", "1000m", "0", "~", "'${CPU}'"] {
@@ -112,7 +112,7 @@ mod tests {
     #[test]
     fn the_preset_of_a_bitnami_chart_is_named() {
         let preset = "{image: 'bitnami/redis-cluster:8.2.1', resources: {limits: {cpu: 150m, memory: 192Mi}}}";
-        finds::<Rule>(preset, "192Mi are the chart's preset");
+        finds::<Rule>(preset, "192Mi are the chart's resourcesPreset");
     }
 
     #[test]

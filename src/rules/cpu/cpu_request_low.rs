@@ -54,7 +54,7 @@ rule! {
     ///
     /// ## Fix safety
     /// Unsafe: a higher request counts against quotas, and the Pod may no longer fit its node. If the CPU limit is below
-    /// the minimum, a human must choose both.
+    /// the minimum, raise both by hand.
     ///
     /// ## Sources
     /// The guide, statement 16. Kubernetes, "Resource Management for Pods and Containers".

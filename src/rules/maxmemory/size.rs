@@ -1,6 +1,7 @@
 //! Amounts of memory as people write them: to Kubernetes (`768Mi`) and to Redis (`768mb`).
 
 use crate::redis::Bytes;
+use crate::workload::Container;
 
 const MIB: u64 = 1 << 20;
 
@@ -25,6 +26,12 @@ pub(crate) fn about(bytes: u64) -> String {
 /// As redis.conf reads it: the largest of `mb` and `kb` that is exact, else plain bytes.
 pub(crate) fn directive(bytes: u64) -> String {
     Bytes(bytes).to_string()
+}
+
+/// Spells a server's maxmemory as its configuration does, for messages.
+pub(crate) fn as_written(server: &Container, bytes: u64) -> String {
+    let written = server.config.as_ref().and_then(|config| config.maxmemory_as_written(bytes));
+    written.map_or_else(|| directive(bytes), str::to_owned)
 }
 
 /// What [`directive`] wrote, or a user, in bytes; nothing where redis-server would refuse it.

@@ -55,7 +55,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must change the autoscaler.
+    /// Manual fix: change the autoscaler.
     ///
     /// ## Sources
     /// The API of the Vertical Pod Autoscaler, `autoscaling.k8s.io/v1`. Kubernetes, "Horizontal Pod Autoscaling".
@@ -92,7 +92,8 @@ fn check_memory(scene: &Scene, server: &Container) -> Option<Finding> {
         Some(_) => return None,
     };
     let (amount, outcome) = if scaler.moves_limit { ("limit", "killed") } else { ("request", "evicted") };
-    let beside = fixed.map_or(String::new(), |bytes| format!(", while maxmemory stays {}", size::directive(bytes)));
+    let beside =
+        fixed.map_or(String::new(), |bytes| format!(", while maxmemory stays {}", size::as_written(server, bytes)));
     let autoscaler = ObjectRef::of(scaler.autoscaler);
     let message = format!(
         "container {}: VerticalPodAutoscaler {} may lower its memory {amount} {how_far}{beside}: it may be {outcome} as it fills",

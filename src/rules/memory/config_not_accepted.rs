@@ -17,7 +17,7 @@ rule! {
     /// tag say. Where they say none, only what every version refuses.
     ///
     /// ## Why it matters
-    /// redis-server ends at the first line that it does not understand: the Pod crash-loops, and on an update the old
+    /// redis-server exits at the first line that it does not understand: the Pod crash-loops, and on an update the old
     /// one is already gone.
     ///
     /// ## Fails
@@ -36,7 +36,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose what was meant. What some version takes that the tag may refer to, versions that are older or
+    /// Manual fix: correct the line. What some version takes that the tag may refer to, versions that are older or
     /// newer than what is known, placeholders and files that a script edits are never refused: they are reported as unknown
     /// facts.
     ///
@@ -66,7 +66,7 @@ impl Rule for ConfigNotAccepted {
                 seen.push(directive);
                 let subject = format!("{}/{directive}", redis.name);
                 let message = format!("container {}: redis-server refuses {}", redis.name, problem.message);
-                let fix = Fix::display("correct the line: redis-server exits on it and the Pod crash-loops");
+                let fix = Fix::display("correct the line, or redis-server exits and the Pod crash-loops");
                 let finding = Self::finding(workload, &subject, problem.place.clone(), message);
                 findings.push(finding.quoting(problem.quoted()).fix(fix));
             }

@@ -58,8 +58,8 @@ rule! {
     /// `critical`: makes the medium finding high. The profile `production` sets it.
     ///
     /// ## Fix safety
-    /// Under `derive: headroom` the fix lowers maxmemory: Safe on CREATE, Unsafe on a running data set. Otherwise a human
-    /// must choose between a higher limit and less data.
+    /// Under `derive: headroom` the fix lowers maxmemory: Safe on CREATE, Unsafe on a running data set. Otherwise the fix
+    /// is manual between a higher limit and less data.
     ///
     /// ## Sources
     /// Measured with redis-server 7.0.15: snapshots under writes took 1.13 to 2.07 x maxmemory. redis/redis#10778.
@@ -96,7 +96,7 @@ impl SceneRule for ForkHeadroomThin {
                 server.name,
                 size::rounded_up(peak),
                 server.memory.limit_text().unwrap_or_default(),
-                describe_sum(maxmemory, demand.parts(maxmemory), writes),
+                describe_sum(&size::as_written(server, maxmemory), demand.parts(maxmemory), writes),
             );
             let finding = Self::finding(workload, &server.name, setting.origin.clone(), message).severity(severity);
             findings.push(finding.gap(share(peak - limit, limit)).fix(make_room(
@@ -109,11 +109,8 @@ impl SceneRule for ForkHeadroomThin {
     }
 }
 
-fn describe_sum(maxmemory: u64, peak: Peak, writes: Writes) -> String {
-    let mut terms = vec![
-        format!("maxmemory {}", size::directive(maxmemory)),
-        format!("{} of overhead", size::rounded_up(peak.overhead)),
-    ];
+fn describe_sum(maxmemory: &str, peak: Peak, writes: Writes) -> String {
+    let mut terms = vec![format!("maxmemory {maxmemory}"), format!("{} of overhead", size::rounded_up(peak.overhead))];
     if peak.fork > 0 {
         let Writes { per_second, snapshot_seconds } = writes;
         terms.push(format!(

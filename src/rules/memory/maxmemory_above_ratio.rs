@@ -75,7 +75,7 @@ impl Rule for MaxmemoryAboveRatio {
             let message = format!(
                 "container {}: maxmemory {} is above {} of the memory limit {text}{whose}",
                 server.name,
-                size::directive(maxmemory),
+                size::as_written(server, maxmemory),
                 context.derivation.ratio,
             );
             let severity = if floor_of_use(maxmemory) > limit { Severity::High } else { Severity::Medium };
@@ -145,7 +145,7 @@ mod tests {
     fn the_pods_limit_binds_whoever_shares_it() {
         finds::<MaxmemoryAboveRatio>(
             &pod("{limits: {memory: 1Gi}}", "{}"),
-            "maxmemory 1024mb is above 0.75 of the memory limit 1Gi of the Pod",
+            "maxmemory 1gb is above 0.75 of the memory limit 1Gi of the Pod",
         );
         finds::<MaxmemoryAboveRatio>(&pod("{limits: {memory: 2Gi}}", "{limits: {memory: 1Gi}}"), "limit 1Gi");
         passes::<MaxmemoryAboveRatio>(&pod("{limits: {memory: 2Gi}}", "{}"));

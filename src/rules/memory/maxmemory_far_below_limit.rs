@@ -40,7 +40,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose between more data and a lower limit.
+    /// Manual fix between more data and a lower limit.
     ///
     /// ## Sources
     /// The model of memory that `plimsoll size` uses, measured with redis-server 7.0.
@@ -76,7 +76,7 @@ impl SceneRule for MaxmemoryFarBelowLimit {
             let message = format!(
                 "container {}: maxmemory {} is {}% of the memory limit {}: much of the limit is never used",
                 server.name,
-                size::directive(maxmemory),
+                size::as_written(server, maxmemory),
                 u128::from(maxmemory) * 100 / u128::from(limit),
                 server.memory.limit_text().unwrap_or_default(),
             );

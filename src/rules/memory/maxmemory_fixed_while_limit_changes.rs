@@ -86,7 +86,7 @@ impl Rule for MaxmemoryFixedWhileLimitChanges {
                 server.name,
                 limit_before.1,
                 limit.1,
-                size::directive(maxmemory.0)
+                size::as_written(server, maxmemory.0)
             );
             let fix = Fix::display(&format!("set maxmemory to {} with it", size::directive(derived)));
             let gap = share(limit.0.abs_diff(limit_before.0), limit_before.0);

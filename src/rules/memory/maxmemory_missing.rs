@@ -101,14 +101,14 @@ fn derive(context: &Context, workload: &Workload, server: &Container) -> Fix {
 fn first_step(workload: &Workload, server: &Container) -> String {
     if let Some(pod) = &server.memory.pod_limit {
         let limit = &pod.amount.text;
-        return format!("first give each container a memory limit, for they share the Pod's {limit}");
+        return format!("first give each container a memory limit, since they share the Pod's {limit}");
     }
     if server.memory.default_unseen.is_some() {
-        return "first set the memory limit, which a LimitRange may give that could not be seen".to_owned();
+        return "first set the memory limit (a LimitRange may set one, but none was read)".to_owned();
     }
     let mut malformed = server.memory.malformed.iter().chain(&workload.pod_memory.malformed);
     match malformed.find(|malformed| malformed.is_limit).map(|limit| limit.wrong) {
-        Some(Wrong::Open) => "first have the memory limit filled in".to_owned(),
+        Some(Wrong::Open) => "first replace the placeholder in the memory limit".to_owned(),
         Some(_) => "first correct the memory limit".to_owned(),
         None => "first set the memory limit".to_owned(),
     }

@@ -18,7 +18,7 @@ const DIRECTIVE: &str = "maxmemory-policy";
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default, deny_unknown_fields)]
 pub(crate) struct MaxmemoryPolicyMissing {
-    /// What a server gets that has no policy, such as `allkeys-lru`. Unset by default: then a human must choose.
+    /// What a server gets that has no policy, such as `allkeys-lru`. Unset by default: then the fix is manual.
     default: Option<EvictionPolicy>,
 }
 
@@ -75,7 +75,7 @@ rule! {
     /// ```
     ///
     /// ## Parameters
-    /// `default`: the policy for a server that has none, such as `allkeys-lru`. Unset by default: then a human must choose.
+    /// `default`: the policy for a server that has none, such as `allkeys-lru`. Unset by default: then the fix is manual.
     /// The profile `cache` sets `allkeys-lru`. Where maxmemory is set by us and no policy with it, the user is warned.
     ///
     /// ## Fix safety

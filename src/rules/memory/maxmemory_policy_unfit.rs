@@ -52,7 +52,7 @@ rule! {
     /// `purpose`: `cache` or `store`. The profile `cache` sets the first, `production` the second.
     ///
     /// ## Fix safety
-    /// A human must choose: only the application knows whether a key may be lost.
+    /// Manual fix: only the application knows whether a key may be lost.
     ///
     /// ## Sources
     /// The guide, statement 15. Redis, "Key eviction".

@@ -43,18 +43,19 @@ rule! {
     /// ```
     ///
     /// ## Parameters
-    /// `default`: the limit for a server that has no request either, such as `512Mi`. Unset by default: then a human
-    /// must choose.
+    /// `default`: the limit for a server that has no request either, such as `512Mi`. Unset by default: then the fix is
+    /// manual.
     ///
     /// ## Fix safety
     /// Safe on CREATE: the limit becomes the request, or `default`, and never less than what the server's own maxmemory needs:
     /// maxmemory / ratio, and 1.1 x maxmemory + 12 MiB; a request below that goes with it. Unsafe on a running server, which
-    /// may already live above its request and would be killed by its first limit. A human must choose where maxmemory can't
-    /// be seen, where the request is below 32 MiB, and in a Pod that has a memory request of its own, which the containers' requests must
+    /// may already live above its request and would be killed by its first limit. The fix is manual where maxmemory is
+    /// unknown, where the request is below 32 MiB, and in a Pod that has a memory request of its own, which the
+    /// containers' requests must
     /// not exceed.
     ///
     /// ## Sources
-    /// Kubernetes, "Resource Management for Pods and Containers". Of 98 public manifests read by hand, 58 in 100 had no limit.
+    /// Kubernetes, "Resource Management for Pods and Containers". Of 98 public manifests, 58% had no limit.
     MemoryLimitMissing = RuleInfo {
         id: "memory-limit-missing",
         group: "memory",
@@ -101,7 +102,7 @@ impl MemoryLimitMissing {
         }
         let maxmemory = maxmemory.and_then(|maxmemory| maxmemory.value()).map_or(0, |setting| setting.value);
         let needed = if maxmemory > 0 { context.derivation.limit_for(maxmemory) } else { 0 };
-        let needs = format!("maxmemory {} needs {}", size::directive(maxmemory), size::quantity(needed));
+        let needs = format!("maxmemory {} needs {}", size::as_written(server, maxmemory), size::quantity(needed));
         let Some((bytes, text)) = self.number(server).filter(|_| needed < ABSURD) else {
             return Fix::display(&match maxmemory {
                 0 => format!(

@@ -18,7 +18,7 @@ rule! {
     /// ## What it checks
     /// The memory requests and limits of Redis servers and Sentinels, and of their whole Pod, are Kubernetes quantities that
     /// a container can start with: `1Gi`, `512Mi`, `1.5G`. `1GB` and `1gb` are none, `512m` is half a byte and `4096m` four bytes.
-    /// A placeholder that a tool fills in before the object is applied, such as `${MEMORY}`, is not judged.
+    /// A placeholder that a tool fills in before the object is applied, such as `${MEMORY}`, is skipped.
     ///
     /// ## Why it matters
     /// The API server refuses the object, and with it whatever is applied with it. It takes `512m`, since that is a quantity,
@@ -38,7 +38,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must say what was meant; the message names what is most likely.
+    /// Manual fix: write the intended amount; the message names what is most likely.
     ///
     /// ## Sources
     /// Kubernetes, "Quantity"; 62 texts with the answer of Go's `resource.ParseQuantity`.

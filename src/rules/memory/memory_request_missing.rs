@@ -9,7 +9,7 @@ use crate::rules::registry::{Rule, rule};
 use crate::workload::Workload;
 
 rule! {
-    /// A Redis container asks the scheduler for no memory
+    /// A Redis container has no memory request
     ///
     /// ## What it checks
     /// Each container of a Redis server or Sentinel has a memory request above 0. With only a limit the API server copies
@@ -72,7 +72,7 @@ impl Rule for MemoryRequestMissing {
                     Fix::display("set resources.requests.memory and resources.limits.memory to the same amount")
                 }
             };
-            let message = format!("container {} asks for no memory", redis.name);
+            let message = format!("container {} has no memory request", redis.name);
             let place = workload.place(redis.at.join("resources"));
             findings.push(Self::finding(workload, &redis.name, place, message).fix(fix).gap(1.0));
         }

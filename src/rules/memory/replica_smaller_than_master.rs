@@ -63,7 +63,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose between a higher limit, which costs memory for each replica, and a lower maxmemory on the
+    /// Manual fix between a higher limit, which costs memory for each replica, and a lower maxmemory on the
     /// master.
     ///
     /// ## Sources
@@ -101,7 +101,7 @@ impl SceneRule for ReplicaSmallerThanMaster {
         let message = format!(
             "container {}: the memory limit {} can't hold the {} that master {} may keep, and a replica ignores maxmemory",
             server.name,
-            size::rounded_up(limit),
+            server.memory.limit_text().unwrap_or_else(|| size::rounded_up(limit)),
             size::about(data),
             master.workload.object.name
         );

@@ -62,7 +62,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: `plimsoll generate alerts` writes a PrometheusRule. Turn the rule off if your alerts are
+    /// Manual fix: `plimsoll generate alerts` writes a PrometheusRule. Turn the rule off if your alerts are
     /// defined elsewhere, as in Grafana.
     ///
     /// ## Sources

@@ -61,7 +61,7 @@ rule! {
     /// `required`: report files too (default false; true in `production`).
     ///
     /// ## Fix safety
-    /// A human must choose: the exporter needs the password, and adding it restarts the Pods. Turn the rule off if
+    /// Manual fix: the exporter needs the password, and adding it restarts the Pods. Turn the rule off if
     /// another agent collects the metrics.
     ///
     /// ## Sources
@@ -90,7 +90,7 @@ impl SceneRule for ExporterMissing {
             return;
         }
         let message =
-            "no redis_exporter publishes its metrics: nobody is told when it fills up, evicts or lags".to_owned();
+            "no redis_exporter publishes its metrics: nothing alerts you when it fills up, evicts or lags".to_owned();
         let fix = Fix::display("add redis_exporter as a sidecar; most charts and operators have a switch for it");
         findings.push(Self::finding(workload, "exporter", workload.place(server.at.clone()), message).fix(fix));
     }

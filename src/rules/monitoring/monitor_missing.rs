@@ -54,7 +54,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose. Turn the rule off if Prometheus finds its targets in another way.
+    /// Manual fix. Turn the rule off if Prometheus finds its targets in another way.
     ///
     /// ## Sources
     /// The guide, statement 25. Prometheus Operator, "Troubleshooting".

@@ -50,7 +50,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose. Admission sees only the governing Service.
+    /// Manual fix. Admission reads only the governing Service.
     ///
     /// ## Sources
     /// Redis, "Scale with Redis Cluster"; redis.conf, "CLUSTER DOCKER/NAT support".
@@ -85,7 +85,7 @@ impl SceneRule for ClusterNotReachableByPod {
             && Way::all(server).all(|way| announces_inner_address(scene, server, way))
         {
             let message = format!(
-                "Service {} leads outside clients to the Cluster, whose nodes redirect them to addresses inside Kubernetes",
+                "Service {} routes external clients to the Cluster, whose nodes redirect them to addresses inside Kubernetes",
                 text(service, "/metadata/name")
             );
             let fix = "give each Pod an outside Service and announce its address (cluster-announce-ip, cluster-announce-port), \

@@ -48,7 +48,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: clients outside lose their connection. Admission sees only the governing Service.
+    /// Manual fix: clients outside lose their connection. Admission reads only the governing Service.
     ///
     /// ## Sources
     /// Redis, "Security" and "TLS".
@@ -96,7 +96,7 @@ impl SceneRule for ExposedOutside {
                         entrance.name, redis.name
                     );
                     let fix = Fix::display(
-                        "keep the port inside (a ClusterIP Service), or demand a password and serve only TLS",
+                        "keep the port inside (a ClusterIP Service), or require a password and serve only TLS",
                     );
                     // The gap lets the ratchet tell an update that drops the password from one that changes nothing.
                     let gap = if severity == Severity::High { 1.0 } else { 0.0 };

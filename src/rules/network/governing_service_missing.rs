@@ -61,7 +61,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: `serviceName` can't be changed after creation. At admission it only warns, since the Service
+    /// Manual fix: `serviceName` can't be changed after creation. At admission it only warns, since the Service
     /// may be applied a moment later.
     ///
     /// ## Sources
@@ -83,7 +83,7 @@ impl Rule for GoverningServiceMissing {
         let Some(governing) = &workload.governing else { return };
         let mut severity = if workload.topology == Topology::Standalone { Severity::Medium } else { Severity::High };
         let (message, fix) = if governing.name.is_empty() {
-            let message = "serviceName is empty: the Pods get no names in DNS".to_owned();
+            let message = "serviceName is empty: the Pods get no stable DNS names".to_owned();
             (
                 message,
                 "create a headless Service (clusterIP: None) with the Pods' labels as selector, and recreate the \
@@ -92,7 +92,7 @@ impl Rule for GoverningServiceMissing {
         } else if governing.service.is_unset() && context.door == Door::Files {
             // Another chart, or a cluster, may hold it.
             let message = format!("serviceName names Service {}, which is not among the files given", governing.name);
-            let fix = "give its manifest too; if there is none, create a headless Service (clusterIP: None) of that name \
+            let fix = "pass its manifest too; if there is none, create a headless Service (clusterIP: None) of that name \
                        with the Pods' labels as selector";
             severity = Severity::Low;
             (message, fix)

@@ -44,7 +44,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: the Service may belong to another release.
+    /// Manual fix: the Service may belong to another release.
     ///
     /// ## Sources
     /// Kubernetes, "DNS for Services and Pods".
@@ -69,7 +69,7 @@ impl SceneRule for GoverningServiceSelectsOthers {
             return;
         }
         let message = format!(
-            "governing Service {} does not select all Pods of the StatefulSet, so they have no names in DNS",
+            "governing Service {} does not select all Pods of the StatefulSet, so they get no stable DNS names",
             text(service, "/metadata/name")
         );
         let fix = Fix::display("give the Service the labels of the StatefulSet's selector as its selector");

@@ -41,7 +41,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: the mesh neither encrypts nor authorizes traffic on an excluded port.
+    /// Manual fix: the mesh neither encrypts nor authorizes traffic on an excluded port.
     ///
     /// ## Sources
     /// istio/istio, issue 16078; spotahome/redis-operator, issue 312.

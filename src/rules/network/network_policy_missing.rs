@@ -59,7 +59,7 @@ rule! {
     /// `required`: report files without any NetworkPolicy too (default false; true in `production`).
     ///
     /// ## Fix safety
-    /// A human must choose: only you know the clients, and a policy that forgets one cuts it off. Policies of a network
+    /// Manual fix: only you know the clients, and a policy that forgets one cuts it off. Policies of a network
     /// plugin's own kinds are not read; turn the rule off if you use those.
     ///
     /// ## Sources

@@ -88,7 +88,7 @@ impl SceneRule for NotReadyAddressesHidden {
         let (object, at) = (ObjectRef::of(service), Pointer::new("/spec/publishNotReadyAddresses"));
         let Some(reason) = find_reason(scene, &object) else { return };
         let message = format!(
-            "governing Service {} names only ready Pods, but {reason}: after a restart of all Pods none may get ready",
+            "governing Service {} publishes only ready Pods, but {reason}: after a restart of all Pods none may get ready",
             object.name
         );
         let edit = Edit::Set { object: Some(object.clone()), at: at.clone(), value: Value::Bool(true) };

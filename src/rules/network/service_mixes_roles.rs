@@ -48,7 +48,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: manifests don't show who writes. Admission sees only the governing Service.
+    /// Manual fix: manifests don't show who writes. Admission reads only the governing Service.
     ///
     /// ## Sources
     /// Redis, "Replication": read-only replica.

@@ -31,7 +31,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: clients, probes, replicas and the exporter all have to switch.
+    /// Manual fix: clients, probes, replicas and the exporter all have to switch.
     ///
     /// ## Sources
     /// Redis, "TLS".

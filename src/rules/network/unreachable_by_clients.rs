@@ -38,7 +38,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: set a password before you open the server. Admission sees only the governing Service.
+    /// Manual fix: set a password before you open the server. Admission reads only the governing Service.
     ///
     /// ## Sources
     /// redis.conf, "bind" and "protected-mode".
@@ -113,7 +113,7 @@ fn find_wrong_target(scene: &Scene, redis: &Container) -> Option<Finding> {
     let (service, index) = wrong.into_iter().min_by_key(|(service, _)| is_headless(service))?;
     let place = Place::new(ObjectRef::of(service), Pointer::new("/spec/ports").key(index));
     let message = format!(
-        "Service {} leads to a port on which nothing listens: container {} listens on {port}",
+        "Service {} targets a port on which nothing listens: container {} listens on {port}",
         place.object.name, redis.name
     );
     let severity = if is_headless(service) { Severity::Low } else { Severity::High };

@@ -53,7 +53,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: once the field takes effect, it may evict keys or restart Pods. It is never denied, since
+    /// Manual fix: once the field takes effect, it may evict keys or restart Pods. It is never denied, since
     /// another version of the operator may read the field.
     ///
     /// ## Sources

@@ -48,7 +48,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: once the operator goes on, it applies everything that has been waiting.
+    /// Manual fix: once the operator goes on, it applies everything that has been waiting.
     ///
     /// ## Sources
     /// Spotahome's redis-operator at 632aa3d and Freshworks' at 7bf309b; see [Operators](../operators.md).

@@ -12,9 +12,9 @@ use crate::workload::{Container, Probe};
 const OTHER_HOST: &str = "connects to another host";
 /// Replies that say how other servers are doing, with the words for them.
 const STATES_OF_OTHERS: [(&str, &str); 3] = [
-    ("master_link_status", "demands a link to the master"),
-    ("primary_link_status", "demands a link to the master"),
-    ("cluster_state", "demands that the whole cluster is up"),
+    ("master_link_status", "requires a link to the master"),
+    ("primary_link_status", "requires a link to the master"),
+    ("cluster_state", "requires the whole cluster to be up"),
 ];
 
 rule! {
@@ -51,7 +51,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must rewrite the probe. Questions about other servers belong in the readiness probe.
+    /// Manual fix: rewrite the probe. Questions about other servers belong in the readiness probe.
     ///
     /// ## Sources
     /// Kubernetes, "Liveness, Readiness, and Startup Probes". The probe scripts of bitnami/redis 23.1.1.

@@ -54,7 +54,7 @@ rule! {
     ///
     /// ## Fix safety
     /// Safe on CREATE: it adds a startupProbe with the liveness probe's own command and three times the load time, so it
-    /// fails nothing that passed. Unsafe on a running server. A human must choose if a startupProbe exists, or if the
+    /// fails nothing that passed. Unsafe on a running server. Manual fix if a startupProbe exists, or if the
     /// command may hold a password.
     ///
     /// ## Sources
@@ -92,7 +92,7 @@ impl SceneRule for LivenessFailsWhileLoading {
                 continue; // That is the larger fault, and a copy of the command would fail too.
             }
             let message = format!(
-                "container {}: livenessProbe demands PONG and gives up after {allowed} s, but loading {} takes about {load} s: \
+                "container {}: livenessProbe expects PONG and fails after {allowed} s, but loading {} takes about {load} s: \
                  a full server is restarted again and again",
                 server.name,
                 size::about(bytes),
@@ -141,7 +141,7 @@ fn wait_for_load(scene: &Scene, server: &Container, liveness: &Probe, load: u64)
     let may_hold_password = Redacted::probe(&liveness.declared).value().get("exec") != Some(exec);
     if server.probes.startup.is_some() || may_hold_password || exec.to_string().len() > MAX_COMMAND_BYTES {
         return Fix::display(&format!(
-            "let the livenessProbe accept LOADING, or give the container a startupProbe that demands PONG for {seconds} s"
+            "let the livenessProbe accept LOADING, or give the container a startupProbe that waits for PONG for {seconds} s"
         ));
     }
     // Every field that the API server defaults is written, so that the stored probe equals the owned one.
@@ -192,7 +192,7 @@ mod tests {
             "r=$(redis-cli ping); if [ \"$r\" != PONG ]; then echo still LOADING; exit 1; fi",
             "/health/ping_readiness_local.sh 5",
         ] {
-            finds::<Rule>(&server(script, ""), "gives up after 30 s, but loading 6144mb takes about 65 s");
+            finds::<Rule>(&server(script, ""), "fails after 30 s, but loading 6144mb takes about 65 s");
         }
         for script in [
             "redis-cli ping",

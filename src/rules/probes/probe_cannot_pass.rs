@@ -19,7 +19,7 @@ rule! {
     ///
     /// `redis-cli ping` alone exits 0 on NOAUTH, so it passes. So does a probe whose container has `REDISCLI_AUTH`
     /// (for Valkey's client also `VALKEYCLI_AUTH`) or may get it by `envFrom`. Scripts that can't be read and ports that a
-    /// sidecar may serve are not judged, nor are operators' workloads.
+    /// sidecar may serve are skipped, and so are operators' workloads.
     ///
     /// ## Why it matters
     /// A readiness probe that never passes keeps the Pod out of its Services and stops the rollout. A liveness or startup
@@ -42,7 +42,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must say whether the probe or the server is wrong.
+    /// Manual fix: decide whether the probe or the server is wrong.
     ///
     /// ## Sources
     /// Tried on Redis 7.0 and 8.8 and on Valkey 9.1: the exit codes of `redis-cli`, and the variables that each client reads.
@@ -78,7 +78,7 @@ impl SceneRule for ProbeCannotPass {
             let Some(&(_, probe, fault)) = failing.first() else { continue };
             let names: Vec<&str> = failing.iter().filter(|other| other.2 == fault).map(|other| other.0).collect();
             let restarts = names != ["readinessProbe"] && fault != Fault::UndeclaredPortName;
-            let outcome = if restarts { "the container is restarted for ever" } else { "the Pod never gets ready" };
+            let outcome = if restarts { "the container is restarted in a loop" } else { "the Pod never gets ready" };
             let (reason, fix) = describe(scene, redis, fault);
             let message =
                 format!("container {}: {} can never pass: {reason}, so {outcome}", redis.name, names.join(" and "));

@@ -79,7 +79,7 @@ impl Rule for ProbeDelayShort {
             }
             let at = probe.at.join("initialDelaySeconds");
             let message = format!(
-                "container {}: livenessProbe starts after {delay} s, below {minimum} s, and no startupProbe holds it back",
+                "container {}: livenessProbe starts after {delay} s, below {minimum} s, and there is no startupProbe",
                 redis.name
             );
             let fix = Fix::safe(&format!("raise initialDelaySeconds to {minimum}"));

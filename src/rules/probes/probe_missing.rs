@@ -66,7 +66,7 @@ impl SceneRule for ProbeMissing {
             let fix = match scene.auth(redis).ports().next().filter(|_| binds_pod_address(redis)) {
                 Some(port) => Fix::unsafe_(&format!("add a readinessProbe with a tcpSocket on port {port}"))
                     .add(redis.at.key("readinessProbe"), json!({"tcpSocket": {"port": port}, "timeoutSeconds": 5})),
-                None => Fix::display("add a readinessProbe that runs `redis-cli ping` and demands PONG"),
+                None => Fix::display("add a readinessProbe that runs `redis-cli ping` and expects PONG"),
             };
             let message =
                 format!("container {} has no readinessProbe: it gets clients before it can answer them", redis.name);

@@ -26,7 +26,7 @@ impl Default for ProbeTimeoutShort {
 }
 
 rule! {
-    /// A probe gives up before a busy Redis can answer
+    /// A probe times out before a busy Redis can answer
     ///
     /// ## What it checks
     /// The effective timeout of each probe of a server or Sentinel: the smaller of `timeoutSeconds` (1 where unset) and the
@@ -60,7 +60,7 @@ rule! {
     ///
     /// ## Fix safety
     /// Safe: a longer timeout never fails a probe that passed. Where the command has its own limit, both are raised, the
-    /// outer one second above the inner. A script that we don't know keeps its own limit, and the fix says so.
+    /// outer one second above the inner. An unknown script keeps its own limit, and the fix says so.
     /// A probe that a mesh has rewritten (Istio, Kuma, Open Service Mesh, Consul) is not patched: the sidecar keeps the timeout
     /// that it was injected with.
     /// A number in a mounted script is for you to raise.
@@ -90,10 +90,12 @@ impl Rule for ProbeTimeoutShort {
                 let by = match probe.mesh() {
                     _ if inner >= probe.timeout_seconds => String::new(),
                     Some(mesh) => format!(" in the sidecar of {mesh}"),
-                    None => " by its own command".to_owned(),
+                    None => " in its own command".to_owned(),
                 };
-                let message =
-                    format!("container {}: {kind} gives up after {effective} s{by}, below {minimum} s", redis.name);
+                let message = format!(
+                    "container {}: {kind} times out after {effective}s{by}; the minimum is {minimum}s",
+                    redis.name
+                );
                 let subject = format!("{}/{kind}", redis.name);
                 #[expect(clippy::cast_precision_loss, reason = "timeouts are small")]
                 let gap = (minimum - effective) as f64 / minimum.max(1) as f64;
@@ -123,12 +125,12 @@ fn raise_timeout(probe: &Probe, minimum: i64) -> Fix {
         if probe.timeout_seconds >= minimum {
             return Fix::display(&by_hand);
         }
-        let fix = Fix::safe(&format!("raise timeoutSeconds to {wanted}; the limit in the script stays: {by_hand}"));
+        let fix = Fix::safe(&format!("raise timeoutSeconds to {wanted}; the script keeps its own timeout: {by_hand}"));
         return set_timeout(fix, probe, wanted);
     }
-    let note = if probe.script_unknown { "; a limit inside its script, if any, stays" } else { "" };
+    let note = if probe.script_unknown { "; a timeout inside its script, if any, is not changed" } else { "" };
     let mut fix = match short_inner {
-        Some(_) => Fix::safe(&format!("raise the command's own limit to {minimum} s and timeoutSeconds to {wanted}")),
+        Some(_) => Fix::safe(&format!("raise the command's own timeout to {minimum} s and timeoutSeconds to {wanted}")),
         None => Fix::safe(&format!("raise timeoutSeconds to {wanted}{note}")),
     };
     if let Some(inner) = short_inner {
@@ -205,7 +207,7 @@ mod tests {
 
     #[test]
     fn the_timeout_that_a_mesh_keeps_counts() {
-        finds::<ProbeTimeoutShort>(&with_istio(5, 1), "gives up after 1 s in the sidecar of Istio");
+        finds::<ProbeTimeoutShort>(&with_istio(5, 1), "times out after 1s in the sidecar of Istio");
         passes::<ProbeTimeoutShort>(&with_istio(5, 5));
         let kuma = |seconds: u8| {
             let headers = format!("[{{name: x-kuma-probes-timeout, value: '{seconds}'}}]");
@@ -213,7 +215,7 @@ mod tests {
                 "livenessProbe: {{httpGet: {{path: /tcp/6379, port: 9001, httpHeaders: {headers}}}, timeoutSeconds: 5}}"
             )
         };
-        finds::<ProbeTimeoutShort>(&kuma(2), "gives up after 2 s in the sidecar of Kuma");
+        finds::<ProbeTimeoutShort>(&kuma(2), "times out after 2s in the sidecar of Kuma");
         passes::<ProbeTimeoutShort>(&kuma(5));
     }
 

@@ -47,7 +47,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: such a probe also takes all replicas out of their Service while the master is away.
+    /// Manual fix: such a probe also takes all replicas out of their Service while the master is away.
     ///
     /// ## Sources
     /// Redis, "Replication". Tried on Redis 7.0 and 8.8 and on Valkey 9.1: under `replica-serve-stale-data no`, PING gets
@@ -94,7 +94,7 @@ impl SceneRule for ReadinessIgnoresSync {
             let or_stale =
                 if fails_on_stale_ping(server, &script) { ", or set `replica-serve-stale-data no`" } else { "" };
             let fix = Fix::display(&format!(
-                "let the readinessProbe demand `role:master` or `master_link_status:up` in `redis-cli info replication`{or_stale}"
+                "make the readinessProbe check for `role:master` or `master_link_status:up` in `redis-cli info replication`{or_stale}"
             ));
             let is_of_chart =
                 runs_bitnami_script(readiness) || ChartRelease::of(scene.object(), &server.name).is_some();

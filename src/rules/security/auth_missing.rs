@@ -10,7 +10,7 @@ use crate::rules::scene::{Answer, Port, Scene, Variable, Way, Written};
 use crate::workload::Container;
 
 rule! {
-    /// A server demands no password
+    /// A server requires no password
     ///
     /// ## What it checks
     /// Each server has `requirepass`, a user `default` that is off or has a password, or only a TLS port that demands client
@@ -37,7 +37,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: clients, probes, replicas and Sentinels need the password before the server demands it.
+    /// Manual fix: clients, probes, replicas and Sentinels need the password before the server demands it.
     ///
     /// ## Sources
     /// Redis, "Security" and "ACL".
@@ -63,7 +63,7 @@ impl SceneRule for AuthMissing {
             let Some(way) = Way::all(server).next() else { continue };
             let (directive, cause, fix) = explain(scene, server, way);
             let message = format!(
-                "container {} demands no password{cause}: whoever reaches it can read and delete all data",
+                "container {} requires no password{cause}: anyone who can connect can read and delete all data",
                 server.name
             );
             findings
@@ -129,7 +129,7 @@ mod tests {
 
     #[test]
     fn the_message_names_the_cause() {
-        finds::<AuthMissing>("{}", "demands no password: whoever");
+        finds::<AuthMissing>("{}", "requires no password: anyone");
         finds::<AuthMissing>("args: [--protected-mode, 'no']", "protected-mode is off");
         finds::<AuthMissing>("env: [{name: REDIS_PASSWORD, value: x}]", "ignores REDIS_PASSWORD");
         finds::<AuthMissing>("args: [--user, app, 'on', '>x']", "the user default is open");

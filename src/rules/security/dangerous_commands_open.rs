@@ -32,7 +32,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: a tool of yours may use them from outside the Pod.
+    /// Manual fix: a tool of yours may use them from outside the Pod.
     ///
     /// ## Sources
     /// redis.conf, "enable-protected-configs".

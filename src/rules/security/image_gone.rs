@@ -35,7 +35,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose. `bitnamilegacy` has the same images, but gets no security fixes; other images start differently.
+    /// Manual fix. `bitnamilegacy` has the same images, but gets no security fixes; other images start differently.
     /// Turn the rule off if your nodes pull Docker Hub through a mirror that keeps them.
     ///
     /// ## Sources

@@ -43,7 +43,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose. A patch release reads and writes the same files; from a newer line there may be no way back.
+    /// Manual fix. A patch release reads and writes the same files; from a newer line there may be no way back.
     ///
     /// ## Sources
     /// The release notes of Redis and Valkey.

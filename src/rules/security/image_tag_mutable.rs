@@ -33,7 +33,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: pin the release that runs now (`INFO server`) or a later one, never an earlier one.
+    /// Manual fix: pin the release that runs now (`INFO server`) or a later one, never an earlier one.
     ///
     /// ## Sources
     /// Kubernetes, "Images".

@@ -37,7 +37,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: the Secret has to exist first, and a password that was readable should be replaced.
+    /// Manual fix: the Secret has to exist first, and a password that was readable should be replaced.
     ///
     /// ## Sources
     /// Kubernetes, "Good practices for Kubernetes Secrets".

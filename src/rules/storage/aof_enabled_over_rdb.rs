@@ -51,7 +51,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must act on the running servers, before their Pods are replaced.
+    /// Manual fix: act on the running servers, before their Pods are replaced.
     ///
     /// ## Sources
     /// Redis, "Redis persistence", "How I can switch to AOF, if I'm currently using dump.rdb snapshots?".

@@ -42,7 +42,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: rewrites may be off on purpose, since each one forks.
+    /// Manual fix: rewrites may be off on purpose, since each one forks.
     ///
     /// ## Sources
     /// redis.conf, `auto-aof-rewrite-percentage`; Redis, "Redis persistence", log rewriting.

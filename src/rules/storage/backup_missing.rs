@@ -68,7 +68,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose. Turn the rule off if backups are made from outside the cluster.
+    /// Manual fix. Turn the rule off if backups are made from outside the cluster.
     ///
     /// ## Sources
     /// The guide, statement 20. Redis, "Persistence".

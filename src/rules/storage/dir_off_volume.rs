@@ -12,7 +12,7 @@ rule! {
     ///
     /// ## What it checks
     /// A server with RDB or AOF that mounts a claim writes into a mounted volume: its `dir`, else the directory in which its
-    /// image starts it, is in one. A directory that can't be seen is not judged.
+    /// image starts it, is in one. A directory that can't be determined is skipped.
     ///
     /// ## Why it matters
     /// The claim is there and stays empty. The data set is in the container's own file system and is gone when the
@@ -58,7 +58,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: the mount or the `dir` may be the wrong one, and what a running server holds has to be saved
+    /// Manual fix: the mount or the `dir` may be the wrong one, and what a running server holds has to be saved
     /// first.
     ///
     /// ## Sources

@@ -49,7 +49,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: persistence takes a claim, and memory for the fork. A cache that may be emptied belongs
+    /// Manual fix: persistence takes a claim, and memory for the fork. A cache that may be emptied belongs
     /// under the profile `cache`.
     ///
     /// ## Sources

@@ -12,7 +12,7 @@ rule! {
     ///
     /// ## What it checks
     /// A server has save points or `appendonly yes`. A replica of another workload passes, since it gets its data back
-    /// from the master. For a master with replicas `empty-master-wipes-replicas` speaks instead.
+    /// from the master. For a master with replicas `empty-master-wipes-replicas` applies instead.
     ///
     /// ## Why it matters
     /// Every restart, rollout and drain loses all keys. That is right for a cache, which belongs under the profile
@@ -35,7 +35,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: persistence takes a claim, and memory for the fork.
+    /// Manual fix: persistence takes a claim, and memory for the fork.
     ///
     /// ## Sources
     /// Redis, "Redis persistence".

@@ -57,7 +57,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: to change the owner of a large volume takes long.
+    /// Manual fix: to change the owner of a large volume takes long.
     ///
     /// ## Sources
     /// redis.conf, `stop-writes-on-bgsave-error`; Kubernetes, "Configure a Security Context for a Pod or Container";
@@ -111,7 +111,7 @@ impl Rule for SaveCannotWrite {
     }
 }
 
-const SYNC_FAILS: &str = "as a replica it needs a temporary file for each full sync";
+const SYNC_FAILS: &str = "a replica writes a temporary file for each full sync";
 
 /// On Alpine the user `redis` (999) is in group 1000, and the entrypoint drops all other groups unless `runAsUser` is set.
 fn hand_over_volume(server: &Container, user: i64) -> Fix {
@@ -136,7 +136,7 @@ fn what_follows(server: &Container) -> Option<&'static str> {
             let goes_on = config.directive("stop-writes-on-bgsave-error");
             let goes_on = goes_on.value().is_some_and(|setting| setting.value.eq_ignore_ascii_case("no"));
             Some(if goes_on {
-                "nothing of it is kept"
+                "no data is kept"
             } else {
                 "a snapshot that fails makes it refuse every write (MISCONF)"
             })
@@ -176,7 +176,7 @@ mod tests {
         passes::<SaveCannotWrite>(&set(&format!("{root}, args: [--dir, /dev/shm]"), ""));
         passes::<SaveCannotWrite>(&set(&format!("args: [--save, ''], {read_only}"), ""));
         let forgiving = format!("args: [--stop-writes-on-bgsave-error, 'no'], {read_only}");
-        finds::<SaveCannotWrite>(&set(&forgiving, ""), "nothing of it is kept");
+        finds::<SaveCannotWrite>(&set(&forgiving, ""), "no data is kept");
     }
 
     #[test]
@@ -225,7 +225,7 @@ mod tests {
     #[test]
     fn a_replica_writes_even_without_persistence() {
         let replica = |more: &str| format!("args: [--save, '', --replicaof, master, '6379'{more}], {MOUNT}");
-        finds::<SaveCannotWrite>(&set(&replica(""), USER), "as a replica it needs a temporary file");
+        finds::<SaveCannotWrite>(&set(&replica(""), USER), "a replica writes a temporary file");
         passes::<SaveCannotWrite>(&set(&replica(", --repl-diskless-load, swapdb"), USER));
         passes::<SaveCannotWrite>(&set(&replica(""), ""));
     }

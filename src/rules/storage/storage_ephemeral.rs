@@ -21,18 +21,19 @@ pub(crate) struct StorageEphemeral {
 }
 
 rule! {
-    /// Persistent data is on storage that ends with its Pod
+    /// Persistent data is on storage that is deleted with its Pod
     ///
     /// ## What it checks
     /// The data directory of a server with an append-only file or save points that somebody wrote is on a volume that
     /// outlives the Pod: not on an emptyDir, a claim that is made for the Pod, or the container's own file system. Where a
-    /// claim is mounted beside the directory `dir-off-volume` speaks; a directory that can't be seen is not judged.
+    /// claim is mounted beside the directory `dir-off-volume` applies instead; a directory that can't be determined is
+    /// skipped.
     ///
     /// Low for a server that always starts as a replica of another workload, with no Sentinel beside it: it gets its data back
-    /// from the master, whose own storage is judged.
+    /// from the master, whose own storage is checked.
     ///
     /// ## Why it matters
-    /// The server writes its data set down so that it survives a restart, and the first Pod that is evicted, moved or rolled
+    /// The server saves its data set so that it survives a restart, and the first Pod that is evicted, moved or rolled
     /// out starts empty. An empty master is then copied by its replicas.
     ///
     /// ## Fails
@@ -74,7 +75,7 @@ rule! {
     /// to (false; true in `production`). `save ""` and `appendonly no` say that nothing is to be kept.
     ///
     /// ## Fix safety
-    /// A human must choose: a claim costs money, and a set's claim template can't be added later.
+    /// Manual fix: a claim costs money, and volumeClaimTemplates are immutable.
     ///
     /// ## Sources
     /// Redis, "Redis persistence"; Kubernetes, "Volumes", emptyDir; "Ephemeral Volumes".
@@ -100,9 +101,10 @@ impl Rule for StorageEphemeral {
             } else {
                 (Severity::High, "")
             };
-            let message = format!("container {}: its data set is written to {what}{note}", server.name);
-            let fix =
-                Fix::display("mount a claim at the data directory, or turn persistence off (save \"\", appendonly no)");
+            let message = format!("container {}: {what}{note}", server.name);
+            let fix = Fix::display(
+                "mount a PersistentVolumeClaim at the data directory, or turn persistence off (save \"\", appendonly no)",
+            );
             findings
                 .push(Self::finding(workload, &server.name, workload.place(at), message).severity(severity).fix(fix));
         }
@@ -123,15 +125,20 @@ fn find_data_loss(storage: &Storage) -> Option<(Option<&Pointer>, &'static str)>
         Fact::Set(volume) => volume,
         // Beside a claim `dir-off-volume` speaks.
         Fact::Unset => {
-            return storage.missed.is_empty().then_some((None, "the container's own file system, which ends with it"));
+            return storage
+                .missed
+                .is_empty()
+                .then_some((None, "its data is on no volume, and is lost when the container restarts"));
         }
         Fact::Unknown(_) => return None,
     };
     match volume.source {
         VolumeSource::EmptyDir | VolumeSource::Memory => {
-            Some((Some(&volume.mount), "an emptyDir, which ends with the Pod"))
+            Some((Some(&volume.mount), "its data is on an emptyDir, and is lost when the Pod is deleted"))
         }
-        VolumeSource::EphemeralClaim(_) => Some((Some(&volume.mount), "an ephemeral volume, which ends with the Pod")),
+        VolumeSource::EphemeralClaim(_) => {
+            Some((Some(&volume.mount), "its data is on an ephemeral volume, and is lost when the Pod is deleted"))
+        }
         _ => None,
     }
 }
@@ -161,19 +168,16 @@ mod tests {
 
     #[test]
     fn what_ends_with_the_pod_keeps_nothing() {
-        finds::<StorageEphemeral>(
-            &deployment(AOF, "emptyDir: {}"),
-            "container redis: its data set is written to an emptyDir",
-        );
+        finds::<StorageEphemeral>(&deployment(AOF, "emptyDir: {}"), "container redis: its data is on an emptyDir");
         finds::<StorageEphemeral>(
             &deployment(AOF, "ephemeral: {volumeClaimTemplate: {spec: {}}}"),
             "an ephemeral volume",
         );
-        finds::<StorageEphemeral>("args: [--appendonly, 'yes']", "the container's own file system");
-        finds::<StorageEphemeral>("args: [--save, '60', '1']", "the container's own file system");
+        finds::<StorageEphemeral>("args: [--appendonly, 'yes']", "on no volume");
+        finds::<StorageEphemeral>("args: [--save, '60', '1']", "on no volume");
         finds::<StorageEphemeral>(
             "{image: 'mine/redis-server:1', command: [redis-server], args: [--appendonly, 'yes']}",
-            "own",
+            "on no volume",
         );
         shows::<StorageEphemeral>(&deployment(AOF, "emptyDir: {}"));
     }

@@ -66,7 +66,7 @@ rule! {
     /// `good`, `bad`: names of storage classes that pass or fail, whatever their provisioner.
     ///
     /// ## Fix safety
-    /// A human must choose: the class of a claim can't be changed, so the data has to be copied.
+    /// Manual fix: the class of a claim can't be changed, so the data has to be copied.
     ///
     /// ## Sources
     /// The guide, statement 18. The documentation of each CSI driver.

@@ -12,12 +12,13 @@ use crate::rules::registry::{Rule, rule};
 use crate::workload::{Claim, Container, Persistence, VolumeSource, Workload};
 
 rule! {
-    /// The claim is too small for two copies of the data set
+    /// The volume is too small for two copies of the data set
     ///
     /// ## What it checks
     /// The claim that holds the data directory of a server with RDB or AOF has at least 2 x maxmemory; 2 x the memory limit
-    /// where no maxmemory is set. Of a set's claims the smallest counts, before there are any the template; of a bound claim
-    /// what it got, where that is more than it asks for. A claim that can't be seen is not judged.
+    /// where no maxmemory is set. For a StatefulSet the smallest PersistentVolumeClaim counts, or the template if there
+    /// is none yet. A bound claim counts with its capacity if that is above its request. A claim that can't be determined
+    /// is skipped.
     ///
     /// ## Why it matters
     /// A snapshot and a rewrite of the append-only file are written beside the file that they replace: for a moment there
@@ -64,7 +65,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: storage costs money, a claim grows only where its class allows it and never shrinks, and a claim
+    /// Manual fix: storage costs money, a claim grows only where its class allows it and never shrinks, and a claim
     /// template can't be changed after creation.
     ///
     /// ## Sources
@@ -93,13 +94,13 @@ impl Rule for VolumeTooSmall {
                 continue;
             }
             let message =
-                format!("container {}: its claim of {} is below 2 x {}", server.name, storage.text, data.text);
+                format!("container {}: its volume of {} is below 2 x {}", server.name, storage.text, data.text);
             let place = Place::new(claim.object.clone(), storage.at.clone());
             let mut finding = Self::finding(workload, &server.name, place, message)
                 .gap(share(needed - storage.bytes, needed))
                 .fix(grow_claim(&volume.source, claim, needed));
             if let Some(origin) = data.origin {
-                finding = finding.related(origin, "what the data set may grow to");
+                finding = finding.related(origin, "the most that the data set can grow to");
             }
             findings.push(finding);
         }
@@ -120,7 +121,7 @@ impl DataSet {
             return None;
         }
         if let Some(setting) = maxmemory.value().filter(|setting| setting.value > 0) {
-            let text = format!("maxmemory {}", size::directive(setting.value));
+            let text = format!("maxmemory {}", size::as_written(server, setting.value));
             return Some(Self { bytes: setting.value, text, origin: Some(setting.origin.clone()) });
         }
         let (bytes, text) = server.memory.limit_bytes().zip(server.memory.limit_text())?;
@@ -134,10 +135,12 @@ fn grow_claim(source: &VolumeSource, claim: &Claim, needed: u64) -> Fix {
     let enough = Quantity::of_bytes(needed.div_ceil(MIB).saturating_mul(MIB));
     let is_live = claim.object.kind == "PersistentVolumeClaim";
     Fix::display(&match source {
-        VolumeSource::ClaimTemplate(_) if is_live => format!("grow each claim of the set to {enough} or more"),
-        VolumeSource::ClaimTemplate(_) => format!("claim {enough} or more: the template can't be changed later"),
-        _ if is_live => format!("grow the claim to {enough} or more"),
-        _ => format!("claim {enough} or more"),
+        VolumeSource::ClaimTemplate(_) if is_live => {
+            format!("expand each PersistentVolumeClaim of the StatefulSet to {enough} or more")
+        }
+        VolumeSource::ClaimTemplate(_) => format!("request {enough} or more now; volumeClaimTemplates are immutable"),
+        _ if is_live => format!("expand the PersistentVolumeClaim to {enough} or more"),
+        _ => format!("request {enough} or more"),
     })
 }
 
@@ -180,14 +183,14 @@ mod tests {
     #[test]
     fn twice_the_data_set_is_enough() {
         passes::<VolumeTooSmall>(&set("args: [--maxmemory, 1gb]", "2Gi"));
-        let expected = "container redis: its claim of 2147483647 is below 2 x maxmemory 1024mb";
+        let expected = "container redis: its volume of 2147483647 is below 2 x maxmemory 1gb";
         finds::<VolumeTooSmall>(&set("args: [--maxmemory, 1gb]", "2147483647"), expected);
         passes::<VolumeTooSmall>(&set("args: [--maxmemory, 1gb], resources: {limits: {memory: 8Gi}}", "2Gi"));
     }
 
     #[test]
     fn the_limit_counts_where_no_maxmemory_is_set() {
-        let expected = "its claim of 1Gi is below 2 x the memory limit 1Gi (no maxmemory is set)";
+        let expected = "its volume of 1Gi is below 2 x the memory limit 1Gi (no maxmemory is set)";
         finds::<VolumeTooSmall>(&set("resources: {limits: {memory: 1Gi}}", "1Gi"), expected);
         finds::<VolumeTooSmall>(&set("args: [--maxmemory, '0'], resources: {limits: {memory: 1Gi}}", "1Gi"), expected);
         passes::<VolumeTooSmall>(&set("resources: {}", "1Mi"));
@@ -210,7 +213,7 @@ mod tests {
     fn a_named_claim_is_judged_where_it_is_seen() {
         let deployment = named("args: [--maxmemory, 1gb]");
         passes::<VolumeTooSmall>(&deployment);
-        finds::<VolumeTooSmall>(&format!("{deployment}{}", claim("cache", "1Gi", "1Gi")), "its claim of 1Gi");
+        finds::<VolumeTooSmall>(&format!("{deployment}{}", claim("cache", "1Gi", "1Gi")), "its volume of 1Gi");
         passes::<VolumeTooSmall>(&format!("{deployment}{}", claim("cache", "1Gi", "10Gi")));
         passes::<VolumeTooSmall>(&format!("{deployment}{}", claim("other", "1Gi", "1Gi")));
         shows::<VolumeTooSmall>(&format!("{deployment}{}", claim("cache", "1Gi", "1Gi")));
@@ -219,17 +222,17 @@ mod tests {
     #[test]
     fn claims_that_have_grown_make_up_for_the_template() {
         let small = format!("{}\n", set("args: [--maxmemory, 1gb]", "1Gi"));
-        finds::<VolumeTooSmall>(&small, "its claim of 1Gi");
+        finds::<VolumeTooSmall>(&small, "its volume of 1Gi");
         passes::<VolumeTooSmall>(&format!("{small}{}", claim("data-cache-0", "2Gi", "2Gi")));
         let large = format!("{}\n", set("args: [--maxmemory, 1gb]", "4Gi"));
-        finds::<VolumeTooSmall>(&format!("{large}{}", claim("data-cache-0", "1Gi", "1Gi")), "its claim of 1Gi");
+        finds::<VolumeTooSmall>(&format!("{large}{}", claim("data-cache-0", "1Gi", "1Gi")), "its volume of 1Gi");
     }
 
     #[test]
     fn says_what_would_do() {
         let fixture = crate::rules::testing::Fixture::new(&set("args: [--maxmemory, 700mb]", "1Gi"));
         let finding = fixture.findings(&VolumeTooSmall {}).remove(0);
-        assert_eq!(finding.fix.unwrap().description, "claim 1400Mi or more: the template can't be changed later");
+        assert_eq!(finding.fix.unwrap().description, "request 1400Mi or more now; volumeClaimTemplates are immutable");
         assert!((finding.gap - 376.0 / 1400.0).abs() < 1e-9, "{}", finding.gap);
         assert_eq!(finding.at.at.as_str(), "/spec/volumeClaimTemplates/0/spec/resources/requests/storage");
     }

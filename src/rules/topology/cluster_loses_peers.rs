@@ -55,7 +55,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose between a script, a Service for each Pod and an operator.
+    /// Manual fix between a script, a Service for each Pod and an operator.
     ///
     /// ## Sources
     /// "Redis cluster specification", cluster node attributes; redis.conf, `cluster-config-file`. Tried on Redis 7.0,
@@ -100,7 +100,7 @@ impl SceneRule for ClusterLosesPeers {
             return;
         } else if is_lost {
             (
-                "nodes.conf ends with the Pod, so its successor starts with a new identity, outside the Cluster",
+                "nodes.conf is deleted with the Pod, so its replacement starts with a new identity, outside the Cluster",
                 "keep nodes.conf on a claim: mount one at the data directory, or point cluster-config-file into one",
             )
         } else if has_changing_address(scene, server, way, &scripts) {

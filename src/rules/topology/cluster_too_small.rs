@@ -41,7 +41,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: new nodes have to join the Cluster, and slots have to move to them.
+    /// Manual fix: new nodes have to join the Cluster, and slots have to move to them.
     ///
     /// ## Sources
     /// Redis, "Scale with Redis Cluster"; "Redis cluster specification", replica election.

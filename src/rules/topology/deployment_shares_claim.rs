@@ -15,8 +15,9 @@ rule! {
     ///
     /// ## What it checks
     /// A Deployment whose server keeps its data on a claim replaces its Pods by `Recreate`. Where nothing is written the
-    /// strategy is `RollingUpdate` with a surge of 25%, which makes one Pod at least. A claim that can't be seen is not judged;
-    /// of several replicas on one claim `servers-share-claim` speaks.
+    /// strategy is `RollingUpdate` with a surge of 25%, which makes one Pod at least. A claim that can't be determined is
+    /// skipped;
+    /// of several replicas on one claim `servers-share-claim` applies.
     ///
     /// ## Why it matters
     /// The new Pod starts while the old one has the claim. On another node it waits for a volume that is never let go, and
@@ -66,7 +67,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: `Recreate` means a moment without a server at each rollout, a StatefulSet another kind of object.
+    /// Manual fix: `Recreate` means a moment without a server at each rollout, a StatefulSet another kind of object.
     ///
     /// ## Sources
     /// Kubernetes, "Deployments", strategy; "Persistent Volumes", access modes.
@@ -96,7 +97,7 @@ impl Rule for DeploymentSharesClaim {
                 (Severity::Medium, "the old one has it: the rollout hangs, or two servers write")
             }
             true => (Severity::Medium, "the old one has it: two servers write"),
-            false => (Severity::Low, "the old one may still write its last"),
+            false => (Severity::Low, "the old one may still be writing"),
         };
         let mut modes = ["ReadWriteMany", "ReadWriteOnce"].into_iter();
         let mode = modes.find(|mode| claim.access_modes.iter().any(|written| written == mode));

@@ -18,7 +18,7 @@ rule! {
     /// others of the namespace that follow it. High above that number, medium when equal. `min-replicas-max-lag 0`
     /// turns the setting off, and passes.
     ///
-    /// Admission does not look up other workloads: it judges only one that holds both the master and replicas, and
+    /// Admission does not look up other workloads: it checks only one that holds both the master and replicas, and
     /// never denies.
     ///
     /// ## Why it matters
@@ -39,7 +39,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose between more replicas and a weaker guarantee.
+    /// Manual fix between more replicas and a weaker guarantee.
     ///
     /// ## Sources
     /// redis.conf, `min-replicas-to-write`. Tried on Redis 7.0, 8.8 and Valkey 9.1.

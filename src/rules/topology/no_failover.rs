@@ -37,7 +37,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: clients have to support Sentinel or Cluster.
+    /// Manual fix: clients have to support Sentinel or Cluster.
     ///
     /// ## Sources
     /// Redis, "High availability with Redis Sentinel"; Kubernetes, "Force Delete StatefulSet Pods".

@@ -63,7 +63,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must write the hook: it depends on ports, passwords and the master's name.
+    /// Manual fix: write the hook: it depends on ports, passwords and the master's name.
     ///
     /// ## Sources
     /// Redis, "High availability with Redis Sentinel", `SENTINEL FAILOVER`; Kubernetes, "Container Lifecycle Hooks".

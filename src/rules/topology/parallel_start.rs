@@ -47,7 +47,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: the field is immutable, so the StatefulSet has to be created again (`kubectl delete
+    /// Manual fix: the field is immutable, so the StatefulSet has to be created again (`kubectl delete
     /// --cascade=orphan` keeps its Pods).
     ///
     /// ## Sources
@@ -76,7 +76,7 @@ impl SceneRule for ParallelStart {
         }
         let message = format!("{pods} Pods start at once, and each becomes a master if no Sentinel answers yet");
         let at = workload.place(Pointer::new("/spec/podManagementPolicy"));
-        let fix = Fix::display("set podManagementPolicy to OrderedReady, which takes a new StatefulSet");
+        let fix = Fix::display("set podManagementPolicy to OrderedReady, which requires recreating the StatefulSet");
         findings.push(Self::finding(workload, &server.name, at, message).fix(fix));
     }
 }

@@ -45,7 +45,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must change the budget; drains then take longer.
+    /// Manual fix: change the budget; drains then take longer.
     ///
     /// ## Sources
     /// Kubernetes, "Specifying a Disruption Budget for your Application". Redis, "High availability with Redis Sentinel" and
@@ -78,7 +78,7 @@ impl SceneRule for PdbAllowsQuorumLoss {
             budget.name(),
             pods.own
         );
-        let fix = Fix::display("let the budget say `maxUnavailable: 1` and nothing else");
+        let fix = Fix::display("set `maxUnavailable: 1` in the budget, and remove minAvailable if it is set");
         findings.push(Self::finding(workload, "budget", budget.place(), message).fix(fix));
     }
 }

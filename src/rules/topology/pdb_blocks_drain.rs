@@ -42,7 +42,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: the budget may be meant to make somebody move the Pod by hand.
+    /// Manual fix: the budget may be meant to make somebody move the Pod by hand.
     ///
     /// ## Sources
     /// Kubernetes, "Specifying a Disruption Budget for your Application" and "API-initiated Eviction".
@@ -77,7 +77,7 @@ impl SceneRule for PdbBlocksDrain {
             [only] if allows_none(scene, *only) => (
                 *only,
                 format!("PodDisruptionBudget {} allows no eviction even while all Pods are healthy", only.name()),
-                "let the budget say `maxUnavailable: 1` and nothing else",
+                "set `maxUnavailable: 1` in the budget, and remove minAvailable if it is set",
             ),
             _ => return,
         };

@@ -56,7 +56,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: a budget also stops drains, so how many Pods may be away is a decision. It is not checked at
+    /// Manual fix: a budget also stops drains, so how many Pods may be away is a decision. It is not checked at
     /// admission, where a list of all budgets would cost more than the warning is worth.
     ///
     /// ## Sources

@@ -70,7 +70,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: the quorum is set in a script or file that Sentinel itself rewrites.
+    /// Manual fix: the quorum is set in a script or file that Sentinel itself rewrites.
     ///
     /// ## Sources
     /// Redis, "High availability with Redis Sentinel".
@@ -115,7 +115,7 @@ fn check_quorum(context: &Context, workload: &Workload, quorum: &Setting<u64>, c
     } else if value > count {
         (Severity::High, "they can never agree that the master is down")
     } else if value == count {
-        (Severity::Medium, "the loss of one ends every failover")
+        (Severity::Medium, "after the loss of one, no failover is possible")
     } else if value < majority {
         (Severity::Low, "a minority starts elections that it can't win")
     } else {

@@ -59,7 +59,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: an ACL keeps a command from clients without hiding it from Sentinel.
+    /// Manual fix: an ACL keeps a command from clients without hiding it from Sentinel.
     ///
     /// ## Sources
     /// sentinel.conf, `sentinel rename-command`. Tried on Redis 7.0, 8.8 and Valkey 9.1.

@@ -14,7 +14,7 @@ rule! {
     /// A replica or Sentinel can't log in to the master
     ///
     /// ## What it checks
-    /// Where the master demands a password, by `requirepass` or an ACL:
+    /// Where the master requires a password, by `requirepass` or an ACL:
     /// - every replica has `masterauth`;
     /// - under Sentinel and in a Cluster with replicas the master has it too, since it comes back from a failover as a
     ///   replica;
@@ -43,7 +43,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: the password belongs in a Secret.
+    /// Manual fix: the password belongs in a Secret.
     ///
     /// ## Sources
     /// redis.conf, `masterauth`; Redis, "High availability with Redis Sentinel", Sentinel and Redis authentication.
@@ -103,12 +103,12 @@ fn check_server(scene: &Scene, server: &Container) -> Option<Refusal> {
         let (directive, why, fix) = match (of_master, auth.master_auth, host) {
             (Answer::Yes, Answer::No, Some(_)) => (
                 "replicaof",
-                "the master demands a password, but the replica has no masterauth and never syncs",
+                "the master requires a password, but the replica has no masterauth and never syncs",
                 ADD_MASTERAUTH,
             ),
             (Answer::Yes, Answer::No, None) => (
                 "requirepass",
-                "it demands a password but has no masterauth, so it can't sync once it becomes a replica",
+                "it requires a password but has no masterauth, so it can't sync once it becomes a replica",
                 ADD_MASTERAUTH,
             ),
             // A named user may log in where the default user has no password.
@@ -139,12 +139,12 @@ fn check_sentinel(scene: &Scene, sentinel: &Container) -> Option<Refusal> {
     };
     (password == Answer::Yes).then(|| Refusal {
         at: master.quorum.origin.clone(),
-        why: "the master demands a password, but the Sentinels have no auth-pass and never fail over",
+        why: "the master requires a password, but the Sentinels have no auth-pass and never fail over",
         fix: "add `sentinel auth-pass <master name> <password>` (with auth-user for an ACL user)",
     })
 }
 
-/// Returns whether the master of the workload's servers demands a password, wherever it runs.
+/// Returns whether the master of the workload's servers requires a password, wherever it runs.
 fn password_of_master(scene: &Scene) -> Answer {
     match scene.starts_as() {
         Some(StartsAs::Replica(host)) => {
@@ -253,7 +253,7 @@ mod tests {
     fn sentinels_need_auth_pass() {
         finds::<ReplicationCannotAuthenticate>(
             &trio(BOTH, "requirepass a"),
-            "container sentinel: the master demands a password",
+            "container sentinel: the master requires a password",
         );
         finds::<ReplicationCannotAuthenticate>(
             &(set("cart", 3, &[by_ordinal(BOTH, BOTH)]) + &watchers("")),

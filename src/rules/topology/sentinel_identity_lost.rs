@@ -46,7 +46,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: the Sentinels that are already counted go away only by `SENTINEL RESET` on each of the
+    /// Manual fix: the Sentinels that are already counted go away only by `SENTINEL RESET` on each of the
     /// others.
     ///
     /// ## Sources

@@ -71,7 +71,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: running Sentinels keep the old address until they are restarted without their file.
+    /// Manual fix: running Sentinels keep the old address until they are restarted without their file.
     ///
     /// ## Sources
     /// Redis, "High availability with Redis Sentinel", "Sentinel, Docker, NAT, and possible issues".
@@ -102,7 +102,7 @@ impl SceneRule for SentinelMonitorsService {
             if pods > 1 {
                 let name = text(service, "/metadata/name");
                 let message = format!(
-                    "container {}: the Sentinels monitor Service {name}, which leads to any of {pods} Pods, \
+                    "container {}: the Sentinels monitor Service {name}, which routes to any of {pods} Pods, \
                      so they can't tell which one is the master",
                     sentinel.name
                 );
@@ -129,7 +129,7 @@ mod tests {
         for host in ["store", "store.shop", "store.shop.svc.cluster.local", "10.96.0.7", "$STORE_SERVICE_HOST"] {
             finds::<SentinelMonitorsService>(
                 &watching(host, "clusterIP: 10.96.0.7, selector: {app: cart}"),
-                "Service store, which leads to any of 3",
+                "Service store, which routes to any of 3",
             );
         }
         passes::<SentinelMonitorsService>(&watching("store.other.svc", "selector: {app: cart}"));

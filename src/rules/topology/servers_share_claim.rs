@@ -62,7 +62,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: which of the data sets is the right one, and where it goes.
+    /// Manual fix: which of the data sets is the right one, and where it goes.
     ///
     /// ## Sources
     /// Kubernetes, "StatefulSets", volumeClaimTemplates; Redis, "Redis persistence".

@@ -50,7 +50,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: the Pods that are removed take their keys with them.
+    /// Manual fix: the Pods that are removed take their keys with them.
     ///
     /// ## Sources
     /// Redis, "Redis replication"; Kubernetes, "Virtual IPs and Service Proxies".

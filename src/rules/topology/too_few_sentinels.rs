@@ -16,10 +16,11 @@ rule! {
     /// ## What it checks
     /// At least three Sentinels watch a master: the replicas of the workload times its Sentinel containers, with those of other
     /// workloads that watch the same master, also after a scale down. A workload scaled to 0 is at rest and passes. One or two
-    /// with a quorum above their number count on others, which may run elsewhere: `quorum-not-majority` speaks of these.
+    /// with a quorum above their number count on others, which may run elsewhere: `quorum-not-majority` reports these.
     ///
     /// Admission counts the StatefulSets, Deployments and DaemonSets that the namespace holds already: apply a single witness
-    /// before the pair that it completes. Where others may watch the master unseen, the number is an unknown fact: the workloads
+    /// before the pair that it completes. Where Sentinels elsewhere may watch the master, the number is an unknown fact:
+    /// the workloads
     /// can't be listed, one of them has Sentinels whose master is not written out, or the master is in another namespace.
     ///
     /// ## Why it matters

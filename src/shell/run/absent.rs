@@ -68,7 +68,8 @@ impl Interpreter<'_> {
         state: State,
         run: impl FnOnce(&mut Self, State) -> Option<State>,
     ) -> Option<State> {
-        let needs = Needs::thing("a start script that `sh` reads to its end");
+        let needs = Needs::thing("a start script that `sh` reads to its end")
+            .because("`sh` does not read the start script to its end");
         let mut failed = State { status: Status::Failure, ..self.fork(&state) };
         let (end, touched) = self.run_noting_files(state, run);
         if touched.any {

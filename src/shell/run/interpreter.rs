@@ -149,7 +149,11 @@ impl<'w> Interpreter<'w> {
     /// Runs something one level deeper; past the bound the path ends, and that is said.
     pub(super) fn descend<T>(&mut self, run: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
         if self.depth >= MAX_DEPTH {
-            self.outcome.hide(Needs::thing("a start script that nests less than {} deep").with(MAX_DEPTH.to_string()));
+            self.outcome.hide(
+                Needs::thing("a start script that nests less than {} deep")
+                    .because("the start script is nested {} or more levels deep")
+                    .with(MAX_DEPTH.to_string()),
+            );
             return None;
         }
         self.depth += 1;
@@ -227,7 +231,10 @@ impl<'w> Interpreter<'w> {
     /// Says where a read-only variable was to be changed: what follows in which shell is not known.
     pub(super) fn mind_read_only(&mut self, mut state: State) -> State {
         if std::mem::take(&mut state.is_refused) {
-            self.outcome.hide(Needs::thing("a start script that changes no read-only variable"));
+            self.outcome.hide(
+                Needs::thing("a start script that changes no read-only variable")
+                    .because("the start script changes a read-only variable"),
+            );
         }
         state
     }

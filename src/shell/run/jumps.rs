@@ -51,7 +51,10 @@ impl Interpreter<'_> {
                 Some(Frame::Function(_) | Frame::Subshell(_)) | None => {
                     let inside = self.frames.iter().any(|frame| matches!(frame, Frame::Loop { .. }));
                     if inside {
-                        self.outcome.hide(Needs::thing("a start script that breaks no loop from a function"));
+                        self.outcome.hide(
+                            Needs::thing("a start script that breaks no loop from a function")
+                                .because("the start script breaks a loop from a function"),
+                        );
                         return None;
                     }
                     return Some(state);

@@ -308,7 +308,11 @@ impl Interpreter<'_> {
         }
         self.run_parsed(text, |runner, parsed| {
             if let Some(broken) = &parsed.broken {
-                runner.outcome.hide(Needs::thing("a script without a syntax error ({})").with(&broken.message));
+                runner.outcome.hide(
+                    Needs::thing("a script without a syntax error ({})")
+                        .because("a script has a syntax error ({})")
+                        .with(&broken.message),
+                );
             }
             let may_end = runner.dialect == Dialect::Posix && parsed.bash_only.is_some() && runner.is_inner_shell();
             let end = if may_end {

@@ -20,7 +20,10 @@ impl Interpreter<'_> {
         let appends = self.dialect == Dialect::Posix && assignments.iter().any(|assignment| assignment.is_append);
         if appends && !call.words.is_empty() {
             // For dash the assignment is the name of a command.
-            self.outcome.hide(Needs::thing("a command without a `+=` before it"));
+            self.outcome.hide(
+                Needs::thing("a command without a `+=` before it")
+                    .because("the start script has a `+=` before a command"),
+            );
         }
         if call.words.is_empty() && call.rest.is_none() {
             return self.run_assignments(command, assignments, state);
@@ -278,7 +281,11 @@ impl Interpreter<'_> {
     pub(super) fn run_text(&mut self, text: &str, state: State) -> Option<State> {
         self.run_parsed(text, |runner, parsed| {
             if let Some(broken) = parsed.broken {
-                runner.outcome.hide(Needs::thing("a script without a syntax error ({})").with(&broken.message));
+                runner.outcome.hide(
+                    Needs::thing("a script without a syntax error ({})")
+                        .because("a script has a syntax error ({})")
+                        .with(&broken.message),
+                );
                 return None;
             }
             runner.descend(|runner| runner.run_list(&parsed.list, state))

@@ -10,7 +10,7 @@ use crate::shell::text::Text;
 
 /// What it takes to see the configuration of servers that run side by side in one container.
 pub(crate) const SEVERAL_SERVERS: Needs =
-    Needs::thing("a container for each server: the start script runs several side by side");
+    Needs::thing("which server is meant: the start script runs several side by side; give each its own container");
 
 /// A server or Sentinel that is started.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]

@@ -156,8 +156,8 @@ mod tests {
     fn what_is_not_final_is_unknown() {
         let config = config(json!({"args": ["/conf/redis.conf"]}), "maxmemory-policy ${POLICY}\nlogfile ${LOG}\n");
         let needs = |name: &str| config.directive(name).needs().map(ToString::to_string);
-        assert_eq!(needs("maxmemory-policy").as_deref(), Some("the value that maxmemory-policy gets at the start"));
-        assert_eq!(needs("logfile").as_deref(), Some("the value that logfile gets at the start"));
+        assert_eq!(needs("maxmemory-policy").as_deref(), Some("the value that maxmemory-policy gets at startup"));
+        assert_eq!(needs("logfile").as_deref(), Some("the value that logfile gets at startup"));
         assert_eq!(needs("maxmemory"), None);
     }
 

@@ -7,6 +7,7 @@ use super::assumption::{AssumedFact, Assumption};
 use super::fact::{Fact, Setting};
 use crate::kubernetes::Place;
 use crate::needs::Needs;
+use crate::redis::Bytes;
 
 mod assumed;
 mod command;
@@ -73,6 +74,15 @@ impl Config {
     #[must_use]
     pub fn directive(&self, name: &str) -> Fact<Setting<String>> {
         self.directives.find(name)
+    }
+
+    /// Returns the user's spelling of a maxmemory (`9gb`); `None` if no line sets this value.
+    pub(crate) fn maxmemory_as_written(&self, bytes: u64) -> Option<&str> {
+        // A size may have any number of leading zeros.
+        const LONGEST: usize = 24;
+        let mut words = self.directives.ways.iter().filter_map(|way| way.loaded.last("maxmemory")?.words.first());
+        let word = words.find(|word| Bytes::parse(word.bytes()) == Ok(Bytes(bytes)))?;
+        word.text().filter(|text| text.len() <= LONGEST)
     }
 
     /// The directives that are certainly set, as `CONFIG GET` writes their values. Passwords are left out.

@@ -128,14 +128,21 @@ fn read_persistence(directives: &Directives, writes: impl Fn(&LoadedWay) -> Pers
 /// What it takes to see the values of a configuration that redis-server refuses.
 fn find_refusal(problems: &[ConfigProblem]) -> Option<Needs> {
     let is_refused = problems.iter().any(|problem| problem.certain);
-    is_refused.then(|| Needs::thing("a configuration that redis-server accepts"))
+    is_refused.then(|| {
+        Needs::thing("a configuration that redis-server accepts").because("redis-server rejects the configuration")
+    })
 }
 
 /// The same of one whose file is not there: the server ends at once.
 fn find_unopened_file(start: &Startup, ways: &[LoadedWay]) -> Option<Needs> {
     let way = ways.iter().find(|way| way.loaded.problems.iter().any(is_unopened))?;
     let path = way.loaded.files.first()?;
-    Some(start.mounts.missing_key(path).unwrap_or_else(|| Needs::thing("{}, which is not there").with(path)))
+    Some(
+        start
+            .mounts
+            .missing_key(path)
+            .unwrap_or_else(|| Needs::thing("{}, which is not there").because("{} does not exist").with(path)),
+    )
 }
 
 fn is_unopened(problem: &redis::Problem) -> bool {

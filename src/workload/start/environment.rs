@@ -106,9 +106,12 @@ impl Environment {
     /// `yes` and `no` too: which of these was written nobody can tell.
     pub(crate) fn read_word(&self, word: &Value) -> Text {
         match word {
-            Value::Bool(_) => {
-                Unknown::new(Shape::Word, Needs::thing("a quoted string instead of true or false")).into()
-            }
+            Value::Bool(_) => Unknown::new(
+                Shape::Word,
+                Needs::thing("a quoted string instead of true or false")
+                    .because("a value is an unquoted boolean; put it in quotes"),
+            )
+            .into(),
             word => self.expand(&plain(word)),
         }
     }
@@ -176,7 +179,7 @@ impl Environment {
         let optional = json::at(from, "/configMapRef/optional") == Some(&Value::Bool(true));
         if name.is_empty() {
             if !secret.is_empty() {
-                self.hide(pod, &Needs::thing("Secret {}, which is never read").with(secret));
+                self.hide(pod, &Needs::thing("Secret {}, which Plimsoll does not read").with(secret));
             }
             return;
         }
@@ -267,7 +270,10 @@ fn take_variable(pod: &Pod, name: usize) -> bool {
 
 /// What stands for words that no program can be given.
 pub(super) fn too_long() -> Text {
-    Text::any(Needs::thing("arguments and variables that are short enough for a program"))
+    Text::any(
+        Needs::thing("arguments and variables that are short enough for a program")
+            .because("the arguments and variables are too long to start a program"),
+    )
 }
 
 /// Whether a variable is called a password: that is one word, or the server that is given it would not come up.

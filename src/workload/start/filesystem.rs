@@ -124,18 +124,22 @@ impl<'a> Mounts<'a> {
             let needs = if is_mounted {
                 Needs::thing("{}, whose subPathExpr is not known")
             } else {
-                Needs::thing("{}, which is in the image or is made at start")
+                Needs::thing("{}, which is in the image or is created at startup")
             };
             return Found::Unknown(needs.with(&*path));
         };
         let name = text(mount, "/name");
         if self.pod.has_claim_template(name) {
             return Found::Unknown(
-                Needs::thing("{}, which is in the claim that template {} makes").with(&*path).with(name),
+                Needs::thing("{}, which is on the volume of claim template {}").with(&*path).with(name),
             );
         }
         let Some(volume) = self.volume(name) else {
-            return Found::Unknown(Needs::thing("volume {}, which the Pod template does not have").with(name));
+            return Found::Unknown(
+                Needs::thing("volume {}, which the Pod template does not have")
+                    .because("the Pod template has no volume {}")
+                    .with(name),
+            );
         };
         if let Some(source) = member(volume, "configMap").filter(|source| !source.is_null()) {
             return self.find_in_config_map(text(source, "/name"), source, &inner);
@@ -143,7 +147,18 @@ impl<'a> Mounts<'a> {
         if let Some(projected) = member(volume, "projected").filter(|projected| !projected.is_null()) {
             return self.find_in_projected(projected, &inner);
         }
-        Found::Unknown(Needs::thing("{}, which is in volume {}").with(&*path).with(name))
+        let secret = text(volume, "/secret/secretName");
+        if !secret.is_empty() {
+            let needs = Needs::thing("{}, which is in Secret {}");
+            let needs = needs.because("{} comes from Secret {}, which Plimsoll does not read");
+            return Found::Unknown(needs.with(&*path).with(secret));
+        }
+        Found::Unknown(
+            Needs::thing("{}, which is in volume {}")
+                .because("{} is in volume {}, whose content is unknown")
+                .with(&*path)
+                .with(name),
+        )
     }
 
     /// The key that is to make the file at a path, where its ConfigMap has none of that name, with those that it has.
@@ -167,7 +182,13 @@ impl<'a> Mounts<'a> {
             Some(all) => all.join(", "),
         };
         let object = Needs::object(self.pod.config_map_ref(name));
-        Some(Needs::thing("key {} of {}, which has {}").with(key).with(object).with(has))
+        Some(
+            Needs::thing("key {} of {}, which has {}")
+                .because("key {} is missing from {}, which has {}")
+                .with(key)
+                .with(object)
+                .with(has),
+        )
     }
 
     /// The path at which a file of a volume shows, where there is one.
@@ -315,7 +336,7 @@ impl<'a> Mounts<'a> {
             }
             let secret = member(source, "secret").map_or("", |secret| text(secret, "/name"));
             if !secret.is_empty() {
-                return Found::Unknown(Needs::thing("Secret {}, which is never read").with(secret));
+                return Found::Unknown(Needs::thing("Secret {}, which Plimsoll does not read").with(secret));
             }
         }
         Found::Missing

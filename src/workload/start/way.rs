@@ -199,8 +199,10 @@ impl WayFiles<'_, '_, '_> {
             UnseenPart::Input => Needs::answer("what is on standard input"),
             UnseenPart::Names => Needs::thing("the files of {}").with(&unseen.path),
             UnseenPart::Include => Needs::thing("the final text of this include"),
-            UnseenPart::MoreFiles => Needs::thing("fewer or smaller configuration files"),
-            UnseenPart::MoreLines => Needs::thing("a configuration that takes less to read"),
+            UnseenPart::MoreFiles => Needs::thing("fewer or smaller configuration files")
+                .because("the configuration files are too many or too large"),
+            UnseenPart::MoreLines => Needs::thing("a configuration that takes less to read")
+                .because("the configuration is too large to analyse"),
         }
     }
 

@@ -18,7 +18,8 @@ pub use self::obstacle::Obstacle;
 pub struct Storage {
     /// The directory of its RDB and AOF files, absolute.
     pub directory: Fact<String>,
-    /// The volume that the directory is in; nothing where that is the container's own file system, which ends with it.
+    /// The volume that the directory is in; nothing where that is its data is on no volume, and is lost when the
+    /// container restarts.
     /// Known without the directory where the container mounts nothing that a server could write to.
     pub volume: Fact<Volume>,
     /// The mounts of claims that outlive a Pod, where the directory is in no volume. Other volumes may be there for other

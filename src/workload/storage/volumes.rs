@@ -32,7 +32,11 @@ impl Volumes<'_> {
         let Some((index, mount, rest)) = self.start.mounts.mount(directory) else { return Fact::Unset };
         let name = text(mount, "/name");
         match self.read_source(name) {
-            None => Fact::Unknown(Needs::thing("volume {}, which the Pod template does not have").with(name)),
+            None => Fact::Unknown(
+                Needs::thing("volume {}, which the Pod template does not have")
+                    .because("the Pod template has no volume {}")
+                    .with(name),
+            ),
             Some(source) => Fact::Set(Volume {
                 name: name.to_owned(),
                 mount: self.start.at.join("volumeMounts").key(index),

@@ -19,7 +19,7 @@ pub enum Topology {
     Sentinel,
     /// Redis Cluster.
     Cluster,
-    /// Not to be seen.
+    /// Could not be determined.
     Unknown,
 }
 

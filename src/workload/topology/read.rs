@@ -51,7 +51,7 @@ pub(crate) fn read_sentinels(name: &str, count: Option<u64>, read: &Read) -> Sen
         (_, Some(_)) if !is_alike => Fact::Unknown(distinguish_ways(&read.ways)),
         (None, Some(master)) => Fact::Set(master.quorum.clone()),
         (Some(needs), _) => Fact::Unknown(needs.clone()),
-        (None, None) => Fact::Unknown(Needs::thing("the `sentinel monitor` line, which something writes at start")),
+        (None, None) => Fact::Unknown(Needs::thing("the `sentinel monitor` line, which is written at startup")),
     };
     Sentinels { count, quorum, masters }
 }

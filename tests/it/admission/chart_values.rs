@@ -56,11 +56,11 @@ fn a_running_server_is_told_the_values_and_why_nothing_is_done() {
     let release = release();
     let stored = Arc::new(release[2].clone());
     let told = namespace_of("baseline", &release).apply(&release[2], Some(&stored)).1.warnings.join("\n");
-    assert!(told.contains("set `maxmemory 768mb` in master.configuration (values of chart redis)"), "{told}");
+    assert!(told.contains("set `maxmemory 768mb` in master.configuration (Helm values of redis)"), "{told}");
     assert!(told.contains("set master.resources.requests.memory and master.resources.limits.memory to 1Gi"), "{told}");
-    assert!(!told.contains("end master.conf") && told.contains("as it may already hold data"), "{told}");
+    assert!(!told.contains("` to master.conf") && told.contains("not applied: it may already hold data"), "{told}");
     // A warning holds 256 bytes: the end of the reason may be cut, never what the user can do.
-    assert_eq!(told.matches("or annotate plimsoll.dev/adopt=true; not done").count(), 2, "{told}");
+    assert_eq!(told.matches("or annotate plimsoll.dev/adopt=true; not applied").count(), 2, "{told}");
 }
 
 #[test]
@@ -120,7 +120,7 @@ fn facts_of_one_cause_are_one_finding() {
     assert_eq!(unknown.len(), 1, "{unknown:#?}");
     assert_eq!(unknown[0]["subject"], "maxmemory_bytes");
     let message = unknown[0]["message"].as_str().unwrap();
-    assert!(message.starts_with("maxmemory, maxmemory-policy, persistence could not"), "{message}");
+    assert!(message.starts_with("cannot determine maxmemory, maxmemory-policy, persistence: "), "{message}");
     let inspected = piped(&["inspect", "-o", "json", "-"], set.to_string()).json();
     assert_eq!(inspected["workloads"][0]["unknown"].as_array().unwrap().len(), 4, "{inspected}");
 }

@@ -11,8 +11,8 @@ use crate::support::namespace::{Namespace, first_lookups};
 use crate::support::policy::only;
 use crate::support::statefulset::{StatefulSet, statefulset};
 
-const SMALL: &str = "volume-too-small: Deployment cart: container redis: its claim of 1Gi is below 2 x maxmemory 768mb; \
-                     grow the claim to 1536Mi or more";
+const SMALL: &str = "volume-too-small: Deployment cart: container redis: its volume of 1Gi is below 2 x maxmemory 768mb; \
+                     expand the PersistentVolumeClaim to 1536Mi or more";
 
 fn claim(name: &str, storage: &str) -> Arc<Value> {
     Arc::new(json!({
@@ -123,8 +123,8 @@ fn a_claim_that_its_set_makes_says_nothing_new() {
     assert_eq!(told(&mut namespace("production", &[set("1Gi")]), &claim("redis-cart-0", "1Gi"), None), [""; 0]);
     assert_eq!(told(&mut namespace("production", &[set("2Gi")]), &claim("redis-cart-0", "2Gi"), None), [""; 0]);
     // Made by hand before the set could.
-    let small = "volume-too-small: StatefulSet cart: container redis: its claim of 1Gi is below 2 x maxmemory 768mb; \
-                 grow each claim of the set to 1536Mi or more";
+    let small = "volume-too-small: StatefulSet cart: container redis: its volume of 1Gi is below 2 x maxmemory 768mb; \
+                 expand each PersistentVolumeClaim of the StatefulSet to 1536Mi or more";
     for name in ["redis-cart-0", "redis-cart-2"] {
         assert_eq!(told(&mut namespace("production", &[set("2Gi")]), &claim(name, "1Gi"), None), [small], "{name}");
     }
@@ -150,7 +150,7 @@ fn a_rollout_onto_the_claim_is_told_when_the_claim_comes() {
 fn a_workload_is_judged_by_the_claim_that_is_stored() {
     let mut namespace = namespace("production", &[]);
     let (_, verdict) = namespace.apply(&deployment(), None);
-    let unseen = "unknown-fact: storage could not be seen: it needs PersistentVolumeClaim shop/redis-data, which is not there (yet)";
+    let unseen = "unknown-fact: cannot determine storage: PersistentVolumeClaim shop/redis-data does not exist (yet)";
     assert_eq!((verdict.denial, verdict.warnings), (None, vec![unseen.to_owned()]));
     namespace.snapshot.insert_object(claim("redis-data", "1Gi"));
     namespace.snapshot.insert(Lookup::Object(ObjectRef::of(&deployment())), Seen::Absent);

@@ -26,7 +26,7 @@ fn one_that_calls_itself_headless_is_warned_of_while_it_can_be_changed() {
     assert_eq!(
         verdict.warnings,
         [format!(
-            "{RULE}: Service cart-headless has a cluster IP, but is called headless; if a StatefulSet is to name it, write \
+            "{RULE}: Service cart-headless has a cluster IP, but is named like a headless Service; if a StatefulSet is to name it, write \
              clusterIP: None: it can't be changed later"
         )]
     );

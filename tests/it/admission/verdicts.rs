@@ -81,7 +81,7 @@ fn a_derived_maxmemory_is_marked() {
 fn a_maxmemory_above_the_ratio_is_denied_in_production_and_warned_of_in_baseline() {
     let object = cache(&["--maxmemory", "1gb"], "1Gi");
     let (_, verdict) = namespace("production").apply(&object, None);
-    denies(&verdict, "maxmemory-above-ratio: container redis: maxmemory 1024mb is above 0.75 of the memory limit 1Gi");
+    denies(&verdict, "maxmemory-above-ratio: container redis: maxmemory 1gb is above 0.75 of the memory limit 1Gi");
     denies(&verdict, "plimsoll explain maxmemory-above-ratio");
     let (_, verdict) = namespace("baseline").apply(&object, None);
     assert_eq!(verdict.denial, None);
@@ -180,7 +180,7 @@ fn an_unreadable_configuration_is_told_and_never_denied() {
     let about: Vec<&String> =
         verdict.warnings.iter().filter(|warning| warning.contains("ConfigMap shop/later")).collect();
     assert_eq!(about.len(), 1, "{:?}", verdict.warnings);
-    let facts = "unknown-fact: maxmemory, maxmemory-policy, persistence could not be seen: it needs ";
+    let facts = "unknown-fact: cannot determine maxmemory, maxmemory-policy, persistence: ";
     assert!(about[0].starts_with(facts), "{about:?}");
 }
 

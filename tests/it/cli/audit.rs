@@ -9,7 +9,7 @@ use crate::support::statefulset::statefulset;
 #[test]
 fn what_runs_and_could_not_be_made_anew_is_named() {
     let answer = plimsoll(&["audit", "--from-dump", "tests/fixtures/cases/equals.yaml"]);
-    let says = "Deployment x/equals: nothing changes, but made anew it is denied by config-not-accepted";
+    let says = "Deployment x/equals: nothing changes, but if recreated it is denied by config-not-accepted";
     assert!(answer.out.contains(says), "{}", answer.out);
 }
 

@@ -49,7 +49,7 @@ fn what_is_not_judged_as_it_stands_is_named_once() {
     assert_eq!(plimsoll(&["check", "--strict", "tests/fixtures/cases/kinds/unknown-kind.yaml"]).code, 1);
     says(&run("check", "kinds/unknown-kind.yaml"), &["0 Redis workloads in 1 object: 1 not judged"]);
     says(&run("check", "kinds/extensions-deployment.yaml"), &["Deployment shop/cart", "memory-limit-missing"]);
-    says(&run("check", "kinds/rejson.yaml"), &["1 Redis workload", "role could not be seen"]);
+    says(&run("check", "kinds/rejson.yaml"), &["1 Redis workload", "cannot determine role"]);
 }
 
 #[test]
@@ -64,13 +64,14 @@ fn check_and_the_webhooks_agree_on_every_kind_of_workload() {
         ("apps/v1", "ReplicaSet", false),
         ("v1", "ReplicationController", false),
     ] {
-        for (args, action, result) in
-            [(["--port", "none"], "  deny", " refused\n"), (["--port", "1"], "  mutate", "changed on its way")]
-        {
+        for (args, action, result) in [
+            (["--port", "none"], "webhook: denies", " refused\n"),
+            (["--port", "1"], "webhook: fixes", "changed on its way"),
+        ] {
             let mut object = statefulset("cart").namespace("shop").args(&args).build_as(kind);
             object["apiVersion"] = json!(version);
             let [checked, tried] = ["check", "try"].map(|command| piped(&[command, "-"], object.to_string()).out);
-            let expected = is_patched || action == "  deny";
+            let expected = is_patched || action == "webhook: denies";
             assert_eq!([checked.contains(action), tried.contains(result)], [expected; 2], "{checked}{tried}");
             assert!(!tried.contains("gave no answer"), "{tried}");
         }
@@ -81,7 +82,7 @@ fn check_and_the_webhooks_agree_on_every_kind_of_workload() {
 fn no_patch_is_promised_for_a_version_that_is_not_served() {
     let answer = run("check", "kinds/apps-v1beta1.yaml");
     says(&answer, &["once the apiVersion is apps/v1"]);
-    is_silent_on(&answer, &["  mutate"]);
+    is_silent_on(&answer, &["webhook: fixes"]);
 }
 
 #[test]
@@ -120,7 +121,7 @@ fn sentinels_of_one_master_are_one_set_wherever_they_run() {
     let first: Vec<&str> = zones.split("---").take(2).collect();
     let alone = piped(&["check", "-", "--profile", "production"], first.join("---"));
     says(&alone, &["quorum 2 of 1 Sentinel: unless others watch the same master"]);
-    is_silent_on(&alone, &["too-few-sentinels", "  deny"]);
+    is_silent_on(&alone, &["too-few-sentinels", "webhook: denies"]);
 }
 
 #[test]
@@ -130,7 +131,7 @@ fn what_is_filled_in_later_is_neither_wrong_nor_missing() {
         let mut set = statefulset("cart").args(&["--maxmemory", "700mb"]).build();
         set["spec"]["template"]["spec"]["containers"][0]["resources"] = resources;
         let answer = piped(&["check", "-", "--profile", "production"], set.to_string());
-        says(&answer, &["memory could not be seen: it needs the amount that is filled in before it is applied"]);
+        says(&answer, &["cannot determine memory: the request or limit is a placeholder"]);
         is_silent_on(&answer, &["memory-quantity-invalid", "memory-limit-missing", "memory-request-missing"]);
     }
 }
@@ -160,7 +161,7 @@ fn a_key_that_is_not_there_is_named() {
         spec["volumes"] = json!([volume]);
         spec["containers"][0]["volumeMounts"] = json!([mount]);
         let answer = piped(&["check", "-"], format!("{map}\n---\n{set}"));
-        says(&answer, &["key redis.conf of ConfigMap c, which has redis.config"]);
+        says(&answer, &["key redis.conf is missing from ConfigMap c, which has redis.config"]);
         is_silent_on(&answer, &["maxmemory-missing"]);
     }
     let encoded = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c"}, "binaryData": {"redis.conf": "bWF4bWVtb3J5IDcwMG1iCg=="}});
@@ -179,8 +180,8 @@ fn messages_say_what_is_known_and_no_more() {
     let production = ["check", "--profile", "production", "tests/fixtures/cases/messages/service-not-among-files.yaml"];
     is_silent_on(&plimsoll(&production), &["deny"]);
     let claim = run("inspect", "messages/claim-template-config.yaml");
-    says(&claim, &["unknown, needs /etc/redis/redis.conf, which is in the claim that template conf makes"]);
-    is_silent_on(&claim, &["does not have", "needs it needs"]);
+    says(&claim, &["unknown: depends on /etc/redis/redis.conf, which is on the volume of claim template conf"]);
+    is_silent_on(&claim, &["does not have", "has no volume"]);
     is_silent_on(&run("check", "messages/no-servicename.yaml"), &["of that name"]);
 }
 
@@ -207,7 +208,7 @@ fn what_a_limit_range_gives_is_shown_with_its_origin() {
 #[test]
 fn starts_of_incidents_are_read_right() {
     let cgroup = run("check", "incidents/maxmemory-from-cgroup.yaml");
-    says(&cgroup, &["maxmemory could not be seen: it needs the value that maxmemory gets at the start"]);
+    says(&cgroup, &["cannot determine maxmemory: depends on the value that maxmemory gets at startup"]);
     is_silent_on(&cgroup, &["maxmemory-missing", "fix (safe)", "maxmemory-policy", "refuse"]);
     let replaced = run("check", "incidents/stack-args-replace-start.yaml");
     says(&replaced, &["the image's start script, which `args` replace (it takes options from REDIS_ARGS)"]);
@@ -215,7 +216,7 @@ fn starts_of_incidents_are_read_right() {
     says(&run("check", "incidents/stack-without-maxmemory.yaml"), &["add `--maxmemory 3072mb` to env REDIS_ARGS"]);
     for case in ["incidents/script-hands-on-parameters.yaml", "incidents/shell-splits-variable.yaml"] {
         says(&run("inspect", case), &["maxmemory       700mb"]);
-        is_silent_on(&run("check", case), &["config-not-accepted", "could not be seen"]);
+        is_silent_on(&run("check", case), &["config-not-accepted", "cannot determine"]);
     }
     says(&run("inspect", "config/bitnami-aof-default.yaml"), &["persistence     aof"]);
 }
@@ -223,7 +224,10 @@ fn starts_of_incidents_are_read_right() {
 #[test]
 fn a_sentinel_that_watches_a_host_name_is_refused() {
     let answer = run("check", "config/sentinel-hostname.yaml");
-    says(&answer, &["config-not-accepted", "a host name needs the line `sentinel resolve-hostnames yes`", "  deny"]);
+    says(
+        &answer,
+        &["config-not-accepted", "a host name needs the line `sentinel resolve-hostnames yes`", "webhook: denies"],
+    );
 }
 
 #[test]
@@ -246,9 +250,9 @@ fn said_of(fields: &Value) -> Answer {
 fn what_may_be_set_out_of_sight_is_not_missing() {
     let secret = json!([{"secretRef": {"name": "flags"}}]);
     for (fields, needs) in [
-        (json!({"image": "bitnami/redis:8.0", "envFrom": secret}), "it needs the value of REDIS_EXTRA_FLAGS"),
-        (json!({"image": "valkey/valkey:8", "envFrom": secret}), "it needs the value of VALKEY_EXTRA_FLAGS"),
-        (json!({"args": ["/conf/redis.conf"]}), "it needs ConfigMap conf"),
+        (json!({"image": "bitnami/redis:8.0", "envFrom": secret}), "depends on the value of REDIS_EXTRA_FLAGS"),
+        (json!({"image": "valkey/valkey:8", "envFrom": secret}), "depends on the value of VALKEY_EXTRA_FLAGS"),
+        (json!({"args": ["/conf/redis.conf"]}), "ConfigMap conf was not read"),
     ] {
         let answer = said_of(&fields);
         says(&answer, &["maxmemory", needs]);
@@ -256,7 +260,7 @@ fn what_may_be_set_out_of_sight_is_not_missing() {
     }
     // Nor is it certain that such a script starts a server.
     let answer = said_of(&json!({"command": ["sh", "/conf/start.sh"]}));
-    says(&answer, &["role could not be seen: it needs ConfigMap conf"]);
+    says(&answer, &["cannot determine role: ConfigMap conf"]);
     is_silent_on(&answer, &["maxmemory-missing", "memory-limit"]);
 }
 

@@ -103,7 +103,7 @@ fn the_old_policy_is_baseline_and_the_same_policy_changes_nothing() {
     assert!(same.out.contains("\n2 workloads: as before\n") && !same.out.contains("StatefulSet"), "{}", same.out);
     let back = impact(&[&file_with_only("cache", &RULES), MANIFESTS, "--old", &policy()]);
     assert!(back.out.contains("created anew  warned: maxmemory-above-ratio"), "{}", back.out);
-    assert!(back.out.contains("denied no more: maxmemory-above-ratio"), "{}", back.out);
+    assert!(back.out.contains("no longer denied: maxmemory-above-ratio"), "{}", back.out);
 }
 
 /// What a quota says that it has given out counts, whatever the manifests add up to.

@@ -72,7 +72,7 @@ fn what_is_hidden_is_null_and_named() {
         assert!(facts.contains(&&json!(fact)), "{facts:?}");
     }
     let text = piped(&["inspect"], text).out;
-    assert!(text.contains("unknown, needs /etc/x.conf, which is in the image or is made at start"), "{text}");
+    assert!(text.contains("unknown: depends on /etc/x.conf, which is in the image or is created at startup"), "{text}");
 }
 
 #[test]

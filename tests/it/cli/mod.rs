@@ -21,4 +21,5 @@ mod shell;
 mod size;
 mod suppressions;
 mod trial;
+mod wording;
 mod working_setups;

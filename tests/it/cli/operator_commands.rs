@@ -47,7 +47,7 @@ fn a_manifest_with_the_generated_values_needs_no_fix() {
 fn generated_values_show_no_list_with_the_users_words() {
     let written = edited(&resource("single"), "{spec: {redisConfig: {dynamicConfig: [masterauth hunter2]}}}");
     let answer = piped(&["generate", "values", "-"], admitted(&written).to_string());
-    assert!(answer.out.contains("# end spec.redisConfig.dynamicConfig in `maxmemory 768mb`"), "{}", answer.out);
+    assert!(answer.out.contains("# append `maxmemory 768mb` to spec.redisConfig.dynamicConfig"), "{}", answer.out);
     assert!(!answer.out.contains("hunter2"), "{}", answer.out);
 }
 

@@ -81,7 +81,7 @@ fn policy_check_warns_of_exceptions_that_do_not_count() {
     let (code, stdout, stderr) = run(plimsoll(&["policy", "check", "-"]).write_stdin(UNHONOURED));
     assert_eq!((code, stderr.as_str()), (0, ""));
     let expected = "<stdin>:10:34: warning: metadata.namespace: no policy honours exceptions of namespace shop (spec.exceptions.namespaces)
-<stdin>:15:14: warning: spec.expires: it has expired already
+<stdin>:15:14: warning: spec.expires: it has already expired
 1 file ok, 2 warnings
 ";
     assert_eq!(stdout, expected);

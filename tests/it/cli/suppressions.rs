@@ -84,7 +84,8 @@ fn exceptions_suppress_and_are_told_of_when_they_are_over_or_idle() {
     assert_eq!((&json["summary"]["suppressed"], &json["summary"]["bySeverity"]["low"]), (&json!(1), &json!(2)));
     let text = check_by_any_policy(&[object], &["--policy", policy]);
     exits(&text, 12);
-    let expected = format!("RedisPolicyException platform/past\n  low     exception-expired  {policy}:17:12  audit\n");
+    let expected =
+        format!("RedisPolicyException platform/past\n  low     exception-expired  {policy}:17:12  webhook: allows\n");
     assert!(text.out.contains(&expected), "{}", text.out);
     assert!(text.out.contains("2 low, 1 suppressed"), "{}", text.out);
 }

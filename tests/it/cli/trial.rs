@@ -136,7 +136,7 @@ spec:
         let told = tries(&["--profile", profile, "-"], manifests);
         assert_eq!(told.code, 0);
         assert!(told.text.contains("768mb"), "{}", told.text);
-        assert!(told.text.contains("1 Secret. Secrets are not even kept."), "{}", told.text);
+        assert!(told.text.contains("1 Secret. Secrets are discarded unread."), "{}", told.text);
         assert!(told.text.contains("(redacted)"), "the diff shows the line beside the password: {}", told.text);
         assert!(!told.text.contains("hunter2") && !told.errors.contains("hunter2"), "{}", told.text);
     }

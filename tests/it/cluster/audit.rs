@@ -113,7 +113,7 @@ fn it_takes_the_rights_that_it_prints() {
     let audit = |more: &[&str]| judge(cluster, &[&["audit", "-n", &namespace], more].concat());
     let nothing = audit(&["--as", "auditor"]);
     assert_eq!(nothing.code, 1, "{}", nothing.err);
-    assert!(nothing.err.contains("no workloads can be listed: forbidden"), "{}", nothing.err);
+    assert!(nothing.err.contains("can't list workloads: forbidden"), "{}", nothing.err);
 
     cluster.kubectl(&["apply", "-f", "-"], &role).done();
     let binding = ["create", "clusterrolebinding", "auditor", "--clusterrole=plimsoll-audit", "--user=auditor"];

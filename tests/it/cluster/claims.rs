@@ -56,16 +56,16 @@ fn a_claim_too_small_for_the_redis_that_mounts_it_is_told_and_made() {
     let cluster = webhook.cluster;
     let namespace = webhook.namespace("small-claim");
     let told = cluster.apply(&namespace, &deployment("redis-ledger").to_string()).stderr;
-    assert!(told.contains("Warning: unknown-fact: storage could not be seen"), "{told}");
+    assert!(told.contains("Warning: unknown-fact: cannot determine storage"), "{told}");
     let told = cluster.apply(&namespace, &claim("redis-ledger", "1Gi").to_string()).stderr;
-    let expected = "Warning: volume-too-small: Deployment ledger: container redis: its claim of 1Gi is below 2 x maxmemory 768mb; \
-                    grow the claim to 1536Mi or more\n";
+    let expected = "Warning: volume-too-small: Deployment ledger: container redis: its volume of 1Gi is below 2 x maxmemory 768mb; \
+                    expand the PersistentVolumeClaim to 1536Mi or more\n";
     assert_eq!(told, expected);
     let stored = cluster.get("pvc", &namespace, "redis-ledger");
     assert_eq!(stored["spec"]["resources"]["requests"]["storage"], "1Gi");
     // The workload's own review says the same from now on.
     let told = cluster.kubectl(&["rollout", "restart", "deployment/ledger", "-n", &namespace], "").stderr;
-    assert!(told.contains("Warning: volume-too-small: container redis: its claim of 1Gi is below"), "{told}");
+    assert!(told.contains("Warning: volume-too-small: container redis: its volume of 1Gi is below"), "{told}");
     let told = cluster.apply(&namespace, &claim("redis-other", "1Gi").to_string()).stderr;
     assert_eq!(told, "", "nobody mounts it");
 }
@@ -127,7 +127,7 @@ fn the_claims_that_a_set_makes_are_never_denied() {
     });
     let told = denied(cluster, &namespace, &other, &[]);
     assert!(
-        told.contains("volume-too-small: container redis: its claim of 1Gi is below 2 x maxmemory 768mb"),
+        told.contains("volume-too-small: container redis: its volume of 1Gi is below 2 x maxmemory 768mb"),
         "{told}"
     );
     cluster.kubectl(&["scale", "statefulset/ledger", "-n", &namespace, "--replicas=0"], "").done();

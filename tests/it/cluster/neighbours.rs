@@ -42,7 +42,7 @@ fn a_service_that_comes_before_its_set_is_warned_of_where_it_calls_itself_headle
         service.to_string()
     };
     let told = webhook.cluster.apply(&namespace, &with_ip("cart-headless")).stderr;
-    let expected = "Warning: governing-service-not-headless: Service cart-headless has a cluster IP, but is called headless; \
+    let expected = "Warning: governing-service-not-headless: Service cart-headless has a cluster IP, but is named like a headless Service; \
                     if a StatefulSet is to name it, write clusterIP: None: it can't be changed later";
     assert!(told.contains(expected), "{told}");
     let told = webhook.cluster.apply(&namespace, &with_ip("redis")).stderr;

@@ -22,7 +22,7 @@ fn a_password_is_asked_for_taken_and_never_shown() {
     let server = Redis::start(&program, &format!("maxmemory 100mb\nrequirepass {SECRET}"));
     let address = [server.address()];
     let found = messages(&audit(&address, &[]));
-    assert!(found["unknown-fact"].contains("it needs a password (--live-password-file FILE"), "{found:#?}");
+    assert!(found["unknown-fact"].contains("requires a password (--live-password-file FILE"), "{found:#?}");
     let found = messages(&audit(&address, &["--live-password-file", &password_file(&server.folder, "other")]));
     assert!(found["unknown-fact"].contains("the right user and password"), "{found:#?}");
     let answer = audit(&address, &["--live-password-file", &password_file(&server.folder, SECRET)]);
@@ -89,7 +89,7 @@ fn tls_takes_the_users_authority_and_certificate() {
     let answer = audit(&address, &own);
     assert_eq!((answer.code, messages(&answer).len()), (0, 0), "{}{}", answer.out, answer.err);
     let found = messages(&audit(&address, &own[..2]));
-    assert!(found["unknown-fact"].contains("it needs a connection"), "the server wants a certificate: {found:#?}");
+    assert!(found["unknown-fact"].contains("requires a connection"), "the server wants a certificate: {found:#?}");
     let other = write("other.crt", &Identity::for_loopback().authority);
     let found = messages(&audit(&address, &["--live-ca", &other, "--live-cert", &certificate, "--live-key", &key]));
     assert!(found["unknown-fact"].contains("invalid peer certificate"), "{found:#?}");

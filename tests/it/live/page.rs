@@ -18,7 +18,7 @@ fn the_page_shows_what_is_said_of_a_real_server() {
     let said = plimsoll(&["audit", "--from-dump", "tests/fixtures/stored", "--live-address", &its]).out;
     // The other workload is none of this example, nor what stands behind the findings.
     let cart = &said[said.find("StatefulSet shop/cart").unwrap()..];
-    let ends = ["\n\nStatefulSet shop/ledger", "\n\nNot seen", "\n\nIf the policies"];
+    let ends = ["\n\nStatefulSet shop/ledger", "\n\nNot determined", "\n\nIf the policies"];
     let end = ends.iter().filter_map(|end| cart.find(end)).min().unwrap();
     let cart = &cart[..end];
     let cart = cart.replace(&server.address(), SHOWN);

@@ -87,7 +87,8 @@ fn said_of_running(rule: &RuleInfo, objects: &[Value], live: &Value) -> String {
 
 /// A report without what a dump of one object lacks: that grows with every kind that another rule needs.
 fn without_unknowns(report: &str) -> String {
-    let paragraphs: Vec<&str> = report.split("\n\n").filter(|paragraph| !paragraph.starts_with("Not seen")).collect();
+    let paragraphs: Vec<&str> =
+        report.split("\n\n").filter(|paragraph| !paragraph.starts_with("Not determined")).collect();
     Regex::new(r", \d+ unknown").unwrap().replace(&paragraphs.join("\n\n"), "").into_owned()
 }
 

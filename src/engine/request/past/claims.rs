@@ -31,7 +31,7 @@ pub(super) fn describe_claims(request: &Request, inventory: &dyn Inventory, now:
     describe_old_claims((target, object), inventory, now).or_else(|| {
         let mut claims = list_claims(target, object).into_iter();
         let unseen = claims.find(|claim| matches!(inventory.object(claim), Seen::Unknown(_)))?;
-        Some(format!("claim {} could not be seen", unseen.name))
+        Some(format!("claim {} could not be read", unseen.name))
     })
 }
 

@@ -65,7 +65,7 @@ impl Past {
                 let is_forgeable = has_replica_sets(&request.target);
                 Self { object: workload, is_forgeable, leftover: Some(format!("Pod {name} runs")), ..past }
             }
-            Pods::Unseen => Self { leftover: Some("its Pods could not be seen".to_owned()), is_unseen: true, ..past },
+            Pods::Unseen => Self { leftover: Some("its Pods could not be read".to_owned()), is_unseen: true, ..past },
             Pods::None => match describe_claims(request, inventory, now) {
                 Some(claims) => Self { leftover: Some(claims), ..past },
                 None => Self::nothing(),

@@ -55,7 +55,7 @@ fn an_exception_that_could_never_count_is_a_diagnostic() {
         "kind: StatefulSet",
         "kind: CronJob",
         &[
-            "mine.yaml:5: spec.workload.kind: `CronJob` is not a kind of workload that Plimsoll judges; write one of StatefulSet, Deployment, DaemonSet, Pod, ReplicaSet, ReplicationController",
+            "mine.yaml:5: spec.workload.kind: `CronJob` is not a kind of workload that Plimsoll checks; write one of StatefulSet, Deployment, DaemonSet, Pod, ReplicaSet, ReplicationController",
         ],
     );
     for version in ["apps", "v1"] {
@@ -79,7 +79,7 @@ fn an_exception_that_could_never_count_is_a_diagnostic() {
             "mine.yaml:6: spec.rules[0]: `custom/payments/*` names no custom rule; write custom/POLICY/NAME with both names whole",
             "mine.yaml:6: spec.rules[1]: `custom/lacks-team` names no custom rule; write custom/POLICY/NAME with both names whole",
             "mine.yaml:6: spec.rules[2]: there is no rule `lacks-team`; a custom rule is written custom/POLICY/NAME (`plimsoll rules` lists them)",
-            "mine.yaml:6: spec.rules[3]: `unknown-fact` is reported and never denied, so it needs no exception",
+            "mine.yaml:6: spec.rules[3]: `unknown-fact` is reported and never denied, so no exception applies to it",
         ],
     );
     refuses(

@@ -153,17 +153,17 @@ fn expressions_read_the_model() {
 #[test]
 fn what_could_not_be_seen_is_never_null() {
     let model = unseen("maxmemory_bytes");
-    says("workload.maxmemory_bytes == null", &model, Err("maxmemory_bytes could not be seen"));
-    says("has(workload.maxmemory_bytes)", &model, Err("could not be seen"));
-    says("!has(workload.maxmemory_origin)", &model, Err("could not be seen"));
-    says("workload.maxmemory_bytes == null || workload.maxmemory_bytes > 3", &model, Err("could not be seen"));
+    says("workload.maxmemory_bytes == null", &model, Err("maxmemory_bytes could not be determined"));
+    says("has(workload.maxmemory_bytes)", &model, Err("could not be determined"));
+    says("!has(workload.maxmemory_origin)", &model, Err("could not be determined"));
+    says("workload.maxmemory_bytes == null || workload.maxmemory_bytes > 3", &model, Err("could not be determined"));
     // What does not depend on it is answered.
     says("workload.maxmemory_bytes == null || workload.kind == 'StatefulSet'", &model, Ok(true));
     says("has(workload.maxmemory_bytes) && workload.kind == 'Deployment'", &model, Ok(false));
     says("workload.unknown.exists(u, u.fact == 'maxmemory_bytes')", &model, Ok(true));
     let mut role = samples::full();
     role["containers"][2]["role"] = json!("unknown");
-    says("workload.containers.all(c, c.role != 'proxy')", &role, Err("role could not be seen"));
+    says("workload.containers.all(c, c.role != 'proxy')", &role, Err("role could not be determined"));
     says("workload.containers.exists(c, c.role == 'server')", &role, Ok(true));
     // Free text where Redis takes a keyword is not passed on.
     let mut odd = samples::full();
@@ -176,11 +176,11 @@ fn what_is_too_large_is_not_looked_at() {
     let mut model = samples::full();
     model["containers"] = json!(vec![model["containers"][0].clone(); 256]);
     let nest = "workload.containers.all(a, workload.containers.all(b, a.name == b.name))";
-    says(nest, &model, Err("containers could not be seen"));
+    says(nest, &model, Err("containers could not be determined"));
     says("workload.kind == 'StatefulSet'", &model, Ok(true));
     model = samples::full();
     model["probes"]["liveness"]["exec"]["command"] = json!(["x".repeat(5000)]);
-    says("has(workload.probes.liveness.exec.command)", &model, Err("command could not be seen"));
+    says("has(workload.probes.liveness.exec.command)", &model, Err("command could not be determined"));
 }
 
 #[test]

@@ -27,8 +27,7 @@ fn write_event(page: &mut Page<'_>, event: &TrialEvent) -> io::Result<()> {
         TrialEvent::WebhookStarted(address) => write_text(
             page,
             &format!(
-                "This is the webhook that `plimsoll serve` runs, on {address} with a certificate made just now, asked as \
-                 an API server asks it. Nothing is installed, no cluster is touched."
+                "This is the webhook that `plimsoll serve` runs, on {address} with a temporary certificate, called as an API server would call it. Nothing is installed, no cluster is touched."
             ),
         ),
         TrialEvent::Stage(stage) => write_stage(page, stage),
@@ -87,7 +86,7 @@ fn write_kept_away(page: &mut Page<'_>, reasons: &BTreeMap<String, usize>) -> io
 }
 
 fn write_not_reviewed(page: &mut Page<'_>, kinds: &BTreeMap<String, usize>) -> io::Result<()> {
-    let secrets = if kinds.contains_key("Secret") { " Secrets are not even kept." } else { "" };
+    let secrets = if kinds.contains_key("Secret") { " Secrets are discarded unread." } else { "" };
     let kinds: Vec<String> = kinds.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
     write_text(page, &format!("Not sent, since the webhook is not called for them: {}.{secrets}", kinds.join(", ")))
 }
@@ -102,10 +101,10 @@ fn write_counts(page: &mut Page<'_>, counts: TrialCounts) -> io::Result<()> {
 
 /// What can be done next, and how long the reviews took.
 fn write_end(page: &mut Page<'_>, tried: TrialInput, reviews: usize, took: Duration) -> io::Result<()> {
-    write_heading(page, "How to go on")?;
+    write_heading(page, "Next steps")?;
     let own = ("plimsoll try PATH...", "yours: files, folders, helm template … | plimsoll try -");
     let hints = [
-        ("plimsoll try --profile production", "by another policy; --policy FILE takes your own"),
+        ("plimsoll try --profile production", "with another profile; --policy FILE for your own"),
         ("plimsoll check PATH...", "every finding with its line, and an exit code for CI"),
         ("deploy/README.md", "installs the webhook in a cluster"),
     ];

@@ -82,9 +82,9 @@ pub(super) fn why_for_peers(service: &Value) -> Option<&'static str> {
         || calls_itself(text(service, "/metadata/name"))
         || list_values(service, "/metadata/labels").any(calls_itself)
     {
-        return Some("is called headless");
+        return Some("is named like a headless Service");
     }
-    list(service, "/spec/ports").iter().any(is_bus).then_some("at port 16379 only the nodes of a Redis Cluster speak")
+    list(service, "/spec/ports").iter().any(is_bus).then_some("port 16379 is the Redis Cluster bus")
 }
 
 /// Whether it is of the type that may be headless.
@@ -137,7 +137,7 @@ mod tests {
     fn a_service_for_peers_is_recognised_by_its_name_labels_and_ports() {
         let none = json!({});
         let redis = json!({"selector": {"app": "redis"}, "ports": [{"port": 6379}]});
-        assert_eq!(detect_peer_service("cart-headless", &none, &redis), Some("is called headless"));
+        assert_eq!(detect_peer_service("cart-headless", &none, &redis), Some("is named like a headless Service"));
         assert!(detect_peer_service("cart", &json!({"app.kubernetes.io/component": "headless"}), &redis).is_some());
         let bus = json!({"selector": {"app": "carts"}, "ports": [{"port": 6379}, {"port": 16379}]});
         assert!(detect_peer_service("carts", &none, &bus).unwrap().contains("port 16379"));

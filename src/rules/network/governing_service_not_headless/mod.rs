@@ -4,7 +4,7 @@ mod before_set;
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, Place, Pointer};
+use crate::kubernetes::{ObjectRef, Place, Pointer, shell_word};
 use crate::rules::context::Context;
 use crate::rules::finding::{Edit, Finding, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
@@ -75,7 +75,7 @@ rule! {
     /// 16379. A `targetPort` that is a name is assumed to lead to the same number. The same manifest can be applied again.
     ///
     /// Any other such Service may be one for clients. Admission leaves it as it is, and warns if it has the word `headless`
-    /// in its name or labels, a name that ends in `-hl`, or port 16379, at which only the nodes of a Redis Cluster speak.
+    /// in its name or labels, a name that ends in `-hl`, or port 16379, the Redis Cluster bus.
     ///
     /// ## Sources
     /// Kubernetes, "Headless Services".
@@ -101,7 +101,7 @@ impl Rule for GoverningServiceNotHeadless {
         let by_name = workload.place(Pointer::new("/spec/serviceName"));
         if !service.headless {
             let message = format!(
-                "governing Service {} is not headless: names for its Pods are not guaranteed",
+                "governing Service {} is not headless: its Pods may get no stable DNS names",
                 service.object.name
             );
             findings.push(
@@ -129,7 +129,7 @@ impl Rule for GoverningServiceNotHeadless {
         let find = |message| Self::finding_on(&object, "clusterIP", Place::new(object.clone(), at.clone()), message);
         if before_set::asks_to_be_headless(service) {
             let fix = Fix::safe("make it headless: clusterIP None").add(at.clone(), "None");
-            findings.push(find(format!("Service {name} asks to be headless")).fix(fix));
+            findings.push(find(format!("Service {name} is annotated as headless")).fix(fix));
         } else if before_set::is_meant_to_be_headless(service) {
             let fix = Fix::safe("make it headless: clusterIP None").add(at.clone(), "None");
             findings
@@ -174,7 +174,7 @@ fn make_headless(context: &Context, workload: &Workload, governing: &GoverningSe
     if context.service_is_new && service.allocated {
         return use_other_service(
             governing,
-            "somebody chose its cluster IP: write clusterIP: None if nobody uses that, else name a second, headless Service in serviceName",
+            "its clusterIP is set explicitly: write clusterIP: None if no client uses that IP, or else name a second, headless Service in serviceName",
         );
     }
     if context.service_is_new && service.mapped_ports.is_empty() && service.unresolved_ports.is_empty() {
@@ -197,6 +197,8 @@ fn make_headless(context: &Context, workload: &Workload, governing: &GoverningSe
             "write clusterIP: None, and numbers as targetPort: a headless Service ignores the mapping to {ports}"
         ));
     }
+    // kubectl would take a name such as `--all` for an option.
+    let name = if name.starts_with('-') { format!("-- {}", shell_word(name)) } else { shell_word(name) };
     use_other_service(
         governing,
         &format!("a cluster IP can't be changed: kubectl delete service {name}, then apply it with clusterIP: None"),

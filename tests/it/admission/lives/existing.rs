@@ -43,7 +43,7 @@ fn a_claim_that_may_hold_data_keeps_fixes_away_and_softens_nothing() {
             assert_eq!(maxmemory(&stored), if is_given { "192mb" } else { "" }, "{time} {state} {profile}");
             assert_eq!(request(&stored), "256Mi", "a fix that harms no data");
             match profile {
-                "baseline" if !is_given => says_why(&verdict, &format!("not done, as {why}")),
+                "baseline" if !is_given => says_why(&verdict, &format!("not applied: {why}")),
                 "production" => {
                     assert_eq!(verdict.denial.is_some(), !is_given, "{verdict:?}");
                     assert_eq!(
@@ -90,13 +90,13 @@ fn existing_sets_come_under_the_line_as_their_policy_says() {
         assert_eq!(given, after, "{existing} {before:?}");
         if after.is_empty() {
             let why = if before == HIGHER { "it had 230mb" } else { "it may already hold data" };
-            says_why(&verdict, &format!("or annotate plimsoll.dev/adopt=true; not done, as {why}"));
+            says_why(&verdict, &format!("or annotate plimsoll.dev/adopt=true; not applied: {why}"));
         }
         assert_eq!(next_rollout(&spec, before, json!({"plimsoll.dev/adopt": "true"})).0, "192mb");
     }
     let (_, verdict) = next_rollout("mode: warn", &[], json!(null));
     assert!(
-        verdict.warnings.iter().all(|told| !told.contains("not done")),
+        verdict.warnings.iter().all(|told| !told.contains("not applied")),
         "nobody asked for it: {:?}",
         verdict.warnings
     );

@@ -184,5 +184,5 @@ fn pods_that_could_not_be_seen_deny_nothing() {
     let large = Arc::new(cache(&["--maxmemory", "250mb"]).build());
     let verdict = namespace.decide(Hook::Validate, &Namespace::request(&large, None));
     assert!(verdict.denial.is_none() && warns_of(&verdict, "maxmemory-above-ratio"), "{verdict:?}");
-    assert_eq!(verdict.audit_annotations["existing"], "its Pods could not be seen");
+    assert_eq!(verdict.audit_annotations["existing"], "its Pods could not be read");
 }

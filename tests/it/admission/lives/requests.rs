@@ -34,11 +34,11 @@ fn a_workload_that_ran_without_us_keeps_its_request() {
         assert_eq!(request(&next), "64Mi");
         assert_warned(
             &verdict,
-            "(192Mi more to schedule), or annotate plimsoll.dev/adopt=true; not done, as it may then fit no node",
+            "(192Mi more to schedule), or annotate plimsoll.dev/adopt=true; not applied: it might then fit on no node",
         );
         let (larger, verdict) = namespace.apply(&edited(&next, "limits", "32Gi"), Some(&next));
         assert_eq!(request(&larger), "64Mi");
-        assert_warned(&verdict, "not done, as it may then fit no node");
+        assert_warned(&verdict, "not applied: it might then fit on no node");
         let (_, verdict) = namespace.apply(&edited(&next, "requests", "32Mi"), Some(&next));
         assert_eq!(verdict.denial.is_some(), profile == "production", "a lower request is the user's doing");
     }
@@ -73,7 +73,7 @@ fn going_back_restores_the_request_that_a_revision_ran_with() {
         for back in [undone(&raised, &first), (*first).clone()] {
             let (back, verdict) = namespace.apply(&back, Some(&raised));
             assert_eq!(back["spec"], first["spec"], "{profile}");
-            assert_warned(&verdict, "not done, as this revision ran with it");
+            assert_warned(&verdict, "not applied: this revision ran with it");
             let (forward, _) = namespace.apply(&undone(&back, &raised), Some(&back));
             let (synced, _) = namespace.apply(&rolled_out(&[], "redis:8"), Some(&forward));
             assert_eq!(synced["spec"], raised["spec"], "{profile}: the raised request is ours again");

@@ -10,7 +10,7 @@ use super::{MARK, RULES, cache, configure, edited, maxmemory, namespace, request
 use crate::support::namespace::Namespace;
 use crate::support::policy::policies_with_only;
 
-const WHY: &str = "not done, as the mutating webhook gave no answer";
+const WHY: &str = "not applied: the mutating webhook gave no answer";
 
 /// What is said of the set where only the validating webhook is asked.
 fn created_past_mutation(namespace: &mut Namespace) -> Verdict {

@@ -172,7 +172,7 @@ fn old_data_gets_no_maxmemory() {
     let stored = "spec: {storage: {volumeClaimTemplate: {spec: {resources: {requests: {storage: 5Gi}}}}}}";
     let created = Shop::new("baseline").with(&[claim]).create(&edited(&resource("single"), stored));
     assert!(created.at("/spec/redisConfig").is_null());
-    created.warns("not done, as claim single-single-0 is bound");
+    created.warns("not applied: claim single-single-0 is bound");
 }
 
 #[test]
@@ -190,7 +190,7 @@ fn only_enforce_patches_and_a_missed_mutation_is_named() {
     assert!(!warned.is_patched && warned.denial.is_none());
     warned.warns("add `maxmemory 768mb` to spec.config");
     let missed = Shop::new("production").0.decide(Hook::Validate, &Shop::request(&resource("nodes"), None));
-    assert!(missed.denial.unwrap().contains("not done, as the mutating webhook gave no answer"));
+    assert!(missed.denial.unwrap().contains("not applied: the mutating webhook gave no answer"));
 }
 
 #[test]

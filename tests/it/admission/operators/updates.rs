@@ -97,7 +97,7 @@ fn adoption_writes_at_start_and_never_to_running_servers() {
     let live = shop.admit(&edited(&edited(&resource("single"), adopt), NEW_IMAGE), Some(&resource("single")));
     assert!(live.at(DYNAMIC).is_null());
     assert_eq!(live.at("/spec/kubernetesConfig/resources/requests/memory"), "1Gi");
-    live.warns("not done, as it would reach running servers at once");
+    live.warns("not applied: it would reach running servers at once");
     let newer = edited(&edited(&resource("failover"), adopt), "spec: {redis: {image: 'redis:7.4'}}");
     let at_start = shop.admit(&newer, Some(&resource("failover")));
     assert_eq!(at_start.at("/spec/redis/command/3"), "768mb");

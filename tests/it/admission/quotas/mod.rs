@@ -219,7 +219,7 @@ fn what_can_not_be_seen_holds_only_what_runs() {
     let manifest = set(2, "512Mi", "1Gi").build();
     let (request, verdict) = applied_in(&policies, &manifest, None, &mut fetch);
     assert_eq!((request.as_str(), verdict.denial), ("512Mi", None));
-    assert!(verdict.warnings[0].contains("needs a list of quotas"), "{:?}", verdict.warnings);
+    assert!(verdict.warnings[0].contains("without a list of quotas"), "{:?}", verdict.warnings);
     let mut ours = set(2, "1Gi", "1Gi").build();
     let mark = r#"{"v":1,"redis/resources.requests.memory":{"set":"1Gi","was":"512Mi"}}"#;
     ours["metadata"]["annotations"] = json!({MARK_ANNOTATION: mark});

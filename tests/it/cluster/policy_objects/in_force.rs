@@ -163,7 +163,7 @@ fn a_diagnostic_is_told_when_it_is_applied(cluster: &ControlPlane) {
                 rules: [custom/strict/nothing], reason: a reason, expires: '2020-03-01'}";
     let ran = cluster.kubectl(&["apply", "--dry-run=server", "-f", "-"], &exception("idle", idle));
     assert!(ran.ok, "{}", ran.stderr);
-    for words in ["it has expired already", "no policy has the rule `custom/strict/nothing`"] {
+    for words in ["it has already expired", "no policy has the rule `custom/strict/nothing`"] {
         assert!(ran.stderr.contains(words), "{}", ran.stderr);
     }
 }
