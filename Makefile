@@ -1,7 +1,9 @@
 # `make test` is what a contributor runs; .ci/run adds the linters. `make test-all` adds the long tests.
 # `make bless` writes all that is generated or expected; read its diff as you would read a change of the code.
 # `make bench` measures; docs/performance.md says what the rows mean.
+# `make image` and `make dist` write the container image and the release tarball into target/dist.
 
+.PHONY: image dist
 .PHONY: test test-all bless bless-cluster bench bench-hostile bench-cluster bench-audit bench-check fuzz
 .PHONY: programs control-plane debian-packages servers prometheus sarif-schema nothing-left-out
 
@@ -28,6 +30,14 @@ bless:
 bless-cluster: control-plane debian-packages
 	KUBEBUILDER_ASSETS=$$(tests/programs/install.sh kubernetes-newest) \
 		PLIMSOLL_BLESS=1 INSTA_UPDATE=always cargo test --test it -- cluster:: node::lives::all
+
+DIST := $(or $(CARGO_TARGET_DIR),target)/dist
+
+image:
+	@binary=$$(deploy/dist/static.sh) && deploy/dist/image.py "$$binary" "$(DIST)/plimsoll-image.tar"
+
+dist:
+	@binary=$$(deploy/dist/static.sh) && deploy/dist/tarball.py "$$binary" "$(DIST)"
 
 bench:
 	cargo bench --profile dist --bench review --bench policies

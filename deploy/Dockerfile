@@ -1,10 +1,12 @@
-# The image of the webhook: `docker build -f deploy/Dockerfile -t plimsoll:0.2.0 .` in the project's folder.
+# The image of `make image`, for those who have Docker: `docker build -f deploy/Dockerfile -t plimsoll:0.2.0 .` in the project's folder.
 FROM rust:1.95-bookworm AS build
-WORKDIR /plimsoll
+RUN apt-get update && apt-get install -y --no-install-recommends musl-tools
+WORKDIR /source
 COPY . .
-RUN cargo build --profile dist --locked
+RUN binary=$(deploy/dist/static.sh) && cp "$binary" /plimsoll
 
-FROM debian:bookworm-slim
-COPY --from=build /plimsoll/target/dist/plimsoll /usr/local/bin/plimsoll
+FROM scratch
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
+COPY --from=build /plimsoll /plimsoll
 USER 65532:65532
-ENTRYPOINT ["/usr/local/bin/plimsoll"]
+ENTRYPOINT ["/plimsoll"]

@@ -23,6 +23,11 @@ stage() {
         newest)
             # Without Go, this stage runs on the Kubernetes of `make test`.
             folder=$(tests/programs/install.sh kubernetes-newest) || return
+            if [ "$(uname -s)" = Linux ]; then
+                make image || return
+                PLIMSOLL_TEST_IMAGE=$(realpath "${CARGO_TARGET_DIR:-target}/dist/plimsoll-image.tar")
+                export PLIMSOLL_TEST_IMAGE
+            fi
             KUBEBUILDER_ASSETS=${folder:-${KUBEBUILDER_ASSETS:-}} PLIMSOLL_TEST_ALL=1 cargo test --no-fail-fast
             ;;
         pinned) on_kubernetes kubernetes ;;

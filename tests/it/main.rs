@@ -7,6 +7,7 @@ mod cases;
 mod cli;
 mod cluster;
 mod deliveries;
+mod dist;
 mod docs;
 mod images;
 mod laws;

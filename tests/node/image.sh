@@ -26,7 +26,6 @@ ln -s redis-server "$root/usr/bin/redis-sentinel"
 # Start scripts look hosts up by `getent hosts NAME`, which busybox lacks. The node has no DNS.
 printf '#!/bin/sh\ngrep -w -m1 "$2" /etc/hosts\n' >"$root/usr/bin/getent"
 chmod 755 "$root/usr/bin/getent"
-put "$plimsoll" "$folder/own" /usr/local/bin/plimsoll
 printf 'root:x:0:0:root:/:/bin/sh\nredis:x:999:999:redis:/data:/bin/sh\n' >"$root/etc/passwd"
 cat >"$root/usr/local/bin/docker-entrypoint.sh" <<'SH'
 #!/bin/sh
@@ -58,5 +57,9 @@ hash=$(layer "$root" layer.tar)
 image redis docker.io/library/redis:7.4,docker.io/library/redis:7.4.1 \
     '"WorkingDir": "/data", "Entrypoint": ["docker-entrypoint.sh"], "Cmd": ["redis-server"]' layer.tar "$hash"
 image pause docker.io/library/pause:tests '"Entrypoint": ["/bin/sleep", "2147483647"]' layer.tar "$hash"
-image plimsoll docker.io/library/plimsoll:0.2.0 \
-    '"Entrypoint": ["/usr/local/bin/plimsoll"]' own.tar "$(layer "$folder/own" own.tar)"
+# `make test-all` names the image of `make image`; else the same script wraps the program under test.
+if [ -n "${PLIMSOLL_TEST_IMAGE:-}" ]; then
+    cp "$PLIMSOLL_TEST_IMAGE" "$folder/plimsoll.tar"
+else
+    "$(dirname "$0")/../../deploy/dist/image.py" "$plimsoll" "$folder/plimsoll.tar"
+fi

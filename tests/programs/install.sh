@@ -6,7 +6,7 @@
 #   kubernetes-newest   the same in a version that conda-forge lacks: always built from Go modules
 #   servers             Redis and Valkey in other versions than Debian's
 #   prometheus          prometheus, promtool and redis_exporter out of Debian's packages
-#   linters             shellcheck, ruff, mypy and cargo-deny
+#   linters             shellcheck, ruff, mypy, cargo-deny and actionlint
 #
 # Prints the folder of the programs, except for `servers`. Where this machine lacks the installer, it reports what is left
 # out and prints nothing. An installer that fails is an error.
@@ -104,7 +104,7 @@ linters() {
     if from_conda linters; then
         # Without the Python that mypy brings along, which would hide the machine's own.
         mkdir -p "$cache/conda/linters/only"
-        ln -sf ../bin/{shellcheck,ruff,mypy,cargo-deny} "$cache/conda/linters/only"
+        ln -sf ../bin/{shellcheck,ruff,mypy,cargo-deny,actionlint} "$cache/conda/linters/only"
         echo "$cache/conda/linters/only"
     fi
 }

@@ -1,0 +1,81 @@
+# Publishes a tag such as v0.2.0: the tarballs, the image, the chart and the Krew manifest. CONTRIBUTING.md has the steps.
+name: release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions: {}
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  build:
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, macos-15-intel]
+    runs-on: ${{ matrix.runner }}
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - name: Compare the tag with the version
+        run: grep -qx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
+      - name: Build the image
+        if: runner.os == 'Linux'
+        run: |
+          sudo apt-get update -qq && sudo apt-get install -y musl-tools
+          make image
+          mv target/dist/plimsoll-image.tar "target/dist/image-$(dpkg --print-architecture).tar"
+      - name: Build the tarball and run it
+        run: |
+          make dist
+          tar -xzf target/dist/plimsoll-*.tar.gz -C "$RUNNER_TEMP" --strip-components=1
+          "$RUNNER_TEMP/plimsoll" try
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.runner }}
+          path: |
+            target/dist/plimsoll-*
+            target/dist/image-*.tar
+
+  publish:
+    needs: build
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+      packages: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+      REGISTRY: ghcr.io
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v5
+        with:
+          path: release
+          merge-multiple: true
+      - name: Push the image
+        run: |
+          image=$REGISTRY/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}
+          docker login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          for architecture in amd64 arm64; do
+            skopeo copy "oci-archive:release/image-$architecture.tar" "docker://$image-$architecture"
+            rm "release/image-$architecture.tar"
+          done
+          docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"
+      - name: Push the chart, which names that image
+        run: |
+          IMAGE=$REGISTRY/${GITHUB_REPOSITORY,,} yq --inplace '.image.repository = strenv(IMAGE)' deploy/chart/values.yaml
+          helm package deploy/chart --destination release
+          helm registry login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          helm push release/plimsoll-*.tgz "oci://$REGISTRY/${GITHUB_REPOSITORY_OWNER,,}/charts"
+      - name: Create the release
+        run: |
+          deploy/dist/krew.py release "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" >release/plimsoll.yaml
+          gh release create "$GITHUB_REF_NAME" --verify-tag --notes "See CHANGELOG.md." release/*

@@ -1,0 +1,83 @@
+//! The scripts of `make image` and `make dist`, around the binary under test. The node's tests run the image.
+#![cfg(target_os = "linux")]
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
+
+use crate::support::command::root;
+use crate::support::control_plane::{run, tool};
+use crate::support::left_out::left_out;
+
+const BINARY: &str = env!("CARGO_BIN_EXE_plimsoll");
+
+fn script(name: &str) -> Command {
+    Command::new(root().join("deploy/dist").join(name))
+}
+
+fn shell(folder: &Path, line: &str) -> String {
+    run(Command::new("sh").args(["-c", line]).current_dir(folder), "").done()
+}
+
+fn read_json(path: &Path) -> Value {
+    serde_json::from_slice(&fs::read(path).unwrap()).unwrap()
+}
+
+#[test]
+fn the_image_has_the_program_and_root_certificates_and_no_root_user() {
+    let folder = tempfile::tempdir().unwrap();
+    run(script("image.py").arg(BINARY).arg(folder.path().join("image.tar")), "").done();
+    shell(folder.path(), "tar -xf image.tar");
+    let blob =
+        |descriptor: &Value| folder.path().join("blobs").join(descriptor["digest"].as_str().unwrap().replace(':', "/"));
+    let manifest = read_json(&blob(&read_json(&folder.path().join("index.json"))["manifests"][0]));
+    let config = read_json(&blob(&manifest["config"]));
+    assert_eq!(config["config"]["User"], "65532:65532");
+    assert_eq!(config["config"]["Entrypoint"], json!(["/plimsoll"]));
+    let digest = format!("sha256:{:x}", Sha256::digest(fs::read(blob(&manifest["config"])).unwrap()));
+    assert_eq!(manifest["config"]["digest"], digest);
+
+    let files = shell(folder.path(), &format!("tar -tzf '{}'", blob(&manifest["layers"][0]).display()));
+    let files: Vec<&str> = files.lines().collect();
+    assert!(files.contains(&"plimsoll") && files.contains(&"etc/ssl/certs/ca-certificates.crt"), "{files:?}");
+}
+
+#[test]
+fn the_tarball_runs_elsewhere_and_as_a_plugin_of_kubectl() {
+    let folder = tempfile::tempdir().unwrap();
+    run(script("tarball.py").arg(BINARY).arg(folder.path()).arg("--level=0"), "").done();
+    shell(
+        folder.path(),
+        "sha256sum -c *.sha256 && mkdir unpacked && tar -xzf *.tar.gz -C unpacked --strip-components=1",
+    );
+    let unpacked = folder.path().join("unpacked");
+    assert!(shell(&unpacked, "./plimsoll try").contains("statefulset.apps/cart created"));
+    assert!(shell(&unpacked, "cat completions/_plimsoll").starts_with("#compdef plimsoll"));
+    assert!(shell(&unpacked, "cat man/man1/plimsoll-check.1").contains(".TH plimsoll-check"));
+    assert!(shell(&unpacked, "cat THIRD-PARTY-LICENSES").contains("rustls "));
+
+    let bill = read_json(&unpacked.join("sbom.cdx.json"));
+    let crates: Vec<&str> =
+        bill["components"].as_array().unwrap().iter().map(|one| one["name"].as_str().unwrap()).collect();
+    assert!(crates.contains(&"rustls") && !crates.contains(&"proptest"), "{crates:?}");
+
+    let krew: Value =
+        serde_json::from_str(&run(script("krew.py").arg(folder.path()).arg("https://git.example/p"), "").done())
+            .unwrap();
+    let platform = &krew["spec"]["platforms"][0];
+    let tarball = platform["uri"].as_str().unwrap().rsplit('/').next().unwrap();
+    assert!(
+        shell(folder.path(), "cat *.sha256").contains(&format!("{}  {tarball}", platform["sha256"].as_str().unwrap()))
+    );
+
+    match tool("kubectl") {
+        Ok(kubectl) => {
+            let version = run(Command::new(kubectl).args(["plimsoll", "--version"]).env("PATH", &unpacked), "").done();
+            assert_eq!(version.trim(), concat!("plimsoll ", env!("CARGO_PKG_VERSION")));
+        }
+        Err(why) => left_out("the_tarball_runs_elsewhere_and_as_a_plugin_of_kubectl", &why),
+    }
+}
