@@ -27,11 +27,14 @@ const INSTANCE: &str = "plimsoll-audit";
 /// So many Events may come at once, and then one in each interval: a first look at a cluster may find thousands.
 const MAX_AT_ONCE: u32 = 20;
 const INTERVAL: Duration = Duration::from_secs(10);
+/// After so many refusals at once, the audit probably lacks the right to write Events.
+const MAX_REFUSED: u32 = 50;
 /// For all Events that come at once: the reports wait for them.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The longest name of a workload in that of an Event, and the longest note.
+/// The most bytes of a workload's name in that of an Event.
 const MAX_NAME: usize = 200;
-const MAX_NOTE: usize = 1000;
+/// The most bytes that the API server takes as a note.
+const MAX_NOTE: usize = 1024;
 
 /// The reports of a kind that are stored.
 pub(super) type StoredReports = Arc<BTreeMap<Name, StoredReport>>;
@@ -71,25 +74,46 @@ impl EventWriter {
             new_findings
                 .extend(self.keep_new_findings(name, report.high()).into_iter().map(|finding| (*name, finding)));
         }
-        let found = new_findings.len();
-        let allowed = new_findings.iter().take_while(|_| self.allowance.take()).count();
-        new_findings.truncate(allowed);
-        if allowed < found {
-            let left_out = found - allowed;
+        if let Err(error) = answer_within(WRITE_TIMEOUT, self.write_all(new_findings)).await {
+            tracing::warn!(error = error.to_string(), "Events can't be written");
+        }
+    }
+
+    /// Writes as many Events as are allowed. An Event that is refused is not tried again, and does not stop the others.
+    async fn write_all(&mut self, findings: Vec<(&Name, HighFinding)>) -> Result<(), kube::Error> {
+        let mut closed_namespaces: BTreeSet<&String> = BTreeSet::new();
+        let (mut left_out, mut refused) = (0, 0);
+        for (name, finding) in findings {
+            let fingerprint = finding.fingerprint.clone();
+            if closed_namespaces.contains(&name.0) {
+                continue;
+            }
+            if refused >= MAX_REFUSED || !self.allowance.take() {
+                left_out += 1;
+                continue;
+            }
+            match write(Api::namespaced(self.client.clone(), &name.0), build_event(finding)).await {
+                Ok(()) => {}
+                Err(error) if is_terminating(&error) => {
+                    self.allowance.give_back();
+                    closed_namespaces.insert(&name.0);
+                }
+                Err(kube::Error::Api(status)) if is_refusal(status.code) => {
+                    tracing::warn!(namespace = name.0, code = status.code, "an Event is refused");
+                    self.allowance.give_back();
+                    refused += 1;
+                    if status.code == 403 {
+                        closed_namespaces.insert(&name.0);
+                    }
+                }
+                Err(error) => return Err(error),
+            }
+            self.reported.entry(name.clone()).or_default().insert(fingerprint);
+        }
+        if left_out > 0 {
             tracing::info!(left_out, "too many Events at once: the reports say the rest");
         }
-        let written = answer_within(WRITE_TIMEOUT, async {
-            for (name, finding) in new_findings {
-                let fingerprint = finding.fingerprint.clone();
-                write(Api::namespaced(self.client.clone(), &name.0), build_event(finding)).await?;
-                self.reported.entry(name.clone()).or_default().insert(fingerprint);
-            }
-            Ok(())
-        });
-        // Where one fails the others would too.
-        if let Err(error) = written.await {
-            tracing::warn!(error = error.to_string(), "an Event can't be written");
-        }
+        Ok(())
     }
 
     /// The findings of a report that have no Event and are not stored.
@@ -113,12 +137,14 @@ fn build_event(finding: HighFinding) -> Event {
     let digest = Sha256::digest(format!("{owner_uid} {fingerprint}"));
     let digest: String = digest.iter().take(8).map(|byte| format!("{byte:02x}")).collect();
     let name = owner.name.get(..owner.name.floor_char_boundary(MAX_NAME)).unwrap_or_default();
+    let mut note = format!("{rule}: {message}");
+    note.truncate(note.floor_char_boundary(MAX_NOTE));
     let name = format!("{}.{digest}", name.trim_end_matches(['-', '.']));
     Event {
         action: Some("Audit".to_owned()),
         event_time: Some(MicroTime(Timestamp::now())),
         metadata: ObjectMeta { name: Some(name), namespace: Some(owner.namespace.clone()), ..ObjectMeta::default() },
-        note: Some(format!("{rule}: {message}").chars().take(MAX_NOTE).collect()),
+        note: Some(note),
         reason: Some("RedisAtRisk".to_owned()),
         regarding: Some(ObjectReference {
             api_version: Some(owner.api_version),
@@ -143,7 +169,23 @@ async fn write(api: Api<Event>, event: Event) -> Result<(), kube::Error> {
     }
 }
 
+/// Returns true if the API server refuses this Event, but may take others.
+fn is_refusal(code: u16) -> bool {
+    (400..500).contains(&code) && ![401, 408, 429].contains(&code)
+}
+
+/// Returns true if an object was refused because its namespace is being deleted.
+pub(super) fn is_terminating(error: &kube::Error) -> bool {
+    let kube::Error::Api(status) = error else { return false };
+    status.details.iter().flat_map(|details| &details.causes).any(|cause| cause.reason == "NamespaceTerminating")
+}
+
 impl Allowance {
+    /// Returns what was taken for an Event that was not stored.
+    fn give_back(&mut self) {
+        self.left += 1;
+    }
+
     fn take(&mut self) -> bool {
         let earned = u32::try_from(self.since.elapsed().as_secs() / INTERVAL.as_secs()).unwrap_or(u32::MAX);
         self.since += INTERVAL * earned;

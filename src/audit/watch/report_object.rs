@@ -1,13 +1,15 @@
 //! The report object of a workload: how it is called, whose it is, and whether the one that is stored says the same.
 
 use std::collections::BTreeSet;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
+use jiff::Timestamp;
 use kube::ResourceExt as _;
 use kube::api::{ApiResource, DynamicObject};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
-use crate::kubernetes::{Kind, ObjectRef};
+use crate::kubernetes::{Kind, ObjectRef, list, text};
 use crate::report::ObjectReport;
 use crate::rules::Severity;
 
@@ -40,6 +42,8 @@ pub(super) struct StoredReport {
     pub(super) kind: String,
     /// The fingerprints of its findings of high severity.
     pub(super) high: BTreeSet<String>,
+    /// For each result, a hash of its fingerprint and the second at which it was first found.
+    first_found: Box<[(u64, i64)]>,
     pub(super) digest: Digest,
 }
 
@@ -93,10 +97,16 @@ impl ReportObject {
         high
     }
 
-    /// As it is applied.
-    pub(super) fn manifest(&self, resource: &ApiResource) -> Value {
+    /// Builds the object to apply. A result keeps the time that it has in the `earlier` reports on the same workload.
+    pub(super) fn manifest(&self, resource: &ApiResource, earlier: &[&StoredReport], now: Timestamp) -> Value {
         let owner = &self.owner;
         let mut object: Value = serde_json::from_str(&self.content).unwrap_or_default();
+        for result in object.get_mut("results").and_then(Value::as_array_mut).into_iter().flatten() {
+            let key = hash_result(&self.owner_uid, result);
+            let times = earlier.iter().flat_map(|stored| stored.first_found.iter());
+            let first = times.filter(|(hash, _)| *hash == key).map(|(_, second)| *second).min();
+            result["timestamp"] = json!({"seconds": first.unwrap_or(now.as_second()), "nanos": 0});
+        }
         object["apiVersion"] = json!(resource.api_version);
         object["kind"] = json!(resource.kind);
         object["metadata"] = json!({
@@ -117,6 +127,7 @@ impl ReportObject {
 
 impl StoredReport {
     pub(super) fn read(object: &DynamicObject) -> Self {
+        // This drops the timestamps, so they are not part of the digest.
         let report: ObjectReport = serde_json::from_value(object.data.clone()).unwrap_or_default();
         let owner = match object.owner_references() {
             [owner] => (owner.name.as_str(), owner.uid.as_str()),
@@ -129,10 +140,29 @@ impl StoredReport {
         Self {
             version: object.resource_version(),
             high: high.map(|result| result.fingerprint().to_owned()).collect(),
+            first_found: read_times(object, owner.1),
             kind: report.scope.unwrap_or_default().kind,
             digest: digest(&[owner.0, owner.1, &mark, &manager, &content]),
         }
     }
+}
+
+/// Reads when each result was first found. Earlier releases wrote no time: such a result is dated like its report.
+fn read_times(object: &DynamicObject, owner_uid: &str) -> Box<[(u64, i64)]> {
+    let created = object.metadata.creation_timestamp.as_ref().map(|time| time.0.as_second());
+    let mut times = Vec::new();
+    for result in list(&object.data, "/results") {
+        let second = result.pointer("/timestamp/seconds").and_then(Value::as_i64).or(created);
+        times.extend(second.map(|second| (hash_result(owner_uid, result), second)));
+    }
+    times.into()
+}
+
+/// Identifies a result in this process. A workload that is created again has new findings.
+fn hash_result(owner_uid: &str, result: &Value) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    (owner_uid, text(result, "/properties/fingerprint")).hash(&mut hasher);
+    hasher.finish()
 }
 
 fn format_left_out(left_out: usize) -> Option<String> {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{join_all, select_all};
+use jiff::Timestamp;
 use kube::api::{ApiResource, DeleteParams, Patch, PatchParams};
 use kube::runtime::watcher;
 use kube::{Api, Client};
@@ -12,7 +13,7 @@ use tokio::sync::watch::Receiver;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use super::events::EventWriter;
+use super::events::{EventWriter, StoredReports, is_terminating};
 use super::findings::{ClusterFindings, Name};
 use super::report_object::{Digest, MANAGED_BY, ReportObject, StoredReport};
 use crate::cluster::{
@@ -139,12 +140,13 @@ impl ReportWriter {
         self.is_absence_logged = false;
         let mut is_complete = true;
         let none = ClusterFindings::default();
-        let stored = self.kinds.iter().filter_map(|kind| kind.stored.borrow().objects.clone()).collect();
-        self.events.update(stored, |name| findings.reports.contains_key(name));
+        let stored: Vec<StoredReports> =
+            self.kinds.iter().filter_map(|kind| kind.stored.borrow().objects.clone()).collect();
+        self.events.update(stored.clone(), |name| findings.reports.contains_key(name));
         for (index, kind) in self.kinds.iter_mut().enumerate() {
             // Reports that were written before a better kind was installed move there.
             let reports = if index == preferred { &findings.reports } else { &none.reports };
-            is_complete &= kind.write(reports, findings, &mut self.events).await;
+            is_complete &= kind.write(reports, findings, &stored, &mut self.events).await;
         }
         is_complete
     }
@@ -156,6 +158,7 @@ impl ReportKind {
         &mut self,
         reports: &BTreeMap<Name, Arc<ReportObject>>,
         findings: &ClusterFindings,
+        all_stored: &[StoredReports],
         events: &mut EventWriter,
     ) -> bool {
         let stored = self.stored.borrow_and_update().objects.clone().unwrap_or_default();
@@ -177,7 +180,7 @@ impl ReportKind {
         if is_contested {
             tracing::warn!("somebody else writes these reports: does another `audit --watch` run, by other policies?");
         }
-        self.make_all(&changes).await && !is_contested
+        self.make_all(&changes, all_stored).await && !is_contested
     }
 
     /// The changes that store these reports and delete our other ones.
@@ -199,11 +202,11 @@ impl ReportKind {
     }
 
     /// Whether all of them could be made.
-    async fn make_all(&mut self, changes: &[Change<'_>]) -> bool {
+    async fn make_all(&mut self, changes: &[Change<'_>], all_stored: &[StoredReports]) -> bool {
         let (mut applied, mut deleted, mut failed) = (0, 0, 0);
         for changes in changes.chunks(AT_ONCE) {
             let writes: Vec<_> =
-                changes.iter().map(|change| apply_change(&self.client, &self.resource, change)).collect();
+                changes.iter().map(|change| apply_change(&self.client, &self.resource, change, all_stored)).collect();
             for (result, change) in join_all(writes).await.into_iter().zip(changes) {
                 match (result, change) {
                     (Err(error), _) => {
@@ -257,15 +260,20 @@ async fn apply_change(
     client: &Client,
     resource: &ApiResource,
     change: &Change<'_>,
+    all_stored: &[StoredReports],
 ) -> Result<Option<String>, WriteError> {
     let (Change::Apply((namespace, name), _) | Change::Delete((namespace, name))) = change;
     let api: Api<WatchedObject> = Api::namespaced_with(client.clone(), namespace, resource);
     let work = async {
         match change {
-            Change::Apply(_, report) => {
-                let params = PatchParams::apply(MANAGED_BY.1).force();
-                let stored = api.patch(name, &params, &Patch::Apply(&report.manifest(resource))).await?;
-                Ok(stored.0.metadata.resource_version)
+            Change::Apply(key, report) => {
+                let earlier: Vec<&StoredReport> = all_stored.iter().filter_map(|stored| stored.get(*key)).collect();
+                let manifest = report.manifest(resource, &earlier, Timestamp::now());
+                match api.patch(name, &PatchParams::apply(MANAGED_BY.1).force(), &Patch::Apply(&manifest)).await {
+                    // Trying again would only hold up the reports of other namespaces.
+                    Err(error) if is_terminating(&error) => Ok(None),
+                    stored => stored.map(|stored| stored.0.metadata.resource_version),
+                }
             }
             Change::Delete(_) => api.delete(name, &DeleteParams::default()).await.map(|_| None),
         }

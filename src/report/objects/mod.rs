@@ -40,6 +40,9 @@ pub(crate) struct Reference {
     pub(crate) kind: String,
     pub(crate) namespace: String,
     pub(crate) name: String,
+    /// Policy Reporter tells workloads apart by their name and this, not by their namespace.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub(crate) uid: String,
 }
 
 /// How many results there are, those that found no room among them.
@@ -65,7 +68,7 @@ pub(crate) struct ObjectResult {
     pub(crate) severity: String,
     pub(crate) message: String,
     pub(crate) properties: BTreeMap<String, String>,
-    /// Who says so, where its report does not tell.
+    /// The tool that found it. Policy Reporter reads this, not the source of the report.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(crate) source: String,
     /// What it is about, where that is not the scope of its report.
@@ -81,8 +84,8 @@ impl ObjectResult {
 }
 
 impl Reference {
-    pub(crate) fn of(object: &ObjectRef) -> Self {
+    pub(crate) fn of(object: &ObjectRef, uid: &str) -> Self {
         let ObjectRef { api_version, kind, namespace, name } = object.clone();
-        Self { api_version, kind, namespace, name }
+        Self { api_version, kind, namespace, name, uid: uid.to_owned() }
     }
 }

@@ -10,19 +10,22 @@ use crate::rules::{Finding, Severity, UNKNOWN_FACT};
 
 /// What all results of a report take at most, as JSON: etcd holds every report, and 2,000 of them in 32 MiB.
 const MAX_RESULTS_BYTES: usize = 16 << 10;
+/// The timestamp that each result gets when it is written.
+const TIMESTAMP_BYTES: usize = r#","timestamp":{"seconds":1800000000,"nanos":0}"#.len();
 /// One text of a result. Rules of policies may say as much as they like.
 const MAX_TEXT_BYTES: usize = 1 << 10;
 
 impl ObjectReport {
     /// The report on a workload that this policy judges. The caller must first remove details of other objects.
-    pub(crate) fn new(workload: &ObjectRef, policy: &str, judged: &[Judged]) -> Self {
-        let mut report = Self { source: SOURCE.to_owned(), scope: Some(Reference::of(workload)), ..Self::default() };
+    pub(crate) fn new(workload: &ObjectRef, uid: &str, policy: &str, judged: &[Judged]) -> Self {
+        let mut report =
+            Self { source: SOURCE.to_owned(), scope: Some(Reference::of(workload, uid)), ..Self::default() };
         let mut room = MAX_RESULTS_BYTES;
         let mut has_room = true;
         for judged in judged {
             let result = ObjectResult::new(policy, judged);
             report.summary.add(&result.result);
-            let bytes = serde_json::to_string(&result).map_or(usize::MAX, |text| text.len() + 1);
+            let bytes = serde_json::to_string(&result).map_or(usize::MAX, |text| text.len() + 1 + TIMESTAMP_BYTES);
             has_room &= bytes <= room;
             if has_room {
                 room -= bytes;
@@ -72,6 +75,7 @@ impl ObjectResult {
             severity: finding.severity.name().to_owned(),
             message: truncate_text(&finding.message),
             properties,
+            source: SOURCE.to_owned(),
             ..Self::default()
         }
     }
@@ -127,7 +131,7 @@ mod tests {
         for number in 0..100 {
             findings.push(judged("a", Severity::High, &format!("redis-{number}"), message.clone()));
         }
-        let report = ObjectReport::new(&workload(), "baseline", &findings);
+        let report = ObjectReport::new(&workload(), "a", "baseline", &findings);
         let bytes = serde_json::to_string(&report.results).unwrap().len();
         assert!(bytes <= MAX_RESULTS_BYTES + 1 && bytes > MAX_RESULTS_BYTES * 3 / 4, "{bytes}");
         assert_eq!((report.summary.fail, report.left_out()), (100, 100 - report.results.len()));
@@ -137,7 +141,8 @@ mod tests {
     #[test]
     fn only_what_costs_something_fails() {
         let results = |rule, severity| {
-            let report = ObjectReport::new(&workload(), "baseline", &[judged(rule, severity, "redis", String::new())]);
+            let report =
+                ObjectReport::new(&workload(), "a", "baseline", &[judged(rule, severity, "redis", String::new())]);
             report.results[0].result.clone()
         };
         assert_eq!(results("a", Severity::High), "fail");
