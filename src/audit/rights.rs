@@ -31,6 +31,8 @@ pub(crate) fn audit_role(live: bool) -> Value {
         rules.entry((list_verbs(kind), kind.group())).or_default().push(kind.plural);
     }
     rules.entry((&["list"], "")).or_default().push(Kind::NODE.plural);
+    let webhooks = &Kind::MUTATING_WEBHOOKS;
+    rules.entry((&["list"], webhooks.group())).or_default().push(webhooks.plural);
     if live {
         // Older API servers ask for `get` where a connection is upgraded, newer ones for `create` too.
         rules.insert((&["create", "get"], ""), vec!["pods/portforward"]);

@@ -11,7 +11,7 @@ use super::config_maps::read_config_maps;
 use super::rights::kinds_read;
 use crate::cluster::{ClusterReader, ListScope, ReadError};
 use crate::kubernetes::capacity::{Node, NodeMemory, PodRequest};
-use crate::kubernetes::{Client, Kind, KindRole, NamedClient, ObjectRef, json, text};
+use crate::kubernetes::{Client, Kind, KindRole, NamedClient, ObjectRef, json, parse_object, text};
 use crate::manifests::{ManifestSet, Unseen};
 
 /// Texts in the spec of a Redis that may have Sentinels or be a Cluster.
@@ -77,9 +77,25 @@ pub(crate) async fn scan(reader: &ClusterReader, scope: &AuditScope) -> Result<S
         kept.extend(found);
         unread.extend(failure.map(|error| (kind, error)));
     }
+    kept.extend(read_webhooks(reader).await);
     let unseen = scope.unseen(&unread);
     let nodes = if scope.is_whole_cluster() { read_nodes(reader, &requests, &mut unread).await } else { None };
     Ok(Scan { objects: ManifestSet::of_cluster(kept, objects, unseen), unread, nodes })
+}
+
+/// Reads Plimsoll's webhook configurations. Without the right to list them, the shipped ones are assumed.
+async fn read_webhooks(reader: &ClusterReader) -> Vec<Arc<Value>> {
+    const WEBHOOKS: &Kind = &Kind::MUTATING_WEBHOOKS;
+    let scope = ListScope { selector: "app.kubernetes.io/name=plimsoll".to_owned(), ..ListScope::default() };
+    let listed = reader.list(WEBHOOKS, &scope, |item| parse_object(item).ok().filter(Value::is_object)).await;
+    let mut configurations = Vec::new();
+    for mut configuration in listed.unwrap_or_default() {
+        // The items of a list name no kind.
+        configuration["apiVersion"] = WEBHOOKS.api_version.into();
+        configuration["kind"] = WEBHOOKS.name.into();
+        configurations.push(Arc::new(configuration));
+    }
+    configurations
 }
 
 /// The memory of the nodes, of which these Pods ask for some; nothing where either can't be read.

@@ -1,6 +1,6 @@
 //! `plimsoll audit`: what is wrong with the Redis that a cluster runs already, and what enforcing policies would do to it.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -21,10 +21,10 @@ use super::repairs::try_fixes;
 use super::watch::{WatchArgs, Watched};
 use crate::audit::{Shard, measure_saved_nodes, parse_selector};
 use crate::engine::{self, Outcome, Standing};
-use crate::impact::{Change, NamespaceMemory, StoredWorkload, next_rollouts};
-use crate::kubernetes::ObjectRef;
+use crate::impact::{Change, NamespaceMemory, Rollout, StoredWorkload, next_rollouts};
+use crate::kubernetes::{Kind, ObjectRef};
 use crate::manifests::{ManifestSet, ManifestWorkload, Unseen, find_labels_to_give, name_unjudged};
-use crate::policy::{Mode, Policies};
+use crate::policy::{Mode, Policies, Reach};
 use crate::report::{LocatedFinding, NextRollout, Report};
 use crate::yaml::Diagnostic;
 
@@ -88,7 +88,8 @@ impl Audit {
         let unknown: Vec<Diagnostic> = workloads.iter().flat_map(ManifestWorkload::unknown_rules).collect();
         print_diagnostics(&unknown);
         print_diagnostics(&find_labels_to_give(&policies, &workloads));
-        let (mut rollouts, stored) = predict_rollouts(&policies, &workloads);
+        let reach = Reach::read(set.of_kind(Kind::MUTATING_WEBHOOKS.name));
+        let Prediction { mut rollouts, stored, adoptable } = predict_rollouts(&policies, &reach, &workloads);
         let stored: Vec<StoredWorkload> = stored.into_iter().flat_map(|stored| stored.into_workloads(&set)).collect();
         if let Some(nodes) = nodes {
             find_too_large(&mut rollouts, &stored, nodes.largest, &set);
@@ -108,6 +109,9 @@ impl Audit {
         report.exceptions = check_exceptions(&policies, &report);
         report.exceptions.retain(|found| self.is_in_shard(&found.judged.finding.workload));
         report.rollouts = rollouts;
+        report.adoptable = adoptable;
+        report.find_excluded(&policies, &reach);
+        report.lower_excluded_actions();
         if self.server_dry_run {
             try_fixes(&self.cluster, &mut report)?;
         }
@@ -171,20 +175,34 @@ impl Audit {
     }
 }
 
+/// The next rollouts of all workloads.
+struct Prediction {
+    rollouts: Vec<NextRollout>,
+    /// The workloads before and after.
+    stored: Vec<StoredWorkload>,
+    /// The rules that the annotation `plimsoll.dev/adopt` would let a rollout fix.
+    adoptable: BTreeMap<ObjectRef, Vec<String>>,
+}
+
 /// What becomes of the next rollout of each workload if no `--mode` holds the policies back, and how all are stored then.
-fn predict_rollouts(policies: &Policies, workloads: &[ManifestWorkload]) -> (Vec<NextRollout>, Vec<StoredWorkload>) {
+fn predict_rollouts(policies: &Policies, reach: &Reach, workloads: &[ManifestWorkload]) -> Prediction {
     let policies = policies.clone().capped(Mode::Enforce);
     let (mut rollouts, mut all_stored) = (Vec::with_capacity(workloads.len()), Vec::with_capacity(workloads.len()));
-    for (workload, outcome) in workloads.iter().zip(next_rollouts(&policies, workloads)) {
+    let mut all_adoptable = BTreeMap::new();
+    for (workload, rollout) in workloads.iter().zip(next_rollouts(&policies, reach, workloads)) {
         if !workload.is_first() || workload.standing == Standing::Shrunk {
             continue; // Its Pods are counted with another entry.
         }
         let (object, old) = (workload.name().clone(), Arc::clone(workload.resource()));
-        let stays_without_maxmemory = outcome.as_ref().is_some_and(|outcome| outcome.is_left_without("maxmemory"));
-        let Some(Outcome { denied, patched, stored, .. }) = outcome else {
+        let Some(Rollout { outcome, adoptable }) = rollout else {
             all_stored.push(StoredWorkload { object, stored: Change { new: Arc::clone(&old), old } });
             continue;
         };
+        let stays_without_maxmemory = outcome.is_left_without("maxmemory");
+        let Outcome { denied, patched, stored, .. } = outcome;
+        if !adoptable.is_empty() {
+            all_adoptable.insert(object.clone(), adoptable);
+        }
         // What is denied stays as it is.
         let new = if denied.is_empty() { stored } else { Arc::clone(&old) };
         all_stored.push(StoredWorkload { object: object.clone(), stored: Change { old, new } });
@@ -196,7 +214,7 @@ fn predict_rollouts(policies: &Policies, workloads: &[ManifestWorkload]) -> (Vec
             exceeds_nodes: None,
         });
     }
-    (rollouts, all_stored)
+    Prediction { rollouts, stored: all_stored, adoptable: all_adoptable }
 }
 
 /// Says of each rollout whether no node could take its Pods: the largest has so many bytes.

@@ -13,10 +13,11 @@ use super::args::threshold::ThresholdArgs;
 use super::failure::Failure;
 use super::judged::{places, report_workloads, with_locations};
 use crate::engine;
+use crate::impact::measure_creation;
 use crate::manifests::{
     ManifestWorkload, Manifests, find_labels_to_give, find_misplaced, find_wrong_types, locate_places,
 };
-use crate::policy::Policies;
+use crate::policy::{Policies, Reach};
 use crate::report::{self, Report};
 use crate::yaml::{Diagnostic, Location};
 
@@ -46,8 +47,11 @@ impl Check {
         let refused = find_wrong_types(&workloads);
         print_diagnostics(&refused);
         print_diagnostics(&find_labels_to_give(&policies, &workloads));
+        let added = outputs.shows_cost().then(|| measure_creation(&policies, &workloads, &manifests));
         let mut report = report_workloads(manifests.objects, workloads, &policies, outputs.detail());
         report.unreadable = [manifests.diagnostics.clone(), refused].concat();
+        report.namespaces = added.unwrap_or_default();
+        report.find_excluded(&policies, &Reach::default());
         report.passed_over = manifests.count_passed_over();
         let is_whole = !manifests.absent;
         drop(manifests); // The report says all, and a format may take as much memory again.

@@ -5,12 +5,15 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::findings::fixes::{is_delivered_here, may_apply_fix};
+use super::request::kind::why_never_patched;
 use super::request::maker::usual_user;
 use super::resolve::{Resolution, WorkloadCache};
 use super::verdict::{FIXED, Hook, Judged, Operation, Request};
-use crate::kubernetes::{Inventory, Lookup, ObjectRef, Snapshot};
-use crate::policy::{Action, Policies};
-use crate::rules;
+use crate::kubernetes::{Inventory, Lookup, ObjectRef, Snapshot, is_updated_in_place};
+use crate::patch::ownership;
+use crate::policy::{Action, Mode, Policies, Policy};
+use crate::rules::{self, Applicability, Finding};
 
 /// What it does, by the ids of the rules.
 #[derive(Debug, Default)]
@@ -22,6 +25,8 @@ pub(crate) struct Outcome {
     pub(crate) unsettled: bool,
     /// The object as it would be stored if nothing were denied.
     pub(crate) stored: Arc<Value>,
+    /// The findings whose fix adds a directive, and is withheld because the workload is not adopted.
+    pub(crate) withheld: Vec<Finding>,
 }
 
 impl Outcome {
@@ -33,6 +38,30 @@ impl Outcome {
     /// Whether a directive is still missing.
     pub(crate) fn is_left_without(&self, directive: &str) -> bool {
         reports_missing(&self.warned, directive) || reports_missing(&self.denied, directive)
+    }
+
+    /// Takes the withheld findings, and returns the rules of those that this update of `old` would fix if the workload were
+    /// annotated `plimsoll.dev/adopt`.
+    pub(crate) fn take_adoptable(&mut self, policies: &Policies, policy: &Policy, old: &Value) -> Vec<String> {
+        let withheld = std::mem::take(&mut self.withheld);
+        if withheld.is_empty()
+            || policies.mode(policy) != Mode::Enforce
+            || why_never_patched(&ObjectRef::of(old)).is_some()
+            || is_updated_in_place(old, &self.stored)
+        {
+            return Vec::new();
+        }
+        let owned = ownership::owned_values(old);
+        let mut adoptable = BTreeSet::new();
+        for mut finding in withheld {
+            if let Some(fix) = &mut finding.fix {
+                fix.applicability = Applicability::Safe;
+            }
+            if may_apply_fix(policies, policy, &finding) && is_delivered_here(policy, &owned, &finding) {
+                adoptable.insert(finding.rule.to_string());
+            }
+        }
+        if self.denied.is_subset(&adoptable) { adoptable.into_iter().collect() } else { Vec::new() }
     }
 }
 
@@ -95,7 +124,13 @@ pub(crate) fn ask_with_lookups(
         patched,
         unsettled: mutated.unsettled,
         stored,
+        withheld: verdict.judged.into_iter().map(|judged| judged.finding).filter(awaits_adoption).collect(),
     }
+}
+
+fn awaits_adoption(finding: &Finding) -> bool {
+    finding.fix.as_ref().and_then(|fix| fix.withheld.as_ref()).is_some_and(|withheld| withheld.is_adoptable)
+        && rules::entry(&finding.rule).is_some_and(|entry| entry.info.adds_directive.is_some())
 }
 
 /// The rules whose findings came to this action.

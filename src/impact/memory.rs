@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::change::Change;
 use crate::kubernetes::capacity::{Counted, Pods, ResourceQuota, ScopeError, Scopes};
-use crate::kubernetes::{Kind, KindRole, ObjectRef};
+use crate::kubernetes::{Inventory, Kind, KindRole, ObjectRef};
 use crate::manifests::ManifestSet;
 use crate::operators::expand_with_twins;
 
@@ -78,6 +78,11 @@ impl StoredWorkload {
             workloads.push(Self { object: self.object.clone(), stored: Change { old: old.object, new: new.object } });
         }
         workloads
+    }
+
+    /// Returns how much more its Pods request under the new policy.
+    pub(super) fn added_memory(&self, inventory: &dyn Inventory) -> Memory {
+        sum_added_memory(&self.stored.map(|stored| Pods::read(stored, inventory)), &Scopes::default())
     }
 
     /// What each of its Pods asks for under the new policy, where that is more than these bytes and was not under the old one.
@@ -199,7 +204,7 @@ impl Memory {
         Self { bytes, each_node: if pods.each_node { bytes } else { 0 } }
     }
 
-    fn plus(self, other: Self) -> Self {
+    pub(super) fn plus(self, other: Self) -> Self {
         Self {
             bytes: self.bytes.saturating_add(other.bytes),
             each_node: self.each_node.saturating_add(other.each_node),

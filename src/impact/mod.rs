@@ -5,6 +5,7 @@
 //! does). No policy restarts anything by itself.
 
 mod change;
+mod creation;
 mod fresh_namespace;
 mod memory;
 mod policies;
@@ -13,9 +14,10 @@ mod summary;
 mod workload;
 
 pub(crate) use self::change::Change;
+pub(crate) use self::creation::measure_creation;
 pub(crate) use self::memory::{NamespaceMemory, Quota, Remaining, StoredWorkload};
 pub(crate) use self::policies::{NO_POLICY, NamedPolicies};
-pub(crate) use self::rollout::next_rollouts;
+pub(crate) use self::rollout::{Rollout, next_rollouts};
 pub(crate) use self::summary::{RuleChanges, Summary};
 pub(crate) use self::workload::WorkloadImpact;
 

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::fresh_namespace::FreshNamespace;
 use crate::engine::{Outcome, ask};
 use crate::manifests::{ManifestSet, ManifestWorkload};
-use crate::policy::{Policies, Target};
+use crate::policy::{Policies, Reach, Target};
 
 /// How a cluster without Plimsoll is called.
 pub(crate) const NO_POLICY: &str = "none";
@@ -34,7 +34,8 @@ impl NamedPolicies {
         old: Option<&Arc<Value>>,
     ) -> Outcome {
         let surroundings = workload.manifests();
-        match &self.policies {
+        let namespace = &workload.name().namespace;
+        match self.policies.as_ref().filter(|policies| Reach::default().why_excluded(policies, namespace).is_none()) {
             Some(policies) if old.is_none() => ask(policies, object, None, &FreshNamespace::new(surroundings, object)),
             Some(policies) => ask(policies, object, old, surroundings),
             None => Outcome { stored: Arc::clone(object), ..Outcome::default() },

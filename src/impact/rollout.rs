@@ -6,22 +6,44 @@ use crate::engine::{Outcome, ask, ask_with_lookups, restart_pods};
 use crate::kubernetes::capacity::take_out_uncounted;
 use crate::kubernetes::json;
 use crate::manifests::{ManifestWorkload, map_in_parallel};
-use crate::policy::Policies;
+use crate::policy::{Policies, Reach, Target};
 
-/// What these policies do to the next rollout of each workload as it is stored; `None` for a bare Pod, and for all
-/// components of a resource but the first. Of a workload as it would be stored, only the fields are kept by which Pods are counted.
-pub(crate) fn next_rollouts(policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<Option<Outcome>> {
-    map_in_parallel(workloads, |workload| {
-        let stored = workload.resource();
-        let restarted = Arc::new(restart_pods(stored).filter(|_| workload.is_first())?);
-        if workload.component().is_some() {
-            return Some(ask(policies, &restarted, Some(stored), workload.manifests()));
-        }
-        let mut outcome =
-            ask_with_lookups(policies, (&restarted, Some(stored)), workload.inventory(), &workload.workload.references);
+/// The next rollout of a workload.
+pub(crate) struct Rollout {
+    /// What admission does. Of the workload as it would be stored, only the fields are kept by which Pods are counted.
+    pub(crate) outcome: Outcome,
+    /// The rules that it would fix too if the workload were annotated `plimsoll.dev/adopt`.
+    pub(crate) adoptable: Vec<String>,
+}
+
+/// Simulates the next rollout of each workload as it is stored; `None` for a bare Pod, and for all components of a resource
+/// but the first.
+pub(crate) fn next_rollouts(
+    policies: &Policies,
+    reach: &Reach,
+    workloads: &[ManifestWorkload],
+) -> Vec<Option<Rollout>> {
+    map_in_parallel(workloads, |workload| next_rollout(policies, reach, workload))
+}
+
+fn next_rollout(policies: &Policies, reach: &Reach, workload: &ManifestWorkload) -> Option<Rollout> {
+    let stored = workload.resource();
+    let restarted = Arc::new(restart_pods(stored).filter(|_| workload.is_first())?);
+    if reach.why_excluded(policies, &workload.name().namespace).is_some() {
+        let outcome = Outcome { stored: Arc::clone(stored), ..Outcome::default() };
+        return Some(Rollout { outcome, adoptable: Vec::new() });
+    }
+    let mut outcome = if workload.component().is_some() {
+        ask(policies, &restarted, Some(stored), workload.manifests())
+    } else {
+        ask_with_lookups(policies, (&restarted, Some(stored)), workload.inventory(), &workload.workload.references)
+    };
+    let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
+    let adoptable = outcome.take_adoptable(policies, policy, stored);
+    if workload.component().is_none() {
         let mut counted = Arc::unwrap_or_clone(outcome.stored);
         take_out_uncounted(&mut counted);
         outcome.stored = Arc::new(json::compact(counted));
-        Some(outcome)
-    })
+    }
+    Some(Rollout { outcome, adoptable })
 }

@@ -208,6 +208,17 @@ impl Kind {
     /// `Node`, whose memory is compared with what Pods ask for. No rule asks for it, so it is not in the table.
     pub const NODE: Self = Self { namespaced: false, ..Self::new("v1", "Node", "nodes", KindRole::Surroundings) };
 
+    /// `MutatingWebhookConfiguration`, which tells an audit the namespaces that the webhook gets. It is not in the table either.
+    pub(crate) const MUTATING_WEBHOOKS: Self = Self {
+        namespaced: false,
+        ..Self::new(
+            "admissionregistration.k8s.io/v1",
+            "MutatingWebhookConfiguration",
+            "mutatingwebhookconfigurations",
+            KindRole::Surroundings,
+        )
+    };
+
     /// Returns a kind that rules list beside a workload.
     const fn neighbour(api_version: &'static str, name: &'static str, plural: &'static str) -> Self {
         Self { listed: true, ..Self::new(api_version, name, plural, KindRole::Neighbour) }

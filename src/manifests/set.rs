@@ -209,6 +209,7 @@ fn choose(name: &ObjectRef, object: &Value, text: &[u8]) -> Keep {
     let Some(kind) = Kind::of(name) else {
         return match (name.group(), name.kind.as_str()) {
             (policy::GROUP, _) => Keep::Value,
+            ("admissionregistration.k8s.io", "MutatingWebhookConfiguration") => Keep::Value,
             ("", "Node") => Keep::Name,
             _ => Keep::Nothing,
         };

@@ -8,6 +8,7 @@ pub(crate) mod exception;
 mod exception_state;
 mod exception_warnings;
 mod profiles;
+mod reach;
 mod ruleset;
 mod set;
 
@@ -22,5 +23,6 @@ pub(crate) use self::custom_rules::Facts;
 pub use self::exception::Exception;
 pub(crate) use self::exception_state::exception_findings;
 pub use self::profiles::PROFILE_NAMES;
+pub(crate) use self::reach::Reach;
 pub(crate) use self::ruleset::Ruleset;
 pub use self::set::{InactiveError, Policies, Refused, Reviewed};

@@ -160,6 +160,11 @@ impl Policies {
         self
     }
 
+    /// Returns the labels of a namespace; `None` if they are unknown.
+    pub(super) fn labels_of_namespace(&self, name: &str) -> Option<&Labels> {
+        self.namespaces.get(name)
+    }
+
     /// Whether it takes the labels of namespaces to know which policy holds.
     #[must_use]
     pub fn needs_namespaces(&self) -> bool {

@@ -1,13 +1,14 @@
-//! The changes between two saved reports. Findings are matched by fingerprint, not by location.
+//! The changes between two saved reports. Findings are matched by their fingerprint and their workload, not by their line.
 
-use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 
 use serde::Serialize;
 
 use super::gate::Gate;
+use super::pairing::{Home, home, pair_workloads};
 use super::saved::{SavedFinding, SavedReport};
-use crate::kubernetes::ObjectRef;
-use crate::rules::{self, Severity};
+use super::worse::{is_live, measure_findings};
+use crate::rules::Severity;
 
 /// What has become of a finding from one report to the next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -15,7 +16,7 @@ use crate::rules::{self, Severity};
 pub enum DiffStatus {
     /// It was not there, or did not count.
     New,
-    /// It was there, and is more severe now.
+    /// It was there, and is more severe now or further from the allowed value.
     Worse,
     /// The finding is gone, and everything needed to confirm that was visible.
     Fixed,
@@ -86,29 +87,30 @@ impl<'a> Difference<'a> {
     /// Compares two reports.
     #[must_use]
     pub fn new(old: &'a SavedReport, new: &'a SavedReport) -> Self {
-        // Several files may hold the same workload: then each of its findings is there as often.
-        let mut before: HashMap<&str, VecDeque<Severity>> = HashMap::new();
-        for finding in list_known_findings(old) {
-            before.entry(&finding.fingerprint).or_default().push_back(finding.severity);
+        let later = Later::of(old, new);
+        let before = measure_findings(old);
+        // The indices in `before`. One file may hold a workload several times, as the base of several overlays does.
+        let mut unmatched: HashMap<Key, VecDeque<usize>> = HashMap::new();
+        for (index, measured) in before.iter().enumerate() {
+            if let Some(home) = later.find_home(measured.finding) {
+                unmatched.entry(key(measured.finding, home)).or_default().push_back(index);
+            }
         }
         let mut findings = Vec::new();
-        let mut after: HashMap<&str, usize> = HashMap::new();
-        for finding in list_known_findings(new) {
-            *after.entry(&finding.fingerprint).or_default() += 1;
-            let status = match before.get_mut(&*finding.fingerprint).and_then(VecDeque::pop_front) {
+        let mut matched: HashSet<usize> = HashSet::new();
+        for now in measure_findings(new) {
+            let index = unmatched.get_mut(&key(now.finding, home(now.finding))).and_then(VecDeque::pop_front);
+            matched.extend(index);
+            let status = match index.and_then(|index| before.get(index)) {
                 None => DiffStatus::New,
-                Some(severity) if severity < finding.severity => DiffStatus::Worse,
+                Some(before) if now.is_worse_than(before) => DiffStatus::Worse,
                 Some(_) => DiffStatus::Unchanged,
             };
-            findings.push(Compared { status, finding });
+            findings.push(Compared { status, finding: now.finding });
         }
-        let later = Later::of(old, new);
-        for finding in list_known_findings(old) {
-            let still = after.entry(&finding.fingerprint).or_default();
-            if *still > 0 {
-                *still -= 1;
-            } else {
-                findings.push(Compared { status: later.status(finding), finding });
+        for (index, measured) in before.iter().enumerate() {
+            if !matched.contains(&index) {
+                findings.push(Compared { status: later.status(measured.finding), finding: measured.finding });
             }
         }
         Self { old, new, findings }
@@ -132,46 +134,60 @@ impl<'a> Difference<'a> {
     }
 }
 
-/// What counts, without what only says that something could not be seen.
-fn list_known_findings(report: &SavedReport) -> impl Iterator<Item = &SavedFinding> {
-    report.counted().filter(|finding| !finding.is_unknown())
+/// A fingerprint, and the file of its workload in the later report.
+type Key<'a> = (&'a str, Option<&'a str>);
+
+fn key<'a>(finding: &'a SavedFinding, (_, file): Home<'a>) -> Key<'a> {
+    (finding.fingerprint.as_str(), file)
 }
 
 /// What the later report tells of findings that do not count in it.
 struct Later<'a> {
-    /// Those that are there as often as before: several files may hold the same one.
-    workloads: HashSet<&'a ObjectRef>,
-    suppressed: HashSet<&'a str>,
-    /// Those of which something can't be seen that could be before.
-    unseen: HashSet<&'a ObjectRef>,
-    /// Those whose running servers were asked.
-    asked: HashSet<&'a ObjectRef>,
+    /// Maps the workloads of the earlier report to those of the later one.
+    homes: HashMap<Home<'a>, Home<'a>>,
+    /// How often each report lists a workload.
+    counts: [HashMap<Home<'a>, usize>; 2],
+    suppressed: HashSet<Key<'a>>,
+    /// The workloads with an unknown fact that was known before.
+    unseen: HashSet<Home<'a>>,
+    /// The workloads whose running servers were queried.
+    asked: HashSet<Home<'a>>,
 }
 
 impl<'a> Later<'a> {
-    fn of(old: &SavedReport, report: &'a SavedReport) -> Self {
+    fn of(old: &'a SavedReport, report: &'a SavedReport) -> Self {
+        let homes = pair_workloads(old, report);
+        // A fact that was unknown then too did not hide the finding.
+        let mut unknown_before: HashSet<Key> = HashSet::new();
+        for finding in old.findings.iter().filter(|finding| finding.is_unknown()) {
+            unknown_before.extend(homes.get(&home(finding)).map(|later| key(finding, *later)));
+        }
+        let unknown = report.findings.iter().filter(|finding| finding.is_unknown());
+        let unseen = unknown.filter(|finding| !unknown_before.contains(&key(finding, home(finding))));
         let suppressed = report.findings.iter().filter(|finding| !finding.counts());
-        // What could not be seen then either did not hide the finding.
-        let unseen_before = old.findings.iter().filter(|finding| finding.is_unknown());
-        let unseen_before: HashSet<&str> = unseen_before.map(|finding| finding.fingerprint.as_str()).collect();
-        let unseen = report.findings.iter().filter(|finding| finding.is_unknown());
-        let unseen = unseen.filter(|finding| !unseen_before.contains(finding.fingerprint.as_str()));
-        let (before, after) = (count_workloads(old), count_workloads(report));
+        let asked = report.workloads.iter().filter(|saved| saved.asked);
         Self {
-            workloads: after.keys().copied().filter(|object| after.get(object) >= before.get(object)).collect(),
-            suppressed: suppressed.map(|finding| finding.fingerprint.as_str()).collect(),
-            unseen: unseen.map(|finding| &finding.workload).collect(),
-            asked: report.workloads.iter().filter(|saved| saved.asked).map(|saved| &saved.object).collect(),
+            homes,
+            counts: [count_workloads(old), count_workloads(report)],
+            suppressed: suppressed.map(|finding| key(finding, home(finding))).collect(),
+            unseen: unseen.map(home).collect(),
+            asked: asked.map(|saved| (&saved.object, saved.file.as_deref())).collect(),
         }
     }
 
-    fn status(&self, finding: &SavedFinding) -> DiffStatus {
-        let is_live = rules::entry(&finding.rule).is_some_and(|entry| entry.info.group == "live");
-        if self.suppressed.contains(finding.fingerprint.as_str()) {
+    /// Returns where the workload of an earlier finding is now; `None` if it is gone.
+    fn find_home(&self, finding: &'a SavedFinding) -> Option<Home<'a>> {
+        if finding.is_of_exception() { Some(home(finding)) } else { self.homes.get(&home(finding)).copied() }
+    }
+
+    fn status(&self, finding: &'a SavedFinding) -> DiffStatus {
+        let Some(now) = self.find_home(finding) else { return DiffStatus::Gone };
+        let [before, after] = &self.counts;
+        if self.suppressed.contains(&key(finding, now)) {
             DiffStatus::Suppressed
-        } else if !finding.is_of_exception() && !self.workloads.contains(&finding.workload) {
+        } else if !finding.is_of_exception() && after.get(&now) < before.get(&home(finding)) {
             DiffStatus::Gone
-        } else if self.unseen.contains(&finding.workload) || is_live && !self.asked.contains(&finding.workload) {
+        } else if self.unseen.contains(&now) || is_live(finding) && !self.asked.contains(&now) {
             DiffStatus::Unseen
         } else {
             DiffStatus::Fixed
@@ -179,10 +195,10 @@ impl<'a> Later<'a> {
     }
 }
 
-fn count_workloads(report: &SavedReport) -> BTreeMap<&ObjectRef, usize> {
-    let mut counts = BTreeMap::new();
+fn count_workloads(report: &SavedReport) -> HashMap<Home<'_>, usize> {
+    let mut counts = HashMap::new();
     for workload in &report.workloads {
-        *counts.entry(&workload.object).or_default() += 1;
+        *counts.entry((&workload.object, workload.file.as_deref())).or_default() += 1;
     }
     counts
 }

@@ -3,6 +3,7 @@
 
 mod cases;
 mod difference;
+mod forecast;
 mod format;
 mod formats;
 mod gate;
@@ -12,6 +13,7 @@ mod marks;
 mod objects;
 mod overview;
 mod page;
+mod pairing;
 mod policy_check;
 mod repair;
 mod rollout;
@@ -20,6 +22,7 @@ mod saved;
 mod text;
 mod trend;
 mod trial;
+mod worse;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
@@ -27,6 +30,7 @@ use std::collections::{BTreeMap, HashMap};
 pub use self::cases::{CaseResult, CaseResults};
 pub use self::difference::{Compared, DiffStatus, Difference};
 pub use self::format::{Format, ToJson, ToText, write};
+pub(crate) use self::formats::{Checkout, FormatOptions};
 pub use self::formats::{DifferenceFormat, Findings, FindingsFormat};
 pub use self::gate::Gate;
 pub use self::groups::{Group, GroupBy, group};
@@ -55,6 +59,7 @@ use crate::engine::Judged;
 use crate::impact::NamespaceMemory;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::kubernetes::{ObjectRef, Place};
+use crate::policy::{Action, Policies, Reach};
 use crate::rules::{UNKNOWN_FACT, Writes};
 use crate::workload::Workload;
 use crate::yaml::{Diagnostic, Location};
@@ -78,8 +83,12 @@ pub struct Report {
     pub rollouts: Vec<NextRollout>,
     /// What the API server says to the fixes, the safest first; empty where it was not asked.
     pub repairs: Vec<Repair>,
-    /// For a cluster, what that adds to the memory requests of its namespaces.
+    /// What the fixes add to the memory requests of namespaces: at the next rollouts, or when the manifests are created.
     pub(crate) namespaces: Vec<NamespaceMemory>,
+    /// For a cluster, the rules that the annotation `plimsoll.dev/adopt` would let the next rollout of a workload fix.
+    pub(crate) adoptable: BTreeMap<ObjectRef, Vec<String>>,
+    /// The namespaces of workloads for which the webhook is never called, each with the reason.
+    pub(crate) excluded: BTreeMap<String, &'static str>,
     /// The memory of the nodes, where it is known.
     pub(crate) nodes: Option<NodeMemory>,
     /// The writes during a snapshot, for the workloads whose policy gives them.
@@ -143,6 +152,27 @@ impl Report {
     /// Returns the writes that a workload's peak is counted with: the same as in its findings.
     fn writes_of(&self, reported: &ReportedWorkload) -> Writes {
         self.writes.get(&reported.workload.object).copied().unwrap_or_default()
+    }
+
+    /// Finds the namespaces for which the webhook is never called.
+    pub(crate) fn find_excluded(&mut self, policies: &Policies, reach: &Reach) {
+        for reported in &self.workloads {
+            let namespace = &reported.workload.object.namespace;
+            if let Some(why) = reach.why_excluded(policies, namespace) {
+                self.excluded.insert(namespace.clone(), why);
+            }
+        }
+    }
+
+    /// Lowers the actions in those namespaces to `audit`: nothing there is denied, patched or warned of.
+    pub(crate) fn lower_excluded_actions(&mut self) {
+        for reported in &mut self.workloads {
+            if self.excluded.contains_key(&reported.workload.object.namespace) {
+                for found in &mut reported.findings {
+                    found.judged.action = found.judged.action.min(Action::Audit);
+                }
+            }
+        }
     }
 
     /// Finds out which fixes restart the Pods of workloads that run.

@@ -12,7 +12,7 @@ use crate::engine::{self, Judged, Quotes, ResourcePart, Standing};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Recorder};
 use crate::manifests::has_resource;
 use crate::operators::{self, Expansion};
-use crate::policy::{Policies, Target};
+use crate::policy::{Action, Policies, Reach, Target};
 use crate::report::ObjectReport;
 use crate::rules::{RuleId, Severity};
 use crate::workload::{Peer, Surroundings, Ties, Workload};
@@ -52,11 +52,16 @@ impl Judgement {
     /// Judges an object of a cluster, with these ties of its workloads to the Sentinels of others.
     pub(super) fn new(object: &Arc<Value>, ties: &[Ties], cluster: &dyn Inventory, policies: &Policies) -> Self {
         let cluster = Recorder::new(cluster);
-        let found = match operators::expand_with_twins(object, &cluster) {
+        let mut found = match operators::expand_with_twins(object, &cluster) {
             Some(expansion) => judge_resource(object, expansion, ties, &cluster, policies),
             None => judge_workload(object, ties, &cluster, policies).unwrap_or_default(),
         };
         let name = ObjectRef::of(object);
+        if Reach::default().why_excluded(policies, &name.namespace).is_some() {
+            for judged in &mut found.judged {
+                judged.action = judged.action.min(Action::Audit);
+            }
+        }
         let policy_of = |workload| policies.of(&Target::workload(workload, object));
         let ends = found.workloads.iter().filter_map(|workload| policies.next_end(policy_of(workload), &name)).min();
         let policy = found.workloads.first().map(|workload| policy_of(workload).name.clone());
@@ -135,7 +140,7 @@ fn report_on(found: Found, ties: &[Ties], object: &Value, cluster: &dyn Inventor
             quotes.hide_with_subject(&mut judged.finding);
         }
         let name = ObjectRef::of(object);
-        Arc::new(ReportObject::new(&name, uid, &ObjectReport::new(&name, policy, &judged)))
+        Arc::new(ReportObject::new(&name, uid, &ObjectReport::new(&name, uid, policy, &judged)))
     });
     JudgedRedis { peers, ties: ties.to_vec(), report, counts }
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod cluster;
 pub(crate) mod diagnostics;
+pub(crate) mod formats;
 pub(crate) mod gate;
 pub(crate) mod live;
 pub(crate) mod log;

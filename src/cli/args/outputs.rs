@@ -9,10 +9,13 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, Args, Command, Error, ValueEnum as _};
 use jiff::Timestamp;
 
+use super::formats::FormatArgs;
 use crate::cli::failure::Failure;
 use crate::cli::judged::Detail;
 use crate::cli::output::print;
-use crate::report::{Findings, FindingsFormat, Gate, Overview, Page, Report, ReportText, SavedReport, ToText};
+use crate::report::{
+    Findings, FindingsFormat, FormatOptions, Gate, Overview, Page, Report, ReportText, SavedReport, ToText,
+};
 use crate::rules::Severity;
 
 /// The formats of findings.
@@ -27,6 +30,8 @@ pub(crate) struct OutputArgs {
     /// Show `audit` findings of low and info in the text output, instead of counting them.
     #[arg(long)]
     all: bool,
+    #[command(flatten)]
+    formats: FormatArgs,
 }
 
 /// One of them.
@@ -41,6 +46,7 @@ pub(crate) struct Output {
 pub(crate) struct Outputs {
     targets: Vec<Output>,
     shows_all: bool,
+    options: FormatOptions,
 }
 
 impl OutputArgs {
@@ -62,7 +68,7 @@ impl OutputArgs {
             }
             None => {}
         }
-        Ok(Outputs { targets: outputs, shows_all: self.all })
+        Ok(Outputs { targets: outputs, shows_all: self.all, options: self.formats.options() })
     }
 }
 
@@ -74,6 +80,11 @@ impl Outputs {
         if shows_edits { Detail::Edits } else { Detail::Places }
     }
 
+    /// Returns true if a format holds the memory that the fixes add.
+    pub(crate) fn shows_cost(&self) -> bool {
+        self.targets.iter().any(|output| matches!(output.format, FindingsFormat::Json | FindingsFormat::Html))
+    }
+
     /// Writes what a command has found.
     pub(crate) fn write_findings(&self, report: &Report, gate: Gate) -> Result<(), Failure> {
         // A threshold of info asks for them too.
@@ -83,14 +94,14 @@ impl Outputs {
         }
         let saved = SavedReport::new(report, Timestamp::now());
         let findings = Findings { text: &text, saved: &saved, gate, trend: &[] };
-        self.write(|format, page| findings.write(format, page))
+        self.write(|format, page| findings.write_with(format, &self.options, page))
     }
 
     /// Writes what was saved.
     pub(crate) fn write_saved(&self, overview: &Overview) -> Result<(), Failure> {
         let gate = Gate::Severity(Severity::Low);
         let findings = Findings { text: overview, saved: overview.report, gate, trend: overview.trend };
-        self.write(|format, page| findings.write(format, page))
+        self.write(|format, page| findings.write_with(format, &self.options, page))
     }
 
     /// Files first: whoever closes a pipe early still gets them.

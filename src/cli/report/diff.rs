@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use clap::Args;
 
 use super::saved::read_report;
+use crate::cli::args::formats::FormatArgs;
 use crate::cli::args::gate::GateArgs;
 use crate::cli::args::threshold::exit_code;
 use crate::cli::failure::Failure;
@@ -26,6 +27,8 @@ pub(super) struct Diff {
     output: DifferenceFormat,
     #[command(flatten)]
     gate: GateArgs,
+    #[command(flatten)]
+    formats: FormatArgs,
 }
 
 impl Diff {
@@ -33,7 +36,7 @@ impl Diff {
     pub(super) fn run(&self) -> Result<ExitCode, Failure> {
         let (old, new) = (read_report(&self.old)?, read_report(&self.new)?);
         let difference = Difference::new(&old, &new);
-        print(|page| difference.write(self.output, self.gate.gate(), page))?;
+        print(|page| difference.write_with(self.output, self.gate.gate(), &self.formats.options(), page))?;
         Ok(ExitCode::from(exit_code(difference.highest_new(self.gate.gate()), 0)))
     }
 }

@@ -1,9 +1,9 @@
 //! CSV: a line for each finding, for spreadsheets.
 
-use std::borrow::Cow;
 use std::io::{self, Write};
 
-use crate::kubernetes::{is_unprintable, printable};
+use crate::kubernetes::printable;
+use crate::report::forecast::Forecast;
 use crate::report::saved::{SavedFinding, SavedReport};
 
 const COLUMNS: [&str; 16] = [
@@ -25,18 +25,18 @@ const COLUMNS: [&str; 16] = [
     "fingerprint",
 ];
 
-pub(super) fn write(out: &mut dyn Write, report: &SavedReport) -> io::Result<()> {
+pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Forecast) -> io::Result<()> {
     let mut table = csv::Writer::from_writer(out);
     table.write_record(COLUMNS)?;
     for finding in &report.findings {
-        let cells = build_row(finding);
-        table.write_record(cells.iter().map(|cell| escape_formula(cell).into_owned()))?;
+        let cells = build_row(finding, forecast);
+        table.write_record(cells.iter().map(|cell| escape_formula(cell)))?;
     }
     table.flush()
 }
 
 /// In the order of the columns.
-fn build_row(finding: &SavedFinding) -> [String; 16] {
+fn build_row(finding: &SavedFinding, forecast: &Forecast) -> [String; 16] {
     let number = |number: Option<usize>| number.map_or(String::new(), |number| number.to_string());
     [
         finding.severity.name().to_owned(),
@@ -47,7 +47,7 @@ fn build_row(finding: &SavedFinding) -> [String; 16] {
         finding.workload.name.clone(),
         finding.subject.clone(),
         finding.message.clone(),
-        finding.advice().unwrap_or_default(),
+        forecast.advice(finding).unwrap_or_default(),
         finding.needs.clone().unwrap_or_default(),
         finding.file.clone().unwrap_or_default(),
         number(finding.line),
@@ -58,14 +58,18 @@ fn build_row(finding: &SavedFinding) -> [String; 16] {
     ]
 }
 
-/// A spreadsheet runs what begins with one of these as a formula; behind an apostrophe it is text.
-fn escape_formula(cell: &str) -> Cow<'_, str> {
-    let cell = if cell.contains(is_unprintable) { Cow::Owned(printable(cell)) } else { Cow::Borrowed(cell) };
-    // Some spreadsheets skip blanks before they look, and take the wide forms too.
-    if cell.trim_start().starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']) {
-        return Cow::Owned(format!("'{cell}"));
+/// Puts an apostrophe before a formula, which makes it text. In many locales a spreadsheet starts a new cell after `;` too.
+fn escape_formula(cell: &str) -> String {
+    let mut escaped = String::with_capacity(cell.len());
+    for part in printable(cell).split_inclusive(';') {
+        // Some spreadsheets skip blanks and quotes before they look, and take the wide forms too.
+        let start = part.trim_start_matches(|letter: char| letter.is_whitespace() || letter == '"');
+        if start.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']) {
+            escaped.push('\'');
+        }
+        escaped.push_str(part);
     }
-    cell
+    escaped
 }
 
 #[cfg(test)]
@@ -79,6 +83,7 @@ mod tests {
             ("\t=1+1", "' =1+1"),
             ("@SUM(1)", "'@SUM(1)"),
             ("-1", "'-1"),
+            ("a;=1+1; \"@b;c", "a;'=1+1;' \"@b;c"),
             ("redis-0", "redis-0"),
             ("a\r\nb", "a  b"),
         ] {

@@ -3,23 +3,25 @@
 use std::io::{self, Write};
 
 use crate::kubernetes::printable;
+use crate::report::forecast::Forecast;
 use crate::report::saved::{SavedFinding, SavedReport};
 use crate::rules::Severity;
 
 /// What is suppressed or could not be seen makes no annotation: GitHub shows ten of each kind for a step.
-pub(super) fn write(out: &mut dyn Write, report: &SavedReport) -> io::Result<()> {
+pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Forecast) -> io::Result<()> {
     for unread in &report.unread {
         let file = unread.file.as_ref().map_or(String::new(), |file| format!("file={},", escape_property(file)));
         let line = unread.line.map_or(String::new(), |line| format!("line={line},"));
         writeln!(out, "::warning {file}{line}title=could not be read::{}", escape_data(&unread.why))?;
     }
-    annotate(out, report.counted().filter(|finding| !finding.is_unknown()))
+    annotate(out, report.counted().filter(|finding| !finding.is_unknown()), forecast)
 }
 
 /// An annotation for each of these findings.
 pub(super) fn annotate<'a>(
     out: &mut dyn Write,
     findings: impl IntoIterator<Item = &'a SavedFinding>,
+    forecast: &Forecast,
 ) -> io::Result<()> {
     for finding in findings {
         writeln!(
@@ -27,7 +29,7 @@ pub(super) fn annotate<'a>(
             "::{} {}::{}",
             choose_command(finding.severity),
             format_properties(finding),
-            escape_data(&format_message(finding))
+            escape_data(&format_message(finding, forecast))
         )?;
     }
     Ok(())
@@ -59,8 +61,8 @@ fn format_properties(finding: &SavedFinding) -> String {
     properties.join(",")
 }
 
-fn format_message(finding: &SavedFinding) -> String {
-    let advice = finding.advice().map_or(String::new(), |advice| format!("\n{advice}"));
+fn format_message(finding: &SavedFinding, forecast: &Forecast) -> String {
+    let advice = forecast.advice(finding).map_or(String::new(), |advice| format!("\n{advice}"));
     format!("{}: {}{advice}", finding.workload, finding.message)
 }
 

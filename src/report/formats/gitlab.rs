@@ -1,10 +1,13 @@
 //! A Code Quality report of GitLab: the widget of a merge request shows what it brings and what it fixes.
 
 use std::fmt::Write as _;
+use std::path::Path;
 
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
+use super::checkout::Checkout;
+use crate::report::forecast::Forecast;
 use crate::report::saved::{SavedFinding, SavedReport};
 use crate::rules::Severity;
 
@@ -29,22 +32,23 @@ struct Lines {
 }
 
 /// Without what is suppressed or could not be seen: GitLab has no word for either.
-pub(super) fn issues(report: &SavedReport) -> Vec<Issue<'_>> {
-    report.counted().filter(|finding| !finding.is_unknown()).map(build_issue).collect()
+pub(super) fn issues<'a>(report: &'a SavedReport, forecast: &Forecast, checkout: &Checkout) -> Vec<Issue<'a>> {
+    let known = report.counted().filter(|finding| !finding.is_unknown());
+    known.map(|finding| build_issue(finding, forecast, checkout)).collect()
 }
 
-fn build_issue(finding: &SavedFinding) -> Issue<'_> {
-    let advice = finding.advice().map_or(String::new(), |advice| format!("; {advice}"));
-    let path = finding.path();
+fn build_issue<'a>(finding: &'a SavedFinding, forecast: &Forecast, checkout: &Checkout) -> Issue<'a> {
+    let advice = forecast.advice(finding).map_or(String::new(), |advice| format!("; {advice}"));
+    let given = finding.path();
+    let path = finding.real_file().map_or_else(|| given.clone(), |file| checkout.path_of(file));
+    // An absolute path differs from runner to runner, and would make every issue new.
+    let stable = if Path::new(&given).is_absolute() { &path } else { &given };
     Issue {
         description: format!("{}: {}{advice}", finding.workload, finding.message),
         check_name: &finding.rule,
-        fingerprint: compute_fingerprint(finding, &path),
+        fingerprint: compute_fingerprint(finding, stable),
         severity: map_severity(finding.severity),
-        location: Location {
-            path: path.strip_prefix("./").unwrap_or(&path).to_owned(),
-            lines: Lines { begin: finding.line.unwrap_or(1) },
-        },
+        location: Location { path, lines: Lines { begin: finding.line.unwrap_or(1) } },
     }
 }
 

@@ -1,11 +1,13 @@
 //! The XML of `JUnit`, as CI servers read it: a suite for each workload, a case for each finding.
 
+use std::collections::HashMap;
 use std::io::{self, Write};
 
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesText, Event};
 
 use crate::kubernetes::printable_lines;
+use crate::report::forecast::Forecast;
 use crate::report::gate::Gate;
 use crate::report::saved::{SavedFinding, SavedReport, SavedUnread};
 
@@ -27,9 +29,23 @@ enum Outcome {
     Passed,
 }
 
+/// The names that were given. GitLab keeps one case of each name in a class.
+#[derive(Default)]
+struct Names(HashMap<String, usize>);
+
+impl Names {
+    /// Returns the name, numbered if it was given before.
+    fn give(&mut self, name: &str) -> String {
+        let name = sanitize_text(name);
+        let count = self.0.entry(name.clone()).or_default();
+        *count += 1;
+        if *count == 1 { name } else { format!("{name} #{count}") }
+    }
+}
+
 type Xml<'a> = Writer<&'a mut dyn Write>;
 
-pub(super) fn write(out: &mut dyn Write, report: &SavedReport, gate: Gate) -> io::Result<()> {
+pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Forecast, gate: Gate) -> io::Result<()> {
     let suites = build_suites(report);
     let outcomes: Vec<Outcome> = report.findings.iter().map(|finding| classify_finding(finding, gate)).collect();
     let mut xml = Writer::new_with_indent(out, b' ', 2);
@@ -42,7 +58,7 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport, gate: Gate) -> io
     element.with_attribute(("skipped", skipped.to_string().as_str())).write_inner_content(|xml| {
         write_unread(xml, &report.unread)?;
         for suite in &suites {
-            write_suite(xml, suite, gate)?;
+            write_suite(xml, suite, forecast, gate)?;
         }
         Ok(())
     })?;
@@ -52,13 +68,25 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport, gate: Gate) -> io
 fn build_suites(report: &SavedReport) -> Vec<Suite<'_>> {
     let (workloads, others) = report.by_workload();
     let mut suites = Vec::with_capacity(workloads.len() + 1);
+    let mut titles: HashMap<String, usize> = HashMap::new();
+    for reported in &workloads {
+        *titles.entry(reported.workload.title()).or_default() += 1;
+    }
+    let mut names = Names::default();
     for reported in workloads {
-        let workload = reported.workload;
-        let file = workload.file.as_deref();
-        suites.push(Suite { name: workload.title(), file, findings: reported.findings });
+        let (title, file) = (reported.workload.title(), reported.workload.file.as_deref());
+        let name = match file {
+            Some(file) if titles.get(&title) > Some(&1) => format!("{title} ({file})"),
+            _ => title,
+        };
+        suites.push(Suite { name: names.give(&name), file, findings: reported.findings });
     }
     if !others.is_empty() {
         suites.push(Suite { name: "exceptions".to_owned(), file: None, findings: others });
+    }
+    // Jenkins fails a step whose report has no case.
+    if suites.is_empty() && report.unread.is_empty() {
+        suites.push(Suite { name: "plimsoll".to_owned(), file: None, findings: Vec::new() });
     }
     suites
 }
@@ -77,7 +105,7 @@ fn count_outcomes(outcomes: &[Outcome], wanted: Outcome) -> String {
     outcomes.iter().filter(|outcome| **outcome == wanted).count().to_string()
 }
 
-fn write_suite(xml: &mut Xml, suite: &Suite, gate: Gate) -> io::Result<()> {
+fn write_suite(xml: &mut Xml, suite: &Suite, forecast: &Forecast, gate: Gate) -> io::Result<()> {
     let outcomes: Vec<Outcome> = suite.findings.iter().map(|finding| classify_finding(finding, gate)).collect();
     let name = sanitize_text(&suite.name);
     let element = xml.create_element("testsuite").with_attribute(("name", name.as_str()));
@@ -90,8 +118,10 @@ fn write_suite(xml: &mut Xml, suite: &Suite, gate: Gate) -> io::Result<()> {
             let case = xml.create_element("testcase").with_attribute(("name", "nothing found"));
             case.with_attribute(("classname", name.as_str())).write_empty()?;
         }
+        let mut names = Names::default();
         for (finding, outcome) in suite.findings.iter().zip(outcomes) {
-            write_case(xml, suite, finding, outcome)?;
+            let name = names.give(&format!("{} ({})", finding.rule, finding.subject));
+            write_case(xml, (suite, &name), forecast, finding, outcome)?;
         }
         Ok(())
     })?;
@@ -107,8 +137,9 @@ fn write_unread(xml: &mut Xml, unread: &[SavedUnread]) -> io::Result<()> {
     let element = xml.create_element("testsuite").with_attribute(("name", "could not be read"));
     let element = element.with_attribute(("tests", count.as_str())).with_attribute(("skipped", count.as_str()));
     element.write_inner_content(|xml| {
+        let mut names = Names::default();
         for unread in unread {
-            let name = sanitize_text(unread.file.as_deref().unwrap_or("cluster"));
+            let name = names.give(unread.file.as_deref().unwrap_or("cluster"));
             let case = xml.create_element("testcase").with_attribute(("name", name.as_str()));
             let case = case.with_attribute(("classname", "could not be read"));
             case.write_inner_content(|xml| {
@@ -122,10 +153,15 @@ fn write_unread(xml: &mut Xml, unread: &[SavedUnread]) -> io::Result<()> {
     Ok(())
 }
 
-fn write_case(xml: &mut Xml, suite: &Suite, finding: &SavedFinding, outcome: Outcome) -> io::Result<()> {
-    let (name, class) = (sanitize_text(&format!("{} ({})", finding.rule, finding.subject)), sanitize_text(&suite.name));
-    let mut case = xml.create_element("testcase").with_attribute(("name", name.as_str()));
-    case = case.with_attribute(("classname", class.as_str()));
+fn write_case(
+    xml: &mut Xml,
+    (suite, name): (&Suite, &str),
+    forecast: &Forecast,
+    finding: &SavedFinding,
+    outcome: Outcome,
+) -> io::Result<()> {
+    let mut case = xml.create_element("testcase").with_attribute(("name", name));
+    case = case.with_attribute(("classname", suite.name.as_str()));
     if let Some(file) = finding.file.as_deref().or(suite.file) {
         case = case.with_attribute(("file", sanitize_text(file).as_str()));
     }
@@ -133,7 +169,7 @@ fn write_case(xml: &mut Xml, suite: &Suite, finding: &SavedFinding, outcome: Out
         case = case.with_attribute(("line", line.to_string().as_str()));
     }
     let said = sanitize_text(&finding.message);
-    let advice = finding.advice().map_or(String::new(), |advice| format!("\n{advice}"));
+    let advice = forecast.advice(finding).map_or(String::new(), |advice| format!("\n{advice}"));
     let severity = finding.severity.name();
     let whole = sanitize_text(&format!("{severity}: {}\n{}{advice}", finding.message, finding.place()));
     case.write_inner_content(|xml| {

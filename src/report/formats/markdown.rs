@@ -1,9 +1,11 @@
 //! Markdown as GitHub and GitLab show it, for comments on a change and for the summary of a run.
 
+use std::cmp::Reverse;
 use std::io::{self, Write};
 
 use crate::kubernetes::is_unprintable;
 use crate::report::difference::{DiffStatus, Difference};
+use crate::report::forecast::Forecast;
 use crate::report::page::counted;
 use crate::report::saved::{SavedFinding, SavedReport};
 use crate::rules::Severity;
@@ -11,39 +13,59 @@ use crate::rules::Severity;
 /// What joins two characters without a width: behind it neither a name nor a number is a mention or a link.
 const WORD_JOINER: char = '\u{2060}';
 
-/// Bytes for the workloads: a comment on GitHub holds 65,536 characters.
+/// Bytes for the tables of findings, and for each list after them: a comment on GitHub holds 65,536 characters.
 const MAX_BYTES: usize = 50_000;
-/// Unseen facts and unread files that are listed.
-const MAX_LISTED: usize = 50;
+const MAX_LIST_BYTES: usize = 6_000;
 
-pub(super) fn write(out: &mut dyn Write, report: &SavedReport) -> io::Result<()> {
+/// The head of a table of findings.
+const COLUMNS: &str = "| Severity | Rule | What is wrong | Where | At admission |\n|---|---|---|---|---|\n";
+/// The head of a table of a difference.
+const CHANGE_COLUMNS: &str = "| Severity | Rule | Workload | What is wrong |\n|---|---|---|---|\n";
+
+/// The bytes that are left for lines, and the number of lines that did not fit.
+struct Room {
+    bytes: usize,
+    left_out: usize,
+}
+
+impl Room {
+    fn new(bytes: usize) -> Self {
+        Self { bytes, left_out: 0 }
+    }
+
+    /// Writes the lines that fit, under `head` if there are any.
+    fn write(&mut self, out: &mut dyn Write, mut head: &str, lines: impl Iterator<Item = String>) -> io::Result<()> {
+        for line in lines {
+            let Some(left) = self.bytes.checked_sub(head.len() + line.len() + 1) else {
+                self.left_out += 1;
+                continue;
+            };
+            writeln!(out, "{head}{line}")?;
+            (self.bytes, head) = (left, "");
+        }
+        Ok(())
+    }
+
+    /// Counts the lines that did not fit.
+    fn finish(self, out: &mut dyn Write, format: &str) -> io::Result<()> {
+        if self.left_out == 0 {
+            return Ok(());
+        }
+        writeln!(out, "\nThere is no room here for {} more; `-o {format}` shows all.", self.left_out)
+    }
+}
+
+pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Forecast) -> io::Result<()> {
     writeln!(out, "## Plimsoll: {}", format_headline(report))?;
     let (workloads, others) = report.by_workload();
-    let (mut room, mut left_out) = (MAX_BYTES, 0);
-    for reported in workloads {
-        let shown: Vec<&SavedFinding> = reported.findings.into_iter().filter(|finding| is_shown(finding)).collect();
-        if shown.is_empty() {
-            continue;
-        }
-        let mut section = Vec::new();
-        writeln!(section, "\n### {}\n", escape_markdown(&reported.workload.title()))?;
-        write_table(&mut section, &shown)?;
-        match room.checked_sub(section.len()) {
-            Some(left) => {
-                room = left;
-                out.write_all(&section)?;
-            }
-            None => left_out += 1,
-        }
+    let sections = workloads.into_iter().map(|reported| (reported.workload.title(), reported.findings));
+    let mut room = Room::new(MAX_BYTES);
+    for (title, findings) in sections.chain([("Exceptions".to_owned(), others)]) {
+        let rows =
+            findings.into_iter().filter(|finding| is_shown(finding)).map(|finding| format_row(finding, forecast));
+        room.write(out, &format!("\n### {}\n\n{COLUMNS}", escape_markdown(&title)), rows)?;
     }
-    if left_out > 0 {
-        writeln!(out, "\nThere is no room here for {} more; `-o html` shows all.", counted(left_out, "workload"))?;
-    }
-    let others: Vec<&SavedFinding> = others.into_iter().filter(|finding| is_shown(finding)).collect();
-    if !others.is_empty() {
-        writeln!(out, "\n### Exceptions\n")?;
-        write_table(out, &others)?;
-    }
+    room.finish(out, "html")?;
     write_unread(out, report)?;
     write_unseen(out, report)
 }
@@ -57,18 +79,19 @@ pub(super) fn write_difference(out: &mut dyn Write, difference: &Difference) -> 
     }
     let counts = if counts.is_empty() { "nothing found in either".to_owned() } else { counts.join(", ") };
     writeln!(out, "## Plimsoll: {counts}")?;
+    let mut room = Room::new(MAX_BYTES);
     for status in DiffStatus::ALL.into_iter().filter(|status| *status != DiffStatus::Unchanged) {
-        let findings: Vec<&SavedFinding> = difference.of(status).collect();
-        if findings.is_empty() {
-            continue;
-        }
-        writeln!(out, "\n### {}\n\n| Severity | Rule | Workload | What is wrong |\n|---|---|---|---|", status.title())?;
-        for finding in findings {
-            let (rule, workload) = (escape_markdown(&finding.rule), escape_markdown(&finding.workload.to_string()));
-            writeln!(out, "| {} | {rule} | {workload} | {} |", finding.severity, escape_markdown(&finding.message))?;
-        }
+        let mut findings: Vec<&SavedFinding> = difference.of(status).collect();
+        findings.sort_by_key(|finding| Reverse(finding.severity));
+        let head = format!("\n### {}\n\n{CHANGE_COLUMNS}", status.title());
+        room.write(out, &head, findings.into_iter().map(format_change))?;
     }
-    Ok(())
+    room.finish(out, "text")
+}
+
+fn format_change(finding: &SavedFinding) -> String {
+    let (rule, workload) = (escape_markdown(&finding.rule), escape_markdown(&finding.workload_with_file()));
+    format!("| {} | {rule} | {workload} | {} |", finding.severity, escape_markdown(&finding.message))
 }
 
 fn is_shown(finding: &SavedFinding) -> bool {
@@ -92,38 +115,31 @@ fn format_headline(report: &SavedReport) -> String {
     format!("{} on {}", parts.join(", "), counted(summary.workloads, "Redis workload"))
 }
 
-fn write_table(out: &mut dyn Write, findings: &[&SavedFinding]) -> io::Result<()> {
-    writeln!(out, "| Severity | Rule | What is wrong | Where | At admission |\n|---|---|---|---|---|")?;
-    for finding in findings {
-        let advice = finding.advice().map_or(String::new(), |advice| format!("<br>{}", escape_markdown(&advice)));
-        let (rule, message) = (escape_markdown(&finding.rule), escape_markdown(&finding.message));
-        let (severity, place, action) = (finding.severity, escape_markdown(&finding.place()), finding.action.name());
-        writeln!(out, "| {severity} | {rule} | {message}{advice} | {place} | {action} |")?;
-    }
-    Ok(())
+fn format_row(finding: &SavedFinding, forecast: &Forecast) -> String {
+    let advice = forecast.advice(finding).map_or(String::new(), |advice| format!("<br>{}", escape_markdown(&advice)));
+    let (rule, message) = (escape_markdown(&finding.rule), escape_markdown(&finding.message));
+    let (severity, place, action) = (finding.severity, escape_markdown(&finding.place()), finding.action.name());
+    format!("| {severity} | {rule} | {message}{advice} | {place} | {action} |")
 }
 
 fn write_unread(out: &mut dyn Write, report: &SavedReport) -> io::Result<()> {
-    if report.unread.is_empty() {
-        return Ok(());
-    }
-    writeln!(out, "\n### Could not be read\n")?;
-    for unread in report.unread.iter().take(MAX_LISTED) {
-        writeln!(out, "- {}", escape_markdown(&unread.text()))?;
-    }
-    Ok(())
+    let mut room = Room::new(MAX_LIST_BYTES);
+    let lines = report.unread.iter().map(|unread| format!("- {}", escape_markdown(&unread.text())));
+    room.write(out, "\n### Could not be read\n\n", lines)?;
+    room.finish(out, "html")
 }
 
-/// What could not be seen, folded away: it is neither right nor wrong.
+/// Lists the unknown facts, folded away: they are neither right nor wrong.
 fn write_unseen(out: &mut dyn Write, report: &SavedReport) -> io::Result<()> {
-    let unseen: Vec<&SavedFinding> = report.counted().filter(|finding| finding.is_unknown()).collect();
-    if unseen.is_empty() {
+    let unknown: Vec<&SavedFinding> = report.counted().filter(|finding| finding.is_unknown()).collect();
+    if unknown.is_empty() {
         return Ok(());
     }
-    writeln!(out, "\n<details><summary>{} could not be determined</summary>\n", counted(unseen.len(), "fact"))?;
-    for finding in unseen.into_iter().take(MAX_LISTED) {
-        writeln!(out, "- {}: {}", escape_markdown(&finding.workload.to_string()), escape_markdown(&finding.message))?;
-    }
+    writeln!(out, "\n<details><summary>{} could not be determined</summary>\n", counted(unknown.len(), "fact"))?;
+    let lines = unknown.iter().map(|finding| format!("{}: {}", finding.workload, finding.message));
+    let mut room = Room::new(MAX_LIST_BYTES);
+    room.write(out, "", lines.map(|line| format!("- {}", escape_markdown(&line))))?;
+    room.finish(out, "html")?;
     writeln!(out, "\n</details>")
 }
 

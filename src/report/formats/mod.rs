@@ -1,6 +1,7 @@
 //! The formats of findings: each is a function of the report as it is saved, in a file of its own. Names in manifests may
 //! hold anything; each format makes them harmless in its own way.
 
+mod checkout;
 mod csv;
 mod github;
 mod gitlab;
@@ -14,7 +15,9 @@ use std::io;
 
 use clap::ValueEnum;
 
+pub(crate) use self::checkout::Checkout;
 use super::difference::Difference;
+use super::forecast::Forecast;
 use super::format::{ToJson as _, ToText, write_json};
 use super::gate::Gate;
 use super::page::Page;
@@ -44,6 +47,15 @@ pub enum FindingsFormat {
     Gitlab,
 }
 
+/// The options of single formats.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct FormatOptions {
+    /// Keep suppressed, fixed and unknown results in SARIF.
+    pub(crate) sarif_all: bool,
+    /// The repository, to which GitLab's paths are relative.
+    pub(crate) checkout: Checkout,
+}
+
 /// Findings, ready for every format.
 pub struct Findings<'a> {
     /// What is printed for people at a terminal.
@@ -62,16 +74,27 @@ impl Findings<'_> {
     /// # Errors
     /// When the page can't be written to.
     pub fn write(&self, format: FindingsFormat, page: &mut Page<'_>) -> io::Result<()> {
+        self.write_with(format, &FormatOptions::default(), page)
+    }
+
+    /// Writes them in a format, with its options.
+    pub(crate) fn write_with(
+        &self,
+        format: FindingsFormat,
+        options: &FormatOptions,
+        page: &mut Page<'_>,
+    ) -> io::Result<()> {
+        let forecast = &Forecast::new(self.saved);
         match format {
             FindingsFormat::Text => self.text.write_text(page),
             FindingsFormat::Json => write_json(page.out, self.saved),
-            FindingsFormat::Sarif => write_json(page.out, &sarif::log(self.saved)),
-            FindingsFormat::Junit => junit::write(page.out, self.saved, self.gate),
-            FindingsFormat::Markdown => markdown::write(page.out, self.saved),
-            FindingsFormat::Csv => csv::write(page.out, self.saved),
-            FindingsFormat::Html => html::write(page.out, self.saved, self.trend),
-            FindingsFormat::Github => github::write(page.out, self.saved),
-            FindingsFormat::Gitlab => write_json(page.out, &gitlab::issues(self.saved)),
+            FindingsFormat::Sarif => write_json(page.out, &sarif::log(self.saved, forecast, options.sarif_all)),
+            FindingsFormat::Junit => junit::write(page.out, self.saved, forecast, self.gate),
+            FindingsFormat::Markdown => markdown::write(page.out, self.saved, forecast),
+            FindingsFormat::Csv => csv::write(page.out, self.saved, forecast),
+            FindingsFormat::Html => html::write(page.out, self.saved, forecast, self.trend),
+            FindingsFormat::Github => github::write(page.out, self.saved, forecast),
+            FindingsFormat::Gitlab => write_json(page.out, &gitlab::issues(self.saved, forecast, &options.checkout)),
         }
     }
 }
@@ -85,7 +108,7 @@ pub enum DifferenceFormat {
     Json,
     /// For comments on a change.
     Markdown,
-    /// For code scanning: SARIF 2.1.0, each finding with its `baselineState`.
+    /// For code scanning: SARIF 2.1.0, each finding of the later report with its `baselineState`.
     Sarif,
     /// For the log of GitHub Actions: an annotation for each finding that is new or worse.
     Github,
@@ -105,16 +128,34 @@ impl Difference<'_> {
     /// # Errors
     /// When the page can't be written to.
     pub fn write(&self, format: DifferenceFormat, gate: Gate, page: &mut Page<'_>) -> io::Result<()> {
+        self.write_with(format, gate, &FormatOptions::default(), page)
+    }
+
+    /// Writes it in a format, with its options.
+    pub(crate) fn write_with(
+        &self,
+        format: DifferenceFormat,
+        gate: Gate,
+        options: &FormatOptions,
+        page: &mut Page<'_>,
+    ) -> io::Result<()> {
+        let forecast = &Forecast::new(self.new);
         match format {
             DifferenceFormat::Text => self.write_text(page),
             DifferenceFormat::Json => write_json(page.out, &self.to_json()),
             DifferenceFormat::Markdown => markdown::write_difference(page.out, self),
-            DifferenceFormat::Sarif => write_json(page.out, &sarif::log_of_difference(self)),
-            DifferenceFormat::Github => github::annotate(page.out, self.added()),
-            DifferenceFormat::Gitlab => write_json(page.out, &gitlab::issues(&self.report_added())),
-            DifferenceFormat::Junit => junit::write(page.out, &self.report_added(), gate),
-            DifferenceFormat::Csv => csv::write(page.out, &self.report_added()),
-            DifferenceFormat::Html => html::write(page.out, self.new, &TrendPoint::of_all([self.old, self.new])),
+            DifferenceFormat::Sarif => {
+                write_json(page.out, &sarif::log_of_difference(self, forecast, options.sarif_all))
+            }
+            DifferenceFormat::Github => github::annotate(page.out, self.added(), forecast),
+            DifferenceFormat::Gitlab => {
+                write_json(page.out, &gitlab::issues(&self.report_added(), forecast, &options.checkout))
+            }
+            DifferenceFormat::Junit => junit::write(page.out, &self.report_added(), forecast, gate),
+            DifferenceFormat::Csv => csv::write(page.out, &self.report_added(), forecast),
+            DifferenceFormat::Html => {
+                html::write(page.out, self.new, forecast, &TrendPoint::of_all([self.old, self.new]))
+            }
         }
     }
 
@@ -122,8 +163,9 @@ impl Difference<'_> {
     fn report_added(&self) -> SavedReport {
         let SavedReport { summary, time, unread, .. } = self.new;
         // Of the other workloads a format would say that nothing was found.
-        let named: HashSet<_> = self.added().map(|finding| &finding.workload).collect();
-        let workloads = self.new.workloads.iter().filter(|saved| named.contains(&saved.object)).cloned().collect();
+        let named: HashSet<_> = self.added().map(|finding| (&finding.workload, &finding.workload_file)).collect();
+        let workloads =
+            self.new.workloads.iter().filter(|saved| named.contains(&(&saved.object, &saved.file))).cloned().collect();
         let added = SavedReport::of_findings(self.added().cloned().collect(), workloads, summary.objects, *time);
         SavedReport { unread: unread.clone(), ..added }
     }

@@ -196,11 +196,22 @@ impl SavedFinding {
         Some(format!("{}: {}{effect}{answer}", introduce_fix(fix.applicability, self.action), fix.description))
     }
 
+    /// Returns its file; `None` for standard input and for an object of a cluster.
+    pub(in crate::report) fn real_file(&self) -> Option<&str> {
+        self.file.as_deref().filter(|file| *file != "<stdin>")
+    }
+
+    /// Names its workload with the file that holds it, since several folders may hold the same name.
+    pub(in crate::report) fn workload_with_file(&self) -> String {
+        self.workload_file
+            .as_ref()
+            .map_or_else(|| self.workload.to_string(), |file| format!("{} ({file})", self.workload))
+    }
+
     /// The finding's file. A cluster object gets a path that names it, because some programs require one.
     #[must_use]
     pub fn path(&self) -> String {
-        let ObjectRef { namespace, kind, name, .. } = &self.object;
-        self.file.clone().unwrap_or_else(|| format!("{namespace}/{kind}/{name}").trim_start_matches('/').to_owned())
+        self.file.clone().unwrap_or_else(|| path_of_object(&self.object))
     }
 
     /// Where it is, for people: `redis.yaml:12:5`, or the object and the path in it where that is in no file.
@@ -215,6 +226,17 @@ impl SavedFinding {
         }
         place
     }
+}
+
+impl SavedRelated {
+    /// Returns its file, or a path that names its object, as [`SavedFinding::path`] does.
+    pub(in crate::report) fn path(&self) -> String {
+        self.file.clone().unwrap_or_else(|| path_of_object(&self.object))
+    }
+}
+
+fn path_of_object(ObjectRef { namespace, kind, name, .. }: &ObjectRef) -> String {
+    format!("{namespace}/{kind}/{name}").trim_start_matches('/').to_owned()
 }
 
 impl SavedFix {

@@ -2,6 +2,7 @@
 //! of. A contract: `docs/schemas/check.schema.json` describes it.
 
 mod finding;
+mod gap;
 mod memory;
 mod read;
 mod rollout;
@@ -18,12 +19,13 @@ pub(crate) use self::finding::introduce_fix;
 pub use self::finding::{Inner, SavedEdit, SavedFinding, SavedFix, SavedRelated};
 pub use self::memory::{Headroom, SavedOrigin, SavedPeak, SavedServer};
 pub use self::read::ReadError;
-pub(crate) use self::rollout::SavedNamespace;
 pub use self::rollout::SavedRollout;
+pub(crate) use self::rollout::{SavedAdoptable, SavedExclusion, SavedNamespace};
 pub(crate) use self::undated::format_time;
 pub use self::unread::SavedUnread;
 pub use self::workload::SavedWorkload;
 
+use self::gap::{SavedGap, list_gaps};
 use super::{Repair, Report};
 use crate::kubernetes::capacity::NodeMemory;
 use crate::rules::Severity;
@@ -53,12 +55,21 @@ pub struct SavedReport {
     /// What the API server says to the fixes, the safest first, where it was asked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub repairs: Vec<Repair>,
-    /// For a cluster, what that adds to the memory requests of its namespaces.
+    /// What the fixes add to the memory requests of namespaces: at the next rollouts, or when the manifests are created.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) namespaces: Option<Vec<SavedNamespace>>,
     /// For a cluster, the memory of its nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) nodes: Option<NodeMemory>,
+    /// For a cluster, what the annotation `plimsoll.dev/adopt` would let a rollout fix.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) adoptable: Vec<SavedAdoptable>,
+    /// The namespaces for which the webhook is never called.
+    #[serde(default, rename = "excludedNamespaces", skip_serializing_if = "Vec::is_empty")]
+    pub(crate) excluded_namespaces: Vec<SavedExclusion>,
+    /// How far findings are from the allowed values; `None` in the files of earlier releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) gaps: Option<Vec<SavedGap>>,
 }
 
 /// Counts. Suppressed findings are counted as such and nowhere else; unknown facts count as the `info` that they are, too.
@@ -143,8 +154,12 @@ impl SavedReport {
             unread: report.unreadable.iter().map(SavedUnread::new).collect(),
             rollouts: is_of_cluster.then(|| report.rollouts.iter().map(SavedRollout::new).collect()),
             repairs: report.repairs.clone(),
-            namespaces: is_of_cluster.then(|| report.namespaces.iter().map(SavedNamespace::new).collect()),
+            namespaces: (is_of_cluster || !report.namespaces.is_empty())
+                .then(|| report.namespaces.iter().map(SavedNamespace::new).collect()),
             nodes: report.nodes,
+            adoptable: report.adoptable.iter().map(|(workload, rules)| SavedAdoptable::new(workload, rules)).collect(),
+            excluded_namespaces: report.excluded.iter().map(|(name, why)| SavedExclusion::new(name, why)).collect(),
+            gaps: Some(list_gaps(report)),
         }
     }
 
@@ -173,6 +188,9 @@ impl SavedReport {
             repairs: Vec::new(),
             namespaces: None,
             nodes: None,
+            adoptable: Vec::new(),
+            excluded_namespaces: Vec::new(),
+            gaps: None,
         }
     }
 

@@ -22,6 +22,20 @@ pub struct SavedRollout {
     pub exceeds_nodes_bytes: Option<u64>,
 }
 
+/// The rules that the next rollout of a workload would fix if it were annotated `plimsoll.dev/adopt`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct SavedAdoptable {
+    pub(crate) workload: ObjectRef,
+    pub(crate) rules: Vec<String>,
+}
+
+/// A namespace for which the webhook is never called.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct SavedExclusion {
+    pub(crate) namespace: String,
+    pub(crate) why: String,
+}
+
 /// The memory requests of a namespace. All amounts are in bytes, over all Pods.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SavedNamespace {
@@ -57,6 +71,18 @@ impl SavedRollout {
             patched: rollout.patched.clone(),
             exceeds_nodes_bytes: rollout.exceeds_nodes,
         }
+    }
+}
+
+impl SavedAdoptable {
+    pub(super) fn new(workload: &ObjectRef, rules: &[String]) -> Self {
+        Self { workload: workload.clone(), rules: rules.to_vec() }
+    }
+}
+
+impl SavedExclusion {
+    pub(super) fn new(namespace: &str, why: &str) -> Self {
+        Self { namespace: namespace.to_owned(), why: why.to_owned() }
     }
 }
 

@@ -33,7 +33,7 @@ impl ToText for Difference<'_> {
 }
 
 fn write_finding(page: &mut Page<'_>, finding: &SavedFinding) -> io::Result<()> {
-    let (rule, workload) = (&finding.rule, finding.workload.to_string());
+    let (rule, workload) = (&finding.rule, finding.workload_with_file());
     writeln!(page.out, "  {:<6}  {rule}  {}", finding.severity, printable(&workload))?;
     page.wrapped(&finding.message, 10)
 }

@@ -11,6 +11,9 @@ use crate::report::Report;
 use crate::report::page::{BOLD, Page, counted};
 use crate::rules::maxmemory::size;
 
+/// The most workloads that one line names.
+const MAX_NAMED: usize = 5;
+
 impl Page<'_> {
     /// Writes them with what they add to the memory requests of namespaces and nodes; nothing where there are none to speak of.
     pub(super) fn rollouts(&mut self, report: &Report) -> io::Result<()> {
@@ -20,9 +23,8 @@ impl Page<'_> {
         }
         writeln!(self.out, "{BOLD}If the policies are enforced, at the next rollout of{BOLD:#}")?;
         let refused = find_refused(report);
-        let (mut unchanged, mut without) = (0, 0);
-        for rollout in rollouts {
-            without += usize::from(rollout.stays_without_maxmemory);
+        let mut unchanged = 0;
+        for rollout in rollouts.iter().filter(|rollout| !report.excluded.contains_key(&rollout.workload.namespace)) {
             let name = printable(&rollout.workload.to_string());
             let rules = if rollout.denied.is_empty() { &rollout.patched } else { &rollout.denied };
             if rules.is_empty() {
@@ -44,14 +46,10 @@ impl Page<'_> {
         if unchanged > 0 {
             writeln!(self.out, "  {}: nothing changes", counted(unchanged, "workload"))?;
         }
-        if without > 0 {
-            let what = format!(
-                "{} without maxmemory, which existing data may not fit into: the annotation `plimsoll.dev/adopt` or \
-                 spec.maxmemory.existing of the policy lets a rollout set it",
-                if without == 1 { "1 workload stays".to_owned() } else { format!("{without} workloads stay") }
-            );
-            self.wrapped(&what, 2)?;
+        for (namespace, why) in &report.excluded {
+            self.wrapped(&format!("namespace {namespace}: nothing changes, as {why}"), 2)?;
         }
+        self.without_maxmemory(report)?;
         write_memory(self, namespaces)?;
         if let Some(nodes) = nodes {
             let added = namespaces.iter().fold(0, |sum: i64, namespace| sum.saturating_add(namespace.added.bytes));
@@ -59,6 +57,32 @@ impl Page<'_> {
         }
         writeln!(self.out)
     }
+
+    /// Counts the workloads that a rollout leaves without maxmemory, and advises the annotation where it would help.
+    fn without_maxmemory(&mut self, report: &Report) -> io::Result<()> {
+        let without = report.rollouts.iter().filter(|rollout| rollout.stays_without_maxmemory);
+        let (adoptable, others): (Vec<_>, Vec<_>) =
+            without.partition(|rollout| report.adoptable.contains_key(&rollout.workload));
+        if !adoptable.is_empty() {
+            let what = format!(
+                "{} without maxmemory, which existing data may not fit into: the annotation `plimsoll.dev/adopt` or \
+                 spec.maxmemory.existing of the policy lets a rollout set it",
+                count_staying(adoptable.len())
+            );
+            self.wrapped(&what, 2)?;
+        }
+        if !others.is_empty() {
+            let names: Vec<String> = others.iter().take(MAX_NAMED).map(|one| one.workload.to_string()).collect();
+            let more = if others.len() > MAX_NAMED { ", …" } else { "" };
+            let staying = count_staying(others.len());
+            self.wrapped(&format!("{staying} without maxmemory until you set it: {}{more}", names.join(", ")), 2)?;
+        }
+        Ok(())
+    }
+}
+
+fn count_staying(workloads: usize) -> String {
+    if workloads == 1 { "1 workload stays".to_owned() } else { format!("{workloads} workloads stay") }
 }
 
 /// The rules that deny each workload where it is created: an update that does not make it worse may pass.

@@ -32,7 +32,7 @@ fn hostile(format: &str) -> Answer {
     unbounded["spec"]["template"]["spec"]["containers"][0]["name"] = json!(HOSTILE);
     // YAML takes such characters only escaped.
     let text = format!("---\n{object}\n---\n{unbounded}\n").replace('\u{9b}', "\\u009b").replace('\u{202e}', "\\u202e");
-    piped(&["check", "-", "-o", format], text)
+    piped(&["check", "-", "-o", format, "--sarif-all"], text)
 }
 
 #[test]
@@ -66,7 +66,7 @@ fn sarif_schema(test: &str) -> Option<Value> {
 /// What has changed between two reports of ours: two findings are new, one is fixed, five are unchanged.
 fn difference(format: &str) -> Answer {
     let [monday, friday] = ["monday", "friday"].map(|day| format!("tests/fixtures/reports/{day}.json"));
-    plimsoll(&["report", "diff", &monday, &friday, "-o", format])
+    plimsoll(&["report", "diff", &monday, &friday, "-o", format, "--sarif-all"])
 }
 
 #[test]

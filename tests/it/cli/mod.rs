@@ -3,7 +3,9 @@
 mod audit;
 mod cases;
 mod check;
+mod difference;
 mod explain;
+mod forecast;
 mod formats;
 mod hostile;
 mod impact;
@@ -14,6 +16,7 @@ mod operator_commands;
 mod operators;
 mod page;
 mod policy;
+mod receivers;
 mod report;
 mod rulesets;
 mod serve;

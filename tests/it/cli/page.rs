@@ -12,6 +12,7 @@ use serde_json::json;
 
 use crate::support::command::piped;
 use crate::support::left_out::left_out;
+use crate::support::policy::file_with_only;
 use crate::support::statefulset::statefulset;
 
 /// What a name would do if it were markup.
@@ -81,8 +82,9 @@ impl Browser {
 
 /// The workloads that are shown.
 fn shown(dom: &str) -> usize {
-    let all = dom.split("<details class=\"workload\"").skip(1);
-    all.filter(|workload| !workload.split('>').next().unwrap().contains("hidden")).count()
+    let all = dom.split("<details class=\"workload").skip(1);
+    let tags = all.map(|workload| workload.split('>').next().unwrap());
+    tags.filter(|tag| !tag.contains("hidden") && !tag.contains("folded")).count()
 }
 
 #[test]
@@ -107,4 +109,44 @@ fn the_page_searches_and_keeps_to_itself() {
     // The proxy would have seen it.
     browser.open(folder.path(), "<img src='http://far.example/a'>", "");
     assert!(browser.requests().iter().any(|line| line.contains("far.example")));
+}
+
+#[test]
+fn a_long_table_is_folded_and_searched_whole() {
+    let Some(browser) = Browser::find("a_long_table_is_folded_and_searched_whole") else { return };
+    let sets: Vec<_> = (0..60).map(|number| statefulset(&format!("cache-{number}x")).build()).collect();
+    let page = piped(&["check", "-", "-o", "html"], json!(sets).to_string()).out;
+    let folder = tempfile::tempdir().unwrap();
+    let shown_at = |fragment| shown(&browser.open(folder.path(), &page, fragment));
+    assert_eq!(["", "#search=cache-59x", "#w59"].map(shown_at), [25, 1, 60]);
+}
+
+/// Returns what the rows show before they are opened.
+fn rows(page: &str) -> Vec<&str> {
+    page.split("<summary>").skip(1).map(|row| row.split_once("</summary>").unwrap().0).collect()
+}
+
+#[test]
+fn each_row_has_its_bar_and_the_worst_comes_first() {
+    let with = |name, maxmemory| statefulset(name).args(&["--maxmemory", maxmemory]).build();
+    let sets = json!([with("fits", "256mb"), with("above", "2gb"), with("far-above", "70gb"), with("unbounded", "0")]);
+    let page = piped(&["check", "-", "-o", "html"], sets.to_string()).out;
+    let rows = rows(&page);
+    assert_eq!(rows.len(), 4);
+    for (row, name) in rows.iter().zip(["unbounded", "far-above", "above", "fits"]) {
+        assert!(row.contains(&format!("<bdi>{name}</bdi>")) && row.contains("<svg class=\"bar\""), "{row}");
+    }
+    assert!(page.contains("3 of 4 workloads will be killed") && page.contains(">Memory when full<"));
+    assert!(page.contains("<li class=\"zero\"><strong>0<") && !page.contains("\"tight\"><strong>0<"));
+}
+
+#[test]
+fn a_server_at_risk_is_never_shown_with_nothing_found() {
+    let policy = file_with_only("baseline", &["maxmemory-missing"]);
+    let mut ignored = statefulset("ignored").build();
+    ignored["metadata"]["annotations"] = json!({"plimsoll.dev/ignore": "maxmemory-missing"});
+    let sets = json!([ignored, statefulset("above").args(&["--maxmemory", "2gb"]).build()]);
+    let page = piped(&["check", "-", "-o", "html", "--policy", &policy], sets.to_string()).out;
+    assert!(page.contains("2 of 2 workloads will be killed") && !page.contains("nothing found"), "{page}");
+    assert!(rows(&page)[0].contains("1 suppressed") && rows(&page)[1].contains("not reported by this policy"));
 }

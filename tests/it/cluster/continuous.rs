@@ -52,7 +52,7 @@ pub(super) fn install(cluster: &ControlPlane, file: &str) {
 }
 
 /// The audit as a process, which is asked to end with this value.
-fn audit(cluster: &ControlPlane, name: &str, arguments: &[&str]) -> Server {
+pub(super) fn audit(cluster: &ControlPlane, name: &str, arguments: &[&str]) -> Server {
     audit_at(cluster, &cluster.kubeconfig(), name, arguments)
 }
 

@@ -29,6 +29,7 @@ mod policy_objects;
 mod quotas;
 mod ratchet;
 mod reach;
+mod receivers;
 mod releases;
 mod repairs;
 mod takeover;

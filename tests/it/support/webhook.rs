@@ -187,6 +187,8 @@ impl Webhook {
         let mut items = webhook_configurations(self.mode(), &self.folder.join("trusted.crt"));
         for item in &mut items {
             item["metadata"]["name"] = json!(self.configuration());
+            // The audits of other tests would take it for the cluster's own, which leaves their namespaces out.
+            item["metadata"]["labels"] = json!({});
             for hook in item["webhooks"].as_array_mut().unwrap() {
                 if self.cluster.place.has_pods() {
                     // A node that starts many Pods leaves the webhook little of its processors.

@@ -1,39 +1,40 @@
 //! What it costs to fix what was found: memory, work, and what enforcing the policies would do.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
 
 use super::amount::amount;
-use super::workload::Story;
+use super::row::Row;
 use crate::kubernetes::ObjectRef;
-use crate::policy::Action;
+use crate::report::forecast::{Forecast, Outlook};
 use crate::report::page::counted;
-use crate::report::saved::{Headroom, SavedFinding, SavedNamespace, SavedReport, SavedServer};
-use crate::rules::Applicability;
+use crate::report::saved::{Headroom, SavedNamespace, SavedReport, SavedServer};
 
-pub(super) fn cost(report: &SavedReport, stories: &[Story]) -> Markup {
-    let fixes = report.counted().filter(|finding| !finding.is_unknown() && finding.fix.is_some());
-    let (by_itself, by_people): (Vec<_>, Vec<_>) = fixes.partition(|finding| is_applied(finding));
-    let (by_itself, by_people) = (by_itself.len(), by_people.len());
-    if by_itself + by_people == 0 {
+/// The number of findings of each rule.
+type RuleCounts<'a> = BTreeMap<&'a str, usize>;
+
+pub(super) fn cost(report: &SavedReport, rows: &[Row], forecast: &Forecast) -> Markup {
+    let mut groups: BTreeMap<Outlook, RuleCounts> = BTreeMap::new();
+    for finding in report.counted().filter(|finding| !finding.is_unknown()) {
+        let outlook = forecast.outlook(finding).unwrap_or(Outlook::Stays);
+        *groups.entry(outlook).or_default().entry(&finding.rule).or_default() += 1;
+    }
+    if groups.is_empty() {
         return html! {};
     }
+    // Earlier releases saved neither gaps nor, for manifests, the raised requests.
+    let lacks_requests = groups.contains_key(&Outlook::FixedAtCreation) && report.gaps.is_none();
     html! {
         section aria-labelledby="cost" {
-            h2 #cost { "What it costs to fix" }
-            ul {
-                @if by_itself > 0 {
-                    li {
-                        strong { (counted(by_itself, "finding")) }
-                        ": fixed at the next rollout of the workload, where the policies are enforced."
-                    }
-                }
-                @if by_people > 0 {
-                    li { strong { (counted(by_people, "finding")) } ": for people to fix; each of them says how." }
-                }
-                (memory_to_add(stories))
+            h2 #cost { "What it takes to fix" }
+            p { "With the webhook installed and its policies enforced:" }
+            ul.costs {
+                @for (outlook, rules) in &groups { (render_group(*outlook, rules)) }
                 (render_rollouts(report))
+                (render_requests(report))
+                @if lacks_requests { li { "Fixes may raise memory requests; these saved findings don't say by how much." } }
+                (memory_to_add(rows))
             }
             (render_namespaces(report.namespaces.as_deref().unwrap_or_default()))
             (render_nodes(report))
@@ -41,19 +42,53 @@ pub(super) fn cost(report: &SavedReport, stories: &[Story]) -> Markup {
     }
 }
 
-/// Whether admission fixes it.
-fn is_applied(finding: &SavedFinding) -> bool {
-    let is_safe = finding.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Safe);
-    is_safe && finding.action == Action::Mutate
+fn render_group(outlook: Outlook, rules: &RuleCounts) -> Markup {
+    let listed: Vec<String> = rules.iter().map(|(rule, count)| format!("{rule} ({count})")).collect();
+    html! {
+        li {
+            strong { (counted(rules.values().sum(), "finding")) } ": "
+            @match outlook {
+                Outlook::FixedAtCreation => {
+                    (outlook.words()) ". One that already runs may keep them; " code { "plimsoll audit" } " shows which."
+                }
+                Outlook::FixedAtRollout => { (outlook.words()) "." }
+                Outlook::FixedIfAdopted => {
+                    "fixed only in workloads that you annotate " code { "plimsoll.dev/adopt=true" }
+                    ", since existing data may not fit."
+                }
+                Outlook::DeniesRollout => { "the next rollout is denied until you fix them." }
+                Outlook::Stays => { "for you to fix." }
+                Outlook::Excluded => { "for you to fix, in namespaces where the webhook is off." }
+            }
+            small { (listed.join(", ")) }
+        }
+    }
 }
 
-/// What limits lack to hold every peak as it is configured.
-fn memory_to_add(stories: &[Story]) -> Markup {
+/// Returns the bytes that the fixes add to the requests of all namespaces.
+fn sum_added(report: &SavedReport) -> i64 {
+    report.namespaces.iter().flatten().fold(0, |sum, namespace| namespace.added_bytes.saturating_add(sum))
+}
+
+fn render_requests(report: &SavedReport) -> Markup {
+    let added = sum_added(report);
+    html! {
+        @if added != 0 {
+            li {
+                strong { (amount(added.unsigned_abs())) } @if added > 0 { " more" } @else { " less" }
+                " memory is requested once the webhook has made these fixes."
+            }
+        }
+    }
+}
+
+/// Renders how much higher the limits must be to hold every peak.
+fn memory_to_add(rows: &[Row]) -> Markup {
     let (mut missing, mut pods) = (0_u64, 0_u64);
-    for story in stories {
-        let lacks = story.workload.servers.iter().filter_map(SavedServer::missing_bytes).fold(0, u64::saturating_add);
+    for row in rows {
+        let lacks = row.workload.servers.iter().filter_map(SavedServer::missing_bytes).fold(0, u64::saturating_add);
         // What runs on each node is counted once: nobody knows the nodes.
-        let replicas = story.workload.replicas.unwrap_or(1);
+        let replicas = row.workload.replicas.unwrap_or(1);
         if lacks > 0 && replicas > 0 {
             missing = missing.saturating_add(lacks.saturating_mul(replicas));
             pods = pods.saturating_add(replicas);
@@ -62,10 +97,10 @@ fn memory_to_add(stories: &[Story]) -> Markup {
     html! {
         @if missing > 0 {
             li {
-                strong { (amount(missing)) } " more memory, over " (pods) @if pods == 1 { " Pod" } @else { " Pods" }
-                ", would hold the peak of each server that has a maxmemory. A lower maxmemory costs none, and holds less data."
-                @if stories.iter().any(|story| story.headroom == Some(Headroom::Unbounded)) {
-                    " No amount is enough for a server without one."
+                strong { (amount(missing)) } " more in memory limits, over " (pods) @if pods == 1 { " Pod" } @else { " Pods" }
+                ", would hold the peak of each server that has a maxmemory. Lowering maxmemory costs nothing, but holds less data."
+                @if rows.iter().any(|row| row.headroom == Some(Headroom::Unbounded)) {
+                    " No limit is high enough for a server without one."
                 }
             }
         }
@@ -81,22 +116,26 @@ fn render_rollouts(report: &SavedReport) -> Markup {
     let others = report.summary.workloads.saturating_sub(rolled_out.max(rollouts.len()));
     html! {
         li {
-            "If the policies are enforced, the next rollout is denied to " strong { (counted(count("denied"), "workload")) }
-            ", patched for " strong { (count("patched")) } ", and left alone for " strong { (count("unchanged")) } "."
-            @if others > 0 { " " (counted(others, "workload")) ", such as a Pod of its own, is never rolled out." }
+            "The next rollout is denied for " strong { (counted(count("denied"), "workload")) }
+            ", patched for " strong { (count("patched")) } ", and unchanged for " strong { (count("unchanged")) } "."
+            @if others > 0 { " Bare Pods and the like are never rolled out: " (others) "." }
         }
     }
 }
 
 /// The memory requests that enforcing adds, against quotas.
 fn render_namespaces(namespaces: &[SavedNamespace]) -> Markup {
+    let has_quotas = namespaces.iter().any(|namespace| !namespace.quotas.is_empty());
     html! {
         @if !namespaces.is_empty() {
             div.wide tabindex="0" role="region" aria-label="Memory requests by namespace" {
                 table {
-                    caption { "What that adds to memory requests" }
-                    thead { tr { @for name in ["Namespace", "Added", "Left of its quotas"] { th scope="col" { (name) } } } }
-                    tbody { @for namespace in namespaces { (namespace_row(namespace)) } }
+                    caption { "Memory requests by namespace" }
+                    thead { tr {
+                        th scope="col" { "Namespace" } th scope="col" { "Added" }
+                        @if has_quotas { th scope="col" { "Quota left" } }
+                    } }
+                    tbody { @for namespace in namespaces { (namespace_row(namespace, has_quotas)) } }
                 }
             }
         }
@@ -106,12 +145,10 @@ fn render_namespaces(namespaces: &[SavedNamespace]) -> Markup {
 /// What the nodes have, and what is left of it then.
 fn render_nodes(report: &SavedReport) -> Markup {
     let Some(nodes) = report.nodes else { return html! {} };
-    let namespaces = report.namespaces.iter().flatten();
-    let added = namespaces.fold(0, |sum: i64, namespace| sum.saturating_add(namespace.added_bytes));
-    let left = nodes.left_after(added);
+    let left = nodes.left_after(sum_added(report));
     html! {
         p {
-            "The nodes that take Pods have " (amount(nodes.allocatable)) " of memory, of which " (amount(nodes.requested))
+            "The schedulable nodes have " (amount(nodes.allocatable)) " of memory, of which " (amount(nodes.requested))
             " is requested now. After these rollouts "
             @if left < 0 { strong { (amount(left.unsigned_abs())) " will be missing" } }
             @else { (amount(left.unsigned_abs())) " will be left" }
@@ -120,23 +157,27 @@ fn render_nodes(report: &SavedReport) -> Markup {
     }
 }
 
-fn namespace_row(namespace: &SavedNamespace) -> Markup {
+fn namespace_row(namespace: &SavedNamespace, has_quotas: bool) -> Markup {
     html! {
         tr {
-            th scope="row" { bdi { (namespace.namespace) } }
+            th scope="row" { @if namespace.namespace.is_empty() { "(not set)" } @else { bdi { (namespace.namespace) } } }
             td { (format_signed(namespace.added_bytes)) @if namespace.for_each_node_bytes != 0 { ", some of it for each node" } }
-            td {
-                @if namespace.quotas.is_empty() { "none seen" }
-                @for quota in &namespace.quotas {
-                    p {
-                        bdi { (quota.name) } ": "
-                        @match (quota.left_bytes, &quota.undecided) {
-                            (Some(left), _) => {
-                                @if left < 0 { strong { (format_signed(left)) ": Pods will be refused" } } @else { (format_signed(left)) }
-                            }
-                            (None, why) => { "not known" @if let Some(why) = why { ": " (why) } }
-                        }
+            @if has_quotas { td { (render_quotas(namespace)) } }
+        }
+    }
+}
+
+fn render_quotas(namespace: &SavedNamespace) -> Markup {
+    html! {
+        @if namespace.quotas.is_empty() { "no quota found" }
+        @for quota in &namespace.quotas {
+            p {
+                bdi { (quota.name) } ": "
+                @match (quota.left_bytes, &quota.undecided) {
+                    (Some(left), _) => {
+                        @if left < 0 { strong { (format_signed(left)) ": Pods will be refused" } } @else { (format_signed(left)) }
                     }
+                    (None, why) => { "unknown" @if let Some(why) = why { ": " (why) } }
                 }
             }
         }

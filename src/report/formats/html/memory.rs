@@ -1,50 +1,54 @@
-//! The memory of a server as a picture: its limit, and what a full server takes of it.
+//! The memory of a server as a bar. Every bar has its limit at the same place, so that the rows can be compared.
 
 use maud::{Markup, html};
 
 use super::amount::amount;
 use crate::report::saved::{Headroom, SavedPeak, SavedServer};
 
+/// The width of a bar and the place of its limit, in hundredths of a percent.
+const WHOLE: u64 = 10_000;
+const LIMIT: u64 = 7_000;
+
 /// A piece of the bar.
 struct Part {
     class: &'static str,
-    name: &'static str,
     bytes: u64,
 }
 
-/// What a limit leaves, in a few words.
-pub(super) fn verdict(headroom: Headroom) -> &'static str {
-    match headroom {
-        Headroom::Unbounded => "no maxmemory",
-        Headroom::Overfull => "killed before it is full",
-        Headroom::Tight => "little room for its peak",
-        Headroom::NoLimit => "no memory limit",
-        Headroom::Unknown => "not known",
-        Headroom::Enough => "room for its peak",
+/// The classes of the pieces with their names, in the order of the bar.
+const PARTS: [(&str, &str); 4] =
+    [("data", "data (maxmemory)"), ("overhead", "server overhead"), ("fork", "snapshot"), ("buffer", "replica buffer")];
+
+/// Returns the risk in a few words.
+pub(super) fn verdict(server: &SavedServer) -> &'static str {
+    match server.headroom() {
+        Headroom::Unbounded => "No maxmemory",
+        Headroom::Overfull => "maxmemory too high",
+        Headroom::Tight if holds_snapshot(server) => "Tight with a slow replica",
+        Headroom::Tight => "Tight during a snapshot",
+        Headroom::NoLimit => "No memory limit",
+        Headroom::Unknown => "Unknown",
+        Headroom::Enough => "Fits",
     }
 }
 
-/// The same in a sentence.
+/// Returns the risk in a sentence.
 pub(super) fn explain(server: &SavedServer) -> String {
-    let limit = server.limit_bytes.map_or(String::new(), |bytes| format!(" of {}", amount(bytes)));
+    let limit = server.limit_bytes.map_or(String::new(), amount);
     match server.headroom() {
-        Headroom::Unbounded => {
-            format!("Nothing bounds its data. Once they need more than the memory limit{limit}, it is killed.")
-        }
-        Headroom::Overfull => format!("It reaches its memory limit{limit} before its maxmemory, and is killed."),
+        Headroom::Unbounded => format!("No maxmemory: OOMKilled at {limit}."),
+        Headroom::Overfull => format!("OOMKilled at {limit}, before its data reaches maxmemory."),
         Headroom::Tight if holds_snapshot(server) => {
             format!(
-                "Its memory limit{limit} holds its data and a snapshot. A replica that falls far behind could exceed it."
+                "The limit of {limit} holds its data and a snapshot, but not the buffer of a replica that falls far behind."
             )
         }
-        Headroom::Tight => {
-            format!("Its memory limit{limit} holds its data. A snapshot under these writes could exceed it.")
-        }
-        Headroom::NoLimit => "Nothing limits its container: it takes what the node has.".to_owned(),
+        Headroom::Tight => format!("The limit of {limit} holds its data, but not a snapshot under these writes."),
+        Headroom::NoLimit => "No memory limit: it can use all the memory of its node.".to_owned(),
         Headroom::Unknown => {
-            format!("What it takes is not known: that needs {}.", server.needs.as_deref().unwrap_or_default())
+            format!("Its memory is unknown. Missing input: {}.", server.needs.as_deref().unwrap_or_default())
         }
-        Headroom::Enough => format!("Its memory limit{limit} holds even its peak."),
+        Headroom::Enough => format!("The limit of {limit} holds even its peak."),
     }
 }
 
@@ -53,66 +57,101 @@ fn holds_snapshot(server: &SavedServer) -> bool {
     server.missing_bytes().zip(server.peak).is_some_and(|(missing, peak)| missing <= peak.replica_buffer_bytes)
 }
 
-/// The bar with its legend; nothing where the limit or maxmemory is missing.
-pub(super) fn bar(server: &SavedServer) -> Markup {
-    let (Some(limit), Some(maxmemory), Some(peak)) = (server.limit_bytes, server.maxmemory_bytes, server.peak) else {
-        return html! {};
+/// Returns the numbers of a bar, such as `peak 892 MiB, limit 1 GiB`.
+pub(super) fn figures(server: &SavedServer) -> String {
+    let peak = match peak_bytes(server) {
+        Some(bytes) => format!("peak {}", amount(bytes)),
+        None if server.needs.is_some() => "peak unknown".to_owned(),
+        None => "unbounded".to_owned(),
     };
-    let parts = split_peak(maxmemory, &peak);
-    let taken = parts.iter().fold(0_u64, |sum, part| sum.saturating_add(part.bytes));
-    let whole = taken.max(limit);
-    let mut start = 0_u64;
-    let mut pieces = Vec::with_capacity(parts.len());
-    for part in &parts {
-        pieces.push((part.class, format_percent(start, whole), format_percent(part.bytes, whole)));
-        start = start.saturating_add(part.bytes);
+    match server.limit_bytes {
+        Some(limit) => format!("{peak}, limit {}", amount(limit)),
+        None if server.needs.is_some() => format!("{peak}, limit unknown"),
+        None => format!("{peak}, no limit"),
+    }
+}
+
+/// Returns the peak as a share of the limit, for sorting; 0 if either is missing.
+pub(super) fn load(server: &SavedServer) -> u64 {
+    peak_bytes(server).zip(server.limit_bytes).map_or(0, |(peak, limit)| scale(peak, limit))
+}
+
+fn peak_bytes(server: &SavedServer) -> Option<u64> {
+    Some(split_peak(server)?.iter().fold(0, |sum, part| part.bytes.saturating_add(sum)))
+}
+
+fn split_peak(server: &SavedServer) -> Option<Vec<Part>> {
+    let SavedPeak { overhead_bytes, fork_bytes, replica_buffer_bytes, .. } = server.peak?;
+    let amounts = [server.maxmemory_bytes?, overhead_bytes, fork_bytes, replica_buffer_bytes];
+    Some(PARTS.into_iter().zip(amounts).map(|((class, _), bytes)| Part { class, bytes }).collect())
+}
+
+/// Returns the width of so many bytes in a bar with this limit.
+fn scale(bytes: u64, limit: u64) -> u64 {
+    u64::try_from(u128::from(bytes) * u128::from(LIMIT) / u128::from(limit.max(1))).unwrap_or(u64::MAX)
+}
+
+/// Renders the bar. It ends at the right edge, however far the peak exceeds the limit.
+pub(super) fn bar(server: &SavedServer) -> Markup {
+    let limit = server.limit_bytes.or_else(|| peak_bytes(server)).unwrap_or_default();
+    let mut pieces = Vec::new();
+    let mut start = 0;
+    for part in split_peak(server).unwrap_or_default() {
+        let width = scale(part.bytes, limit).min(WHOLE - start);
+        if width > 0 {
+            pieces.push((part.class, start, width));
+        }
+        start += width;
+    }
+    if server.peak.is_none() && server.needs.is_none() {
+        pieces.push(("unbounded", 0, WHOLE));
     }
     html! {
-        figure.memory {
-            svg.bar width="100%" height="28" role="img" aria-label=(describe_bar(&parts, limit, taken)) {
-                rect.room width="100%" height="28" {}
-                @for (class, x, width) in pieces { rect class=(class) x=(x) width=(width) height="28" {} }
-                @if taken > limit {
-                    @let at = format_percent(limit, whole);
-                    line.limit x1=(at) x2=(at) y1="-5" y2="33" {}
-                }
+        svg.bar width="100%" height="22" aria-hidden="true" {
+            rect.room width=(format_percent(LIMIT)) y="4" height="14" {}
+            @for (class, x, width) in pieces {
+                rect class=(class) x=(format_percent(x)) width=(format_percent(width)) y="4" height="14" {}
             }
-            ul.legend {
-                @for part in parts.iter().filter(|part| part.bytes > 0) {
-                    li { span.swatch.(part.class) {} (part.name) " " strong { (amount(part.bytes)) } }
-                }
-                @if taken > limit {
-                    li.over { "above the limit " strong { (amount(taken - limit)) } }
-                } @else {
-                    li { span.swatch.room {} "left " strong { (amount(limit - taken)) } }
-                }
-            }
-            @if peak.fork_bytes > 0 {
-                figcaption {
-                    "A snapshot is counted with " (peak.writes_per_second) " writes a second for " (peak.snapshot_seconds) " s."
-                }
-            }
+            @if server.limit_bytes.is_some() { line.limit x1=(format_percent(LIMIT)) x2=(format_percent(LIMIT)) y2="22" {} }
         }
     }
 }
 
-fn split_peak(maxmemory: u64, peak: &SavedPeak) -> [Part; 4] {
-    [
-        Part { class: "data", name: "data (maxmemory)", bytes: maxmemory },
-        Part { class: "overhead", name: "the server itself", bytes: peak.overhead_bytes },
-        Part { class: "fork", name: "a snapshot", bytes: peak.fork_bytes },
-        Part { class: "buffer", name: "a slow replica", bytes: peak.replica_buffer_bytes },
-    ]
+/// Renders the key to all bars.
+pub(super) fn key() -> Markup {
+    html! {
+        ul.legend aria-hidden="true" {
+            @for (class, name) in PARTS { li { span.swatch.(class) {} (name) } }
+            li { span.swatch.unbounded {} "no maxmemory" }
+            li { span.swatch.line {} "memory limit" }
+        }
+    }
 }
 
-/// The bar for those who don't see it.
-fn describe_bar(parts: &[Part], limit: u64, taken: u64) -> String {
-    let parts = parts.iter().filter(|part| part.bytes > 0).map(|part| format!("{} {}", part.name, amount(part.bytes)));
-    let parts = parts.collect::<Vec<_>>().join(", ");
-    format!("Memory limit {}; at its peak {}: {parts}", amount(limit), amount(taken))
+/// Renders the amounts of one bar.
+pub(super) fn legend(server: &SavedServer) -> Markup {
+    let (Some(parts), Some(taken), Some(peak)) = (split_peak(server), peak_bytes(server), server.peak) else {
+        return html! {};
+    };
+    html! {
+        ul.legend {
+            @for (part, (_, name)) in parts.iter().zip(PARTS).filter(|(part, _)| part.bytes > 0) {
+                li { span.swatch.(part.class) {} (name) " " strong { (amount(part.bytes)) } }
+            }
+            @if let Some(limit) = server.limit_bytes {
+                @if taken > limit {
+                    li { "above the limit " strong { (amount(taken - limit)) } }
+                } @else {
+                    li { span.swatch.room {} "free " strong { (amount(limit - taken)) } }
+                }
+            }
+        }
+        @if peak.fork_bytes > 0 {
+            p.facts { "A snapshot is counted with " (peak.writes_per_second) " writes a second for " (peak.snapshot_seconds) " s." }
+        }
+    }
 }
 
-fn format_percent(part: u64, whole: u64) -> String {
-    let hundredths = u128::from(part) * 10_000 / u128::from(whole.max(1));
+fn format_percent(hundredths: u64) -> String {
     format!("{}.{:02}%", hundredths / 100, hundredths % 100)
 }

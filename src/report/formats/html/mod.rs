@@ -1,13 +1,15 @@
-//! One page that needs no network: what a manager reads first, then every workload's story, to search, to print and to read
+//! One page that needs no network: a table of the workloads with their memory, worst first, to search, to print and to read
 //! on a phone. Names are text wherever they appear (`maud` escapes them), and the page runs no script but its own.
 
 mod amount;
 mod cost;
 mod memory;
 mod overview;
+mod row;
 mod trend;
 mod workload;
 
+use std::collections::HashMap;
 use std::io::{self, Write};
 
 use base64::Engine as _;
@@ -15,8 +17,9 @@ use base64::engine::general_purpose::STANDARD;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sha2::{Digest, Sha256};
 
-use self::workload::{Story, stories};
-use crate::kubernetes::printable_lines;
+use self::row::{Row, build_rows, render_headings};
+use crate::kubernetes::{ObjectRef, printable_lines};
+use crate::report::forecast::Forecast;
 use crate::report::page::counted;
 use crate::report::saved::{SavedReport, format_time};
 use crate::report::trend::TrendPoint;
@@ -24,12 +27,17 @@ use crate::report::trend::TrendPoint;
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
 
-pub(super) fn write(out: &mut dyn Write, report: &SavedReport, trend: &[TrendPoint]) -> io::Result<()> {
-    writeln!(out, "{}", printable_lines(&render_page(report, trend).into_string()))
+pub(super) fn write(
+    out: &mut dyn Write,
+    report: &SavedReport,
+    forecast: &Forecast,
+    trend: &[TrendPoint],
+) -> io::Result<()> {
+    writeln!(out, "{}", printable_lines(&render_page(report, forecast, trend).into_string()))
 }
 
-fn render_page(report: &SavedReport, points: &[TrendPoint]) -> Markup {
-    let (stories, others) = stories(report);
+fn render_page(report: &SavedReport, forecast: &Forecast, points: &[TrendPoint]) -> Markup {
+    let (rows, others) = build_rows(report);
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -38,7 +46,7 @@ fn render_page(report: &SavedReport, points: &[TrendPoint]) -> Markup {
                 meta http-equiv="Content-Security-Policy" content=(build_content_security_policy());
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta name="color-scheme" content="light dark";
-                title { "Redis on Kubernetes: " (overview::headline(&stories)) }
+                title { "Redis on Kubernetes: " (overview::headline(report, &rows)) }
                 style { (PreEscaped(STYLE)) }
             }
             body {
@@ -47,11 +55,12 @@ fn render_page(report: &SavedReport, points: &[TrendPoint]) -> Markup {
                     p.about { (render_about(report)) }
                 }
                 main {
-                    (overview::overview(report, &stories))
-                    (cost::cost(report, &stories))
+                    (overview::overview(report, &rows))
+                    (render_table(&rows, forecast))
+                    (cost::cost(report, &rows, forecast))
                     (trend::trend(points))
-                    (render_list(&stories))
-                    (workload::others(&others))
+                    (workload::render_others(&others, forecast))
+                    (render_unread(report))
                 }
                 footer { (how_counted()) }
                 script { (PreEscaped(SCRIPT)) }
@@ -75,24 +84,50 @@ fn render_about(report: &SavedReport) -> Markup {
     html! {
         time datetime=(report.time) { (format_time(report.time, "%-d %B %Y, %H:%M UTC")) }
         " · " (counted(summary.workloads, "workload")) " among " (counted(summary.objects, "object"))
-        @if summary.unreadable > 0 { " · " strong { (summary.unreadable) " of the files or kinds could not be read" } }
+        @if summary.unreadable > 0 { " · " a href="#unread" { strong { (counted(summary.unreadable, "input")) " could not be read" } } }
         @if summary.not_judged > 0 { " · " (summary.not_judged) " not judged" }
         " · Plimsoll " (env!("CARGO_PKG_VERSION"))
     }
 }
 
-fn render_list(stories: &[Story]) -> Markup {
+fn render_table(rows: &[Row], forecast: &Forecast) -> Markup {
+    if rows.is_empty() {
+        return html! {};
+    }
+    // Stages of one application repeat names, and only their files tell them apart.
+    let mut namesakes: HashMap<(&ObjectRef, Option<&str>), usize> = HashMap::new();
+    for row in rows {
+        *namesakes.entry((&row.workload.object, row.workload.component())).or_default() += 1;
+    }
     html! {
-        section.workloads aria-labelledby="workloads" {
-            h2 #workloads { "All workloads" }
-            // Without scripts there is nothing to search with, and the browser's own search finds all.
+        section.workloads aria-label="Workloads, worst first" {
+            // Without scripts the browser's own search finds everything.
             div.search hidden {
-                label for="search" { "Search by name, namespace, label or rule" }
-                input #search type="search" autocomplete="off" spellcheck="false";
+                input #search type="search" autocomplete="off" spellcheck="false" aria-label="Search"
+                    placeholder="Search by name, namespace, label or rule";
                 p #shown role="status" {}
             }
-            @if stories.is_empty() { p { "No Redis workload." } }
-            @for (index, story) in stories.iter().enumerate() { (story.show(index)) }
+            (render_headings(forecast))
+            @for (index, row) in rows.iter().enumerate() {
+                @let is_repeated = namesakes.get(&(&row.workload.object, row.workload.component())) > Some(&1);
+                details.workload id=(format!("w{index}")) {
+                    (row.render(forecast, is_repeated))
+                    (workload::render_details(row, forecast))
+                }
+            }
+            (memory::key())
+            button #more type="button" hidden { "Show all " (rows.len()) " workloads" }
+        }
+    }
+}
+
+fn render_unread(report: &SavedReport) -> Markup {
+    html! {
+        @if !report.unread.is_empty() {
+            section aria-labelledby="unread" {
+                h2 #unread { "Could not be read" }
+                ul { @for unread in &report.unread { li { bdi { (unread.text()) } } } }
+            }
         }
     }
 }
@@ -101,10 +136,9 @@ fn how_counted() -> Markup {
     html! {
         h2 { "How memory is counted" }
         p {
-            "A full server takes its maxmemory, a tenth more and 12 MiB for itself. A snapshot copies what is written \
-             while it runs, 6 KiB a write at most, counted with the writes that each bar names. A replica that falls \
-             behind fills its output buffer up to the limit of the server. These are upper bounds that were measured; a \
-             server with few writes stays below them."
+            "A full server uses its maxmemory, plus a tenth of it and 12 MiB. A snapshot copies the pages that are written \
+             while it runs, at most 6 KiB a write. A replica that falls behind fills its output buffer up to the configured \
+             limit. The bars show these measured upper bounds, not current usage; a server with few writes stays below them."
         }
         p { code { "plimsoll explain RULE" } " says why a rule matters and how to fix it." }
     }

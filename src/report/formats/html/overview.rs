@@ -1,75 +1,67 @@
-//! What a manager reads first: which Redis will die, and why.
+//! The top of the page: how many workloads will run out of memory.
 
 use maud::{Markup, html};
 
-use super::memory::explain;
-use super::workload::Story;
+use super::row::Row;
 use crate::report::page::counted;
 use crate::report::saved::{Headroom, SavedReport};
 
-/// More would hide the first ones; the list of all workloads has them in the same order.
-const MAX_NAMED: usize = 10;
-
-/// `3 of 12 workloads will be killed as their data grow`.
-pub(super) fn headline(stories: &[Story]) -> String {
-    let deadly = count_stories(stories, Headroom::is_deadly);
-    let of = counted(stories.len(), "workload");
-    let unknown = count_stories(stories, |headroom| headroom == Headroom::Unknown);
-    match deadly {
-        0 if stories.is_empty() => "no workload".to_owned(),
-        0 if unknown > 0 => format!("for {unknown} of {of} this report can't tell whether the memory is enough"),
-        0 => format!("none of {of} is known to be killed as its data grow"),
-        1 => format!("1 of {of} will be killed as its data grow"),
-        deadly => format!("{deadly} of {of} will be killed as their data grow"),
+/// Returns a sentence such as `3 of 12 workloads will be killed as their data grows`.
+pub(super) fn headline(report: &SavedReport, rows: &[Row]) -> String {
+    let of = counted(rows.len(), "workload");
+    let (tight, unknown) = (count_rows(rows, is_tight), count_rows(rows, |headroom| headroom == Headroom::Unknown));
+    match count_rows(rows, Headroom::is_deadly) {
+        0 if rows.is_empty() && report.summary.unreadable > 0 => "No Redis workload was read".to_owned(),
+        0 if rows.is_empty() => "No Redis workload was found".to_owned(),
+        0 if tight > 0 => format!("{tight} of {of} may run short of memory under load"),
+        0 if unknown > 0 => format!("The memory of {unknown} of {of} is unknown"),
+        0 if rows.iter().all(|row| row.headroom.is_none()) => "No workload runs a Redis server".to_owned(),
+        0 if report.summary.unreadable + report.summary.not_judged > 0 => {
+            "Every server that was checked fits its memory limit".to_owned()
+        }
+        0 => "Every server fits its memory limit".to_owned(),
+        1 => format!("1 of {of} will be killed as its data grows"),
+        deadly => format!("{deadly} of {of} will be killed as their data grows"),
     }
 }
 
-fn count_stories(stories: &[Story], is_so: fn(Headroom) -> bool) -> usize {
-    stories.iter().filter(|story| story.headroom.is_some_and(is_so)).count()
+fn is_tight(headroom: Headroom) -> bool {
+    matches!(headroom, Headroom::Tight | Headroom::NoLimit)
 }
 
-pub(super) fn overview(report: &SavedReport, stories: &[Story]) -> Markup {
-    let deadly: Vec<(usize, &Story)> =
-        stories.iter().enumerate().filter(|(_, story)| story.headroom.is_some_and(Headroom::is_deadly)).collect();
-    let tight = count_stories(stories, |headroom| matches!(headroom, Headroom::Tight | Headroom::NoLimit));
-    let tiles = [
-        ("deadly", deadly.len(), "will be killed as their data grow"),
-        ("tight", tight, "may lack room at their peak"),
-        ("unknown", count_stories(stories, |headroom| headroom == Headroom::Unknown), "not known"),
-        ("enough", count_stories(stories, |headroom| headroom == Headroom::Enough), "have room for their peak"),
-        (
-            "none",
-            stories.iter().filter(|story| story.headroom.is_none()).count(),
-            "run no server: Sentinels alone, or no replicas",
-        ),
+fn count_rows(rows: &[Row], is_so: fn(Headroom) -> bool) -> usize {
+    rows.iter().filter(|row| row.headroom.is_some_and(is_so)).count()
+}
+
+pub(super) fn overview(report: &SavedReport, rows: &[Row]) -> Markup {
+    let usual = [
+        ("deadly", count_rows(rows, Headroom::is_deadly), "will run out of memory"),
+        ("tight", count_rows(rows, is_tight), "at risk under load"),
+        ("enough", count_rows(rows, |headroom| headroom == Headroom::Enough), "within the limit"),
     ];
-    let tiles = tiles.into_iter().filter(|(class, number, _)| *class != "none" || *number > 0);
-    let by_severity = report.summary.by_severity;
+    let rare = [
+        ("unknown", count_rows(rows, |headroom| headroom == Headroom::Unknown), "unknown"),
+        ("unknown", rows.iter().filter(|row| row.headroom.is_none()).count(), "without a server"),
+    ];
+    let tiles = usual.into_iter().chain(rare.into_iter().filter(|(_, number, _)| *number > 0));
+    let summary = &report.summary;
+    let counts = summary.by_severity;
     html! {
         section aria-labelledby="overview" {
-            h2 #overview { (headline(stories)) }
-            ul.tiles {
-                @for (class, number, what) in tiles { li.(class) { strong { (number) } " " span { (what) } } }
-            }
-            @if !deadly.is_empty() {
-                ol.deaths {
-                    @for (index, story) in deadly.iter().take(MAX_NAMED) {
-                        li {
-                            a href=(format!("#w{index}")) { bdi { (story.workload.object) } }
-                            @for server in story.workload.servers.iter().filter(|server| server.headroom().is_deadly()) {
-                                " " (explain(server))
-                            }
-                        }
+            h2 #overview { (headline(report, rows)) }
+            @if !rows.is_empty() {
+                ul.tiles {
+                    @for (class, number, what) in tiles {
+                        li class=(if number == 0 { "zero" } else { class }) { strong { (number) } " " span { (what) } }
                     }
-                }
-                @if deadly.len() > MAX_NAMED {
-                    p { "And " (deadly.len() - MAX_NAMED) " more: the first of the list below." }
                 }
             }
             p {
-                "Findings: " (by_severity.high) " high, " (by_severity.medium) " medium, " (by_severity.low) " low."
-                @if report.summary.suppressed > 0 { " " (report.summary.suppressed) " more are suppressed." }
-                @if report.summary.unknown > 0 { " " (counted(report.summary.unknown, "fact")) " could not be seen." }
+                "Findings: " (counts.high) " high, " (counts.medium) " medium, " (counts.low) " low"
+                @if summary.suppressed > 0 { ", " (summary.suppressed) " suppressed" }
+                @if summary.unknown > 0 { ", " (counted(summary.unknown, "unknown fact")) }
+                "."
+                @if counts.high + counts.medium + counts.low > 0 { " " a href="#cost" { "What it takes to fix them" } }
             }
         }
     }

@@ -31,7 +31,7 @@ pub(super) fn trend(points: &[TrendPoint]) -> Markup {
                 table {
                     thead {
                         tr {
-                            th scope="col" { "Report" } th scope="col" { "Killed as they grow" }
+                            th scope="col" { "Report" } th scope="col" { "Out of memory" }
                             @for name in ["High", "Medium", "Low", "New", "Fixed"] { th scope="col" { (name) } }
                         }
                     }

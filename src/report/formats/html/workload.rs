@@ -1,126 +1,63 @@
-//! The story of a workload: its memory, what was found, what fixes it.
-
-use std::collections::HashMap;
+//! The details under the row of a workload: its memory, its findings and their fixes.
 
 use maud::{Markup, html};
 
 use super::amount::amount;
-use super::memory::{bar, explain, verdict};
-use crate::kubernetes::ObjectRef;
+use super::memory::{bar, explain, legend};
+use super::row::Row;
+use crate::policy::Action;
+use crate::report::forecast::{Forecast, Outlook};
 use crate::report::page::counted;
-use crate::report::saved::{
-    Headroom, SavedFinding, SavedReport, SavedRollout, SavedServer, SavedWorkload, WorkloadFindings,
-};
-use crate::rules::Severity;
+use crate::report::saved::{SavedFinding, SavedRollout, SavedServer, SavedWorkload};
 
-/// A workload with everything reported about it.
-pub(super) struct Story<'a> {
-    pub(super) workload: &'a SavedWorkload,
-    /// What its most endangered server is left; nothing where it runs none.
-    pub(super) headroom: Option<Headroom>,
-    findings: Vec<&'a SavedFinding>,
-    rollout: Option<&'a SavedRollout>,
-}
-
-/// The stories, the most endangered first, and the findings that belong to none.
-pub(super) fn stories(report: &SavedReport) -> (Vec<Story<'_>>, Vec<&SavedFinding>) {
-    let (workloads, others) = report.by_workload();
-    let rollouts = report.rollouts.iter().flatten();
-    let rollouts: HashMap<&ObjectRef, &SavedRollout> = rollouts.map(|rollout| (&rollout.workload, rollout)).collect();
-    let mut stories = Vec::with_capacity(workloads.len());
-    for WorkloadFindings { workload, findings } in workloads {
-        let headroom = workload.headroom();
-        let rollout = rollouts.get(&workload.object).copied();
-        stories.push(Story { workload, headroom, findings, rollout });
-    }
-    stories.sort_by_key(|story| (story.headroom.unwrap_or(Headroom::Enough), std::cmp::Reverse(story.worst())));
-    (stories, others)
-}
-
-impl Story<'_> {
-    fn worst(&self) -> Option<Severity> {
-        self.known().map(|finding| finding.severity).max()
-    }
-
-    /// What counts and says more than that something could not be seen.
-    fn known(&self) -> impl Iterator<Item = &SavedFinding> {
-        self.findings.iter().copied().filter(|finding| finding.counts() && !finding.is_unknown())
-    }
-
-    pub(super) fn show(&self, index: usize) -> Markup {
-        let object = &self.workload.object;
-        html! {
-            details.workload id=(format!("w{index}")) {
-                summary {
-                    span.name { bdi { (self.workload.component().unwrap_or(&object.name)) } span.kind { (object.kind) " " bdi { (object.namespace) } } }
-                    span.state { (render_state(self.headroom)) }
-                    span.counts { (self.counts()) }
-                }
-                div.story {
-                    p.facts { (self.facts()) }
-                    @for server in &self.workload.servers { (show_server(server)) }
-                    @if let Some(rollout) = self.rollout { (show_rollout(rollout)) }
-                    (show_findings(&self.findings))
-                }
+pub(super) fn render_details(row: &Row, forecast: &Forecast) -> Markup {
+    let workload = row.workload;
+    html! {
+        div.story {
+            p.facts { (render_facts(workload)) }
+            @if row.headroom.is_some() {
+                @for server in &workload.servers { (render_server(server, workload.servers.len() > 1)) }
             }
-        }
-    }
-
-    fn counts(&self) -> Markup {
-        let count = |severity| self.known().filter(|finding| finding.severity == severity).count();
-        let counts: Vec<_> = Severity::ALL.into_iter().rev().map(|severity| (severity, count(severity))).collect();
-        html! {
-            @if self.known().next().is_none() { "nothing found" }
-            @for (severity, count) in counts.into_iter().filter(|(_, count)| *count > 0) {
-                span.severity.(severity.name()) { (count) " " (severity) }
+            @if let Some(why) = forecast.why_excluded(&workload.object) {
+                p.rollout { "The webhook is off for its namespace: " (why) "." }
+            } @else if let Some(rollout) = forecast.rollout(&workload.object) {
+                (render_rollout(rollout))
             }
-        }
-    }
-
-    fn facts(&self) -> Markup {
-        let workload = self.workload;
-        html! {
-            (workload.topology)
-            @if let Some(replicas) = workload.replicas {
-                ", " (replicas) @if replicas == 1 { " replica" } @else { " replicas" }
-            }
-            @if let Some(file) = &workload.file { " · " bdi { (file) @if let Some(line) = workload.line { ":" (line) } } }
-            @for (key, value) in &workload.labels { " " span.label { bdi { (key) "=" (value) } } }
+            (render_findings(&row.findings, forecast))
         }
     }
 }
 
-/// The state of a workload, with a class for its colour.
-fn render_state(headroom: Option<Headroom>) -> Markup {
-    let Some(headroom) = headroom else { return html! { span.headroom { "runs no server" } } };
-    let class = match headroom {
-        Headroom::Unbounded | Headroom::Overfull => "deadly",
-        Headroom::Tight | Headroom::NoLimit => "tight",
-        Headroom::Unknown => "unknown",
-        Headroom::Enough => "enough",
-    };
-    html! { span.headroom.(class) { (verdict(headroom)) } }
+fn render_facts(workload: &SavedWorkload) -> Markup {
+    html! {
+        (workload.topology)
+        @if let Some(replicas) = workload.replicas {
+            ", " (replicas) @if replicas == 1 { " replica" } @else { " replicas" }
+        }
+        @if let Some(file) = &workload.file { " · " bdi { (file) @if let Some(line) = workload.line { ":" (line) } } }
+        @for (key, value) in &workload.labels { " " span.label { bdi { (key) "=" (value) } } }
+    }
 }
 
-fn show_server(server: &SavedServer) -> Markup {
+/// Renders a server. The row has the bar of one, so only several get their own.
+fn render_server(server: &SavedServer, has_bar: bool) -> Markup {
     let shown = |bytes: Option<u64>| bytes.map_or_else(|| "none".to_owned(), amount);
-    let maxmemory = if server.maxmemory_bytes.is_none() && server.needs.is_some() {
-        "not known".to_owned()
-    } else {
-        shown(server.maxmemory_bytes)
+    let known = |bytes: Option<u64>| {
+        if bytes.is_none() && server.needs.is_some() { "unknown".to_owned() } else { shown(bytes) }
     };
     html! {
         section.server {
             h3 { "Container " bdi { (server.container) } }
             p { (explain(server)) }
-            (bar(server))
+            @if has_bar { (bar(server)) }
+            (legend(server))
             dl {
                 div { dt { "Memory request" } dd { (shown(server.request_bytes)) } }
-                div { dt { "Memory limit" } dd { (shown(server.limit_bytes)) } }
+                div { dt { "Memory limit" } dd { (known(server.limit_bytes)) } }
                 div {
                     dt { "maxmemory" }
                     dd {
-                        (maxmemory)
+                        (known(server.maxmemory_bytes))
                         @if let Some(origin) = &server.maxmemory_origin {
                             small {
                                 " from " bdi { (origin.object) " " (origin.at) }
@@ -134,32 +71,37 @@ fn show_server(server: &SavedServer) -> Markup {
     }
 }
 
-fn show_rollout(rollout: &SavedRollout) -> Markup {
+fn render_rollout(rollout: &SavedRollout) -> Markup {
     let rules = if rollout.denied.is_empty() { &rollout.patched } else { &rollout.denied };
     html! {
-        p.rollout {
-            "If the policies are enforced, its next rollout is " strong { (rollout.outcome) }
-            @if !rules.is_empty() { " by " (rules.join(", ")) }
-            "."
-            @if let Some(bytes) = rollout.exceeds_nodes_bytes {
-                " " strong { "Its Pods will wait for a larger node" } ": each asks for " (amount(bytes)) " then."
+        @if !rules.is_empty() {
+            p.rollout {
+                "Next rollout: " strong { (rollout.outcome) } " by " (rules.join(", ")) "."
+                @if let Some(bytes) = rollout.exceeds_nodes_bytes {
+                    " " strong { "Its Pods will wait for a larger node" } ": each then requests " (amount(bytes)) "."
+                }
             }
         }
     }
 }
 
-fn show_findings(findings: &[&SavedFinding]) -> Markup {
+fn render_findings(findings: &[&SavedFinding], forecast: &Forecast) -> Markup {
     html! {
-        @if !findings.is_empty() { ul.findings { @for finding in findings { (show_finding(finding)) } } }
+        @if !findings.is_empty() { ul.findings { @for finding in findings { (render_finding(finding, forecast)) } } }
     }
 }
 
-fn show_finding(finding: &SavedFinding) -> Markup {
+fn render_finding(finding: &SavedFinding, forecast: &Forecast) -> Markup {
+    let fate = match forecast.outlook(finding) {
+        Some(Outlook::Stays) if finding.action == Action::Deny => Some("denied when the workload is created"),
+        None | Some(Outlook::Stays) => None,
+        Some(outlook) => Some(outlook.words()),
+    };
     html! {
         li.quiet[!finding.counts() || finding.is_unknown()] {
             p {
-                span.severity.(finding.severity.name()) { (finding.severity) } " "
-                strong { (finding.rule) } " " small { "at admission: " (finding.action.name()) }
+                span.severity.(finding.severity.name()) { (finding.severity) } " " strong { (finding.rule) }
+                @if let Some(fate) = fate { " " small { (fate) } }
             }
             p { bdi { (finding.message) } }
             @if let Some(advice) = finding.advice() { p.advice { bdi { (advice) } } }
@@ -169,11 +111,11 @@ fn show_finding(finding: &SavedFinding) -> Markup {
     }
 }
 
-/// Findings that belong to no workload.
-pub(super) fn others(findings: &[&SavedFinding]) -> Markup {
+/// Renders the findings that belong to no workload.
+pub(super) fn render_others(findings: &[&SavedFinding], forecast: &Forecast) -> Markup {
     html! {
         @if !findings.is_empty() {
-            section { h2 { (counted(findings.len(), "finding")) " on exceptions" } (show_findings(findings)) }
+            section { h2 { (counted(findings.len(), "finding")) " on exceptions" } (render_findings(findings, forecast)) }
         }
     }
 }

@@ -3,6 +3,7 @@
 mod model;
 mod uri;
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use self::model::{
@@ -12,20 +13,40 @@ use self::model::{
 };
 use crate::kubernetes::{ObjectRef, Pointer};
 use crate::report::difference::{DiffStatus, Difference};
+use crate::report::forecast::Forecast;
 use crate::report::saved::{SavedEdit, SavedFinding, SavedRelated, SavedReport, SavedUnread};
 use crate::rules::{self, Severity};
 
 /// The key of Plimsoll's fingerprint.
 const FINGERPRINT: &str = "plimsoll/v1";
 
-pub(super) fn log(report: &SavedReport) -> Log<'_> {
-    let mut log = log_of(report.findings.iter().map(|finding| (finding, None)).collect());
-    let [run] = &mut log.runs;
-    let notifications: Vec<Notification> = report.unread.iter().map(build_notification).collect();
-    if !notifications.is_empty() {
-        run.invocations.push(Invocation { execution_successful: true, notifications });
+/// The only fingerprint that GitHub reads. Its upload action computes one where there is a file.
+const LINE_HASH: &str = "primaryLocationLineHash";
+/// GitHub refuses a run with more results.
+const MAX_RESULTS: usize = 25_000;
+
+/// A finding, and its status if it was compared.
+type Entry<'a> = (&'a SavedFinding, Option<DiffStatus>);
+
+/// Builds the log of a report. GitHub opens an alert for every result, whatever its `kind`, `suppressions` and `baselineState`
+/// say; so without `all` the log holds only the findings that count.
+pub(super) fn log<'a>(report: &'a SavedReport, forecast: &Forecast, all: bool) -> Log<'a> {
+    let findings = report.findings.iter().filter(|finding| all || finding.counts() && !finding.is_unknown());
+    let mut entries: Vec<Entry> = findings.map(|finding| (finding, None)).collect();
+    let mut notifications: Vec<Notification> = report.unread.iter().map(build_notification).collect();
+    if !all {
+        notifications.extend(keep_most_severe(&mut entries));
     }
-    log
+    log_of(entries, notifications, forecast)
+}
+
+/// Shortens a list that GitHub would refuse, and returns a notification if it did.
+fn keep_most_severe(entries: &mut Vec<Entry>) -> Option<Notification> {
+    let left_out = entries.len().checked_sub(MAX_RESULTS).filter(|left_out| *left_out > 0)?;
+    entries.sort_by_key(|(finding, _)| Reverse(finding.severity));
+    entries.truncate(MAX_RESULTS);
+    let text = format!("GitHub takes {MAX_RESULTS} results, so {left_out} are left out; --sarif-all keeps them");
+    Some(Notification { level: Level::Warning, message: Message::new(&text), locations: Vec::new() })
 }
 
 /// Unreadable input is a notification, not a result.
@@ -44,24 +65,29 @@ fn build_notification(unread: &SavedUnread) -> Notification {
     }
 }
 
-/// All findings of two reports, each with what has become of it.
-pub(super) fn log_of_difference<'a>(difference: &Difference<'a>) -> Log<'a> {
-    let mut findings = Vec::with_capacity(difference.findings.len());
+/// Builds the log of a difference: the findings of the later report, and with `all` those of the earlier one too.
+pub(super) fn log_of_difference<'a>(difference: &Difference<'a>, forecast: &Forecast, all: bool) -> Log<'a> {
+    let mut entries: Vec<Entry> = Vec::with_capacity(difference.findings.len());
     for compared in &difference.findings {
-        let state = match compared.status {
-            DiffStatus::New => "new",
-            DiffStatus::Worse => "updated",
-            DiffStatus::Fixed | DiffStatus::Gone => "absent",
-            // It is there, or may be.
-            DiffStatus::Unchanged | DiffStatus::Suppressed | DiffStatus::Unseen => "unchanged",
-        };
-        findings.push((compared.finding, Some(state)));
+        if all || matches!(compared.status, DiffStatus::New | DiffStatus::Worse | DiffStatus::Unchanged) {
+            entries.push((compared.finding, Some(compared.status)));
+        }
     }
-    log_of(findings)
+    let notification = if all { None } else { keep_most_severe(&mut entries) };
+    log_of(entries, notification.into_iter().collect(), forecast)
 }
 
-/// Findings, each with its `baselineState` where it was compared.
-fn log_of<'a>(findings: Vec<(&'a SavedFinding, Option<&'static str>)>) -> Log<'a> {
+fn map_status(status: DiffStatus) -> &'static str {
+    match status {
+        DiffStatus::New => "new",
+        DiffStatus::Worse => "updated",
+        DiffStatus::Fixed | DiffStatus::Gone => "absent",
+        // It is there, or may be.
+        DiffStatus::Unchanged | DiffStatus::Suppressed | DiffStatus::Unseen => "unchanged",
+    }
+}
+
+fn log_of<'a>(findings: Vec<Entry<'a>>, notifications: Vec<Notification>, forecast: &Forecast) -> Log<'a> {
     let mut indices = BTreeMap::new();
     for (finding, _) in &findings {
         let next = indices.len();
@@ -75,14 +101,23 @@ fn log_of<'a>(findings: Vec<(&'a SavedFinding, Option<&'static str>)>) -> Log<'a
         rules: rules.into_iter().map(|(id, _)| build_rule(id)).collect(),
     };
     let mut results = Vec::with_capacity(findings.len());
-    for (finding, baseline_state) in findings {
+    for (finding, status) in findings {
         let rule_index = indices.get(finding.rule.as_str()).copied().unwrap_or_default();
-        results.push(SarifResult { baseline_state, ..build_result(finding, rule_index) });
+        let mut result = build_result(finding, rule_index, forecast);
+        result.baseline_state = status.map(map_status);
+        if status == Some(DiffStatus::Suppressed) {
+            result.suppressions.push(build_suppression("suppressed in the later report"));
+        }
+        results.push(result);
+    }
+    let mut invocations = Vec::new();
+    if !notifications.is_empty() {
+        invocations.push(Invocation { execution_successful: true, notifications });
     }
     Log {
         schema: "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json",
         version: "2.1.0",
-        runs: [Run { tool: Tool { driver }, column_kind: "unicodeCodePoints", invocations: Vec::new(), results }],
+        runs: [Run { tool: Tool { driver }, column_kind: "unicodeCodePoints", invocations, results }],
     }
 }
 
@@ -108,23 +143,27 @@ fn map_severity(severity: Severity) -> Level {
     }
 }
 
-fn build_result(finding: &SavedFinding, rule_index: usize) -> SarifResult<'_> {
-    let advice = finding.advice().map_or(String::new(), |advice| format!("\n{advice}"));
+fn build_result<'a>(finding: &'a SavedFinding, rule_index: usize, forecast: &Forecast) -> SarifResult<'a> {
+    let advice = forecast.advice(finding).map_or(String::new(), |advice| format!("\n{advice}"));
     let text = format!("{}: {}{advice}", finding.workload, finding.message);
     // What could not be seen is neither a pass nor a failure, and such a result has no level.
     let (kind, level) =
         if finding.is_unknown() { ("open", Level::None) } else { ("fail", map_severity(finding.severity)) };
     let related = finding.related.iter().enumerate().map(|(index, related)| related_location(index, related));
+    let mut partial_fingerprints = BTreeMap::from([(FINGERPRINT, finding.fingerprint.as_str())]);
+    if finding.real_file().is_none() {
+        partial_fingerprints.insert(LINE_HASH, &finding.fingerprint);
+    }
     SarifResult {
         rule_id: &finding.rule,
         rule_index,
         kind,
         level,
         baseline_state: None,
-        message: Message { text, markdown: None },
+        message: Message::new(&text),
         locations: [build_location(finding)],
         related_locations: related.collect(),
-        partial_fingerprints: BTreeMap::from([(FINGERPRINT, finding.fingerprint.as_str())]),
+        partial_fingerprints,
         fixes: build_fix(finding).into_iter().collect(),
         suppressions: finding.suppressed_by.as_deref().map(build_suppression).into_iter().collect(),
     }
@@ -146,12 +185,13 @@ fn build_location(finding: &SavedFinding) -> SarifLocation {
 }
 
 fn related_location(index: usize, related: &SavedRelated) -> SarifLocation {
-    let start = related.line.map(|line| Position { start_line: line, start_column: related.column });
-    let region = start.map(|start| Region { start, end_line: None, end_column: None });
+    // GitHub demands a file and a line of these too.
+    let start = Position { start_line: related.line.unwrap_or(1), start_column: related.column };
+    let region = Region { start, end_line: None, end_column: None };
     SarifLocation {
         id: Some(index + 1),
         message: Some(Message::new(&related.label)),
-        physical_location: build_physical_location(related.file.as_deref(), region),
+        physical_location: build_physical_location(Some(&related.path()), Some(region)),
         logical_locations: [build_logical_location(&related.object, &related.at)],
     }
 }

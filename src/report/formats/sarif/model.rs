@@ -194,7 +194,17 @@ pub(super) struct Suppression<'a> {
 }
 
 impl Message {
+    /// Escapes plain text, in which `[text](url)` is a link (SARIF 2.1.0, 3.11.6) and `{0}` a placeholder (3.11.5).
     pub(super) fn new(text: &str) -> Self {
-        Self { text: text.to_owned(), markdown: None }
+        let mut escaped = String::with_capacity(text.len());
+        for letter in text.chars() {
+            match letter {
+                '[' | ']' | '\\' => escaped.push('\\'),
+                '{' | '}' => escaped.push(letter),
+                _ => {}
+            }
+            escaped.push(letter);
+        }
+        Self { text: escaped, markdown: None }
     }
 }

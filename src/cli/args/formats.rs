@@ -1,0 +1,30 @@
+//! The options of single formats.
+
+use std::env;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+
+use crate::report::{Checkout, FormatOptions};
+
+/// The arguments.
+#[derive(Debug, Args)]
+pub(crate) struct FormatArgs {
+    /// Keep suppressed, fixed and unknown results in SARIF. GitHub would open an alert for each of them.
+    #[arg(long)]
+    sarif_all: bool,
+}
+
+impl FormatArgs {
+    pub(crate) fn options(&self) -> FormatOptions {
+        FormatOptions { sarif_all: self.sarif_all, checkout: find_checkout() }
+    }
+}
+
+/// Finds the repository around the current folder: GitLab's checkout, the nearest one of Git, or else that folder itself.
+fn find_checkout() -> Checkout {
+    let current = env::current_dir().unwrap_or_default();
+    let project = env::var_os("CI_PROJECT_DIR").map(PathBuf::from).filter(|root| current.starts_with(root));
+    let git = || current.ancestors().find(|folder| folder.join(".git").exists()).map(Path::to_path_buf);
+    Checkout { root: project.or_else(git).unwrap_or_else(|| current.clone()), current }
+}

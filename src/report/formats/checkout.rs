@@ -1,0 +1,35 @@
+//! Paths relative to the root of a repository.
+
+use std::path::{Component, Path, PathBuf};
+
+/// The repository in which a command runs.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Checkout {
+    /// Its root.
+    pub(crate) root: PathBuf,
+    /// The folder that relative paths start from.
+    pub(crate) current: PathBuf,
+}
+
+impl Checkout {
+    /// Returns the path of a file from the root, without `.` and `..`. A file outside the repository keeps its own start.
+    pub(super) fn path_of(&self, file: &str) -> String {
+        let whole = normalize(&self.current.join(file));
+        let path = whole.strip_prefix(&self.root).map_or_else(|_| normalize(Path::new(file)), Path::to_path_buf);
+        path.to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/")
+    }
+}
+
+fn normalize(path: &Path) -> PathBuf {
+    let mut normal = PathBuf::new();
+    for component in path.components() {
+        match component {
+            Component::CurDir => {}
+            Component::ParentDir if normal.file_name().is_some() => {
+                normal.pop();
+            }
+            other => normal.push(other),
+        }
+    }
+    normal
+}

@@ -1,0 +1,130 @@
+//! The row of a workload in the table: its memory bar and its counts.
+
+use std::cmp::Reverse;
+
+use maud::{Markup, html};
+
+use super::memory::{bar, figures, load, verdict};
+use crate::policy::Action;
+use crate::report::forecast::{Forecast, Outlook};
+use crate::report::saved::{
+    BySeverity, Headroom, SavedFinding, SavedReport, SavedServer, SavedWorkload, WorkloadFindings,
+};
+
+/// A workload with everything reported about it.
+pub(super) struct Row<'a> {
+    pub(super) workload: &'a SavedWorkload,
+    pub(super) findings: Vec<&'a SavedFinding>,
+    /// That of its most endangered server; `None` if it runs none.
+    pub(super) headroom: Option<Headroom>,
+    server: Option<&'a SavedServer>,
+    /// Without suppressed findings and unknown facts.
+    counts: BySeverity,
+}
+
+/// Returns the rows, worst first, and the findings that belong to no workload.
+pub(super) fn build_rows(report: &SavedReport) -> (Vec<Row<'_>>, Vec<&SavedFinding>) {
+    let (workloads, others) = report.by_workload();
+    let mut rows = Vec::with_capacity(workloads.len());
+    for WorkloadFindings { workload, findings } in workloads {
+        let headroom = workload.headroom();
+        let server = workload.servers.iter().min_by_key(|server| (server.headroom(), Reverse(load(server))));
+        let mut counts = BySeverity::default();
+        for finding in findings.iter().filter(|finding| finding.counts() && !finding.is_unknown()) {
+            counts.add(finding.severity);
+        }
+        rows.push(Row { workload, findings, headroom, server: server.filter(|_| headroom.is_some()), counts });
+    }
+    rows.sort_by_key(|row| {
+        let excess = row.server.map(load).filter(|_| row.headroom != Some(Headroom::Enough));
+        (row.headroom.unwrap_or(Headroom::Enough), Reverse(excess), Reverse(row.counts))
+    });
+    (rows, others)
+}
+
+/// Renders the headings of the columns.
+pub(super) fn render_headings(forecast: &Forecast) -> Markup {
+    html! {
+        div.columns {
+            span.name { "Workload" }
+            span.memory { "Memory when full" }
+            span.state { "Risk" }
+            span.counts { "Findings" }
+            span.next { @if forecast.is_of_cluster() { "Next rollout" } @else { "At creation" } }
+        }
+    }
+}
+
+impl Row<'_> {
+    pub(super) fn render(&self, forecast: &Forecast, shows_file: bool) -> Markup {
+        let object = &self.workload.object;
+        html! {
+            summary {
+                span.name {
+                    bdi { (self.workload.component().unwrap_or(&object.name)) }
+                    span.kind { (object.kind) @if !object.namespace.is_empty() { " in " bdi { (object.namespace) } } }
+                    @if let Some(file) = self.workload.file.as_ref().filter(|_| shows_file) { span.kind { bdi { (file) } } }
+                }
+                span.memory { @if let Some(server) = self.server { (bar(server)) small { (figures(server)) } } }
+                span.state { (self.render_state()) }
+                span.counts { (self.render_counts()) }
+                span.next { (self.describe_next(forecast)) }
+            }
+        }
+    }
+
+    fn render_state(&self) -> Markup {
+        let Some(server) = self.server else { return html! { span.headroom.unknown { "Runs no server" } } };
+        let class = match server.headroom() {
+            Headroom::Unbounded | Headroom::Overfull => "deadly",
+            Headroom::Tight | Headroom::NoLimit => "tight",
+            Headroom::Unknown => "unknown",
+            Headroom::Enough => "enough",
+        };
+        html! { span.headroom.(class) { (verdict(server)) } }
+    }
+
+    fn render_counts(&self) -> Markup {
+        let BySeverity { high, medium, low, info } = self.counts;
+        let suppressed = self.findings.iter().filter(|finding| !finding.counts()).count();
+        let unknown = self.findings.iter().filter(|finding| finding.counts() && finding.is_unknown()).count();
+        let counts = [
+            (high, "high"),
+            (medium, "medium"),
+            (low, "low"),
+            (info, "info"),
+            (suppressed, "suppressed"),
+            (unknown, "undetermined"),
+        ];
+        let is_at_risk = self.headroom.is_some_and(|headroom| headroom < Headroom::Unknown);
+        html! {
+            // The bar knows the memory whether or not a rule reports it.
+            @if self.findings.is_empty() { small { @if is_at_risk { "not reported by this policy" } @else { "nothing found" } } }
+            @for (count, name) in counts.into_iter().filter(|(count, _)| *count > 0) {
+                span.severity.(name) { (count) " " (name) } " "
+            }
+        }
+    }
+
+    /// Describes in a few words what the webhook does to it.
+    fn describe_next(&self, forecast: &Forecast) -> String {
+        let object = &self.workload.object;
+        let outlooks: Vec<Outlook> = self.findings.iter().filter_map(|finding| forecast.outlook(finding)).collect();
+        let fixed = outlooks.iter().filter(|outlook| outlook.is_fixed()).count();
+        match forecast.rollout(object) {
+            _ if forecast.why_excluded(object).is_some() => "webhook off".to_owned(),
+            Some(rollout) if !rollout.denied.is_empty() => "denied".to_owned(),
+            None if !forecast.is_of_cluster() && self.findings.iter().any(|finding| is_denied(finding)) => {
+                "denied".to_owned()
+            }
+            _ if fixed > 0 => format!("fixes {fixed} of {}", outlooks.len()),
+            None if forecast.is_of_cluster() => "no rollouts".to_owned(),
+            Some(rollout) if !rollout.patched.is_empty() => "patched".to_owned(),
+            _ => "no change".to_owned(),
+        }
+    }
+}
+
+fn is_denied(finding: &SavedFinding) -> bool {
+    finding.counts() && finding.action == Action::Deny
+}

@@ -1,0 +1,34 @@
+//! How far each finding is from the allowed value, so that a later report can tell that it got worse.
+
+use serde::{Deserialize, Serialize};
+
+use crate::report::Report;
+
+/// Six decimals survive being written as JSON and read again.
+const PRECISION: f64 = 1e6;
+
+/// The gap of a finding. Findings that measure nothing have no entry.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct SavedGap {
+    pub(crate) fingerprint: String,
+    pub(crate) workload_file: Option<String>,
+    /// 0.5 is half as much again as is allowed, or half too little.
+    pub(crate) gap: f64,
+}
+
+/// Lists the gaps of the findings that count, in the order of the findings.
+pub(super) fn list_gaps(report: &Report) -> Vec<SavedGap> {
+    let mut gaps = Vec::new();
+    for reported in &report.workloads {
+        for found in reported.findings.iter().filter(|found| found.counts()) {
+            let finding = &found.judged.finding;
+            let gap = (finding.gap * PRECISION).round() / PRECISION;
+            if gap > 0.0 && gap.is_finite() {
+                let workload_file = reported.spot.as_ref().map(|spot| spot.file.to_string());
+                gaps.push(SavedGap { fingerprint: finding.fingerprint(), workload_file, gap });
+            }
+        }
+    }
+    gaps
+}

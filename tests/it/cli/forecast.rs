@@ -1,0 +1,173 @@
+//! What the webhook will do to running workloads: every format says the same, and advises only what works.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use serde_json::{Value, json};
+
+use crate::support::command::{Answer, conforms, piped, plimsoll, root};
+use crate::support::policy::{file_with_only, only, policy_file};
+use crate::support::releases::documents;
+use crate::support::statefulset::statefulset;
+
+const MISSING: &str = "maxmemory-missing";
+const REQUEST: &str = "memory-request-below-limit";
+const FIXED: &str = "fixed at the next rollout";
+
+/// Returns a stored StatefulSet without maxmemory that requests 256Mi of its 1Gi.
+fn running(namespace: &str) -> Value {
+    let mut set = statefulset("cart").namespace(namespace).request("256Mi").build();
+    set["metadata"]["uid"] = json!(namespace);
+    set
+}
+
+fn adopted(mut object: Value) -> Value {
+    object["metadata"]["annotations"]["plimsoll.dev/adopt"] = json!("true");
+    object
+}
+
+fn namespace(name: &str, labels: &Value) -> Value {
+    json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name, "labels": labels}})
+}
+
+fn audit(objects: &Value, format: &str) -> Answer {
+    let policy = file_with_only("baseline", &[MISSING, REQUEST]);
+    piped(&["audit", "--from-dump", "-", "--policy", &policy, "-o", format], objects.to_string())
+}
+
+#[test]
+fn no_format_promises_a_fix_that_the_rollout_does_not_make() {
+    let folder = tempfile::tempdir().unwrap();
+    let saved = folder.path().join("saved.json");
+    let mut without_uid = running("shop");
+    without_uid["metadata"].as_object_mut().unwrap().remove("uid");
+    for (object, is_fixed) in [(running("shop"), false), (without_uid, false), (adopted(running("shop")), true)] {
+        let objects = json!([object]);
+        assert_eq!(audit(&objects, "text").out.contains("patched by maxmemory-missing"), is_fixed);
+        fs::write(&saved, audit(&objects, "json").out).unwrap();
+        for format in ["html", "markdown", "sarif", "junit", "csv", "github", "gitlab"] {
+            for out in [audit(&objects, format).out, plimsoll(&["report", saved.to_str().unwrap(), "-o", format]).out] {
+                assert_eq!(out.contains(FIXED), is_fixed, "{format}: {out}");
+                assert_eq!(out.contains("plimsoll.dev/adopt=true"), !is_fixed, "{format}: {out}");
+            }
+        }
+    }
+}
+
+#[test]
+fn the_page_of_manifests_promises_no_rollout_and_counts_raised_requests() {
+    let set = |namespace| statefulset("cart").namespace(namespace).request("256Mi").replicas(3).build();
+    let check = |format| piped(&["check", "-", "-o", format], json!([set("shop"), set("kube-system")]).to_string());
+    let report = check("json").json();
+    conforms(&report, "check.schema.json");
+    let added = json!({"namespace": "shop", "added_bytes": 2304_u64 << 20, "for_each_node_bytes": 0, "quotas": []});
+    assert_eq!(report["namespaces"], json!([added]));
+    let page = check("html").out;
+    assert!(page.contains("<strong>2.3 GiB</strong> more memory is requested"), "{page}");
+    assert!(page.contains("<strong>2 findings</strong>: fixed when the workload is created") && !page.contains(FIXED));
+}
+
+/// Returns the namespaces whose next rollout is patched.
+fn patched_namespaces(report: &Value) -> Vec<&str> {
+    let patched = report["rollouts"].as_array().unwrap().iter().filter(|rollout| rollout["outcome"] == "patched");
+    patched.map(|rollout| rollout["workload"]["namespace"].as_str().unwrap()).collect()
+}
+
+#[test]
+fn nothing_is_patched_where_the_webhook_is_off() {
+    let mut objects = ["shop", "paused", "kube-system", "plimsoll-system"].map(|name| adopted(running(name))).to_vec();
+    objects.push(namespace("paused", &json!({"plimsoll.dev/mode": "off"})));
+    let report = audit(&json!(objects), "json").json();
+    conforms(&report, "check.schema.json");
+    assert_eq!(patched_namespaces(&report), ["shop"]);
+    assert_eq!(report["namespaces"].as_array().unwrap().len(), 1, "no memory is added elsewhere");
+    assert_eq!(report["summary"]["bySeverity"]["high"], 8, "they are audited all the same");
+    for finding in report["findings"].as_array().unwrap() {
+        let is_reached = finding["workload"]["namespace"] == "shop" && finding["severity"] == "high";
+        assert_eq!(finding["action"] != "audit", is_reached, "{finding}");
+    }
+    let text = audit(&json!(objects), "text").out;
+    assert!(text.contains("namespace paused: nothing changes, as it is labelled plimsoll.dev/mode=off"), "{text}");
+    assert_eq!(audit(&json!(objects), "html").out.matches(">webhook off<").count(), 3);
+    let off = json!([running("paused"), objects[4]]);
+    assert!(!audit(&off, "text").out.contains("plimsoll.dev/adopt"));
+}
+
+#[test]
+fn the_shipped_and_the_registered_selector_decide() {
+    let shipped = documents(&fs::read_to_string(root().join("deploy/manifests/webhooks.yaml")).unwrap()).remove(0);
+    let mut narrowed = shipped.clone();
+    for webhook in narrowed["webhooks"].as_array_mut().unwrap() {
+        webhook["namespaceSelector"] = json!({"matchLabels": {"team": "jobs"}});
+    }
+    let mut objects = Vec::new();
+    for name in ["shop", "jobs", "kube-system", "plimsoll-system"] {
+        objects.push(adopted(running(name)));
+        objects.push(namespace(name, &json!({"team": name, "kubernetes.io/metadata.name": name})));
+    }
+    for (registered, expected) in
+        [(vec![], &["shop", "jobs"][..]), (vec![shipped], &["shop", "jobs"]), (vec![narrowed], &["jobs"])]
+    {
+        let report = audit(&json!([objects.clone(), registered].concat()), "json").json();
+        assert_eq!(patched_namespaces(&report), expected);
+    }
+}
+
+/// Returns the objects of all YAML files in some folders of fixtures, each file in its own namespace, as a cluster stores them.
+fn stored_fixtures() -> Vec<Value> {
+    let mut objects = Vec::new();
+    for folder in ["releases", "operators", "harm"] {
+        let files =
+            fs::read_dir(root().join("tests/fixtures").join(folder)).unwrap().map(|entry| entry.unwrap().path());
+        for file in files.filter(|file| file.extension().is_some_and(|extension| extension == "yaml")) {
+            let namespace = format!("{folder}-{}", file.file_stem().unwrap().to_str().unwrap());
+            for mut object in documents(&fs::read_to_string(&file).unwrap()) {
+                if object["metadata"].is_object() && object["kind"] != "RedisPolicy" {
+                    object["metadata"]["namespace"] = json!(namespace);
+                    object["metadata"]["uid"] = json!("a");
+                    objects.push(object);
+                }
+            }
+        }
+    }
+    objects
+}
+
+#[test]
+fn adopt_is_advised_exactly_where_it_gives_a_maxmemory() {
+    let objects = stored_fixtures();
+    let annotated: Vec<Value> = objects.iter().cloned().map(adopted).collect();
+    let mut advised_in_all = 0;
+    for (name, spec) in [("plain", ""), ("mode", "mode: warn"), ("delivery", "delivery: deny")] {
+        for profile in ["baseline", "production"] {
+            let policy =
+                policy_file(&format!("adopt-{name}-{profile}"), &only(profile, &[MISSING, "too-few-sentinels"], spec));
+            let audit = |objects: &[Value]| {
+                piped(&["audit", "--from-dump", "-", "--policy", &policy, "-o", "json"], json!(objects).to_string())
+                    .json()
+            };
+            let (before, after) = (audit(&objects), audit(&annotated));
+            let advised = before["adoptable"].as_array().into_iter().flatten();
+            let advised: BTreeSet<String> = advised.map(|one| one["workload"].to_string()).collect();
+            let gained = &given_maxmemory(&after) - &given_maxmemory(&before);
+            assert_eq!(advised, gained, "{name} {profile}");
+            advised_in_all += advised.len();
+        }
+    }
+    assert!(advised_in_all > 10);
+}
+
+fn given_maxmemory(report: &Value) -> BTreeSet<String> {
+    let patched = report["rollouts"].as_array().unwrap().iter().filter(|rollout| rollout["outcome"] == "patched");
+    let given = patched.filter(|rollout| rollout["patched"].as_array().unwrap().contains(&json!(MISSING)));
+    given.map(|rollout| rollout["workload"].to_string()).collect()
+}
+
+#[test]
+fn a_server_that_adopt_would_not_help_is_named() {
+    let mut unlimited = running("shop");
+    unlimited["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({});
+    let text = audit(&json!([unlimited]), "text").out;
+    assert!(text.contains("without maxmemory until you set it: StatefulSet shop/cart"), "{text}");
+    assert!(!text.contains("plimsoll.dev/adopt"), "{text}");
+}
