@@ -101,6 +101,7 @@ spec:
     operator-field-ignored: warn
     live-maxmemory-differs: audit
     live-config-differs: audit
+    live-memory-near-limit: audit
     live-memory-above-80: audit
     live-evicting: audit
     live-hit-ratio-below-90: audit

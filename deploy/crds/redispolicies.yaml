@@ -533,7 +533,7 @@ spec:
                     description: A running server holds far more memory than its data take
                     x-kubernetes-preserve-unknown-fields: true
                   live-paused:
-                    description: A running server answered nobody for a second or longer
+                    description: A running server was blocked for a second or longer
                     x-kubernetes-preserve-unknown-fields: true
                   live-clients-spike:
                     description: A running server has almost as many clients as it takes
@@ -548,7 +548,7 @@ spec:
                     description: Running Sentinels could not agree on a failover
                     x-kubernetes-preserve-unknown-fields: true
                   live-slots-uncovered:
-                    description: Slots of a running Redis Cluster are served by nobody
+                    description: Slots of a running Redis Cluster have no working master
                     x-kubernetes-preserve-unknown-fields: true
                   live-cluster-not-ok:
                     description: A running node says that its Redis Cluster is down

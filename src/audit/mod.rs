@@ -16,4 +16,4 @@ pub(crate) use self::rights::{audit_role, continuous_audit_roles};
 pub(crate) use self::scan::{AuditScope, measure_saved_nodes, scan};
 pub(crate) use self::selector::parse_selector;
 pub(crate) use self::shard::Shard;
-pub(crate) use self::watch::{AuditStatus, ContinuousAudit};
+pub(crate) use self::watch::{AuditStatus, ContinuousAudit, LiveQueries};

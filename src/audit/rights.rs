@@ -34,14 +34,13 @@ pub(crate) fn audit_role(live: bool) -> Value {
     let webhooks = &Kind::MUTATING_WEBHOOKS;
     rules.entry((&["list"], webhooks.group())).or_default().push(webhooks.plural);
     if live {
-        // Older API servers ask for `get` where a connection is upgraded, newer ones for `create` too.
-        rules.insert((&["create", "get"], ""), vec!["pods/portforward"]);
+        allow_port_forward(&mut rules);
     }
     build_role(&json!({"name": NAME, "labels": {"app.kubernetes.io/name": "plimsoll"}}), rules)
 }
 
 /// The roles of the continuous audit: for what it reads and reports everywhere, and for the Lease in its own namespace.
-pub(crate) fn continuous_audit_roles() -> [Value; 2] {
+pub(crate) fn continuous_audit_roles(live: bool) -> [Value; 2] {
     let mut rules = Rules::new();
     for kind in kinds_read() {
         let verbs: &[&str] = if kind.name == "ConfigMap" { &["get", "list", "watch"] } else { &["list", "watch"] };
@@ -51,12 +50,20 @@ pub(crate) fn continuous_audit_roles() -> [Value; 2] {
         rules.insert((&["create", "delete", "list", "patch", "watch"], kind.group()), vec![kind.plural]);
     }
     rules.insert((&["create"], "events.k8s.io"), vec!["events"]);
+    if live {
+        allow_port_forward(&mut rules);
+    }
     let leases = Rules::from([((&["create", "get", "update"] as &[&str], "coordination.k8s.io"), vec!["leases"])]);
     let labels = json!({"app.kubernetes.io/name": "plimsoll-audit"});
     let mut lease_role =
         build_role(&json!({"name": CONTINUOUS, "namespace": "plimsoll-system", "labels": labels.clone()}), leases);
     lease_role["kind"] = json!("Role");
     [build_role(&json!({"name": CONTINUOUS, "labels": labels}), rules), lease_role]
+}
+
+fn allow_port_forward(rules: &mut Rules) {
+    // Older API servers ask for `get` where a connection is upgraded, newer ones for `create` too.
+    rules.insert((&["create", "get"], ""), vec!["pods/portforward"]);
 }
 
 fn build_role(metadata: &Value, rules: Rules) -> Value {
@@ -100,7 +107,7 @@ mod tests {
         let shipped = include_str!("../../deploy/audit/rbac.yaml");
         let shipped: Vec<Value> = serde_saphyr::from_multiple(shipped).unwrap();
         let roles = shipped.iter().filter(|object| object["rules"].is_array());
-        let differing = &rights(roles) ^ &rights(&continuous_audit_roles());
+        let differing = &rights(roles) ^ &rights(&continuous_audit_roles(false));
         assert!(differing.is_empty(), "deploy/audit/rbac.yaml and `generate rbac --watch` differ in {differing:?}");
     }
 }

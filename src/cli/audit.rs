@@ -77,6 +77,7 @@ impl Audit {
                 all_namespaces: self.all_namespaces,
                 policies,
                 follows_cluster: !self.policies.are_files(),
+                live: self.running.for_watch()?,
             };
             return self.watch.run(&self.cluster, watched);
         }

@@ -48,7 +48,7 @@ struct Rbac {
     #[arg(long)]
     live: bool,
     /// Those of `audit --watch` instead: it writes reports and a Lease.
-    #[arg(long, conflicts_with = "live")]
+    #[arg(long)]
     watch: bool,
 }
 
@@ -58,8 +58,8 @@ impl Generate {
         match self.what {
             What::Values(values) => return values.run(),
             What::Rbac(Rbac { live, watch: false }) => print_document(&audit_role(live))?,
-            What::Rbac(Rbac { watch: true, .. }) => {
-                for role in continuous_audit_roles() {
+            What::Rbac(Rbac { live, watch: true }) => {
+                for role in continuous_audit_roles(live) {
                     print_document(&role)?;
                 }
             }

@@ -12,7 +12,7 @@ use super::args::cluster::ClusterArgs;
 use super::args::log::LogArgs;
 use super::failure::Failure;
 use crate::admission::{Health, serve_probes};
-use crate::audit::{AuditStatus, ContinuousAudit};
+use crate::audit::{AuditStatus, ContinuousAudit, LiveQueries};
 use crate::cluster::{Lease, replica_identity};
 use crate::policy::Policies;
 
@@ -24,7 +24,7 @@ const LEASE: &str = "plimsoll-audit";
 #[command(next_help_heading = "Watching")]
 pub(crate) struct WatchArgs {
     /// Go on, and keep a report object for each workload on which anything is found (docs/continuous-audit.md).
-    #[arg(short, long, conflicts_with_all = ["selector", "from_dump", "live", "output", "output_file", "threshold"])]
+    #[arg(short, long, conflicts_with_all = ["selector", "from_dump", "output", "output_file", "threshold"])]
     pub(crate) watch: bool,
     /// Where /healthz, /readyz and /metrics are served, over plain HTTP, such as `[::]:8080`; without it they are not.
     #[arg(long, env = "PLIMSOLL_METRICS_LISTEN", value_name = "ADDRESS")]
@@ -44,6 +44,8 @@ pub(crate) struct Watched {
     pub(crate) policies: Policies,
     /// Whether the policies and exceptions of the cluster hold over these.
     pub(crate) follows_cluster: bool,
+    /// `None` if running servers are not queried.
+    pub(crate) live: Option<LiveQueries>,
 }
 
 impl WatchArgs {
@@ -69,6 +71,7 @@ impl WatchArgs {
             namespace: (!watched.all_namespaces).then_some(namespace),
             policies: watched.policies,
             follows_cluster: watched.follows_cluster,
+            live: watched.live,
             status: Arc::default(),
         };
         let probes = self.metrics_listen.map(|address| serve_probes(address, Arc::clone(&audit.status)));

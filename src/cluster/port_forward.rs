@@ -1,11 +1,33 @@
 //! A connection to a port of a Pod, through the API server and the Pod's node.
 
+use std::io;
+use std::pin::Pin;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
 use k8s_openapi::api::core::v1::Pod;
 use kube::Api;
+use kube::api::Portforwarder;
 use kube::client::UpgradeConnectionError;
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf};
 
 use super::lists::{ClusterReader, ReadError, innermost};
+
+/// The time that a node gets to close a finished port-forward.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
+/// Characters of the node's error that are shown.
+const MAX_SHOWN: usize = 300;
+
+/// A forwarded port. The node connects to it only after the API server has accepted the request, and reports a failure on a
+/// separate channel: reading returns that error.
+struct ForwardedPort {
+    port: u16,
+    stream: DuplexStream,
+    /// `None` once the channel has been read.
+    error: Option<Pin<Box<dyn Future<Output = Option<String>> + Send>>>,
+    /// `None` only while it is dropped.
+    forwarder: Option<Portforwarder>,
+}
 
 impl ClusterReader {
     /// Opens a connection to a port of a Pod. Nothing is decoded of the Pod itself.
@@ -28,6 +50,78 @@ impl ClusterReader {
             },
             _ => ReadError::Unreachable(innermost(&error)),
         })?;
-        forwarder.take_stream(port).ok_or_else(|| ReadError::Unreachable("no stream for the port".to_owned()))
+        let (Some(stream), Some(error)) = (forwarder.take_stream(port), forwarder.take_error(port)) else {
+            return Err(ReadError::Unreachable("no stream for the port".to_owned()));
+        };
+        Ok(ForwardedPort { port, stream, error: Some(Box::pin(error)), forwarder: Some(forwarder) })
+    }
+}
+
+impl ForwardedPort {
+    fn poll_error(&mut self, context: &mut Context<'_>) -> Option<io::Error> {
+        let Poll::Ready(message) = self.error.as_mut()?.as_mut().poll(context) else { return None };
+        self.error = None;
+        Some(read_node_error(&message?, self.port))
+    }
+}
+
+/// Shortens the usual errors, in which container runtimes bury the cause under sandbox ids.
+fn read_node_error(message: &str, port: u16) -> io::Error {
+    let lower = message.to_ascii_lowercase();
+    if lower.contains("connection refused") {
+        return io::Error::new(
+            io::ErrorKind::ConnectionRefused,
+            format!("connection refused on port {port} of the Pod"),
+        );
+    }
+    if lower.contains("connection reset") || lower.contains("broken pipe") {
+        return io::ErrorKind::ConnectionReset.into();
+    }
+    let shown: String = message.chars().filter(|letter| !letter.is_control()).take(MAX_SHOWN).collect();
+    io::Error::other(format!("the port-forward failed: {shown}"))
+}
+
+impl AsyncRead for ForwardedPort {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        let before = buffer.filled().len();
+        let read = Pin::new(&mut self.stream).poll_read(context, buffer);
+        if buffer.filled().len() > before {
+            return read;
+        }
+        self.poll_error(context).map_or(read, |error| Poll::Ready(Err(error)))
+    }
+}
+
+impl AsyncWrite for ForwardedPort {
+    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        // A failed write is left to the next read, which may still find the server's last words or the node's error.
+        match Pin::new(&mut self.stream).poll_write(context, bytes) {
+            Poll::Ready(Err(_)) if self.error.is_some() => Poll::Ready(Ok(bytes.len())),
+            written => written,
+        }
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_flush(context)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_shutdown(context)
+    }
+}
+
+impl Drop for ForwardedPort {
+    /// Ends the forwarding task even if the node hangs: a continuous audit would otherwise collect connections.
+    fn drop(&mut self) {
+        if let (Some(forwarder), Ok(runtime)) = (self.forwarder.take(), tokio::runtime::Handle::try_current()) {
+            runtime.spawn(async move {
+                tokio::time::sleep(CLOSE_TIMEOUT).await;
+                forwarder.abort();
+            });
+        }
     }
 }

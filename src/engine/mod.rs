@@ -36,7 +36,7 @@ pub(crate) use self::children::Standing;
 pub use self::judge::exceptions::exception_findings;
 pub use self::judge::ignore::{IGNORE, suppress, unknown_words};
 pub use self::judge::judge;
-pub(crate) use self::judge::resource::{ResourcePart, judge_component, merge_unused_ignores};
+pub(crate) use self::judge::resource::{ResourcePart, is_of_running_server, judge_component, merge_unused_ignores};
 pub(crate) use self::message::quotes::Quotes;
 pub use self::message::{ReportedFinding, group_findings};
 pub(crate) use self::request::maker::as_its_maker_leaves_it;

@@ -1,4 +1,4 @@
-//! With which rights servers are asked.
+//! The login, TLS settings and deadline of a connection to a server.
 
 use std::fmt;
 use std::sync::Arc;
@@ -11,6 +11,11 @@ use rustls::ClientConfig;
 pub(crate) struct Password(String);
 
 impl Password {
+    /// Takes the first line of a file: editors end it, and no password does.
+    pub(crate) fn of_file(text: &str) -> Self {
+        Self(text.lines().next().unwrap_or_default().to_owned())
+    }
+
     pub(super) fn as_bytes(&self) -> &[u8] {
         self.0.as_bytes()
     }
@@ -28,23 +33,28 @@ impl fmt::Debug for Password {
     }
 }
 
-/// With which rights, and how long, each server is asked.
-#[derive(Debug, Clone)]
-pub(crate) struct Access {
-    /// The ACL user; nothing for the default one.
+/// A user and its password.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Login {
+    /// The ACL user; `None` for the default one.
     pub(crate) user: Option<String>,
     pub(crate) password: Option<Password>,
-    /// Nothing for plain connections.
+}
+
+/// The settings that all connections of a run share.
+#[derive(Debug, Clone)]
+pub(crate) struct Access {
+    /// `None` for plain connections.
     pub(crate) tls: Option<TlsAccess>,
-    /// For everything that one server is asked, from its connection on; nothing for any time.
+    /// The time for one server's connection and answers; `None` for no limit.
     pub(crate) timeout: Option<Duration>,
 }
 
-/// TLS for connections that somebody names, and for those that the API server leads to a Pod.
+/// TLS for connections to an address, and for port-forwards.
 #[derive(Debug, Clone)]
 pub(crate) struct TlsAccess {
-    /// The certificate has to be of the authority, and of the host that was named.
+    /// Verifies the authority and the host name.
     pub(super) named: Arc<ClientConfig>,
-    /// The certificate has to be of the authority: which Pod it is, the API server knows.
+    /// Verifies the authority only: the API server identifies the Pod.
     pub(super) forwarded: Arc<ClientConfig>,
 }

@@ -1,4 +1,4 @@
-//! What a server is asked, and its answers as data.
+//! The commands that a server is sent, and its answers as data.
 
 use std::ops::RangeInclusive;
 
@@ -63,7 +63,7 @@ async fn ask_cluster(session: &mut Session<'_>, answers: &mut Answers) -> Result
     answers.cluster = read_info(&session.ask(Command::ClusterInfo).await?);
     let is_whole = answers.cluster.number("cluster_slots_ok").is_none_or(|served| served >= u64::from(SLOTS));
     if !is_whole {
-        // Redis 6 does not know it: then nobody says which slots are missing, and that is all.
+        // Redis 6 lacks the command: the finding then names no slots.
         answers.served_slots = session.ask(Command::ClusterShards).await.ok().map(|shards| served_slots(&shards));
     }
     Ok(())
@@ -74,17 +74,20 @@ async fn ask_sentinel(session: &mut Session<'_>, answers: &mut Answers) -> Resul
     for master in masters.list().iter().take(MAX_MASTERS) {
         let mut fields = read_pairs(master);
         let Some(name) = fields.text("name").map(str::to_owned) else { continue };
-        // That there is no quorum is said as an error.
-        if let Reply::Text(verdict) | Reply::Error(verdict) = session.send(Command::SentinelCkquorum(&name)).await? {
-            fields.insert("ckquorum", verdict);
-        }
+        let command = Command::SentinelCkquorum(&name);
+        let verdict = match session.send(command).await? {
+            // This one error is a verdict; all others are refusals.
+            Reply::Error(verdict) if verdict.starts_with("NOQUORUM") => verdict,
+            reply => session.accept(reply, command)?.text().unwrap_or_default().to_owned(),
+        };
+        fields.insert("ckquorum", verdict);
         answers.masters.push(fields);
     }
     Ok(())
 }
 
 /// Lines of `name:value`.
-fn read_info(reply: &Reply) -> Fields {
+pub(super) fn read_info(reply: &Reply) -> Fields {
     let lines = reply.text().unwrap_or_default().lines();
     lines.filter_map(|line| line.split_once(':')).map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }

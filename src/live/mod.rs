@@ -1,20 +1,28 @@
-//! Running servers are asked what they do: through the API server's port-forward of their Pods, or at an address. What they
-//! say becomes data of the model.
+//! Queries running servers, through the API server's port-forward to their Pods or at an address. Their answers become data
+//! of the model.
 //!
-//! Nothing is sent but the commands of one table (`command.rs`), none of which changes anything. A server that hangs, lies or
-//! refuses costs no more than its deadline, and is reported as an unknown fact.
+//! Only the read-only commands of one table (`command.rs`) are sent. A server that hangs, lies or refuses costs no more than
+//! its deadline, and is reported as an unknown fact.
 
 mod access;
+mod address;
 mod answers;
 mod command;
+mod credentials;
 mod pods;
+mod query;
 mod refusal;
+mod replication;
 mod reply;
 mod route;
 mod session;
+mod survey;
 mod tls;
 
-pub(crate) use self::access::{Access, Password, TlsAccess};
-pub(crate) use self::pods::RunningPods;
+pub(crate) use self::access::{Access, Login, Password, TlsAccess};
+pub(crate) use self::address::{ServerAddress, is_host_and_port};
+pub(crate) use self::credentials::Credentials;
+pub(crate) use self::query::{Observation, WorkloadQuery};
 pub(crate) use self::refusal::Refusal;
 pub(crate) use self::route::{Asker, Route, ServerToAsk};
+pub(crate) use self::survey::Survey;

@@ -1,95 +1,61 @@
-//! The running Pods of workloads, and the limits that hold for their containers now.
+//! The running Pods of workloads, and the current limits of their containers.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::access::Access;
-use super::refusal::Refusal;
-use super::route::{Route, ServerToAsk};
+use super::query::WorkloadQuery;
 use crate::cluster::{ClusterReader, ListScope, ReadError, item_of_list};
 use crate::kubernetes::{Kind, ObjectRef, Quantity, controller, list, owning_workloads, plain, text};
-use crate::redis::has_one_plain_value;
-use crate::workload::{Config, Container, Fact, LiveServer, Needs, Role, Workload};
 
 /// A Pod that runs.
-struct RunningPod {
-    name: ObjectRef,
+pub(super) struct RunningPod {
+    pub(super) name: ObjectRef,
     /// The memory limits of its containers in bytes.
     limits: BTreeMap<String, u64>,
 }
 
-/// The running Pods of workloads.
-pub(crate) struct RunningPods {
-    /// Each with the place of its workload in their list.
-    pods: Vec<(usize, RunningPod)>,
-}
+/// The running Pods of workloads, by the index of each workload's query.
+#[derive(Default)]
+pub(super) struct RunningPods(BTreeMap<usize, Vec<RunningPod>>);
 
 impl RunningPods {
-    /// Lists them. Of all other Pods nothing is kept. `owners` names further controllers of Pods, each with the index of its
-    /// workload.
+    /// Lists them, and keeps nothing of other Pods.
     ///
     /// # Errors
     /// When the Pods can't be listed.
-    pub(crate) async fn list(
-        reader: &ClusterReader,
-        workloads: &[&mut Workload],
-        owners: Vec<(ObjectRef, usize)>,
-    ) -> Result<Self, ReadError> {
-        let Some(kind) = Kind::find("", "Pod") else { return Ok(Self { pods: Vec::new() }) };
-        let names: BTreeMap<ObjectRef, usize> = workloads
-            .iter()
-            .enumerate()
-            .map(|(index, workload)| (workload.object.clone(), index))
-            .chain(owners)
-            .collect();
+    pub(super) async fn list(reader: &ClusterReader, queries: &[WorkloadQuery]) -> Result<Self, ReadError> {
+        let mut names = BTreeMap::new();
+        for (index, query) in queries.iter().enumerate().filter(|(_, query)| !query.containers.is_empty()) {
+            names.insert(query.object.clone(), index);
+            names.extend(query.rollout.clone().map(|rollout| (rollout, index)));
+        }
+        let mut pods = Self::default();
+        let Some(kind) = Kind::find("", "Pod").filter(|_| !names.is_empty()) else { return Ok(pods) };
         let scope = ListScope { namespace: common_namespace(names.keys()), selector: String::new() };
-        Ok(Self { pods: reader.list(kind, &scope, |item| read_running(kind, item, &names)).await? })
-    }
-
-    /// Adds the servers in them to what is asked of each workload.
-    pub(crate) fn add_servers(
-        &self,
-        access: &Access,
-        workloads: &mut [&mut Workload],
-        targets: &mut [Vec<ServerToAsk>],
-    ) {
-        for (index, (workload, targets)) in workloads.iter_mut().zip(targets).enumerate() {
-            for pod in self.of(index) {
-                targets.extend(pod.targets(workload, access.tls.is_some()));
-            }
-            if targets.is_empty() && workload.replicas.value() != Some(&0) {
-                workload.add_unasked(Needs::Reported(Refusal::NoPod.to_string().into()));
-            }
+        for (index, pod) in reader.list(kind, &scope, |item| read_running(kind, item, &names)).await? {
+            pods.0.entry(index).or_default().push(pod);
         }
+        Ok(pods)
     }
 
-    /// Gives servers at addresses the limit that holds now. Which Pod is behind an address nobody says: it counts where it is
-    /// the same in all of them.
-    pub(crate) fn give_limits(&self, targets: &mut [Vec<ServerToAsk>]) {
-        for (index, targets) in targets.iter_mut().enumerate() {
-            for ServerToAsk { server, .. } in targets.iter_mut().filter(|target| target.server.limit_bytes.is_none()) {
-                let limits: BTreeSet<Option<&u64>> =
-                    self.of(index).map(|pod| pod.limits.get(&server.container)).collect();
-                server.limit_bytes = limits.first().copied().flatten().copied().filter(|_| limits.len() == 1);
-            }
-        }
-    }
-
-    fn of(&self, workload: usize) -> impl Iterator<Item = &RunningPod> {
-        self.pods.iter().filter(move |(index, _)| *index == workload).map(|(_, pod)| pod)
+    pub(super) fn of(&self, query: usize) -> &[RunningPod] {
+        self.0.get(&query).map(Vec::as_slice).unwrap_or_default()
     }
 }
 
-/// A running Pod of one of these workloads, with the index of its workload.
+/// Reads a running Pod of one of these workloads, with the index of its workload. A terminating Pod is left out.
 fn read_running(kind: &Kind, item: &str, names: &BTreeMap<ObjectRef, usize>) -> Option<(usize, RunningPod)> {
-    let pod = item_of_list(kind, item).filter(|pod| text(pod, "/status/phase") == "Running")?;
+    let pod = item_of_list(kind, item)?;
+    if text(&pod, "/status/phase") != "Running" || !text(&pod, "/metadata/deletionTimestamp").is_empty() {
+        return None;
+    }
     let workloads = controller(&pod).map_or_else(|| vec![ObjectRef::of(&pod)], |owner| owning_workloads(&owner));
     let index = *workloads.iter().find_map(|workload| names.get(workload))?;
     Some((index, RunningPod::read(&pod)))
 }
 
-/// The namespace of all of these; empty where there are several.
+/// Returns the namespace of all of these; empty if there are several.
 fn common_namespace<'a>(mut names: impl Iterator<Item = &'a ObjectRef>) -> String {
     let first = names.next().map_or("", |name| name.namespace.as_str());
     if names.all(|name| name.namespace == first) { first.to_owned() } else { String::new() }
@@ -98,7 +64,7 @@ fn common_namespace<'a>(mut names: impl Iterator<Item = &'a ObjectRef>) -> Strin
 impl RunningPod {
     fn read(pod: &Value) -> Self {
         let mut limits = BTreeMap::new();
-        // What the kubelet has set wins over what is wanted: a resize may wait.
+        // The status wins over the spec: a resize may be pending.
         for at in ["/spec/containers", "/status/containerStatuses"] {
             for container in list(pod, at) {
                 let limit = container.pointer("/resources/limits/memory").map(plain);
@@ -110,43 +76,14 @@ impl RunningPod {
         Self { name: ObjectRef::of(pod), limits }
     }
 
-    /// The servers and Sentinels in it.
-    fn targets(&self, workload: &Workload, has_tls: bool) -> Vec<ServerToAsk> {
-        let ObjectRef { namespace, name, .. } = &self.name;
-        let mut targets = Vec::new();
-        for container in workload.redis_containers() {
-            let route =
-                Route::Pod { namespace: namespace.clone(), name: name.clone(), port: port_of(container, has_tls) };
-            let limit_bytes = self.limits.get(&container.name).copied();
-            targets.push(ServerToAsk::new(route, name, Some(container), limit_bytes));
-        }
-        targets
+    pub(super) fn limit(&self, container: &str) -> Option<u64> {
+        self.limits.get(container).copied()
     }
-}
 
-impl ServerToAsk {
-    /// A server of a container, where one is known.
-    pub(crate) fn new(route: Route, name: &str, container: Option<&Container>, limit_bytes: Option<u64>) -> Self {
-        let settings = container.and_then(|container| container.config.as_ref()).map(Config::settings);
-        let mut directives: Vec<String> = settings.unwrap_or_default().into_keys().collect();
-        directives.retain(|name| has_one_plain_value(name));
-        let container = container.map_or_else(String::new, |container| container.name.clone());
-        let server = LiveServer { name: name.to_owned(), container, limit_bytes, ..LiveServer::default() };
-        Self { route, server, directives }
-    }
-}
-
-/// The port that a container listens on: that for TLS where TLS is spoken and it has one.
-fn port_of(container: &Container, has_tls: bool) -> u16 {
-    let usual = if container.role == Role::Sentinel { 26379 } else { 6379 };
-    let secure = configured_port(container, "tls-port").filter(|_| has_tls);
-    secure.or_else(|| configured_port(container, "port")).unwrap_or(usual)
-}
-
-fn configured_port(container: &Container, name: &str) -> Option<u16> {
-    match container.config.as_ref()?.directive(name) {
-        Fact::Set(setting) => setting.value.parse().ok().filter(|port| *port > 0),
-        _ => None,
+    /// Returns a container's limit if it is the same in all Pods: any of them may be behind an address.
+    pub(super) fn common_limit(pods: &[Self], container: &str) -> Option<u64> {
+        let limit = pods.first()?.limit(container)?;
+        pods.iter().all(|pod| pod.limit(container) == Some(limit)).then_some(limit)
     }
 }
 
@@ -183,12 +120,8 @@ mod tests {
         let limit_behind = |limits: &[&str]| {
             let pod =
                 |limit| json!({"spec": {"containers": [{"name": "a", "resources": {"limits": {"memory": limit}}}]}});
-            let pods = RunningPods { pods: limits.iter().map(|limit| (0, RunningPod::read(&pod(limit)))).collect() };
-            let mut target = ServerToAsk::new(Route::Address("a:1".to_owned()), "a:1", None, None);
-            target.server.container = "a".to_owned();
-            let mut targets = [vec![target]];
-            pods.give_limits(&mut targets);
-            targets[0][0].server.limit_bytes
+            let pods: Vec<RunningPod> = limits.iter().map(|limit| RunningPod::read(&pod(limit))).collect();
+            RunningPod::common_limit(&pods, "a")
         };
         assert_eq!(limit_behind(&["1Gi", "1024Mi"]), Some(1 << 30));
         assert_eq!(limit_behind(&["1Gi", "2Gi"]), None);

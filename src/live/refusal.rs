@@ -1,70 +1,103 @@
-//! Why a server could not be asked, or not for everything, said as what it would take.
+//! Why a server could not be queried, or not for everything.
 
+use std::io;
 use std::time::Duration;
 
-/// What it would take to hear more of a server.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
+/// Why a query failed.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Refusal {
-    /// NOAUTH without a password at hand.
-    #[error("a password (--live-password-file FILE, or $REDISCLI_AUTH)")]
+    /// NOAUTH, and the user gave no password for this server.
     NoPassword,
     /// WRONGPASS, or NOAUTH in spite of a password.
-    #[error("the right user and password")]
     WrongPassword,
     /// NOPERM.
-    #[error("a user that may run {0} (--live-user NAME)")]
     NotPermitted(&'static str),
     /// An unknown command.
-    #[error("the command {0}, which is renamed or taken away")]
     UnknownCommand(&'static str),
     /// LOADING.
-    #[error("its data set to be loaded")]
     Loading,
+    /// The server has `maxclients` connections.
+    OutOfConnections,
+    /// DENIED: protected mode admits only loopback.
+    Protected,
     /// Any other error.
-    #[error("an answer to {0} that is not an error")]
     Refused(&'static str),
     /// No answer in time.
-    #[error("an answer within {0:?} (--live-timeout)")]
     Late(Duration),
-    /// No connection, or it ended.
-    #[error("a connection: {0}")]
+    /// No connection, with the reason.
     Unreachable(String),
-    /// The connection ended before anything came, and TLS was not spoken.
-    #[error("a connection that stays open; if the server speaks TLS, give --live-ca FILE")]
+    /// The server closed a connection without TLS.
     Closed,
-    /// It speaks something else, or too much.
-    #[error("an answer as Redis gives them; what came was {0}")]
+    /// The server closed a TLS connection.
+    ClosedTls,
+    /// The reply is of another protocol, or too large.
     NotRedis(&'static str),
-    /// No running Pod belongs to the workload.
-    #[error("a Pod that runs")]
-    NoPod,
 }
 
 impl Refusal {
-    /// What an error that a server answers comes to.
+    /// Classifies an error reply. Its text is never kept: it may repeat the arguments of `AUTH`.
     pub(super) fn of_error(error: &str, command: &'static str, has_password: bool) -> Self {
+        let starts = |words: &[&str]| words.iter().any(|words| error.starts_with(words));
         match error.split(' ').next().unwrap_or_default() {
             "NOAUTH" if !has_password => Self::NoPassword,
             "NOAUTH" | "WRONGPASS" => Self::WrongPassword,
             "NOPERM" => Self::NotPermitted(command),
             "LOADING" => Self::Loading,
-            _ if error.starts_with("ERR unknown command") || error.starts_with("ERR Unknown subcommand") => {
+            "DENIED" => Self::Protected,
+            _ if starts(&["ERR invalid password"]) => Self::WrongPassword,
+            // A Cluster node goes on with "+ cluster connections reached".
+            _ if starts(&["ERR max number of clients"]) => Self::OutOfConnections,
+            _ if starts(&["ERR unknown command", "ERR Unknown subcommand", "ERR unknown subcommand"]) => {
                 Self::UnknownCommand(command)
             }
             _ => Self::Refused(command),
         }
     }
 
-    /// Whether nothing more is to be had of the server.
+    /// Returns true if further commands would fail too.
     pub(super) fn is_final(&self) -> bool {
         !matches!(self, Self::NotPermitted(_) | Self::UnknownCommand(_) | Self::Refused(_))
     }
+
+    /// Names the missing input, as the object of "requires".
+    pub(crate) fn requirement(&self, servers: &str) -> String {
+        match self {
+            Self::NoPassword => {
+                format!("a password for {servers} (--live-password-file FILE, or an entry in --live-credentials FILE)")
+            }
+            Self::WrongPassword => format!("a valid user and password for {servers} (authentication failed)"),
+            Self::NotPermitted(command) => format!("an ACL user that may run {command} on {servers}"),
+            Self::UnknownCommand(command) => {
+                format!("the command {command}, which is renamed or disabled on {servers}")
+            }
+            Self::Loading => format!("a later run: the data set of {servers} is still loading"),
+            Self::OutOfConnections => format!("a free connection on {servers} (maxclients is reached)"),
+            Self::Protected => format!("a port-forward to {servers} (protected mode refuses remote clients)"),
+            Self::Refused(command) => format!("a successful {command} on {servers} (the reply was an error)"),
+            Self::Late(timeout) => format!("a reply from {servers} within {timeout:?} (--live-timeout)"),
+            Self::Unreachable(why) => format!("a connection to {servers} ({why})"),
+            Self::Closed => {
+                format!("a connection to {servers} (closed by the server; if it uses TLS, pass --live-ca FILE)")
+            }
+            Self::ClosedTls => {
+                format!("a TLS connection to {servers} (closed by the server; is TLS enabled on this port?)")
+            }
+            Self::NotRedis(what) => format!("a Redis reply from {servers} (the reply was {what})"),
+        }
+    }
 }
 
-impl From<std::io::Error> for Refusal {
-    fn from(error: std::io::Error) -> Self {
-        // Without the number that the system has for it.
-        let is_systems = error.raw_os_error().is_some();
-        Self::Unreachable(if is_systems { error.kind().to_string() } else { error.to_string() })
+impl From<io::Error> for Refusal {
+    fn from(error: io::Error) -> Self {
+        use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, UnexpectedEof};
+        if let Some(error) = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
+            return Self::Unreachable(super::tls::describe_error(error));
+        }
+        match error.kind() {
+            BrokenPipe | ConnectionAborted | ConnectionReset | UnexpectedEof => Self::Closed,
+            // The kind reads better than "(os error 111)".
+            kind if error.raw_os_error().is_some() => Self::Unreachable(kind.to_string()),
+            _ => Self::Unreachable(error.to_string()),
+        }
     }
 }

@@ -64,7 +64,7 @@ impl<S: AsyncBufRead + Unpin + Send> Reader<'_, S> {
                 }
                 Ok(Reply::List(list))
             }
-            _ => Err(Refusal::NotRedis("no reply of its protocol")),
+            _ => Err(Refusal::NotRedis("in another protocol")),
         }
     }
 
@@ -76,8 +76,8 @@ impl<S: AsyncBufRead + Unpin + Send> Reader<'_, S> {
         match line.strip_suffix(b"\r\n") {
             Some(line) => Ok(String::from_utf8_lossy(line).into_owned()),
             None if self.left == 0 => Err(Refusal::NotRedis("too long")),
-            None if read == 0 => Err(Refusal::Unreachable("it ended".to_owned())),
-            None => Err(Refusal::NotRedis("no reply of its protocol")),
+            None if read == 0 => Err(Refusal::Closed),
+            None => Err(Refusal::NotRedis("in another protocol")),
         }
     }
 
@@ -91,7 +91,7 @@ impl<S: AsyncBufRead + Unpin + Send> Reader<'_, S> {
 }
 
 fn parse_length(text: &str) -> Result<usize, Refusal> {
-    text.parse().map_err(|_| Refusal::NotRedis("no reply of its protocol"))
+    text.parse().map_err(|_| Refusal::NotRedis("in another protocol"))
 }
 
 #[cfg(test)]
@@ -122,7 +122,7 @@ mod tests {
         let many = [b"*999999999\r\n".to_vec(), b":1\r\n".repeat(MAX_BYTES)].concat();
         assert_eq!(read(&many).await, Err(Refusal::NotRedis("too long")));
         for odd in ["", "*2\r\n:1\r\n"] {
-            assert_eq!(read(odd.as_bytes()).await, Err(Refusal::Unreachable("it ended".to_owned())), "{odd}");
+            assert_eq!(read(odd.as_bytes()).await, Err(Refusal::Closed), "{odd}");
         }
         for odd in ["HTTP/1.1 400 Bad Request\r\n", "\r\n", "$x\r\n", "$-7\r\n", "+no end\n"] {
             assert!(matches!(read(odd.as_bytes()).await, Err(Refusal::NotRedis(_))), "{odd}");

@@ -1,23 +1,20 @@
-//! How a server is reached, and one question to it from the connection to the last answer.
+//! The query of one server, from the connection to the last answer.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
-use futures_util::{StreamExt as _, stream};
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
-use super::access::Access;
+use super::access::{Access, Login};
 use super::answers::ask_server;
 use super::refusal::Refusal;
+use super::replication;
 use super::session::{Session, Stream};
-use crate::cluster::ClusterReader;
-use crate::workload::{LiveServer, Needs, Workload};
-
-/// Servers that are asked at the same time.
-const AT_ONCE: usize = 8;
+use crate::cluster::{ClusterReader, ReadError};
+use crate::workload::Answers;
 
 /// The way to a server.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,71 +25,44 @@ pub(crate) enum Route {
     Pod { namespace: String, name: String, port: u16 },
 }
 
-/// A server that is to be asked.
+/// A server to query.
 #[derive(Debug, Clone)]
-pub(crate) struct ServerToAsk {
+pub(crate) struct ServerToAsk<'a> {
     pub(crate) route: Route,
-    /// What is known of it before it says anything.
-    pub(crate) server: LiveServer,
+    pub(crate) login: &'a Login,
     /// The directives whose values are wanted.
-    pub(crate) directives: Vec<String>,
+    pub(crate) directives: &'a [String],
 }
 
-/// Asks servers.
+/// Queries servers.
 pub(crate) struct Asker {
     pub(crate) access: Access,
-    /// Who leads to Pods.
+    /// The cluster that has the Pods.
     pub(crate) cluster: Option<ClusterReader>,
 }
 
 impl Asker {
-    /// Asks the servers of workloads, several at the same time. Each workload learns what its own say, and what it would take
-    /// to hear more.
-    pub(crate) async fn ask_all(&self, workloads: &mut [&mut Workload], targets: Vec<Vec<ServerToAsk>>) {
-        let mut questions = Vec::new();
-        for (index, targets) in targets.into_iter().enumerate() {
-            questions.extend(targets.into_iter().map(|target| async move { (index, self.ask(target).await) }));
-        }
-        let mut refusals: BTreeMap<(usize, Refusal), Vec<String>> = BTreeMap::new();
-        let mut answers = stream::iter(questions).buffered(AT_ONCE);
-        while let Some((index, (server, refused))) = answers.next().await {
-            for refusal in refused {
-                refusals.entry((index, refusal)).or_default().push(server.name.clone());
-            }
-            if let Some(workload) = workloads.get_mut(index) {
-                workload.live.push(server);
-            }
-        }
-        for ((index, refusal), mut servers) in refusals {
-            servers.dedup();
-            if let Some(workload) = workloads.get_mut(index) {
-                workload.add_unasked(Needs::Reported(format!("{refusal} on {}", servers.join(", ")).into()));
-            }
+    /// Queries one server, and returns its answers with whatever it refused.
+    pub(crate) async fn ask(&self, target: &ServerToAsk<'_>) -> (Answers, Vec<Refusal>) {
+        match self.try_to_ask(target).await {
+            Ok(answered) => answered,
+            Err(Refusal::OutOfConnections) => (Answers::out_of_connections(), vec![Refusal::OutOfConnections]),
+            Err(Refusal::Closed) if self.access.tls.is_some() => (Answers::default(), vec![Refusal::ClosedTls]),
+            Err(refusal) => (Answers::default(), vec![refusal]),
         }
     }
 
-    /// Asks one server, and returns its answers with whatever it refused.
-    pub(crate) async fn ask(&self, target: ServerToAsk) -> (LiveServer, Vec<Refusal>) {
-        let ServerToAsk { route, mut server, directives } = target;
-        let asked = async {
-            let stream = self.connect(&route).await?;
-            let answers = ask_server(&mut Session::open(stream, &self.access).await?, &directives).await;
-            answers.map_err(|refusal| match refusal {
-                Refusal::Unreachable(_) if self.access.tls.is_none() => Refusal::Closed,
-                refusal => refusal,
-            })
+    async fn try_to_ask(&self, target: &ServerToAsk<'_>) -> Result<(Answers, Vec<Refusal>), Refusal> {
+        let first = async {
+            let mut session = Session::open(self.connect(&target.route).await?, target.login).await?;
+            let answered = ask_server(&mut session, target.directives).await?;
+            Ok((session, answered))
         };
-        let asked = match self.access.timeout {
-            Some(timeout) => tokio::time::timeout(timeout, asked).await.unwrap_or(Err(Refusal::Late(timeout))),
-            None => asked.await,
-        };
-        match asked {
-            Ok((answers, refused)) => {
-                server.answers = answers;
-                (server, refused)
-            }
-            Err(refusal) => (server, vec![refusal]),
-        }
+        let (mut session, (mut answers, refused)) = within(self.access.timeout, first).await?;
+        // The wait is ours, so it does not count against the server's time.
+        let timeout = self.access.timeout.map(|timeout| timeout.saturating_add(replication::MAX_WAIT));
+        within(timeout, replication::confirm(&mut session, &mut answers)).await?;
+        Ok((answers, refused))
     }
 
     async fn connect(&self, route: &Route) -> Result<Box<dyn Stream>, Refusal> {
@@ -106,11 +76,28 @@ impl Asker {
             Route::Pod { namespace, name, port } => {
                 let cluster = self.cluster.as_ref().ok_or_else(|| Refusal::Unreachable("no cluster".to_owned()))?;
                 let forwarded = cluster.forward(namespace, name, *port).await;
-                let stream = forwarded.map_err(|error| Refusal::Unreachable(error.to_string()))?;
+                let stream = forwarded.map_err(|error| Refusal::Unreachable(describe_forward_error(&error)))?;
                 let Some(tls) = &self.access.tls else { return Ok(Box::new(stream)) };
                 start_tls(Box::new(stream), &tls.forwarded, name).await
             }
         }
+    }
+}
+
+fn describe_forward_error(error: &ReadError) -> String {
+    match error {
+        ReadError::Forbidden => {
+            "pods/portforward is forbidden; `plimsoll generate rbac --live` prints the rights".to_owned()
+        }
+        ReadError::NotFound => "the Pod is gone".to_owned(),
+        error => format!("the port-forward failed: {error}"),
+    }
+}
+
+async fn within<T>(timeout: Option<Duration>, work: impl Future<Output = Result<T, Refusal>>) -> Result<T, Refusal> {
+    match timeout {
+        Some(timeout) => tokio::time::timeout(timeout, work).await.unwrap_or(Err(Refusal::Late(timeout))),
+        None => work.await,
     }
 }
 

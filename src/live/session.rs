@@ -2,7 +2,7 @@
 
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _, BufReader};
 
-use super::access::Access;
+use super::access::Login;
 use super::command::Command;
 use super::refusal::Refusal;
 use super::reply::{Reply, read_reply};
@@ -13,45 +13,51 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
 pub(super) struct Session<'a> {
     stream: BufReader<Box<dyn Stream>>,
-    access: &'a Access,
+    login: &'a Login,
 }
 
 impl<'a> Session<'a> {
-    /// Says who asks, where a user is given. Else the password is only sent to a server that wants one.
-    pub(super) async fn open(stream: Box<dyn Stream>, access: &'a Access) -> Result<Self, Refusal> {
-        let mut session = Self { stream: BufReader::new(stream), access };
-        if access.user.is_some() {
+    /// Logs in if a user is given. Otherwise the password is sent only to a server that asks for one.
+    pub(super) async fn open(stream: Box<dyn Stream>, login: &'a Login) -> Result<Self, Refusal> {
+        let mut session = Self { stream: BufReader::new(stream), login };
+        if login.user.is_some() {
             session.authenticate().await?;
         }
         Ok(session)
     }
 
-    /// The reply to one command; an error of the server is a refusal.
+    /// Returns the reply to one command; an error reply is a refusal.
     pub(super) async fn ask(&mut self, command: Command<'_>) -> Result<Reply, Refusal> {
         let mut reply = self.send(command).await?;
-        if self.access.password.is_some() && matches!(&reply, Reply::Error(error) if error.starts_with("NOAUTH")) {
+        if self.login.password.is_some() && matches!(&reply, Reply::Error(error) if error.starts_with("NOAUTH")) {
             self.authenticate().await?;
             reply = self.send(command).await?;
         }
+        self.accept(reply, command)
+    }
+
+    /// Turns an error reply into a refusal.
+    pub(super) fn accept(&self, reply: Reply, command: Command<'_>) -> Result<Reply, Refusal> {
         match reply {
-            Reply::Error(error) => Err(Refusal::of_error(&error, command.name(), self.access.password.is_some())),
+            Reply::Error(error) => Err(Refusal::of_error(&error, command.name(), self.login.password.is_some())),
             reply => Ok(reply),
         }
     }
 
-    /// The reply as it comes, an error too.
+    /// Returns the reply as it comes, an error too.
     pub(super) async fn send(&mut self, command: Command<'_>) -> Result<Reply, Refusal> {
-        self.stream.write_all(&command.to_bytes()).await?;
-        self.stream.flush().await?;
+        // If the peer has closed the connection, the reason is still there to be read.
+        if self.stream.write_all(&command.to_bytes()).await.is_ok() {
+            let _ = self.stream.flush().await;
+        }
         read_reply(&mut self.stream).await
     }
 
     async fn authenticate(&mut self) -> Result<(), Refusal> {
-        let password = self.access.password.as_ref().ok_or(Refusal::NoPassword)?;
-        let command = Command::Auth { user: self.access.user.as_deref(), password };
-        match self.send(command).await? {
-            Reply::Error(_) => Err(Refusal::WrongPassword),
-            _ => Ok(()),
-        }
+        let login = self.login;
+        let password = login.password.as_ref().ok_or(Refusal::NoPassword)?;
+        let command = Command::Auth { user: login.user.as_deref(), password };
+        let reply = self.send(command).await?;
+        self.accept(reply, command).map(drop)
     }
 }

@@ -2,68 +2,106 @@
 
 use std::sync::Arc;
 
-use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
-use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{
+    AlertDescription, CertificateError, ClientConfig, DigitallySignedStruct, Error, InconsistentKeys, SignatureScheme,
+};
 
 use super::access::TlsAccess;
+use crate::trust;
 
-/// Why TLS can't be spoken with what was given.
+/// Why the given files can't be used for TLS.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum TlsSetupError {
-    #[error("the authority holds no certificate in PEM")]
+    #[error("--live-ca: the file holds no valid certificate in PEM")]
     Authority,
-    #[error("the client certificate and its key are not in PEM: {0}")]
-    Pem(rustls::pki_types::pem::Error),
-    #[error("{0}")]
+    #[error("--live-cert: the file holds no certificate in PEM")]
+    Certificate,
+    #[error("--live-key: the file holds no unencrypted RSA, ECDSA or Ed25519 key in PEM")]
+    Key,
+    #[error("--live-key: the key does not belong to the certificate of --live-cert")]
+    Mismatch,
+    #[error("TLS can't be set up: {0}")]
     Refused(Error),
-    #[error("the authority can't be used: {0}")]
-    Verifier(rustls::client::VerifierBuilderError),
 }
 
 impl TlsAccess {
-    /// TLS with servers of an authority. `client` is the certificate that they may want, and its key. All in PEM.
+    /// Sets up TLS with the servers of an authority. `client` is a certificate and its key. All are in PEM.
     ///
     /// # Errors
     /// When a part is not valid PEM, or the parts do not match.
     pub(crate) fn new(authority: &[u8], client: Option<(&[u8], &[u8])>) -> Result<Self, TlsSetupError> {
-        let mut roots = RootCertStore::empty();
-        let certificates = CertificateDer::pem_slice_iter(authority).filter_map(Result::ok);
-        if roots.add_parsable_certificates(certificates).0 == 0 {
-            return Err(TlsSetupError::Authority);
-        }
+        let authorities = CertificateDer::pem_slice_iter(authority).filter_map(Result::ok).collect();
+        let named = trust::verifier(authorities).map_err(|_| TlsSetupError::Authority)?;
         let provider = Arc::new(aws_lc_rs::default_provider());
-        let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::clone(&provider));
-        let named = verifier.build().map_err(TlsSetupError::Verifier)?;
+        let client = client.map(|(certificate, key)| read_identity(&provider, certificate, key)).transpose()?;
         let forwarded = Arc::new(AnyName(Arc::clone(&named)));
         Ok(Self {
-            named: client_config(&provider, named, client)?,
+            named: client_config(&provider, named, client.clone())?,
             forwarded: client_config(&provider, forwarded, client)?,
         })
+    }
+}
+
+/// Says why a handshake failed, and what to do.
+pub(super) fn describe_error(error: &Error) -> String {
+    let advice = match error {
+        Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature) => {
+            "the server's certificate was not issued by the CA of --live-ca"
+        }
+        Error::InvalidCertificate(
+            CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
+        ) => "the server's certificate has no subjectAltName for this host; use a name that it has, or --live",
+        // The error itself names the current time, which would change a report each round.
+        Error::InvalidCertificate(CertificateError::Expired | CertificateError::ExpiredContext { .. }) => {
+            "the server's certificate has expired"
+        }
+        Error::AlertReceived(AlertDescription::CertificateRequired) => {
+            "the server requires a client certificate; pass --live-cert and --live-key"
+        }
+        _ => return trust::explain(error).map_or_else(|| format!("TLS failed: {error}"), str::to_owned),
+    };
+    advice.to_owned()
+}
+
+/// Reads the client's certificate. One that rustls can't parse, such as X.509 v1, is presented as it is.
+fn read_identity(
+    provider: &CryptoProvider,
+    certificate: &[u8],
+    key: &[u8],
+) -> Result<Arc<CertifiedKey>, TlsSetupError> {
+    let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(certificate).collect();
+    let chain = chain.ok().filter(|chain| !chain.is_empty()).ok_or(TlsSetupError::Certificate)?;
+    let key = PrivateKeyDer::from_pem_slice(key).map_err(|_| TlsSetupError::Key)?;
+    let key = provider.key_provider.load_private_key(key).map_err(|_| TlsSetupError::Key)?;
+    let identity = CertifiedKey::new(chain, key);
+    match identity.keys_match() {
+        Err(Error::InconsistentKeys(InconsistentKeys::KeyMismatch)) => Err(TlsSetupError::Mismatch),
+        _ => Ok(Arc::new(identity)),
     }
 }
 
 fn client_config(
     provider: &Arc<CryptoProvider>,
     verifier: Arc<dyn ServerCertVerifier>,
-    client: Option<(&[u8], &[u8])>,
+    client: Option<Arc<CertifiedKey>>,
 ) -> Result<Arc<ClientConfig>, TlsSetupError> {
     let builder = ClientConfig::builder_with_provider(Arc::clone(provider));
     let builder = builder.with_safe_default_protocol_versions().map_err(TlsSetupError::Refused)?;
     let builder = builder.dangerous().with_custom_certificate_verifier(verifier);
-    let Some((certificate, key)) = client else { return Ok(Arc::new(builder.with_no_client_auth())) };
-    let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(certificate).collect();
-    let key = PrivateKeyDer::from_pem_slice(key).map_err(TlsSetupError::Pem)?;
-    let config = builder.with_client_auth_cert(chain.map_err(TlsSetupError::Pem)?, key);
-    config.map(Arc::new).map_err(TlsSetupError::Refused)
+    Ok(Arc::new(match client {
+        Some(identity) => builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(identity))),
+        None => builder.with_no_client_auth(),
+    }))
 }
 
 /// Takes any certificate of the authority, whatever host it is for.
 #[derive(Debug)]
-struct AnyName(Arc<WebPkiServerVerifier>);
+struct AnyName(Arc<dyn ServerCertVerifier>);
 
 impl ServerCertVerifier for AnyName {
     fn verify_server_cert(

@@ -8,7 +8,7 @@ use super::server::Server;
 use super::versions::{Product, Release, directive_name, usual_kind};
 
 /// Directives that only a start can set, by their names in Redis 7.0.
-const IMMUTABLE: [&str; 37] = [
+const IMMUTABLE: [&str; 39] = [
     "aclfile",
     "always-show-logo",
     "aof_rewrite_cpulist",
@@ -33,6 +33,8 @@ const IMMUTABLE: [&str; 37] = [
     "mptcp",
     "pidfile",
     "rdbchecksum",
+    "rdma-completion-vector",
+    "rdma-rx-size",
     "repl-mptcp",
     "replicaof",
     "server_cpulist",
@@ -65,6 +67,11 @@ pub(crate) enum SetAnswer {
     Unsure,
 }
 
+/// Returns true if some version takes this directive only at start.
+pub(crate) fn is_start_only(name: &str) -> bool {
+    IMMUTABLE.contains(&directive_name(name))
+}
+
 /// Predicts the answer to `CONFIG SET name value`.
 pub(crate) fn config_set(server: &Server, name: &str, value: &str) -> SetAnswer {
     let name = name.to_ascii_lowercase();
@@ -72,7 +79,7 @@ pub(crate) fn config_set(server: &Server, name: &str, value: &str) -> SetAnswer 
     if differs_from_start(server, usual_name, value) {
         return SetAnswer::Unsure;
     }
-    if IMMUTABLE.contains(&usual_name) || NOT_SETTINGS.contains(&usual_name) {
+    if is_start_only(usual_name) || NOT_SETTINGS.contains(&usual_name) {
         return SetAnswer::Refused("it can be set only at start");
     }
     if PROTECTED.contains(&usual_name) && !server.releases.any(is_before_7) {

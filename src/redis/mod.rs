@@ -32,7 +32,7 @@ mod value_error;
 mod versions;
 mod word;
 
-pub(crate) use self::config_set::{SetAnswer, config_set};
+pub(crate) use self::config_set::{SetAnswer, config_set, is_start_only};
 pub use self::image::is_official_image;
 pub(crate) use self::image::release_of;
 pub use self::line::{Unbalanced, split_line};

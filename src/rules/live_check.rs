@@ -4,13 +4,12 @@
 use std::collections::BTreeMap;
 
 use super::context::Context;
-use super::finding::{Finding, Fix, Severity};
+use super::finding::{Applicability, Edit, Finding, Fix, Severity};
+use super::maxmemory::headroom::floor_of_use;
 use super::maxmemory::size::{self, MAXMEMORY};
 use super::registry::Rule;
-use crate::workload::{LiveServer, Workload};
+use crate::workload::{LiveServer, SLOTS, Workload};
 
-/// A server that started less than so many seconds ago may not have found its peers yet.
-const FRESH_SECONDS: u64 = 10;
 /// Servers that a message names; of more it says the number.
 const MAX_NAMED: usize = 4;
 /// Bytes of a server's text that a message shows.
@@ -56,40 +55,82 @@ pub(crate) fn check_running<R: Rule>(
     }
 }
 
-/// Whether it may still be looking for its master or its peers.
-pub(crate) fn is_fresh(server: &LiveServer) -> bool {
-    server.answers.info.number("uptime_in_seconds").is_some_and(|seconds| seconds < FRESH_SECONDS)
-}
-
 fn mention_others(others: &[&str]) -> String {
     match others {
         [] => String::new(),
-        _ if others.len() <= MAX_NAMED => format!("; likewise {}", others.join(", ")),
-        _ => format!("; likewise {} others", others.len()),
+        _ if others.len() <= MAX_NAMED => format!("; also affected: {}", others.join(", ")),
+        _ => format!("; also affected: {} other servers", others.len()),
     }
 }
 
-/// The line that gives a running server a directive until its next start.
-pub(crate) fn config_set(server: &LiveServer, name: &str, value: &str) -> String {
-    let value = if value.is_empty() || value.contains(' ') { format!("\"{value}\"") } else { value.to_owned() };
-    format!("run `CONFIG SET {name} {value}` on {}", server.name)
+/// Makes a fix unsafe that sets a maxmemory below the data that a running server holds now.
+///
+/// The text names no measurement, so that a continuous audit's report stays the same while the data grow.
+pub(crate) fn distrust_maxmemory_below_data(finding: &mut Finding, workload: &Workload) {
+    let Some(fix) = finding.fix.as_mut() else { return };
+    for edit in &fix.edits {
+        let Edit::Directive { container, name, value, .. } = edit else { continue };
+        let Some(bytes) = size::of_directive(value).filter(|_| name == MAXMEMORY) else { continue };
+        let mut servers = workload.live.iter().filter(|server| server.container == *container);
+        let Some(server) = servers.find(|server| server.answers.counted_memory() > Some(bytes)) else { continue };
+        finding.message =
+            format!("{}; {} already holds more than the derived maxmemory {value}", finding.message, server.name);
+        fix.description.push_str("; raise the memory limit first, or the server will evict keys or refuse writes");
+        if fix.applicability == Applicability::Safe {
+            fix.applicability = Applicability::Unsafe;
+        }
+    }
 }
 
-/// What may be done about a full server: a higher maxmemory at once where the limit that holds now leaves room for one.
+/// Returns the memory limit of the running container, or else the declared one.
+pub(crate) fn current_limit(workload: &Workload, server: &LiveServer) -> Option<u64> {
+    server.limit_bytes.or_else(|| workload.container_of(server)?.memory.most_bytes()).filter(|limit| *limit > 0)
+}
+
+/// Returns true if a server would be killed before its data reach this maxmemory.
+pub(crate) fn outgrows_limit(context: &Context, maxmemory: u64, limit: u64) -> bool {
+    maxmemory > context.derivation.ratio.of(limit) && floor_of_use(maxmemory) > limit
+}
+
+/// Counts the slots that are unassigned, or whose master the cluster has declared failed. Slots in `pfail` are only this node's
+/// suspicion.
+pub(crate) fn uncovered_slots(server: &LiveServer) -> Option<u64> {
+    let cluster = &server.answers.cluster;
+    let unassigned = u64::from(SLOTS).saturating_sub(cluster.number("cluster_slots_assigned")?);
+    Some(unassigned.saturating_add(cluster.number("cluster_slots_fail").unwrap_or(0)))
+}
+
+/// Returns the advice to change a directive until the server's next start.
+pub(crate) fn config_set(server: &LiveServer, name: &str, value: &str) -> String {
+    format!("run `CONFIG SET {name} {}` on {}", quote(value), server.name)
+}
+
+/// Quotes an argument for the prompt of redis-cli, unless it is a plain word.
+pub(crate) fn quote(argument: &str) -> String {
+    let is_plain = argument.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.:".contains(&byte));
+    if is_plain && !argument.is_empty() {
+        return argument.to_owned();
+    }
+    format!("\"{}\"", argument.replace('\\', "\\\\").replace('"', "\\\""))
+}
+
+/// Returns the advice for a full server: a higher maxmemory at once if the current limit has room for one.
 pub(crate) fn make_room(context: &Context, workload: &Workload, server: &LiveServer) -> String {
     let now = server.answers.info.number(MAXMEMORY).unwrap_or(0);
     let limit = server.limit_bytes.zip(workload.container_of(server));
     let higher = limit.and_then(|(limit, container)| context.maxmemory_for(workload, container, limit));
     match higher.filter(|higher| *higher > now) {
-        Some(higher) => format!("{}, which its limit leaves", config_set(server, MAXMEMORY, &size::directive(higher))),
-        None => "give it more memory, with a maxmemory that follows; or store less".to_owned(),
+        Some(higher) => {
+            format!("{}; the memory limit has room for it", config_set(server, MAXMEMORY, &size::directive(higher)))
+        }
+        None => "raise the memory limit and maxmemory together, or store less".to_owned(),
     }
 }
 
 /// A text of a server as a message may show it: a server may say anything.
 pub(crate) fn shown(text: &str) -> &str {
     let is_plain = text.len() <= MAX_SHOWN && text.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic());
-    if is_plain { text } else { "something else" }
+    if is_plain { text } else { "(unprintable)" }
 }
 
 /// A part of a whole in percent, rounded down.

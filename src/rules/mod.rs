@@ -46,6 +46,7 @@ pub use self::directive::DirectiveValue;
 pub(crate) use self::existing_data::is_unbounded;
 pub use self::finding::{Applicability, Derived, Edit, Finding, Fix, Identity, Related, Severity};
 pub use self::info::{AtResize, Door, Doors, FixSafety, RuleInfo, Stage, Strongest};
+pub(crate) use self::live_check::distrust_maxmemory_below_data;
 pub use self::maxmemory::derivation::Derivation;
 pub use self::maxmemory::existing::Existing;
 pub use self::maxmemory::headroom::{Demand, Peak, Writes};

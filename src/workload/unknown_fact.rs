@@ -79,7 +79,7 @@ impl FactName {
             Self::MaxmemoryPolicy => "maxmemory-policy",
             Self::GoverningServiceHeadless => "the governing Service",
             Self::DisruptionBudgets => "the PodDisruptionBudgets",
-            Self::Live => "what runs",
+            Self::Live => "the live state",
             _ => self.field(),
         }
     }

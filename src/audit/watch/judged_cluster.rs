@@ -8,9 +8,12 @@ use serde_json::Value;
 use super::changes::LastLook;
 use super::findings::{ClusterFindings, FindingKind};
 use super::judgement::{JudgedRedis, Judgement};
+use super::live_findings::LiveFindings;
+use super::live_rounds::Round;
 use super::objects::ObservedCluster;
 use super::report_object::report_name;
 use crate::kubernetes::{Kind, ObjectRef};
+use crate::live::WorkloadQuery;
 use crate::manifests::{ManifestSet, map_in_parallel};
 use crate::policy::Policies;
 use crate::workload::{Peer, Ties, find_ties};
@@ -22,6 +25,10 @@ pub(super) struct JudgedCluster {
     workloads: BTreeMap<ObjectRef, Judgement>,
     /// The workloads to which the Sentinels of others are something.
     ties: BTreeMap<ObjectRef, Vec<Ties>>,
+    /// The latest answers of running servers; `None` if they are not queried.
+    round: Option<Arc<Round>>,
+    /// The history of live findings, which outlasts a workload's judgements.
+    live: BTreeMap<ObjectRef, LiveFindings>,
 }
 
 /// What is judged at one look.
@@ -33,6 +40,19 @@ struct Scene<'a> {
 }
 
 impl JudgedCluster {
+    /// Takes the latest answers. After a new round, the next look judges each Redis workload again.
+    pub(super) fn set_round(&mut self, round: Option<Arc<Round>>) {
+        if self.round.as_ref().map(|round| round.number) != round.as_ref().map(|round| round.number) {
+            self.workloads.retain(|_, cached| cached.redis.is_none());
+        }
+        self.round = round;
+    }
+
+    /// Lists the queries for the next live round.
+    pub(super) fn queries(&self) -> Vec<WorkloadQuery> {
+        self.redis().flat_map(|(_, redis)| &redis.queries).cloned().collect()
+    }
+
     /// What is wrong in a cluster now. Only what the changes since the last look concern is judged; at first, and after a change
     /// of policies, that takes all processors for a while.
     pub(super) fn look(&mut self, cluster: ObservedCluster, policies: &Policies) -> ClusterFindings {
@@ -44,6 +64,7 @@ impl JudgedCluster {
         self.last.update_clients(scene.cluster.clients(), &mut changes);
         self.workloads
             .retain(|name, cached| scene.candidates.contains_key(name) && !cached.is_stale(&changes, policies.now));
+        self.live.retain(|name, _| scene.candidates.contains_key(name));
         let unknown = scene.candidates.keys().filter(|name| !self.workloads.contains_key(*name));
         self.judge(&scene, unknown.cloned().collect());
         // Who watches whom is known once all were read; few are watched by others.
@@ -65,10 +86,17 @@ impl JudgedCluster {
         let judged = map_in_parallel(&names, |name| {
             let object = scene.candidates.get(name)?;
             let ties = self.ties.get(name).map_or(&[] as &[Ties], Vec::as_slice);
-            Some(Judgement::new(object, ties, &scene.cluster, scene.policies))
+            let mut history = self.live.get(name).cloned().unwrap_or_default();
+            let live = self.round.as_deref().map(|round| (round, &mut history));
+            let judgement = Judgement::new(object, ties, &scene.cluster, scene.policies, live);
+            Some((judgement, history))
         });
-        for (name, judgement) in names.into_iter().zip(judged) {
-            self.workloads.extend(judgement.map(|judgement| (name, judgement)));
+        for (name, judged) in names.into_iter().zip(judged) {
+            let Some((judgement, history)) = judged else { continue };
+            if self.round.is_some() && judgement.redis.is_some() {
+                self.live.insert(name.clone(), history);
+            }
+            self.workloads.insert(name, judgement);
         }
     }
 

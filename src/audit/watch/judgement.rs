@@ -7,9 +7,12 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::changes::{Changes, Ground, grounds_of};
+use super::live_findings::LiveFindings;
+use super::live_rounds::Round;
 use super::report_object::ReportObject;
 use crate::engine::{self, Judged, Quotes, ResourcePart, Standing};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Recorder};
+use crate::live::WorkloadQuery;
 use crate::manifests::has_resource;
 use crate::operators::{self, Expansion};
 use crate::policy::{Action, Policies, Reach, Target};
@@ -38,6 +41,8 @@ pub(super) struct JudgedRedis {
     /// Nothing where nothing is found that counts.
     pub(super) report: Option<Arc<ReportObject>>,
     pub(super) counts: Counts,
+    /// The queries for its running servers; empty without `--live`.
+    pub(super) queries: Vec<WorkloadQuery>,
 }
 
 /// The workloads of one object, with the findings on all of them.
@@ -46,16 +51,28 @@ struct Found {
     peers: Vec<(Peer, Arc<Value>)>,
     workloads: Vec<Workload>,
     judged: Vec<Judged>,
+    queries: Vec<WorkloadQuery>,
 }
 
 impl Judgement {
-    /// Judges an object of a cluster, with these ties of its workloads to the Sentinels of others.
-    pub(super) fn new(object: &Arc<Value>, ties: &[Ties], cluster: &dyn Inventory, policies: &Policies) -> Self {
+    /// Judges an object of a cluster, with these ties of its workloads to the Sentinels of others. `live` is the latest round of
+    /// answers, and the history of its live findings.
+    pub(super) fn new(
+        object: &Arc<Value>,
+        ties: &[Ties],
+        cluster: &dyn Inventory,
+        policies: &Policies,
+        live: Option<(&Round, &mut LiveFindings)>,
+    ) -> Self {
+        let round = live.as_ref().map(|(round, _)| *round);
         let cluster = Recorder::new(cluster);
         let mut found = match operators::expand_with_twins(object, &cluster) {
-            Some(expansion) => judge_resource(object, expansion, ties, &cluster, policies),
-            None => judge_workload(object, ties, &cluster, policies).unwrap_or_default(),
+            Some(expansion) => judge_resource(object, expansion, ties, &cluster, policies, round),
+            None => judge_workload(object, ties, &cluster, policies, round).unwrap_or_default(),
         };
+        if let Some((round, history)) = live {
+            history.stabilise(round, &mut found.judged);
+        }
         let name = ObjectRef::of(object);
         if Reach::default().why_excluded(policies, &name.namespace).is_some() {
             for judged in &mut found.judged {
@@ -83,7 +100,13 @@ impl Judgement {
 }
 
 /// Judges a workload; `None` if it is not Redis, or its owner is judged in its place.
-fn judge_workload(object: &Arc<Value>, ties: &[Ties], cluster: &dyn Inventory, policies: &Policies) -> Option<Found> {
+fn judge_workload(
+    object: &Arc<Value>,
+    ties: &[Ties],
+    cluster: &dyn Inventory,
+    policies: &Policies,
+    round: Option<&Round>,
+) -> Option<Found> {
     let mut workload = policies.read_workload(object, cluster)?;
     let standing = Standing::of(&workload, object, cluster);
     if standing == Standing::Child || has_resource(object, cluster) {
@@ -91,10 +114,15 @@ fn judge_workload(object: &Arc<Value>, ties: &[Ties], cluster: &dyn Inventory, p
     }
     let peers = vec![(workload.peer(), Arc::clone(object))];
     workload.tie(ties.first().unwrap_or(&Ties::default()));
+    let mut queries = Vec::new();
+    if let Some(round) = round {
+        queries.push(WorkloadQuery::new(&workload, object, cluster));
+        round.add_answers(&mut workload);
+    }
     let mut judged = engine::judge(policies, &workload, object, cluster);
     standing.keep_own_findings(&mut judged);
     engine::suppress(&mut judged, &workload, object);
-    Some(Found { peers, workloads: vec![workload], judged })
+    Some(Found { peers, workloads: vec![workload], judged, queries })
 }
 
 /// Judges the components of an operator's resource.
@@ -104,6 +132,7 @@ fn judge_resource(
     ties: &[Ties],
     cluster: &dyn Inventory,
     policies: &Policies,
+    round: Option<&Round>,
 ) -> Found {
     let surroundings = Surroundings::from(cluster).with_aliases(policies.image_aliases());
     let (mut found, mut judged, mut notes) = (Found::default(), Vec::new(), expansion.notes);
@@ -112,7 +141,17 @@ fn judge_resource(
         let peer = workload.peer();
         workload.tie(ties.get(found.peers.len()).unwrap_or(&Ties::default()));
         found.peers.push((peer, Arc::clone(&component.object)));
-        if !component.is_twin {
+        if let Some(round) = round {
+            let query = WorkloadQuery::new(&workload, &component.object, &component.inventory(cluster));
+            found.queries.push(query.in_resource(&component.resource, found.peers.len() == 1));
+            round.add_answers(&mut workload);
+        }
+        if component.is_twin {
+            // A twin has findings of its own only from its running servers.
+            let part = ResourcePart { resource, component, workload: &workload, notes: &[] };
+            let own = engine::judge_component(policies, part, cluster);
+            found.judged.extend(own.into_iter().filter(|judged| engine::is_of_running_server(&judged.finding)));
+        } else {
             let notes = std::mem::take(&mut notes);
             let part = ResourcePart { resource, component, workload: &workload, notes: &notes };
             judged.push(engine::judge_component(policies, part, cluster));
@@ -120,13 +159,13 @@ fn judge_resource(
         }
     }
     engine::merge_unused_ignores(&mut judged);
-    found.judged = judged.into_iter().flatten().collect();
+    found.judged.extend(judged.into_iter().flatten());
     found
 }
 
 /// Counts the findings that are not suppressed, and writes the report if there are any.
 fn report_on(found: Found, ties: &[Ties], object: &Value, cluster: &dyn Inventory, policy: &str) -> JudgedRedis {
-    let Found { peers, workloads, mut judged } = found;
+    let Found { peers, workloads, mut judged, queries } = found;
     judged.retain(|judged| judged.suppressed_by.is_none());
     let mut counts = Counts::new();
     for Judged { finding, .. } in &judged {
@@ -142,5 +181,5 @@ fn report_on(found: Found, ties: &[Ties], object: &Value, cluster: &dyn Inventor
         let name = ObjectRef::of(object);
         Arc::new(ReportObject::new(&name, uid, &ObjectReport::new(&name, uid, policy, &judged)))
     });
-    JudgedRedis { peers, ties: ties.to_vec(), report, counts }
+    JudgedRedis { peers, ties: ties.to_vec(), report, counts, queries }
 }

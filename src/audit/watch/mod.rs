@@ -2,6 +2,7 @@
 //!
 //! Three tasks follow one another, so that none waits for a slower one: watches keep what a rule may ask for (`objects`), a
 //! look judges what their changes concern (`judged_cluster`), and a writer makes the reports say so (`report_writer`).
+//! With `--live` a fourth queries the running servers (`live_rounds`), and each of its rounds causes a look.
 
 mod changes;
 mod config_maps;
@@ -9,6 +10,8 @@ mod events;
 mod findings;
 mod judged_cluster;
 mod judgement;
+mod live_findings;
+mod live_rounds;
 mod objects;
 mod report_object;
 mod report_writer;
@@ -29,11 +32,14 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use self::judged_cluster::JudgedCluster;
+pub(crate) use self::live_rounds::LiveQueries;
+use self::live_rounds::Round;
 use self::objects::{ObservedCluster, WatchedObjects};
 use self::report_writer::ReportWriter;
 pub(crate) use self::status::AuditStatus;
 use super::scan::AuditScope;
 use crate::cluster::{ActivePolicies, ClusterReader, ClusterState};
+use crate::live::WorkloadQuery;
 use crate::manifests::namespace_labels;
 use crate::policy::Policies;
 
@@ -45,6 +51,8 @@ const SHARE: u32 = 10;
 const INTERVAL: Duration = Duration::from_mins(1);
 /// After an API server that could not be asked.
 const PAUSE: Duration = Duration::from_secs(1);
+/// The longest wait for the first live round. A report without it would lose its live findings at each restart.
+const FIRST_ROUND_TIMEOUT: Duration = Duration::from_mins(2);
 
 /// What is audited, and by which policies.
 pub(crate) struct ContinuousAudit {
@@ -55,6 +63,8 @@ pub(crate) struct ContinuousAudit {
     pub(crate) policies: Policies,
     /// Whether the policies and exceptions of the cluster hold over these.
     pub(crate) follows_cluster: bool,
+    /// `None` if running servers are not queried.
+    pub(crate) live: Option<LiveQueries>,
     /// Notified after each look.
     pub(crate) status: Arc<AuditStatus>,
 }
@@ -63,6 +73,19 @@ impl ContinuousAudit {
     /// Keeps the reports of the cluster current, for ever.
     pub(crate) async fn run(&self) {
         let _working = self.status.begin_work();
+        let (queries, workloads) = watch::channel(Vec::new());
+        let (rounds, latest_round) = watch::channel(Arc::default());
+        let query_servers = async {
+            if let Some(live) = &self.live {
+                live.run(&self.reader, workloads, rounds).await;
+            }
+        };
+        tokio::join!(self.follow(queries, latest_round), query_servers);
+    }
+
+    /// Looks at the cluster after each change and each live round.
+    async fn follow(&self, queries: watch::Sender<Vec<WorkloadQuery>>, mut rounds: watch::Receiver<Arc<Round>>) {
+        let started = Instant::now();
         let scope = AuditScope { namespace: self.namespace.clone(), selector: String::new() };
         let mut objects = WatchedObjects::start(&self.client, self.reader.clone(), scope);
         let in_force = Arc::new(ArcSwap::from_pointee(self.policies.clone()));
@@ -84,17 +107,24 @@ impl ContinuousAudit {
             let policies = Policies::clone(&in_force.load()).at(Timestamp::now());
             let began = Instant::now();
             let mut cache = std::mem::take(&mut judged);
+            let round = self.live.as_ref().map(|_| Arc::clone(&rounds.borrow_and_update()));
+            let lacks_first_round = round.as_ref().is_some_and(|round| round.number == 0);
+            cache.set_round(round);
             let look = spawn_blocking(move || (cache.look(cluster, &policies), cache));
             // A panic was logged, and the next look may go well: it judges all anew.
             if let Ok((found, cache)) = look.await {
                 judged = cache;
                 tracing::debug!(workloads = found.workloads, reports = found.reports.len(), "looked");
-                self.status.record_look(&found);
-                findings.send_replace(Some(Arc::new(found)));
+                queries.send_replace(judged.queries());
+                if !lacks_first_round || started.elapsed() >= FIRST_ROUND_TIMEOUT {
+                    self.status.record_look(&found);
+                    findings.send_replace(Some(Arc::new(found)));
+                }
             }
             let earliest = Instant::now() + (began.elapsed() * (SHARE - 1)).min(INTERVAL);
             tokio::select! {
                 () = objects.changed() => {}
+                Ok(()) = rounds.changed() => {}
                 () = sleep(INTERVAL) => {}
             }
             sleep_until(earliest.max(Instant::now() + GATHERING)).await;

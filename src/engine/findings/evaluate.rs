@@ -49,6 +49,10 @@ pub(crate) fn builtin_findings(policy: &Policy, scene: &Scene) -> Vec<Finding> {
     });
     for finding in &mut findings {
         distrust_read_request(finding, workload);
+        // Admission has no answers of servers, so its simulation must not use them.
+        if scene.context().door == Door::Cluster {
+            crate::rules::distrust_maxmemory_below_data(finding, workload);
+        }
     }
     sort(&mut findings);
     findings

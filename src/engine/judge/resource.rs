@@ -54,6 +54,6 @@ pub(crate) fn merge_unused_ignores(components: &mut [Vec<Judged>]) {
 }
 
 /// True if files could not give this finding. All others hold for a twin as for the first node, and are reported there.
-fn is_of_running_server(finding: &Finding) -> bool {
+pub(crate) fn is_of_running_server(finding: &Finding) -> bool {
     finding.fact == Some(FactName::Live) || rules::entry(&finding.rule).is_some_and(|entry| entry.info.group == "live")
 }

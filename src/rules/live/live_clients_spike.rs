@@ -13,11 +13,12 @@ rule! {
     /// A running server has almost as many clients as it takes
     ///
     /// ## What it checks
-    /// `connected_clients` of `INFO` against `maxclients`: more than 80%.
+    /// `connected_clients` of `INFO` against `maxclients`: more than 80% is medium. A server that refuses the audit's own
+    /// connection with `max number of clients reached` is high.
     ///
     /// ## Why it matters
-    /// The next client is turned away, redis-cli, probes and replicas included. So many are rarely at work: as a rule somebody opens
-    /// connections and never closes them.
+    /// At the limit every new connection is refused, including those of redis-cli, probes and replicas. The usual cause is a client
+    /// that opens connections and never closes them.
     ///
     /// ## Fails
     /// ```yaml
@@ -35,14 +36,14 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: `CLIENT LIST` shows who they are and how long they have been idle.
+    /// Manual fix: `CLIENT LIST` shows who they are and how long they have been idle.
     ///
     /// ## Sources
     /// Redis, "Redis client handling".
     pub(crate) struct LiveClientsSpike = RuleInfo {
         id: "live-clients-spike",
         group: "live",
-        severity: Severity::Medium,
+        severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT),
         doors: Doors::CLUSTER,
@@ -54,6 +55,14 @@ const MAX_PERCENT: u64 = 80;
 impl Rule for LiveClientsSpike {
     fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
+            if server.answers.is_out_of_connections() {
+                return Some(Wrong {
+                    severity: Severity::High,
+                    gap: 1.0,
+                    message: "refuses new connections: maxclients is reached".to_owned(),
+                    fix: "find the clients that leak connections and restart them, or raise `maxclients`".to_owned(),
+                });
+            }
             let info = &server.answers.info;
             let (clients, most) = (info.number("connected_clients")?, info.number("maxclients")?);
             if most == 0 || percent(clients, most) <= MAX_PERCENT {
@@ -62,7 +71,7 @@ impl Rule for LiveClientsSpike {
             Some(Wrong {
                 severity: Severity::Medium,
                 gap: share(clients, most),
-                message: format!("{clients} clients are connected, and it takes {most}"),
+                message: format!("{clients} clients are connected, and maxclients is {most}"),
                 fix: format!("run `CLIENT LIST` on {} to find idle clients, and use a connection pool", server.name),
             })
         });

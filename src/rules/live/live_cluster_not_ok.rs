@@ -3,25 +3,26 @@
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Severity};
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running, is_fresh};
+use crate::rules::live_check::{Wrong, check_running, uncovered_slots};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::{Rule, rule};
-use crate::workload::{SLOTS, Workload};
+use crate::workload::Workload;
 
 rule! {
     /// A running node says that its Redis Cluster is down
     ///
     /// ## What it checks
-    /// `cluster_state` of `CLUSTER INFO`. Where slots are served by nobody `live-slots-uncovered` speaks instead.
+    /// `cluster_state` of `CLUSTER INFO`. If slots are unassigned, or the cluster has agreed that their master failed,
+    /// `live-slots-uncovered` is reported instead.
     ///
     /// ## Why it matters
-    /// The node answers every command with CLUSTERDOWN. With all slots served the cause is that it can't reach most of the masters:
-    /// the bus port (client port + 10000) is blocked, or it remembers addresses that its peers no longer have.
+    /// The node answers every command with CLUSTERDOWN. It can't reach most of the masters: they are down, the bus port (client
+    /// port + 10000) is blocked, or it remembers addresses that its peers no longer have. The rest of the cluster may be healthy.
     ///
     /// ## Fails
     /// ```yaml
     /// live: cache-0
-    /// cluster: {cluster_state: fail, cluster_slots_assigned: 16384, cluster_slots_ok: 16384, cluster_known_nodes: 6}
+    /// cluster: {cluster_state: fail, cluster_slots_assigned: 16384, cluster_slots_ok: 0, cluster_slots_pfail: 16384, cluster_known_nodes: 6}
     /// ```
     ///
     /// ## Fixed
@@ -34,7 +35,8 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: `CLUSTER NODES` on the node shows which nodes it can't reach.
+    /// Manual fix: `CLUSTER NODES` on the node shows which nodes it can't reach. Never force a failover on a node that
+    /// is cut off: it would replace a healthy master, and lose the writes since the cut.
     ///
     /// ## Sources
     /// Redis, "Redis cluster specification".
@@ -51,20 +53,20 @@ rule! {
 impl Rule for LiveClusterNotOk {
     fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
-            if is_fresh(server) {
-                return None;
-            }
             let cluster = &server.answers.cluster;
-            if cluster.text("cluster_state")? != "fail" || cluster.number("cluster_slots_ok")? < u64::from(SLOTS) {
+            if server.answers.is_fresh() || cluster.text("cluster_state")? != "fail" || uncovered_slots(server)? > 0 {
                 return None;
             }
-            let nodes = cluster.number("cluster_known_nodes")?;
+            let cause = match cluster.number("cluster_slots_pfail").unwrap_or(0) {
+                0 => "although all slots have a master".to_owned(),
+                slots => format!("because it can't reach the masters of {slots} slots; other nodes may be healthy"),
+            };
             Some(Wrong {
                 severity: Severity::High,
                 gap: 1.0,
-                message: format!("it says that the cluster is down, though all slots of its {nodes} nodes are served"),
+                message: format!("answers CLUSTERDOWN {cause}"),
                 fix: format!(
-                    "run `CLUSTER NODES` on {} to see which nodes it can't reach, and open their bus port",
+                    "run `CLUSTER NODES` on {}, and check that the nodes marked `fail?` are running and their bus port is open",
                     server.name
                 ),
             })

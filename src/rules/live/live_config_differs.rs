@@ -1,10 +1,10 @@
 //! A running server whose directives are not those of its configuration.
 
-use crate::redis::has_one_plain_value;
+use crate::redis::{has_one_plain_value, is_start_only};
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Severity};
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running, config_set, shown};
+use crate::rules::live_check::{Wrong, check_running, config_set, quote, shown};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::{Rule, rule};
@@ -15,11 +15,11 @@ rule! {
     ///
     /// ## What it checks
     /// `CONFIG GET` of each directive that the configuration certainly sets, as far as it takes a number, a size, a word of a
-    /// list, or save points. `live-maxmemory-differs` speaks of maxmemory. Passwords are never asked for.
+    /// list, or save points. maxmemory is left to `live-maxmemory-differs`. Passwords are never asked for.
     ///
     /// ## Why it matters
-    /// Somebody changed it by hand, or the configuration changed after the start: either way the next restart, at a time that
-    /// nobody chose, brings a server that behaves differently. Medium where data hang on it, else low.
+    /// It was changed with `CONFIG SET`, or the configuration changed after the start. Either way the server behaves differently
+    /// after its next restart. Medium for persistence and eviction, otherwise low.
     ///
     /// ## Fails
     /// ```yaml
@@ -39,11 +39,11 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose which of the two is right. The line that sets the running server is given where it can do no harm: not
-    /// for what makes it fork or evict keys, nor for what only a start reads.
+    /// Manual fix: choose which of the two is right. A `CONFIG SET` is suggested only if it is harmless: not for directives that make
+    /// the server fork, evict keys or change its port, nor for those that only a start reads.
     ///
     /// ## Sources
-    /// Redis, "CONFIG SET". What only a start reads was asked of Redis 7.0.15, 8.2.3 and Valkey 9.1.2.
+    /// Redis, "CONFIG SET". The start-only directives are those that Redis 6.2 to 8.8 and Valkey 9.1 refuse to set.
     pub(crate) struct LiveConfigDiffers = RuleInfo {
         id: "live-config-differs",
         group: "live",
@@ -56,26 +56,8 @@ rule! {
 
 /// What data hang on: to set it on a running server forks it, or evicts keys.
 const HOLDS_DATA: [&str; 4] = ["appendfsync", "appendonly", "maxmemory-policy", "save"];
-/// What is read at the start alone.
-const AT_START: [&str; 17] = [
-    "always-show-logo",
-    "cluster-enabled",
-    "cluster-port",
-    "daemonize",
-    "databases",
-    "disable-thp",
-    "enable-debug-command",
-    "enable-module-command",
-    "enable-protected-configs",
-    "io-threads",
-    "io-threads-do-reads",
-    "rdbchecksum",
-    "set-proc-title",
-    "supervised",
-    "syslog-enabled",
-    "syslog-facility",
-    "tcp-backlog",
-];
+/// Changing these on a running server cuts off its clients and peers.
+const PORTS: [&str; 2] = ["port", "tls-port"];
 
 /// A directive that differs.
 struct Difference {
@@ -93,12 +75,12 @@ impl Rule for LiveConfigDiffers {
             let all: Vec<String> = differences
                 .iter()
                 .map(|Difference { name, written, runs }| {
-                    format!("`{name} {}`, not `{}`", quote_if_empty(runs), quote_if_empty(written))
+                    format!("{name} is {}, but the configuration sets {}", quote(shown(runs)), quote(shown(written)))
                 })
                 .collect();
             let first = differences.first()?;
             let severity = if holds_data(&first.name) { Severity::Medium } else { Severity::Low };
-            let message = format!("it runs with {}", all.join("; "));
+            let message = all.join("; ");
             Some(Wrong { severity, gap: 0.0, message, fix: describe_fix(server, &differences) })
         });
     }
@@ -122,24 +104,24 @@ fn holds_data(name: &str) -> bool {
     HOLDS_DATA.contains(&name)
 }
 
-fn quote_if_empty(value: &str) -> &str {
-    if value.is_empty() { "\"\"" } else { shown(value) }
+fn requires_restart(name: &str) -> bool {
+    is_start_only(name) || PORTS.contains(&name)
 }
 
 /// The lines that set what is written; without one where any could do harm, or would be refused.
 fn describe_fix(server: &LiveServer, differences: &[Difference]) -> String {
     match differences {
         [one] if is_settable(one) => config_set(server, &one.name, &one.written),
-        _ if differences.iter().any(|difference| AT_START.contains(&difference.name.as_str())) => {
-            "restart it at a time of your choice: some of it is read at the start alone".to_owned()
+        _ if differences.iter().any(|difference| requires_restart(&difference.name)) => {
+            "restart the Pod when it suits you: the change takes effect only at start".to_owned()
         }
-        _ => "write into its configuration what is right, then `CONFIG SET` the same on the server, or restart it"
+        _ => "put the right values into the configuration, then apply them with `CONFIG SET` or restart the Pod"
             .to_owned(),
     }
 }
 
 fn is_settable(difference: &Difference) -> bool {
-    !holds_data(&difference.name) && !AT_START.contains(&difference.name.as_str())
+    !holds_data(&difference.name) && !requires_restart(&difference.name)
 }
 
 #[cfg(test)]
@@ -154,8 +136,8 @@ mod tests {
         let live = |config: &str| format!("{args}\n---\n{{live: cache-0, config: {{{config}}}}}");
         let good = "save: 3600 1 300 100, client-query-buffer-limit: 1073741824, loglevel: notice, hz: 20";
         passes::<LiveConfigDiffers>(&live(good));
-        finds::<LiveConfigDiffers>(&live("save: ''"), "`save \"\"`, not `3600 1 300 100`");
-        finds::<LiveConfigDiffers>(&live("hz: 10, save: ''"), "; `hz 10`");
+        finds::<LiveConfigDiffers>(&live("save: ''"), "save is \"\", but the configuration sets \"3600 1 300 100\"");
+        finds::<LiveConfigDiffers>(&live("hz: 10, save: ''"), "; hz is 10");
         passes::<LiveConfigDiffers>(&live("timeout: 300"));
     }
 
@@ -167,6 +149,6 @@ mod tests {
     #[test]
     fn a_hostile_value_is_not_shown() {
         let hostile = "{args: [--hz, '20']}\n---\n{live: cache-0, config: {hz: \"\\e[2J\"}}";
-        finds::<LiveConfigDiffers>(hostile, "something else");
+        finds::<LiveConfigDiffers>(hostile, "unprintable");
     }
 }

@@ -14,12 +14,12 @@ rule! {
     /// A running server evicts keys
     ///
     /// ## What it checks
-    /// `evicted_keys` of `INFO`, where the server is full now: it uses at least 90% of its maxmemory. Keys that were evicted long ago
-    /// are left alone.
+    /// `evicted_keys` of `INFO`, where the server is full now: it uses at least 90% of its maxmemory, not counting replica and AOF
+    /// buffers. Keys that were evicted long ago are left alone.
     ///
     /// ## Why it matters
-    /// Somebody stored these keys and finds them gone. For a cache that is its work, and costs hits: low. Where keys are kept on disk
-    /// too, or only those with a time to live go, nobody meant to lose them: medium.
+    /// Evicted keys are gone. A cache is meant to evict, and only loses hits: low. If keys are persisted too, or only those with a
+    /// TTL are evicted, the loss is probably unintended: medium.
     ///
     /// ## Fails
     /// ```yaml
@@ -37,7 +37,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose, as for `live-memory-above-80`.
+    /// Manual fix, as for `live-memory-above-80`.
     ///
     /// ## Sources
     /// Redis, "Key eviction".
@@ -58,7 +58,7 @@ impl Rule for LiveEvicting {
     fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
-            let (used, maxmemory) = (info.number("used_memory")?, info.number(MAXMEMORY)?);
+            let (used, maxmemory) = (server.answers.counted_memory()?, info.number(MAXMEMORY)?);
             let evicted = info.number("evicted_keys").filter(|evicted| *evicted > 0)?;
             if maxmemory == 0 || percent(used, maxmemory) < FULL {
                 return None;
@@ -68,7 +68,7 @@ impl Rule for LiveEvicting {
                 severity: if is_cache(info) { Severity::Low } else { Severity::Medium },
                 gap: share(used, maxmemory),
                 message: format!(
-                    "it is full (maxmemory {}) and has evicted {evicted} keys by {policy}",
+                    "has reached maxmemory {} and evicted {evicted} keys ({policy})",
                     size::directive(maxmemory)
                 ),
                 fix: make_room(context, workload, server),

@@ -39,7 +39,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose. `CONFIG SET activedefrag yes` gives memory back at the cost of CPU time; a build without it refuses, and
+    /// Manual fix. `CONFIG SET activedefrag yes` gives memory back at the cost of CPU time; a build without it refuses, and
     /// changes nothing.
     ///
     /// ## Sources
@@ -71,14 +71,16 @@ impl Rule for LiveFragmented {
             let limit = server
                 .limit_bytes
                 .filter(|_| is_near)
-                .map_or_else(String::new, |limit| format!(", {}% of its memory limit", percent(held, limit)));
+                .map_or_else(String::new, |limit| format!(", {}% of the memory limit", percent(held, limit)));
             let is_at_work = info.number("active_defrag_running").is_some_and(|running| running > 0);
             Some(Wrong {
                 severity: if is_near { Severity::Medium } else { Severity::Low },
                 gap: share(held - used, used),
-                message: format!("it holds {} for {} of data{limit}", size::about(held), size::about(used)),
+                message: format!("RSS is {} for {} of data{limit}", size::about(held), size::about(used)),
                 fix: if is_at_work {
-                    "wait: it is giving memory back already (`activedefrag`)".to_owned()
+                    "wait: active defragmentation is running".to_owned()
+                } else if info.text("mem_allocator").is_some_and(|allocator| !allocator.starts_with("jemalloc")) {
+                    "restart the Pod when it suits you: this build has no active defragmentation".to_owned()
                 } else {
                     config_set(server, "activedefrag", "yes")
                 },

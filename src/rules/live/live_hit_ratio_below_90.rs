@@ -34,7 +34,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: more memory, longer times to live, or nothing at all.
+    /// Manual fix: more memory, longer times to live, or nothing at all.
     ///
     /// ## Sources
     /// Redis, "INFO", section stats.
@@ -63,14 +63,14 @@ impl Rule for LiveHitRatioBelow90 {
             }
             let is_evicting = info.number("evicted_keys").is_some_and(|evicted| evicted > 0);
             let fix = if is_evicting {
-                "give it more memory: it evicts keys"
+                "raise the memory limit and maxmemory: the server evicts keys"
             } else {
-                "look at the times to live, and at who asks for what is not there"
+                "check the TTLs, and which clients read keys that do not exist"
             };
             Some(Wrong {
                 severity: Severity::Low,
                 gap: share(misses, asked),
-                message: format!("{}% of {asked} keys that were asked for were there", percent(hits, asked)),
+                message: format!("the hit ratio is {}% over {asked} lookups", percent(hits, asked)),
                 fix: fix.to_owned(),
             })
         });

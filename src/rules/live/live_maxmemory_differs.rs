@@ -5,7 +5,7 @@ use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running, config_set};
+use crate::rules::live_check::{Wrong, check_running, config_set, current_limit, outgrows_limit};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::{Rule, rule};
@@ -18,6 +18,9 @@ rule! {
     /// The maxmemory that runs against the one that the configuration sets. Where the limit of the running container is no
     /// longer that of its Pod template (a resize in place), against the one that this limit gives: a higher maxmemory than that
     /// is wrong, and one that was left behind at the old value.
+    ///
+    /// No maxmemory at all, or one that the memory limit can't hold, is high. Both are reported even if the configuration can't be
+    /// read.
     ///
     /// ## Why it matters
     /// What was set by hand is gone at the next start. Above its share of the limit that holds now the server is killed before
@@ -41,7 +44,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose which of the two is right. The line that sets the running server is given where the data fit into
+    /// Manual fix: choose which of the two is right. The line that sets the running server is given where the data fit into
     /// the new maxmemory: else it would evict keys, or refuse writes.
     ///
     /// ## Sources
@@ -58,36 +61,58 @@ rule! {
 
 impl Rule for LiveMaxmemoryDiffers {
     fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
-        check_running::<Self>(findings, workload, |server| {
-            let runs = server.answers.info.number(MAXMEMORY)?;
-            if workload.containers.is_empty() {
-                return (runs == 0).then(report_unbounded);
-            }
-            let container = workload.container_of(server)?;
-            let resized =
-                server.limit_bytes.filter(|limit| container.memory.limit_bytes().is_some_and(|was| was != *limit));
-            if let Some(limit) = resized {
-                let fitting = context.maxmemory_for(workload, container, limit)?;
-                return against_limit(server, (runs, read_declared_maxmemory(container)), (limit, fitting));
-            }
-            let limit = server.limit_bytes.or(container.memory.most_bytes());
-            let fitting = limit.map(|limit| context.maxmemory_for(workload, container, limit).unwrap_or(0));
-            against_declared(server, (runs, read_declared_maxmemory(container)?), fitting)
-        });
+        check_running::<Self>(findings, workload, |server| check_server(context, workload, server));
     }
 }
 
-/// Of a server of which nothing is known but what it says.
+fn check_server(context: &Context, workload: &Workload, server: &LiveServer) -> Option<Wrong> {
+    let runs = server.answers.info.number(MAXMEMORY)?;
+    if workload.containers.is_empty() {
+        return (runs == 0).then(report_unbounded);
+    }
+    let container = workload.container_of(server)?;
+    let (limit, declared) = (current_limit(workload, server), read_declared_maxmemory(container));
+    let fitting = limit.map(|limit| context.maxmemory_for(workload, container, limit).unwrap_or(0));
+    let resized = server.limit_bytes.filter(|limit| container.memory.limit_bytes().is_some_and(|was| was != *limit));
+    if let Some((limit, fitting)) = resized.zip(fitting.filter(|fitting| *fitting > 0)) {
+        return against_limit(server, (runs, declared), (limit, fitting));
+    }
+    let outgrown = limit.filter(|limit| outgrows_limit(context, runs, *limit)).map(Quantity::of_bytes);
+    let mut wrong = match (declared, &outgrown) {
+        (Some(declared), _) => against_declared(server, (runs, declared), fitting)?,
+        (None, Some(_)) => report_unfitting(server, runs, fitting),
+        (None, None) => return (runs == 0).then(report_unbounded),
+    };
+    if let Some(limit) = outgrown {
+        wrong.severity = Severity::High;
+        wrong.message =
+            format!("{}; the server is OOMKilled at the memory limit {limit} before it evicts", wrong.message);
+    }
+    Some(wrong)
+}
+
+/// Reports a server without maxmemory whose configuration is unknown.
 fn report_unbounded() -> Wrong {
     Wrong {
         severity: Severity::High,
         gap: 1.0,
-        message: "it runs without maxmemory: its data may grow until it is killed".to_owned(),
-        fix: "set maxmemory to three quarters of the memory that it may take".to_owned(),
+        message: "runs without maxmemory: its data may grow until it is OOMKilled".to_owned(),
+        fix: "set maxmemory to three quarters of the memory that it may use".to_owned(),
     }
 }
 
-/// The maxmemory that the configuration sets, 0 where it sets none; nothing where it could not be seen.
+/// Reports a maxmemory above the limit on a server whose configuration is unknown.
+fn report_unfitting(server: &LiveServer, runs: u64, fitting: Option<u64>) -> Wrong {
+    let fitting = fitting.filter(|fitting| *fitting > 0);
+    Wrong {
+        severity: Severity::High,
+        gap: 1.0,
+        message: format!("maxmemory is {}", size::directive(runs)),
+        fix: fitting.map_or_else(|| "raise the memory limit".to_owned(), |fitting| advise_config_set(server, fitting)),
+    }
+}
+
+/// The maxmemory that the configuration sets, 0 where it sets none; `None` if it is unknown.
 fn read_declared_maxmemory(container: &Container) -> Option<u64> {
     match &container.config.as_ref()?.maxmemory {
         Fact::Set(setting) => Some(setting.value),
@@ -103,29 +128,25 @@ fn against_declared(server: &LiveServer, (runs, declared): (u64, u64), fitting: 
     }
     let (message, severity) = match (runs, declared) {
         (0, _) => (
-            format!("it runs without the maxmemory {} of its configuration", size::directive(declared)),
+            format!("runs without maxmemory, but the configuration sets {}", size::directive(declared)),
             Severity::High,
         ),
-        (_, 0) => (
-            format!("it runs with maxmemory {}, and its configuration sets none", size::directive(runs)),
-            Severity::Medium,
-        ),
+        (_, 0) => {
+            (format!("maxmemory is {}, but the configuration sets none", size::directive(runs)), Severity::Medium)
+        }
         _ => {
             let [runs, declared] = [runs, declared].map(size::directive);
-            (format!("it runs with maxmemory {runs}, and its configuration says {declared}"), Severity::Medium)
+            (format!("maxmemory is {runs}, but the configuration sets {declared}"), Severity::Medium)
         }
     };
     let advised = if declared == 0 { runs } else { declared };
     let is_lowered = declared > 0 && (runs == 0 || declared < runs);
     let fix = match declared {
         _ if !is_lowered && fitting.is_some_and(|fitting| advised > fitting) => {
-            format!(
-                "write a {MAXMEMORY} into its configuration that fits the memory limit: {} does not",
-                size::directive(advised)
-            )
+            format!("configure a {MAXMEMORY} that fits the memory limit: {} does not", size::directive(advised))
         }
         0 => {
-            format!("write `{MAXMEMORY} {}` into its configuration, or the next start loses it", size::directive(runs))
+            format!("add `{MAXMEMORY} {}` to the configuration, or the next restart loses it", size::directive(runs))
         }
         _ => advise_config_set(server, declared),
     };
@@ -146,7 +167,7 @@ fn against_limit(
     let runs_text = if runs == 0 { "no maxmemory".to_owned() } else { format!("maxmemory {}", size::directive(runs)) };
     let (limit_text, fitting_text) = (Quantity::of_bytes(limit), size::directive(fitting));
     let message = format!(
-        "it runs with {runs_text}; the limit is {limit_text} since a resize in place, which gives {fitting_text}"
+        "runs with {runs_text}, but the limit was resized in place to {limit_text}, which gives {fitting_text}"
     );
     let severity = if is_above { Severity::High } else { Severity::Low };
     Some(Wrong {
@@ -160,10 +181,10 @@ fn against_limit(
 /// The line that sets it, where the data fit.
 fn advise_config_set(server: &LiveServer, maxmemory: u64) -> String {
     let text = size::directive(maxmemory);
-    match server.answers.info.number("used_memory") {
+    match server.answers.counted_memory() {
         Some(used) if used <= maxmemory => config_set(server, MAXMEMORY, &text),
         Some(used) => format!(
-            "make room first: it holds {}, and `{MAXMEMORY} {text}` would evict keys or refuse writes",
+            "raise the memory limit or delete keys first: the server holds {}, so `{MAXMEMORY} {text}` would evict keys or refuse writes",
             size::about(used)
         ),
         None => format!("set `{MAXMEMORY} {text}` on {} once its data fit", server.name),
@@ -185,11 +206,11 @@ mod tests {
     fn what_runs_is_what_was_written() {
         finds::<LiveMaxmemoryDiffers>(
             &with("limit: 1Gi, info: {maxmemory: 104857600}"),
-            "100mb, and its configuration says 768mb",
+            "100mb, but the configuration sets 768mb",
         );
         finds::<LiveMaxmemoryDiffers>(
             "{args: [--hz, '20']}\n---\n{live: cache-0, info: {maxmemory: 104857600}}",
-            "its configuration sets none",
+            "the configuration sets none",
         );
         passes::<LiveMaxmemoryDiffers>("{args: [--hz, '20']}\n---\n{live: cache-0, info: {maxmemory: 0}}");
         passes::<LiveMaxmemoryDiffers>(&with("limit: 1Gi"));

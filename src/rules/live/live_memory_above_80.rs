@@ -14,7 +14,8 @@ rule! {
     /// A running server uses more than 80% of its maxmemory
     ///
     /// ## What it checks
-    /// `used_memory` of `INFO` against the maxmemory that runs. A server that evicts any key (`allkeys-*`) is meant to be full:
+    /// `used_memory` of `INFO` against the running maxmemory, without the buffers that Redis itself leaves out
+    /// (`mem_not_counted_for_evict`). A server that evicts any key (`allkeys-*`) is meant to be full:
     /// there `live-evicting` and `live-hit-ratio-below-90` tell more.
     ///
     /// ## Why it matters
@@ -36,7 +37,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose. Where the limit that holds now leaves room for a higher maxmemory, the line is given that sets it until
+    /// Manual fix. Where the limit that holds now leaves room for a higher maxmemory, the line is given that sets it until
     /// the next start; more than that takes a higher limit, or fewer keys.
     ///
     /// ## Sources
@@ -58,7 +59,7 @@ impl Rule for LiveMemoryAbove80 {
     fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
-            let (used, maxmemory) = (info.number("used_memory")?, info.number(MAXMEMORY)?);
+            let (used, maxmemory) = (server.answers.counted_memory()?, info.number(MAXMEMORY)?);
             let is_cache = info.text("maxmemory_policy")?.starts_with("allkeys-");
             if is_cache || maxmemory == 0 || percent(used, maxmemory) <= MAX_PERCENT {
                 return None;
@@ -67,7 +68,7 @@ impl Rule for LiveMemoryAbove80 {
             Some(Wrong {
                 severity: Severity::Medium,
                 gap: share(used, maxmemory),
-                message: format!("{used_text} are used, {}% of maxmemory {of}", percent(used, maxmemory)),
+                message: format!("uses {used_text}, {}% of maxmemory {of}", percent(used, maxmemory)),
                 fix: make_room(context, workload, server),
             })
         });

@@ -1,23 +1,23 @@
-//! A running server that answered nobody for a second or longer.
+//! A running server that was blocked for a second or longer.
 
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Severity};
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running};
+use crate::rules::live_check::{Wrong, check_running, shown};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::{Rule, rule};
 use crate::workload::{LiveServer, Workload};
 
 rule! {
-    /// A running server answered nobody for a second or longer
+    /// A running server was blocked for a second or longer
     ///
     /// ## What it checks
     /// The time that the last fork took (`latest_fork_usec` of `INFO`), and the longest pauses that `LATENCY LATEST` knows:
     /// the server writes these down where `latency-monitor-threshold` is above 0. One second or more is reported.
     ///
     /// ## Why it matters
-    /// Redis serves all clients with one thread. While it forks for a snapshot, waits for a disk or runs one slow command, nobody
-    /// gets an answer: clients time out, probes fail and restart a healthy server, a Sentinel may fail over.
+    /// Redis serves all clients with one thread. While it forks for a snapshot, waits for a disk or runs one slow command, no client
+    /// gets an answer: clients time out, probes fail and restart a healthy server, and a Sentinel may fail over.
     ///
     /// ## Fails
     /// ```yaml
@@ -35,7 +35,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: a fork takes longer the more memory the server holds.
+    /// Manual fix: a fork takes longer the more memory the server holds.
     ///
     /// ## Sources
     /// Redis, "Diagnosing latency issues", "Latency monitoring"; `LATENCY LATEST`.
@@ -57,14 +57,14 @@ impl Rule for LivePaused {
         check_running::<Self>(findings, workload, |server| {
             let (event, longest) = longest_pause(server).filter(|(_, longest)| *longest >= LONG)?;
             let fix = match event {
-                "fork" => "divide its data among several servers, or save on a replica only",
-                _ => "see what it waits for: `LATENCY DOCTOR`, `SLOWLOG GET`",
+                "fork" => "shard the data, or take snapshots on a replica only",
+                _ => "find the cause with `LATENCY DOCTOR` and `SLOWLOG GET`",
             };
             Some(Wrong {
                 severity: Severity::Medium,
                 #[expect(clippy::cast_precision_loss, reason = "a pause of seconds")]
                 gap: longest as f64 / LONG as f64,
-                message: format!("it answered nobody for {}.{} s ({event})", longest / 1000, longest % 1000 / 100),
+                message: format!("was blocked for {}.{} s ({})", longest / 1000, longest % 1000 / 100, shown(event)),
                 fix: fix.to_owned(),
             })
         });
@@ -87,7 +87,7 @@ mod tests {
     fn the_longest_pause_counts() {
         finds::<LivePaused>(
             "{live: cache-0, info: {latest_fork_usec: 1100000}, pauses: {command: 2300, fork: 1500}}",
-            "cache-0: it answered nobody for 2.3 s (command)",
+            "cache-0: was blocked for 2.3 s (command)",
         );
         passes::<LivePaused>("{live: cache-0, info: {latest_fork_usec: 999999}, pauses: {command: 20}}");
     }

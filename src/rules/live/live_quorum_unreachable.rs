@@ -4,7 +4,7 @@ use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running, is_fresh};
+use crate::rules::live_check::{Wrong, check_running, quote, shown};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::{Rule, rule};
 use crate::workload::Workload;
@@ -17,7 +17,7 @@ rule! {
     /// quorum says to call a master down, and a majority to let one of them act.
     ///
     /// ## Why it matters
-    /// Everything works until the master ends. Then nobody takes its place.
+    /// Everything works until the master fails. Then no replica is promoted.
     ///
     /// ## Fails
     /// ```yaml
@@ -35,7 +35,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose. Sentinels that are gone for good count until `SENTINEL RESET` makes the others forget them, one Sentinel
+    /// Manual fix. Sentinels that are gone for good count until `SENTINEL RESET` makes the others forget them, one Sentinel
     /// after the other.
     ///
     /// ## Sources
@@ -53,7 +53,7 @@ rule! {
 impl Rule for LiveQuorumUnreachable {
     fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
-            if is_fresh(server) {
+            if server.answers.is_fresh() {
                 return None;
             }
             let masters = server.answers.masters.iter();
@@ -62,16 +62,18 @@ impl Rule for LiveQuorumUnreachable {
             let known = master.number("num-other-sentinels")?.saturating_add(1);
             let usable = master.text("ckquorum").and_then(parse_usable_count).unwrap_or(0);
             let more = lost.count();
-            let others = if more == 0 { String::new() } else { format!("; nor for {more} other masters") };
+            let others = if more == 0 { String::new() } else { format!("; {more} other masters are affected too") };
             Some(Wrong {
                 severity: Severity::High,
                 gap: share(known.saturating_sub(usable), known),
                 message: format!(
-                    "its Sentinels can't agree on a failover: {usable} of {known} can be reached, and the quorum is {}{others}",
+                    "a failover is impossible: {usable} of {known} Sentinels are reachable, and the quorum is {}{others}",
                     master.number("quorum")?
                 ),
-                fix: "bring the missing Sentinels back; of those that are gone for good `SENTINEL RESET` makes the others forget"
-                    .to_owned(),
+                fix: format!(
+                    "bring the missing Sentinels back; if they are gone for good, run `SENTINEL RESET {}` on the others, 30 s apart",
+                    quote(master.text("name").filter(|name| shown(name) == *name).unwrap_or("*"))
+                ),
             })
         });
     }

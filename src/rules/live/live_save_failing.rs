@@ -35,7 +35,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: the server's log names the cause. Allowing writes without a save is not a fix.
+    /// Manual fix: the server's log names the cause. Allowing writes without a save is not a fix.
     ///
     /// ## Sources
     /// Redis, "Redis persistence" and "INFO", section persistence.
@@ -71,7 +71,7 @@ impl Rule for LiveSaveFailing {
                 gap: 1.0,
                 message: format!("{} failed{}", failed.join(" and "), describe_unsaved(info)),
                 fix: format!(
-                    "read the log of {}: the volume is full, not writable, or the fork got no memory",
+                    "read the log of {}: the volume may be full or not writable, or the fork may lack memory",
                     server.name
                 ),
             })
@@ -85,5 +85,5 @@ fn describe_unsaved(info: &Fields) -> String {
     let clocks = info.number("server_time_usec").zip(info.number("rdb_last_save_time"));
     let Some((changes, (now, saved))) = changes.zip(clocks) else { return String::new() };
     let minutes = (now / 1_000_000).saturating_sub(saved) / MINUTE;
-    format!("; {changes} changes of the last {minutes} minutes are in no snapshot")
+    format!("; {changes} changes of the last {minutes} minutes are not in a snapshot")
 }

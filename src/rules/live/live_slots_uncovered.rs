@@ -4,16 +4,18 @@ use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running, is_fresh};
+use crate::rules::live_check::{Wrong, check_running, uncovered_slots};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::{Rule, rule};
 use crate::workload::{LiveServer, SLOTS, Workload};
 
 rule! {
-    /// Slots of a running Redis Cluster are served by nobody
+    /// Slots of a running Redis Cluster have no working master
     ///
     /// ## What it checks
-    /// `cluster_slots_ok` of `CLUSTER INFO` is 16384. Which slots are missing comes from `CLUSTER SHARDS` (Redis 7).
+    /// By `CLUSTER INFO`, that all 16384 slots are assigned and none is in `cluster_slots_fail`, on which a majority of masters has
+    /// agreed. Slots whose master only this node can't reach are left to `live-cluster-not-ok`. Which slots are missing comes from
+    /// `CLUSTER SHARDS` (Redis 7).
     ///
     /// ## Why it matters
     /// Keys in these slots can be neither read nor written; with `cluster-require-full-coverage yes`, the default, no key can.
@@ -21,7 +23,7 @@ rule! {
     /// ## Fails
     /// ```yaml
     /// live: cache-0
-    /// cluster: {cluster_state: fail, cluster_slots_assigned: 16384, cluster_slots_ok: 10923, cluster_known_nodes: 6}
+    /// cluster: {cluster_state: fail, cluster_slots_assigned: 16384, cluster_slots_fail: 5461, cluster_known_nodes: 6}
     /// served: [0-5460, 10923-16383]
     /// ```
     ///
@@ -36,7 +38,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// A human must choose: whether the master comes back with its data, a replica takes its place, or the slots start empty.
+    /// Manual fix: whether the master comes back with its data, a replica takes its place, or the slots start empty.
     ///
     /// ## Sources
     /// Redis, "Redis cluster specification"; `CLUSTER INFO`, `CLUSTER SHARDS`.
@@ -56,29 +58,31 @@ const MAX_NAMED: usize = 4;
 impl Rule for LiveSlotsUncovered {
     fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
-            if is_fresh(server) {
-                return None;
-            }
-            let cluster = &server.answers.cluster;
-            let (all, served) = (u64::from(SLOTS), cluster.number("cluster_slots_ok")?);
-            if served >= all {
-                return None;
-            }
-            let missing = all - served;
-            let (assigned, nodes) = (cluster.number("cluster_slots_assigned")?, cluster.number("cluster_known_nodes")?);
-            let fix = match assigned {
-                0 if nodes <= 1 => "make the cluster: `redis-cli --cluster create`",
-                _ if assigned < all => "give the slots to masters: `redis-cli --cluster fix`",
-                _ => "bring the master of these slots back, or make a replica take over: `CLUSTER FAILOVER TAKEOVER`",
-            };
+            let all = u64::from(SLOTS);
+            let missing = uncovered_slots(server).filter(|missing| *missing > 0 && !server.answers.is_fresh())?;
             Some(Wrong {
                 severity: Severity::High,
                 gap: share(missing, all),
-                message: format!("{missing} of {all} slots are served by nobody{}", describe_slots(server)),
-                fix: fix.to_owned(),
+                message: format!("{missing} of {all} slots have no working master{}", describe_slots(server)),
+                fix: advise(workload, server),
             })
         });
     }
+}
+
+/// Suggests no command that can lose data: one node's view may be stale.
+fn advise(workload: &Workload, server: &LiveServer) -> String {
+    let (cluster, name) = (&server.answers.cluster, &server.name);
+    if cluster.number("cluster_slots_fail").is_some_and(|failed| failed > 0) {
+        return format!("bring back the master that `CLUSTER NODES` on {name} marks `fail`, or one of its replicas");
+    }
+    if cluster.number("cluster_known_nodes").is_some_and(|nodes| nodes > 1) {
+        return "find the unassigned slots with `redis-cli --cluster check`, and assign them to masters".to_owned();
+    }
+    if workload.live.iter().any(|other| other.answers.cluster.number("cluster_known_nodes") > Some(1)) {
+        return format!("add {name} to the existing cluster with `redis-cli --cluster add-node`");
+    }
+    "the node knows no others: add it to its cluster, or form one with `redis-cli --cluster create`".to_owned()
 }
 
 /// The first runs of slots that no master serves which is online, where that is known.

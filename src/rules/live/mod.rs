@@ -1,4 +1,4 @@
-//! Rules on what running servers say: they speak only where somebody asked (`plimsoll audit --live`). What they share is in
+//! Rules on the answers of running servers. They are silent without `plimsoll audit --live`. Their shared code is in
 //! `rules/live_check.rs`.
 
 mod live_clients_spike;
@@ -9,6 +9,7 @@ mod live_fragmented;
 mod live_hit_ratio_below_90;
 mod live_maxmemory_differs;
 mod live_memory_above_80;
+mod live_memory_near_limit;
 mod live_paused;
 mod live_quorum_unreachable;
 mod live_replication_lag;
@@ -21,6 +22,7 @@ use super::registry::Entry;
 pub(crate) const RULES: &[Entry] = &[
     Entry::new::<live_maxmemory_differs::LiveMaxmemoryDiffers>(),
     Entry::new::<live_config_differs::LiveConfigDiffers>(),
+    Entry::new::<live_memory_near_limit::LiveMemoryNearLimit>(),
     Entry::new::<live_memory_above_80::LiveMemoryAbove80>(),
     Entry::new::<live_evicting::LiveEvicting>(),
     Entry::new::<live_hit_ratio_below_90::LiveHitRatioBelow90>(),

@@ -29,8 +29,11 @@ const MAY_IMPORT: [(&str, &[&str]); 24] = [
     ("manifests", &["operators", "engine", "policy", "patch", "workload", "kubernetes", "yaml"]),
     ("cluster", &["policy", "kubernetes", "trust"]),
     ("admission", &["engine", "policy", "cluster", "kubernetes", "budget"]),
-    ("audit", &["operators", "report", "engine", "policy", "rules", "manifests", "cluster", "workload", "kubernetes"]),
-    ("live", &["cluster", "workload", "redis", "kubernetes", "trust"]),
+    (
+        "audit",
+        &["operators", "report", "engine", "policy", "rules", "manifests", "cluster", "live", "workload", "kubernetes"],
+    ),
+    ("live", &["cluster", "rules", "workload", "redis", "kubernetes", "trust"]),
     ("sandbox", &["engine", "policy", "manifests", "kubernetes", "cel", "admission", "cluster"]),
     ("impact", &["operators", "engine", "policy", "manifests", "kubernetes", "cel"]),
     ("sizing", &["rules", "workload", "kubernetes"]),

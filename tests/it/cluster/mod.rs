@@ -5,6 +5,7 @@ mod certificates;
 mod claims;
 mod connections;
 mod continuous;
+mod continuous_live;
 mod control_plane;
 mod deploy;
 mod doors;

@@ -30,14 +30,14 @@ fn who_hangs_lies_or_refuses_costs_itself_alone() {
     let Some(program) = installed("who_hangs_lies_or_refuses_costs_itself_alone") else { return };
     let full = Redis::start(&program, "maxmemory 1mb\nmaxmemory-policy noeviction");
     let liars = [
-        (liar(b"", false), "an answer within 2s (--live-timeout)"),
-        (liar(b"HTTP/1.1 400 Bad Request\r\n\r\n", false), "no reply of its protocol"),
+        (liar(b"", false), "within 2s (--live-timeout)"),
+        (liar(b"HTTP/1.1 400 Bad Request\r\n\r\n", false), "in another protocol"),
         (liar(b"*1\r\n", true), "nested too deeply"),
         (liar(b"+aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", true), "too long"),
         (liar(b"$99999999999\r\n", false), "too long"),
-        (liar(b"-LOADING Redis is loading the dataset in memory\r\n", false), "its data set to be loaded"),
+        (liar(b"-LOADING Redis is loading the dataset in memory\r\n", false), "is still loading"),
         (liar(b"-ERR unknown command 'INFO'\r\n", false), "the command INFO"),
-        (liar(b"-\x1b[2J\r\n", false), "an answer to INFO that is not an error"),
+        (liar(b"-\x1b[2J\r\n", false), "a successful INFO"),
     ];
     let mut addresses: Vec<String> = liars.iter().map(|(address, _)| address.clone()).collect();
     addresses.push(full.address());
@@ -60,5 +60,5 @@ fn a_renamed_command_is_missing_alone() {
     let Some(program) = installed("a_renamed_command_is_missing_alone") else { return };
     let server = Redis::start(&program, "rename-command CONFIG \"\"\nrename-command INFO hidden");
     let found = messages(&audit(&[server.address()], &[]));
-    assert!(found["unknown-fact"].contains("the command INFO, which is renamed or taken away"), "{found:#?}");
+    assert!(found["unknown-fact"].contains("the command INFO, which is renamed or disabled"), "{found:#?}");
 }

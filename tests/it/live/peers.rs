@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 use super::{audit, installed, messages};
+use crate::servers::live::servers_at_hand;
 use crate::support::control_plane::{PATIENCE, run, wait_until};
 use crate::support::redis::Redis;
 
@@ -11,10 +12,10 @@ fn addresses(servers: &[Redis]) -> Vec<String> {
     servers.iter().map(Redis::address).collect()
 }
 
-/// Waits until a field of `INFO` or `CLUSTER INFO` has a value.
 /// Of a server that nothing is wrong with.
 const CONF: &str = "save \"\"\nmaxmemory 100mb";
 
+/// Waits until a field of `INFO` or `CLUSTER INFO` has a value.
 fn wait_for(server: &Redis, words: &[&str], line: &str) {
     wait_until(line, PATIENCE, || {
         let said = server.cli(words);
@@ -37,7 +38,7 @@ fn a_replica_that_lost_its_master_is_told() {
         if since.parse::<u64>().is_ok_and(|since| since >= 10) { Ok(()) } else { Err(since) }
     });
     let found = messages(&audit(&[replica.address()], &[]));
-    assert!(found["live-replication-lag"].contains("its link to the master is down for 1"), "{found:#?}");
+    assert!(found["live-replication-lag"].contains("the link to its master has been down for 1"), "{found:#?}");
 }
 
 #[test]
@@ -65,12 +66,15 @@ fn sentinels_without_a_majority_are_told() {
     });
     let answer = audit(&addresses(&sentinels), &[]);
     let found = messages(&answer);
-    assert!(found["live-quorum-unreachable"].contains("1 of 3 can be reached, and the quorum is 2"), "{found:#?}");
+    assert!(
+        found["live-quorum-unreachable"].contains("1 of 3 Sentinels are reachable, and the quorum is 2"),
+        "{found:#?}"
+    );
     assert_eq!(answer.code, 14);
 }
 
-fn cluster(program: &Path) -> Vec<Redis> {
-    let conf = format!("{CONF}\ncluster-enabled yes\ncluster-node-timeout 2000");
+fn cluster(program: &Path, more: &str) -> Vec<Redis> {
+    let conf = format!("{CONF}\ncluster-enabled yes\ncluster-node-timeout 2000\n{more}");
     let nodes: Vec<Redis> = (0..6).map(|_| Redis::start(program, &conf)).collect();
     let mut create = Command::new("redis-cli");
     create.args(["--cluster", "create"]).args(addresses(&nodes)).args(["--cluster-replicas", "1", "--cluster-yes"]);
@@ -85,7 +89,7 @@ fn cluster(program: &Path) -> Vec<Redis> {
 #[test]
 fn slots_that_nobody_serves_are_told() {
     let Some(program) = installed("slots_that_nobody_serves_are_told") else { return };
-    let mut nodes = cluster(&program);
+    let mut nodes = cluster(&program, "");
     let answer = audit(&addresses(&nodes), &[]);
     assert_eq!((answer.code, messages(&answer).len()), (0, 0), "{}", answer.out);
     // The first master has slots 0 to 5460; it goes together with its replica.
@@ -99,6 +103,22 @@ fn slots_that_nobody_serves_are_told() {
     wait_for(&nodes[0], &["cluster", "info"], "cluster_slots_fail:5461");
     let found = messages(&audit(&[nodes[0].address()], &[]));
     let told = &found["live-slots-uncovered"];
-    assert!(told.contains("5461 of 16384 slots are served by nobody (0-5460)"), "{told}");
+    assert!(told.contains("5461 of 16384 slots have no working master (0-5460)"), "{told}");
     assert!(!found.contains_key("live-cluster-not-ok"), "one cause is told once");
+}
+
+/// Only Valkey's debug filter cuts a node off.
+#[test]
+fn a_node_that_is_cut_off_is_no_dead_cluster() {
+    let servers = servers_at_hand("a_node_that_is_cut_off_is_no_dead_cluster");
+    let Some((_, program)) = servers.iter().find(|(name, _)| name.starts_with("valkey-")) else { return };
+    let nodes = cluster(program, "enable-debug-command yes");
+    let replica = nodes.iter().find(|node| node.info("role") == "slave").unwrap();
+    replica.cli(&["debug", "drop-cluster-packet-filter", "-2"]);
+    wait_for(replica, &["cluster", "info"], "cluster_slots_pfail:16384");
+    wait_for(replica, &["cluster", "info"], "cluster_state:fail");
+    let answer = audit(&[replica.address()], &[]);
+    let found = messages(&answer);
+    assert!(found["live-cluster-not-ok"].contains("can't reach the masters of 16384 slots"), "{found:#?}");
+    assert!(!found.contains_key("live-slots-uncovered") && !answer.out.contains("FAILOVER"), "{}", answer.out);
 }

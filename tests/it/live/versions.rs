@@ -46,10 +46,10 @@ fn no_version_is_changed_by_being_asked() {
         let answer = plimsoll(&["audit", "--from-dump", dump.to_str().unwrap(), "--live-address", &its, "-o", "json"]);
         let found = messages(&answer);
         assert!(
-            found["live-maxmemory-differs"].contains("runs with maxmemory 100mb, and its configuration says 200mb"),
+            found["live-maxmemory-differs"].contains("maxmemory is 100mb, but the configuration sets 200mb"),
             "{name}"
         );
-        assert!(found["live-config-differs"].contains("`hz 10`, not `20`"), "{name}: {found:#?}");
+        assert!(found["live-config-differs"].contains("hz is 10, but the configuration sets 20"), "{name}: {found:#?}");
         assert_eq!(state(), before, "{name}");
         let sent: BTreeSet<String> = commands(&server).difference(&sent_before).cloned().collect();
         assert!(sent.iter().all(|command| !writes(&server, command)), "{name}: {sent:?}");
@@ -100,7 +100,43 @@ fn a_server_that_fills_up_is_told() {
         server.cli(&["config", "set", "maxmemory-policy", "allkeys-random"]);
         server.cli(&["set", "one-more", &value]);
         let found = messages(&audit(&[server.address()], &[]));
-        assert!(found["live-evicting"].contains("keys by allkeys-random"), "{name}: {found:#?}");
+        assert!(found["live-evicting"].contains("keys (allkeys-random)"), "{name}: {found:#?}");
         assert!(!found.contains_key("live-memory-above-80"), "{name}: a cache is meant to be full");
+    }
+}
+
+/// Each switch and number of each version is made to differ, in a workload of its own.
+#[test]
+fn no_suggested_config_set_is_refused_as_start_only() {
+    for (name, program) in servers_at_hand(TEST) {
+        let server = Redis::start(&program, "save \"\"");
+        let all = server.cli(&["config", "get", "*"]);
+        let image = name.replace("redis-", "redis:").replace("valkey-", "valkey/valkey:");
+        let (mut sets, mut addresses, mut immutable) = (Vec::new(), Vec::new(), 0);
+        for pair in all.lines().collect::<Vec<_>>().chunks_exact(2) {
+            let other = match (pair[1], pair[1].parse::<i32>()) {
+                ("yes", _) => "no".to_owned(),
+                ("no", _) => "yes".to_owned(),
+                (_, Ok(number)) => number.saturating_add(1).to_string(),
+                _ => continue,
+            };
+            let reply = server.cli(&["config", "set", pair[0], pair[1]]);
+            let is_immutable = reply.contains("immutable") || reply.contains("Unsupported CONFIG parameter");
+            if is_immutable || pair[0] == "hz" {
+                immutable += usize::from(is_immutable);
+                let args = [format!("--{}", pair[0]), other];
+                sets.push(statefulset(pair[0]).namespace("shop").image(&image).args(&[&args[0], &args[1]]).build());
+                addresses.push(format!("{}={}", pair[0], server.address()));
+            }
+        }
+        let dump = server.folder.join("dump.json");
+        fs::write(&dump, serde_json::json!({"apiVersion": "v1", "kind": "List", "items": sets}).to_string()).unwrap();
+        let report = audit(&addresses, &["--from-dump", dump.to_str().unwrap()]).json();
+        let differing =
+            report["findings"].as_array().unwrap().iter().filter(|one| one["rule"] == "live-config-differs");
+        let advice: Vec<&str> = differing.map(|one| one["fix"]["description"].as_str().unwrap()).collect();
+        assert!(immutable >= 10 && advice.len() >= 10, "{name}: {advice:#?}");
+        let commands: Vec<&&str> = advice.iter().filter(|advice| advice.contains("CONFIG SET")).collect();
+        assert!(matches!(commands[..], [only] if only.contains("CONFIG SET hz 11")), "{name}: {commands:#?}");
     }
 }

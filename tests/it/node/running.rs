@@ -3,7 +3,8 @@
 use serde_json::Value;
 
 use super::{Node, PATIENCE, shared};
-use crate::support::control_plane::{Ran, run, wait_until};
+use crate::support::command::root;
+use crate::support::control_plane::{Ran, Server, run, wait_until};
 
 const CACHE: &str = include_str!("../../fixtures/node/cache.yaml");
 
@@ -34,7 +35,7 @@ fn running_pods_are_asked_and_their_limits_hold() {
     assert_eq!(said(node, &namespace, &[]), [""; 0]);
 
     node.redis_cli(&namespace, "cache-0", &["config", "set", "maxmemory", "20mb"], "").done();
-    let differs = "cache-0: it runs with maxmemory 20mb, and its configuration says 96mb";
+    let differs = "cache-0: maxmemory is 20mb, but the configuration sets 96mb";
     assert_eq!(said(node, &namespace, &[]), [differs]);
     node.redis_cli(&namespace, "cache-0", &["config", "set", "maxmemory", "96mb"], "").done();
 
@@ -48,7 +49,7 @@ fn running_pods_are_asked_and_their_limits_hold() {
         if limit == "256Mi" { Ok(()) } else { Err(format!("{limit} {}", pod["status"]["conditions"])) }
     });
     let left_behind =
-        "cache-0: it runs with maxmemory 96mb; the limit is 256Mi since a resize in place, which gives 192mb";
+        "cache-0: runs with maxmemory 96mb, but the limit was resized in place to 256Mi, which gives 192mb";
     assert_eq!(said(node, &namespace, &[]), [left_behind]);
 }
 
@@ -69,6 +70,65 @@ fn it_takes_a_right_of_its_own() {
             if is_it { Ok(()) } else { Err(format!("{said:?}")) }
         });
     }
+}
+
+/// The node has no image of Bitnami's, so only the template names one: under `OnDelete` the Pod stays as it is.
+#[test]
+fn a_port_comes_from_bitnamis_variable_and_a_closed_one_is_named() {
+    let Some(node) = shared("a_port_comes_from_bitnamis_variable_and_a_closed_one_is_named") else { return };
+    let namespace = node.cluster.namespace("running-ports");
+    let cache = CACHE
+        .replace("args: [", "args: [--port, '6380', ")
+        .replace("[redis-cli, ping]", "[redis-cli, -p, '6380', ping]");
+    node.cluster
+        .apply(&namespace, &cache.replace("  replicas: 1", "  replicas: 1\n  updateStrategy: {type: OnDelete}"));
+    node.await_pod_ready(&namespace, "cache-0");
+    let unreached = |port: &str| {
+        let env = [serde_json::json!({"name": "REDIS_PORT_NUMBER", "value": port})];
+        let container = serde_json::json!({"name": "redis", "image": "bitnami/redis:7.4", "args": null, "env": env});
+        let patch = serde_json::json!({"spec": {"template": {"spec": {"containers": [container]}}}}).to_string();
+        node.cluster.kubectl(&["patch", "statefulset", "cache", "-n", &namespace, "-p", &patch], "").done();
+        said(node, &namespace, &[]).into_iter().find(|message| message.contains("connection"))
+    };
+    assert_eq!(unreached("6380"), None);
+    let message = unreached("6381").unwrap();
+    assert!(message.contains("connection refused on port 6381 of the Pod") && !message.contains("TLS"), "{message}");
+}
+
+#[test]
+fn a_watch_reports_the_pod_that_nears_its_limit() {
+    let Some(node) = shared("a_watch_reports_the_pod_that_nears_its_limit") else { return };
+    let namespace = node.cluster.namespace("running-watch");
+    let definition = std::fs::read_to_string(root().join("deploy/reports/openreports.yaml")).unwrap();
+    node.cluster.kubectl(&["apply", "--server-side", "-f", "-"], &definition).done();
+    node.cluster.apply(&namespace, CACHE);
+    node.await_pod_ready(&namespace, "cache-0");
+    let mut command = node.cluster.place.command(env!("CARGO_BIN_EXE_plimsoll"));
+    command.args([
+        "audit",
+        "--watch",
+        "--live",
+        "--live-interval=1s",
+        "-n",
+        &namespace,
+        "--lease-namespace",
+        &namespace,
+    ]);
+    command.env("KUBECONFIG", node.cluster.kubeconfig()).env("HOME", node.cluster.folder());
+    let audit = Server::start("audit-watch-live", &command, node.cluster.folder()).unwrap();
+    let wait_for = |is_reported: bool| {
+        wait_until("the report", PATIENCE, || {
+            let report = node.cluster.try_get("reports.openreports.io", &namespace, "plimsoll-statefulset-cache")?;
+            let is_there = report.to_string().contains("of the memory limit 128Mi, and has no maxmemory");
+            if is_there == is_reported { Ok(()) } else { Err(format!("{report}\n{}", audit.log())) }
+        });
+    };
+    wait_for(false);
+    let fill = "for i=1,100 do redis.call('setrange','k'..i,1000000,'x') end";
+    node.redis_cli(&namespace, "cache-0", &["eval", fill, "0"], "").done();
+    wait_for(true);
+    node.redis_cli(&namespace, "cache-0", &["flushall"], "").done();
+    wait_for(false);
 }
 
 /// Held against what the kubelet says itself.

@@ -1,0 +1,91 @@
+//! Queries the running servers of all workloads, one round after another.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::watch::{Receiver, Sender};
+use tokio::time::sleep;
+
+use crate::cluster::ClusterReader;
+use crate::kubernetes::ObjectRef;
+use crate::live::{Access, Asker, Credentials, Observation, ServerAddress, Survey, WorkloadQuery};
+use crate::workload::Workload;
+
+/// Reads the files of passwords and certificates again; `None` if they can be read only once.
+type Reload = Box<dyn Fn() -> Option<Result<(Access, Credentials), String>>>;
+
+/// The settings of `audit --watch --live`.
+pub(crate) struct LiveQueries {
+    /// Whether Pods are queried through port-forwards.
+    pub(crate) forwards: bool,
+    pub(crate) addresses: Vec<ServerAddress>,
+    /// The pause between two rounds.
+    pub(crate) interval: Duration,
+    pub(crate) access: Access,
+    pub(crate) credentials: Credentials,
+    pub(crate) reload: Reload,
+}
+
+/// The answers of one round.
+#[derive(Debug, Default)]
+pub(super) struct Round {
+    /// Counts from 1; 0 until the first round has ended.
+    pub(super) number: u64,
+    pub(super) observations: BTreeMap<ObjectRef, Observation>,
+}
+
+impl Round {
+    /// Puts the answers of a workload's servers into its model.
+    pub(super) fn add_answers(&self, workload: &mut Workload) {
+        if let Some(observation) = self.observations.get(&workload.object) {
+            observation.clone().add_to(workload);
+        }
+    }
+}
+
+impl LiveQueries {
+    /// Queries the workloads of the latest look and publishes each round, until either channel is closed.
+    pub(super) async fn run(
+        &self,
+        reader: &ClusterReader,
+        mut workloads: Receiver<Vec<WorkloadQuery>>,
+        rounds: Sender<Arc<Round>>,
+    ) {
+        let asker = Asker { access: self.access.clone(), cluster: Some(reader.clone()) };
+        let mut survey = Survey { asker, credentials: self.credentials.clone(), forwards: self.forwards };
+        let mut number = 0;
+        if workloads.changed().await.is_err() {
+            return;
+        }
+        while !rounds.is_closed() {
+            self.reload_into(&mut survey);
+            let mut queries = workloads.borrow().clone();
+            for error in self.addresses.iter().filter_map(|address| address.assign(&mut queries).err()) {
+                tracing::warn!(%error, "a --live-address is skipped");
+            }
+            match survey.run(&queries).await {
+                Ok(observations) => {
+                    number += 1;
+                    tracing::debug!(round = number, workloads = queries.len(), "queried the running servers");
+                    let observations = queries.into_iter().map(|query| query.object).zip(observations).collect();
+                    rounds.send_replace(Arc::new(Round { number, observations }));
+                }
+                Err(error) => tracing::warn!(%error, "can't list Pods; the live findings stay as they are"),
+            }
+            sleep(self.interval).await;
+        }
+    }
+
+    /// Picks up a rotated Secret.
+    fn reload_into(&self, survey: &mut Survey) {
+        match (self.reload)() {
+            Some(Ok((access, credentials))) => {
+                survey.asker.access = access;
+                survey.credentials = credentials;
+            }
+            Some(Err(error)) => tracing::warn!(%error, "can't reload the credentials; the last valid ones stay in use"),
+            None => {}
+        }
+    }
+}

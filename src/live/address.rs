@@ -1,0 +1,86 @@
+//! The value of `--live-address`: an address, and the workload whose server listens there.
+
+use super::query::WorkloadQuery;
+use crate::kubernetes::ObjectRef;
+
+/// An address, and whose server is there.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ServerAddress {
+    /// `KIND/NAMESPACE/NAME`, `NAMESPACE/NAME` or a name alone; `None` for a standalone server.
+    pub(crate) workload: Option<String>,
+    pub(crate) address: String,
+}
+
+/// Why an address belongs to no workload.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum AddressError {
+    #[error("no Redis workload is called {0}")]
+    NoWorkload(String),
+    #[error("several workloads are called {0}; write KIND/NAMESPACE/NAME=HOST:PORT")]
+    Ambiguous(String),
+}
+
+/// Returns true for `HOST:PORT`, and false for a URL, which may hold a password.
+pub(crate) fn is_host_and_port(text: &str) -> bool {
+    let Some((host, port)) = text.rsplit_once(':') else { return false };
+    !host.is_empty() && !host.contains(['/', '@', '=']) && port.parse::<u16>().is_ok()
+}
+
+impl ServerAddress {
+    /// Reads `HOST:PORT` or `WORKLOAD=HOST:PORT`.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let (workload, address) = match text.rsplit_once('=') {
+            Some((workload, address)) => (Some(workload.to_owned()), address),
+            None => (None, text),
+        };
+        let is_valid = is_host_and_port(address) && workload.as_deref() != Some("");
+        is_valid.then(|| Self { workload, address: address.to_owned() })
+    }
+
+    /// Adds the address to the query of its workload. The name of an operator's resource stands for its first component, which
+    /// runs its servers. A standalone address is left alone.
+    ///
+    /// # Errors
+    /// When no workload has that name, or several have.
+    pub(crate) fn assign(&self, queries: &mut [WorkloadQuery]) -> Result<(), AddressError> {
+        let Some(name) = &self.workload else { return Ok(()) };
+        let is_resource = |query: &WorkloadQuery| query.is_first && is_named(&query.resource, name);
+        let by_resource = queries.iter().any(is_resource);
+        let mut found = queries
+            .iter_mut()
+            .filter(|query| if by_resource { is_resource(query) } else { is_named(&query.object, name) });
+        match (found.next(), found.next()) {
+            (Some(query), None) => {
+                query.addresses.push(self.address.clone());
+                Ok(())
+            }
+            (None, _) => Err(AddressError::NoWorkload(name.clone())),
+            _ => Err(AddressError::Ambiguous(name.clone())),
+        }
+    }
+}
+
+fn is_named(object: &ObjectRef, name: &str) -> bool {
+    let mut parts = name.rsplit('/');
+    parts.next() == Some(&object.name)
+        && parts.next().is_none_or(|namespace| namespace == object.namespace)
+        && parts.next().is_none_or(|kind| kind.eq_ignore_ascii_case(&object.kind))
+        && parts.next().is_none()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_address_may_say_whose_server_it_is() {
+        let parse = |text: &str| ServerAddress::parse(text).map(|parsed| (parsed.workload, parsed.address));
+        assert_eq!(parse("localhost:6379"), Some((None, "localhost:6379".to_owned())));
+        assert_eq!(parse("shop/cart=[::1]:6379"), Some((Some("shop/cart".to_owned()), "[::1]:6379".to_owned())));
+        for wrong in
+            ["localhost", "localhost:redis", ":6379", "=a:1", "redis://:secret@host:6379", ":secret@host:1", ""]
+        {
+            assert_eq!(parse(wrong), None, "{wrong}");
+        }
+    }
+}

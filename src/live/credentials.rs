@@ -1,0 +1,194 @@
+//! The logins of a run, and which server gets which: the file of `--live-credentials`.
+//!
+//! No error quotes the file. A password may stand anywhere in a mistyped one, even as a key or a path.
+
+use std::io;
+use std::path::Path;
+
+use serde_json::{Map, Value};
+
+use super::access::{Login, Password};
+use super::address::is_host_and_port;
+use super::query::WorkloadQuery;
+use crate::kubernetes::ObjectRef;
+
+const FIELDS: [&str; 7] = ["namespace", "workload", "container", "address", "user", "password", "passwordFile"];
+
+/// Reads a password file by the path that an entry gives.
+type ReadFile<'a> = &'a dyn Fn(&Path) -> io::Result<Vec<u8>>;
+
+/// The logins of a run.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Credentials {
+    entries: Vec<Entry>,
+    /// The login of the servers that no entry matches.
+    default: Login,
+}
+
+/// A login, with the conditions that a server must meet to get it.
+#[derive(Debug, Clone)]
+struct Entry {
+    namespace: Option<String>,
+    /// `NAME` or `KIND/NAME`.
+    workload: Option<String>,
+    container: Option<String>,
+    address: Option<String>,
+    login: Login,
+}
+
+/// Why a credentials file can't be used.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum CredentialsError {
+    #[error("the file is not UTF-8")]
+    Encoding,
+    #[error("invalid YAML{}; put passwords in single quotes, and give each field once", describe_line(*.0))]
+    Syntax(Option<u64>),
+    #[error("expected one field, `servers`, with a list of entries")]
+    Shape,
+    #[error("entry {0} of `servers`: {1}")]
+    Entry(usize, EntryError),
+}
+
+/// Why one entry can't be used.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum EntryError {
+    #[error("expected a mapping with the fields {}", FIELDS.join(", "))]
+    NotMapping,
+    #[error("unknown field; the fields are {}", FIELDS.join(", "))]
+    UnknownField,
+    #[error("`{0}` must be a string that is not empty; put it in single quotes")]
+    NotText(&'static str),
+    #[error("it selects no servers; add `namespace` or `address`")]
+    NoServers,
+    #[error("`workload` and `container` require `namespace`")]
+    NoNamespace,
+    #[error("`{0}` must be an exact name, without wildcards")]
+    Wildcard(&'static str),
+    #[error("`workload` must be NAME or KIND/NAME")]
+    Workload,
+    #[error("`address` must be HOST:PORT")]
+    Address,
+    #[error("give exactly one of `password` and `passwordFile`")]
+    Password,
+    #[error("`passwordFile` can't be read: {0}")]
+    File(io::ErrorKind),
+    #[error("`passwordFile` must hold the password on its first line, in UTF-8")]
+    FileContent,
+}
+
+fn describe_line(line: Option<u64>) -> String {
+    line.map_or_else(String::new, |line| format!(" at line {line}"))
+}
+
+impl Credentials {
+    /// Gives all servers the same login.
+    pub(crate) fn shared(default: Login) -> Self {
+        Self { entries: Vec::new(), default }
+    }
+
+    /// Reads a credentials file. `default` is for the servers that it does not list.
+    ///
+    /// # Errors
+    /// When the file is malformed, or a password file can't be read.
+    pub(crate) fn parse(bytes: &[u8], default: Login, read_file: ReadFile) -> Result<Self, CredentialsError> {
+        let text = str::from_utf8(bytes).map_err(|_| CredentialsError::Encoding)?;
+        let file = serde_saphyr::from_str::<Value>(text);
+        let file = file.map_err(|error| CredentialsError::Syntax(error.location().map(|at| at.line())))?;
+        let servers = file.as_object().filter(|file| file.len() == 1).and_then(|file| file.get("servers")?.as_array());
+        let mut entries = Vec::new();
+        for (index, entry) in servers.ok_or(CredentialsError::Shape)?.iter().enumerate() {
+            entries.push(Entry::parse(entry, read_file).map_err(|error| CredentialsError::Entry(index + 1, error))?);
+        }
+        Ok(Self { entries, default })
+    }
+
+    /// Returns the login of the first entry that matches a server. `address` is `None` for a port-forward.
+    pub(super) fn login_for(&self, query: &WorkloadQuery, container: &str, address: Option<&str>) -> &Login {
+        let entry = self.entries.iter().find(|entry| entry.matches(query, container, address));
+        entry.map_or(&self.default, |entry| &entry.login)
+    }
+
+    /// Returns the login of a server that belongs to no workload.
+    pub(crate) fn login_at(&self, address: &str) -> &Login {
+        self.login_for(&WorkloadQuery::of_address(address), "", Some(address))
+    }
+}
+
+impl Entry {
+    fn parse(entry: &Value, read_file: ReadFile) -> Result<Self, EntryError> {
+        let fields = entry.as_object().ok_or(EntryError::NotMapping)?;
+        if fields.keys().any(|key| !FIELDS.contains(&key.as_str())) {
+            return Err(EntryError::UnknownField);
+        }
+        let password = match (read_text(fields, "password")?, read_text(fields, "passwordFile")?) {
+            (Some(password), None) => Password::from(password),
+            (None, Some(path)) => read_password(Path::new(&path), read_file)?,
+            _ => return Err(EntryError::Password),
+        };
+        let entry = Self {
+            namespace: read_name(fields, "namespace")?,
+            workload: read_name(fields, "workload")?,
+            container: read_name(fields, "container")?,
+            address: read_name(fields, "address")?,
+            login: Login { user: read_text(fields, "user")?, password: Some(password) },
+        };
+        entry.check()?;
+        Ok(entry)
+    }
+
+    fn check(&self) -> Result<(), EntryError> {
+        if self.namespace.is_none() && (self.workload.is_some() || self.container.is_some()) {
+            return Err(EntryError::NoNamespace);
+        }
+        if self.namespace.is_none() && self.address.is_none() {
+            return Err(EntryError::NoServers);
+        }
+        if self.workload.as_ref().is_some_and(|name| name.split('/').count() > 2 || name.split('/').any(str::is_empty))
+        {
+            return Err(EntryError::Workload);
+        }
+        if self.address.as_deref().is_some_and(|address| !is_host_and_port(address)) {
+            return Err(EntryError::Address);
+        }
+        Ok(())
+    }
+
+    fn matches(&self, query: &WorkloadQuery, container: &str, address: Option<&str>) -> bool {
+        self.namespace.as_ref().is_none_or(|namespace| *namespace == query.object.namespace)
+            && self
+                .workload
+                .as_ref()
+                .is_none_or(|name| is_named(&query.object, name) || is_named(&query.resource, name))
+            && self.container.as_deref().is_none_or(|name| name == container)
+            && self.address.as_deref().is_none_or(|own| Some(own) == address)
+    }
+}
+
+fn is_named(object: &ObjectRef, name: &str) -> bool {
+    match name.split_once('/') {
+        Some((kind, name)) => kind.eq_ignore_ascii_case(&object.kind) && name == object.name,
+        None => name == object.name,
+    }
+}
+
+/// Refuses numbers and booleans: YAML would turn the password `0123` into another one.
+fn read_text(fields: &Map<String, Value>, name: &'static str) -> Result<Option<String>, EntryError> {
+    match fields.get(name) {
+        None => Ok(None),
+        Some(Value::String(text)) if !text.is_empty() => Ok(Some(text.clone())),
+        Some(_) => Err(EntryError::NotText(name)),
+    }
+}
+
+fn read_name(fields: &Map<String, Value>, name: &'static str) -> Result<Option<String>, EntryError> {
+    match read_text(fields, name)? {
+        Some(text) if text.contains('*') => Err(EntryError::Wildcard(name)),
+        text => Ok(text),
+    }
+}
+
+fn read_password(path: &Path, read_file: ReadFile) -> Result<Password, EntryError> {
+    let bytes = read_file(path).map_err(|error| EntryError::File(error.kind()))?;
+    let password = Password::of_file(str::from_utf8(&bytes).map_err(|_| EntryError::FileContent)?);
+    if password.as_bytes().is_empty() { Err(EntryError::FileContent) } else { Ok(password) }
+}

@@ -1,0 +1,46 @@
+//! Repeats `INFO` where one sample can't tell healthy replication from broken.
+//!
+//! A replica acknowledges its offset once a second, so on a busy master it always seems to lack the latest writes. A replica
+//! that waits out `repl-diskless-sync-delay` looks like one that can't connect.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+
+use super::answers::read_info;
+use super::command::Command;
+use super::refusal::Refusal;
+use super::session::Session;
+use crate::workload::{Answers, Fields};
+
+/// The wait for a first sync to start: the default `repl-diskless-sync-delay` of 5 seconds, and the timers of both sides.
+pub(super) const MAX_WAIT: Duration = Duration::from_secs(8);
+/// The wait for replicas to acknowledge the offset of the first sample.
+const ACKNOWLEDGEMENT_WAIT: Duration = Duration::from_secs(5);
+const POLL: Duration = Duration::from_millis(250);
+
+/// Updates `answers` until replication looks healthy, or has had its time.
+pub(super) async fn confirm(session: &mut Session<'_>, answers: &mut Answers) -> Result<(), Refusal> {
+    let began = Instant::now();
+    while answers.has_never_synced() && !answers.is_fresh() && began.elapsed() < MAX_WAIT {
+        sleep(POLL).await;
+        answers.info = read_info(&session.ask(Command::Info).await?);
+    }
+    while is_waiting_for_replica(answers) && began.elapsed() < ACKNOWLEDGEMENT_WAIT {
+        sleep(POLL).await;
+        let later = read_info(&session.ask(Command::Info).await?);
+        answers.info = with_replicas_of(&answers.info, &later);
+    }
+    Ok(())
+}
+
+fn is_waiting_for_replica(answers: &Answers) -> bool {
+    !answers.is_fresh() && answers.lagging_replicas().iter().any(|replica| !replica.is_silent())
+}
+
+/// Combines the master's earlier offset with the replicas' later acknowledgements.
+fn with_replicas_of(earlier: &Fields, later: &Fields) -> Fields {
+    let own = earlier.iter().filter(|(name, _)| !Answers::is_replica_field(name));
+    let replicas = later.iter().filter(|(name, _)| Answers::is_replica_field(name));
+    own.chain(replicas).map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+}

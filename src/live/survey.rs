@@ -1,0 +1,116 @@
+//! The query of all servers of several workloads.
+
+use std::collections::BTreeMap;
+
+use futures_util::{StreamExt as _, stream};
+
+use super::credentials::Credentials;
+use super::pods::{RunningPod, RunningPods};
+use super::query::{Observation, WorkloadQuery};
+use super::refusal::Refusal;
+use super::route::{Asker, Route, ServerToAsk};
+use crate::cluster::ReadError;
+use crate::workload::LiveServer;
+
+/// Servers that are queried at the same time.
+const AT_ONCE: usize = 8;
+
+/// Queries the servers of workloads.
+pub(crate) struct Survey {
+    pub(crate) asker: Asker,
+    pub(crate) credentials: Credentials,
+    /// Whether Pods are queried through port-forwards. Addresses always are.
+    pub(crate) forwards: bool,
+}
+
+/// A server, and the way to query it.
+type Target<'a> = (LiveServer, ServerToAsk<'a>);
+
+impl Survey {
+    /// Returns one observation for each query, in the same order.
+    ///
+    /// # Errors
+    /// When Pods are to be queried and can't be listed.
+    pub(crate) async fn run(&self, queries: &[WorkloadQuery]) -> Result<Vec<Observation>, ReadError> {
+        let pods = self.list_pods(queries).await?;
+        let mut observations = vec![Observation::default(); queries.len()];
+        let mut questions = Vec::new();
+        for (index, (query, observation)) in queries.iter().zip(&mut observations).enumerate() {
+            let targets = self.find_targets(query, pods.of(index));
+            if self.forwards && targets.is_empty() && query.expects_pods {
+                observation.missing.push("a running Pod".to_owned());
+            }
+            questions.extend(targets.into_iter().map(|target| self.ask(index, target)));
+        }
+        let mut answers: Vec<_> =
+            stream::iter(questions).enumerate().map(keep_place).buffer_unordered(AT_ONCE).collect().await;
+        answers.sort_by_key(|(place, _)| *place);
+        let mut refusals: BTreeMap<(usize, Refusal), Vec<String>> = BTreeMap::new();
+        for (_, (index, server, refused)) in answers {
+            for refusal in refused {
+                refusals.entry((index, refusal)).or_default().push(server.name.clone());
+            }
+            if let Some(observation) = observations.get_mut(index) {
+                observation.servers.push(server);
+            }
+        }
+        for ((index, refusal), mut servers) in refusals {
+            servers.dedup();
+            if let Some(observation) = observations.get_mut(index) {
+                observation.missing.push(refusal.requirement(&servers.join(", ")));
+            }
+        }
+        Ok(observations)
+    }
+
+    async fn list_pods(&self, queries: &[WorkloadQuery]) -> Result<RunningPods, ReadError> {
+        let Some(reader) = &self.asker.cluster else { return Ok(RunningPods::default()) };
+        match RunningPods::list(reader, queries).await {
+            // For addresses the Pods only give the current limits; the declared ones will do.
+            Err(_) if !self.forwards => Ok(RunningPods::default()),
+            listed => listed,
+        }
+    }
+
+    async fn ask(&self, index: usize, (mut server, target): Target<'_>) -> (usize, LiveServer, Vec<Refusal>) {
+        let (answers, refused) = self.asker.ask(&target).await;
+        server.answers = answers;
+        (index, server, refused)
+    }
+
+    fn find_targets<'a>(&'a self, query: &'a WorkloadQuery, pods: &[RunningPod]) -> Vec<Target<'a>> {
+        let mut targets: Vec<Target> =
+            query.addresses.iter().map(|address| self.at_address(query, pods, address)).collect();
+        for pod in pods.iter().filter(|_| self.forwards) {
+            for container in &query.containers {
+                let port = if self.asker.access.tls.is_some() { container.tls_port } else { container.port };
+                let route = Route::Pod { namespace: pod.name.namespace.clone(), name: pod.name.name.clone(), port };
+                let login = self.credentials.login_for(query, &container.name, None);
+                let server = describe_server(&pod.name.name, &container.name, pod.limit(&container.name));
+                targets.push((server, ServerToAsk { route, login, directives: &container.directives }));
+            }
+        }
+        targets
+    }
+
+    /// An address stands for the workload's first server, or else its first Sentinel.
+    fn at_address<'a>(&'a self, query: &'a WorkloadQuery, pods: &[RunningPod], address: &str) -> Target<'a> {
+        let container = query.containers.iter().min_by_key(|container| container.is_sentinel);
+        let name = container.map_or("", |container| container.name.as_str());
+        let target = ServerToAsk {
+            route: Route::Address(address.to_owned()),
+            login: self.credentials.login_for(query, name, Some(address)),
+            directives: container.map(|container| container.directives.as_slice()).unwrap_or_default(),
+        };
+        (describe_server(address, name, RunningPod::common_limit(pods, name)), target)
+    }
+}
+
+/// Numbers an answer, so that a slow server holds up one slot and not the order of all.
+async fn keep_place<F: Future>((place, question): (usize, F)) -> (usize, F::Output) {
+    (place, question.await)
+}
+
+fn describe_server(name: &str, container: &str, limit_bytes: Option<u64>) -> LiveServer {
+    LiveServer { name: name.to_owned(), container: container.to_owned(), limit_bytes, ..LiveServer::default() }
+}

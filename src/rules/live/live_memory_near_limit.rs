@@ -1,0 +1,152 @@
+//! A running server whose memory use is close to its container's limit.
+
+use crate::kubernetes::Quantity;
+use crate::rules::context::Context;
+use crate::rules::finding::{Finding, Severity};
+use crate::rules::gap::share;
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::live_check::{Wrong, check_running, current_limit, outgrows_limit, percent};
+use crate::rules::maxmemory::size::{self, MAXMEMORY};
+use crate::rules::profile::{AUDIT, Profiles};
+use crate::rules::registry::{Rule, rule};
+use crate::workload::{LiveServer, Workload};
+
+rule! {
+    /// A running server is close to its container's memory limit
+    ///
+    /// ## What it checks
+    /// The memory in use against the container's current limit. In use is the larger of `used_memory` and `used_memory_rss` of
+    /// `INFO`, the latter without 12 MiB for the program's own pages.
+    ///
+    /// A server is reported above 75% of the limit if nothing will stop its growth: it has no maxmemory, or one that the limit
+    /// can't hold. With a maxmemory that fits, it is reported from 90%. A full cache at the maxmemory that the policy derives is
+    /// not reported, unless buffers or fragmentation take it well beyond that.
+    ///
+    /// ## Why it matters
+    /// At the limit the kernel kills the server (OOMKilled), and what was not saved is lost. A snapshot or a replica's full sync
+    /// needs more memory, and can get there within seconds.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// live: cache-0
+    /// limit: 256Mi
+    /// info: {maxmemory: 0, used_memory: 216006656, used_memory_rss: 224395264}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// live: cache-0
+    /// limit: 512Mi
+    /// info: {maxmemory: 402653184, used_memory: 216006656, used_memory_rss: 224395264}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix. Raise the limit first: a maxmemory below the data evicts keys or refuses writes.
+    ///
+    /// ## Sources
+    /// Redis, "INFO", section memory; Kubernetes, "Resource Management for Pods and Containers".
+    pub(crate) struct LiveMemoryNearLimit = RuleInfo {
+        id: "live-memory-near-limit",
+        group: "live",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT),
+        doors: Doors::CLUSTER,
+        since: (0, 2),
+    }
+}
+
+/// The RSS of an empty server. It is mostly mapped files, which the kernel can reclaim.
+const PROGRAM_BYTES: u64 = 12 << 20;
+/// The RSS of a small full cache beyond 1.1 x maxmemory: up to 19 MiB on Redis 6.2 to 8.8 and Valkey 9.1.
+const RSS_ALLOWANCE: u64 = 32 << 20;
+const UNBOUNDED_PERCENT: u64 = 75;
+const BOUNDED_PERCENT: u64 = 90;
+
+impl Rule for LiveMemoryNearLimit {
+    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+        check_running::<Self>(findings, workload, |server| check_server(context, workload, server));
+    }
+}
+
+fn check_server(context: &Context, workload: &Workload, server: &LiveServer) -> Option<Wrong> {
+    let (info, limit) = (&server.answers.info, current_limit(workload, server)?);
+    let (used, maxmemory) = (info.number("used_memory")?, info.number(MAXMEMORY)?);
+    let rss = info.number("used_memory_rss").unwrap_or(0);
+    let in_use = used.max(rss.saturating_sub(PROGRAM_BYTES));
+    let is_unbounded = maxmemory == 0 || outgrows_limit(context, maxmemory, limit);
+    let full = maxmemory.saturating_add(maxmemory / 10);
+    let is_healthy_cache =
+        maxmemory <= context.derivation.ratio.of(limit) && used <= full && rss <= full.saturating_add(RSS_ALLOWANCE);
+    let is_near = if is_unbounded {
+        percent(in_use, limit) > UNBOUNDED_PERCENT
+    } else {
+        percent(in_use, limit) >= BOUNDED_PERCENT && !is_healthy_cache
+    };
+    if !is_near {
+        return None;
+    }
+    let cause = match maxmemory {
+        0 => "has no maxmemory".to_owned(),
+        _ if is_unbounded => format!("its maxmemory {} does not fit the limit", size::directive(maxmemory)),
+        _ => format!("its maxmemory is {}", size::directive(maxmemory)),
+    };
+    let enough = size::quantity(context.derivation.limit_for(in_use));
+    Some(Wrong {
+        severity: Severity::High,
+        gap: share(in_use, limit),
+        message: format!(
+            "uses {}, {}% of the memory limit {}, and {cause}: it risks being OOMKilled",
+            size::rounded_up(in_use),
+            percent(in_use, limit),
+            Quantity::of_bytes(limit)
+        ),
+        fix: if is_unbounded {
+            format!(
+                "raise the memory limit to at least {enough} or delete keys, then set a maxmemory that fits the limit"
+            )
+        } else {
+            format!(
+                "raise the memory limit to at least {enough}; `MEMORY STATS` shows what buffers and fragmentation take"
+            )
+        },
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::LiveMemoryNearLimit;
+    use crate::rules::testing::{advises, finds, passes};
+
+    /// A server with its limit, maxmemory, `used_memory` and RSS, in MiB.
+    fn server(sizes: [u64; 4]) -> String {
+        let [limit, maxmemory, used, rss] = sizes.map(|size| size << 20);
+        format!(
+            "{{live: a, limit: '{limit}', info: {{maxmemory: {maxmemory}, used_memory: {used}, used_memory_rss: {rss}}}}}"
+        )
+    }
+
+    #[test]
+    fn a_server_that_nothing_stops_is_reported_early() {
+        finds::<LiveMemoryNearLimit>(&server([256, 0, 206, 214]), "uses 206Mi, 80% of the memory limit 256Mi");
+        advises::<LiveMemoryNearLimit>(&server([256, 0, 206, 214]), "at least 275Mi");
+        finds::<LiveMemoryNearLimit>(&server([256, 2048, 206, 214]), "maxmemory 2048mb does not fit");
+        passes::<LiveMemoryNearLimit>(&server([256, 0, 150, 165]));
+    }
+
+    #[test]
+    fn buffers_and_fragmentation_count_beside_a_maxmemory() {
+        finds::<LiveMemoryNearLimit>(&server([256, 192, 235, 240]), "91% of the memory limit");
+        finds::<LiveMemoryNearLimit>(&server([1024, 768, 500, 980]), "uses 968Mi");
+    }
+
+    #[test]
+    fn a_full_cache_at_the_derived_maxmemory_is_healthy() {
+        for sizes in [[32, 24, 24, 45], [128, 96, 96, 120], [256, 192, 192, 225], [8192, 6144, 6144, 6700]] {
+            passes::<LiveMemoryNearLimit>(&server(sizes));
+        }
+    }
+}

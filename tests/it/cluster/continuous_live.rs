@@ -1,0 +1,98 @@
+//! `plimsoll audit --watch` with a running server: its findings reach reports, Events and metrics, and hold still.
+
+use std::fs;
+use std::net::SocketAddr;
+
+use serde_json::json;
+
+use super::continuous::{REPORTS, audit_at, cluster, events, install, reported, reports, versions};
+use super::manifests::Release;
+use crate::servers::live::installed;
+use crate::support::command::plimsoll;
+use crate::support::control_plane::{PATIENCE, Server, free_port, wait_until};
+use crate::support::left_out::left_out;
+use crate::support::plain;
+use crate::support::policy::file_with_only;
+use crate::support::redis::Redis;
+
+const TEST: &str = "live_findings_reach_reports_events_and_metrics_and_hold_still";
+const DIFFERS: &str = "live-maxmemory-differs";
+
+fn wait_for_rounds(audit: &Server, more: usize) {
+    let count = || audit.log().matches("queried the running servers").count();
+    let wanted = count() + more;
+    wait_until("more rounds", PATIENCE, || if count() >= wanted { Ok(()) } else { Err(audit.log()) });
+}
+
+#[test]
+fn live_findings_reach_reports_events_and_metrics_and_hold_still() {
+    let Some((_, program)) = installed() else { return left_out(TEST, "no redis-server is installed") };
+    let Some((cluster, _turn)) = cluster(TEST) else { return };
+    install(cluster, "reports/openreports.yaml");
+    let namespace = cluster.namespace("live");
+    let mut release = Release::new("cart");
+    release.args = json!(["--maxmemory", "100mb"]);
+    cluster.apply(&namespace, &release.manifest());
+    let server = Redis::start(&program, "save \"\"\nmaxmemory 100mb\nuser auditor on >hush-first +@all");
+    let logins = server.folder.join("logins.yaml");
+    let write_login = |password: &str| {
+        let text = format!("servers: [{{namespace: {namespace}, user: auditor, password: {password}}}]");
+        fs::write(&logins, text).unwrap();
+    };
+    write_login("hush-first");
+    let metrics = SocketAddr::from(([127, 0, 0, 1], free_port()));
+    let arguments = [
+        format!("--policy={}", file_with_only("baseline", &[DIFFERS])),
+        format!("--live-address={namespace}/cart={}", server.address()),
+        format!("--live-credentials={}", logins.display()),
+        format!("--metrics-listen={metrics}"),
+        "--live-interval=1s".to_owned(),
+    ];
+    let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
+    let cart = (namespace.as_str(), "cart");
+    let mut first = audit_at(cluster, &cluster.kubeconfig(), "audit-live", &arguments);
+    wait_for_rounds(&first, 2);
+    reported(cluster, REPORTS, cart, &[]);
+
+    server.cli(&["config", "set", "maxmemory", "64gb"]);
+    let report = reported(cluster, REPORTS, cart, &[DIFFERS]);
+    assert_eq!(events(cluster, &namespace), [format!("cart: {DIFFERS}")]);
+    let series = format!("plimsoll_audit_findings{{rule=\"{DIFFERS}\",severity=\"high\",namespace=\"{namespace}\"}} 1");
+    let (_, text) = plain::get(metrics, "/metrics").unwrap();
+    assert!(text.contains(&series), "{text}");
+
+    // Neither further rounds, a rotated password nor a restart write anything.
+    let before = reports(cluster, REPORTS, &namespace);
+    server.cli(&["acl", "setuser", "auditor", ">hush-second"]);
+    write_login("hush-second");
+    wait_for_rounds(&first, 2);
+    server.cli(&["acl", "setuser", "auditor", "<hush-first"]);
+    wait_for_rounds(&first, 5);
+    first.terminate();
+    let second = audit_at(cluster, &cluster.kubeconfig(), "audit-live-again", &arguments);
+    wait_for_rounds(&second, 4);
+    assert_eq!(versions(&reports(cluster, REPORTS, &namespace)), versions(&before));
+
+    server.cli(&["config", "set", "maxmemory", "100mb"]);
+    reported(cluster, REPORTS, cart, &[]);
+    assert!(![first.log(), second.log(), report.to_string()].concat().contains("hush"));
+}
+
+#[test]
+fn a_watch_refuses_live_options_that_it_cannot_use() {
+    for (arguments, words) in [
+        (&["--watch", "--live-address", "127.0.0.1:1"][..], "NAMESPACE/NAME=HOST:PORT"),
+        (&["--watch", "--live", "--live-interval", "0"], "at least 1s"),
+        (&["--live", "--live-interval", "5s"], "--watch"),
+    ] {
+        let answer = plimsoll(&[&["audit"], arguments].concat());
+        assert!(answer.code == 2 && answer.err.contains(words), "{arguments:?}: {}", answer.err);
+    }
+}
+
+#[test]
+fn the_roles_of_a_watch_reach_pods_only_with_live() {
+    let roles = |more: &[&str]| plimsoll(&[&["generate", "rbac", "--watch"], more].concat()).out;
+    assert!(roles(&["--live"]).contains("pods/portforward") && roles(&["--live"]).contains("leases"));
+    assert!(!roles(&[]).contains("pods/portforward"));
+}
