@@ -19,6 +19,7 @@ use super::no_verdict::{NoVerdict, Unanswered};
 use super::policy_review::{
     decide_unparsed, is_policy_object, policy_review_verdict, read_changed_policy, refuse_large_exception,
 };
+use super::preview::{Decision, Preview};
 use super::request::{Scale, has_long_name, may_concern_redis, read_request};
 use crate::engine::{Hook, Request, Resolution, Step, Verdict, WorkloadCache};
 use crate::kubernetes::{KindRole, Lookup, Lookups, Seen, Snapshot, json};
@@ -73,11 +74,11 @@ pub(super) struct Call<'a> {
 
 impl Call<'_> {
     /// The verdict; nothing where there was nothing to decide.
-    pub(super) async fn verdict(&self) -> Result<Option<Verdict>, NoVerdict> {
+    pub(super) async fn verdict(&self) -> Result<Option<Decision>, NoVerdict> {
         let Self { request, resources, .. } = *self;
         let is_policy = is_policy_object(request);
         if is_policy && let Some(verdict) = decide_unparsed(self.hook, request) {
-            return Ok(Some(verdict));
+            return Ok(Some(verdict.into()));
         }
         let bytes = self.parse(|| (is_policy || may_concern_redis(request)).then(|| review_bytes(request))).await;
         let Some(bytes) = bytes else { return Ok(None) };
@@ -88,7 +89,7 @@ impl Call<'_> {
         // No tree is built before this, whatever the kind of the object.
         let claim = resources.memory.claim(&request.namespace, bytes, self.deadline).await?;
         if is_policy {
-            return self.review_policy_object().await.map(Some);
+            return Ok(Some(self.review_policy_object().await?.into()));
         }
         if request.sub_resource.as_deref() == Some("scale") {
             return self.review_scale(claim).await;
@@ -120,7 +121,7 @@ impl Call<'_> {
     }
 
     /// The verdict on a scale. Its `claim` is exchanged for that of the workload, which may be far larger.
-    async fn review_scale(&self, claim: Claim) -> Result<Option<Verdict>, NoVerdict> {
+    async fn review_scale(&self, claim: Claim) -> Result<Option<Decision>, NoVerdict> {
         if self.hook == Hook::Mutate {
             return Ok(None); // A scale is never patched.
         }
@@ -135,18 +136,67 @@ impl Call<'_> {
         self.decide(scale.into_request(stored)).await.map(Some)
     }
 
-    /// Looks up what the engine asks for, and lets it decide. A validation takes over what the mutation before it has seen.
-    async fn decide(&self, request: Request) -> Result<Verdict, NoVerdict> {
-        let key = RequestKey::new(&request, self.request.dry_run.unwrap_or(false));
+    /// Decides a request. A validation takes over the look-ups of the mutation before it.
+    async fn decide(&self, request: Request) -> Result<Decision, NoVerdict> {
+        let is_dry_run = self.request.dry_run.unwrap_or(false);
+        let key = RequestKey::new(&request, is_dry_run);
         let handover = &self.resources.handover;
-        let mut seen = match (self.hook, &key) {
+        let seen = match (self.hook, &key) {
             (Hook::Validate, Some(key)) => handover.take(key, Instant::now()).unwrap_or_default(),
             _ => Snapshot::new(),
         };
-        seen.draw_on(self.budget.share());
         let mut found = self.begin_lookups();
+        let (verdict, seen) = self.resolve(self.hook, request.clone(), seen, &mut found).await?;
+        let mut preview = None;
+        if self.hook == Hook::Mutate {
+            if let Some(key) = key {
+                handover.put(key, seen, Instant::now());
+            }
+        } else if !is_dry_run
+            && Preview::is_wanted(&request, &verdict)
+            && let Some(policies) = self.policies.to_preview(&self.request.namespace)
+        {
+            // Its own deadline and budget: whatever becomes of the preview, the verdict is sent in time.
+            let timeout = (self.timeout / 3).min(self.lookup_deadline().saturating_duration_since(Instant::now()));
+            let (deadline, budget) = (Instant::now() + timeout, EndingBudget::default());
+            let call = Call { deadline, timeout, policies, budget, ..*self };
+            preview = Some(call.ask_both_hooks(request, seen, &mut found).await.unwrap_or_else(|_| Preview::failed()));
+        }
+        Ok(Decision { verdict, preview })
+    }
+
+    /// Mutates the object and validates the result, as the API server would.
+    async fn ask_both_hooks(
+        &self,
+        mut request: Request,
+        seen: Snapshot,
+        found: &mut LookupMemory<'_>,
+    ) -> Result<Preview, NoVerdict> {
+        let (mutated, seen) = match request.subresource {
+            None => self.resolve(Hook::Mutate, request.clone(), seen, found).await?,
+            Some(_) => (Verdict::default(), seen),
+        };
+        if !mutated.patch.is_empty() {
+            let (mut object, patch) = (request.object, mutated.patch.clone());
+            let patching = move || json_patch::patch(Arc::make_mut(&mut object), &patch).map(|()| object);
+            let Ok(patched) = self.compute(patching).await? else { return Ok(Preview::failed()) };
+            request.object = patched;
+        }
+        let (validated, _) = self.resolve(Hook::Validate, request, seen, found).await?;
+        Ok(Preview::new(&mutated, &validated))
+    }
+
+    /// Looks up what the engine asks for, and returns its verdict with all look-ups.
+    async fn resolve(
+        &self,
+        hook: Hook,
+        request: Request,
+        mut seen: Snapshot,
+        found: &mut LookupMemory<'_>,
+    ) -> Result<(Verdict, Snapshot), NoVerdict> {
+        seen.draw_on(self.budget.share());
         let naming = name_in_workloads(&request).to_owned();
-        let mut resolution = Resolution::new(self.policies.clone(), self.hook, request, seen)
+        let mut resolution = Resolution::new(self.policies.clone(), hook, request, seen)
             .with_cache(self.resources.cache.clone())
             .with_dry_run(self.is_dry_run_of_apply);
         let mut looking_up = Duration::ZERO;
@@ -156,7 +206,7 @@ impl Call<'_> {
             match step {
                 Step::LookUp(lookups) => {
                     let began = Instant::now();
-                    for (lookup, seen) in self.look_up(lookups, &naming, &mut found).await {
+                    for (lookup, seen) in self.look_up(lookups, &naming, found).await {
                         resolution.record(lookup, seen);
                     }
                     looking_up += began.elapsed();
@@ -165,12 +215,7 @@ impl Call<'_> {
                         return Err(Unanswered::Busy.into());
                     }
                 }
-                Step::Done(verdict) => {
-                    if let (Hook::Mutate, Some(key)) = (self.hook, key) {
-                        handover.put(key, resolution.into_seen(), Instant::now());
-                    }
-                    return Ok(*verdict);
-                }
+                Step::Done(verdict) => return Ok((*verdict, resolution.into_seen())),
             }
         }
     }
@@ -184,7 +229,9 @@ impl Call<'_> {
         let result = self.resources.compute_pool.run(&self.request.namespace, self.deadline, work).await;
         match &result {
             Err(NoVerdict::Panic) => self.resources.metrics.count_panic(),
-            Err(NoVerdict::OverBudget(_) | NoVerdict::Unanswered(_)) => self.resources.metrics.count_timeout(),
+            Err(NoVerdict::OverBudget(_) | NoVerdict::Unanswered(_)) if !self.policies.is_preview() => {
+                self.resources.metrics.count_timeout();
+            }
             _ => {}
         }
         result

@@ -29,6 +29,12 @@ impl RuleActions {
         Self(found)
     }
 
+    /// Returns both sets as one.
+    pub(crate) fn with(mut self, other: Self) -> Self {
+        self.0.extend(other.0);
+        self
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

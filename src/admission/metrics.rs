@@ -15,6 +15,7 @@ use prometheus_client::registry::{Registry, Unit};
 
 use super::findings::{FindingCounts, RuleActions};
 use super::outcome::Outcome;
+use super::preview::Preview;
 use crate::cluster::PolicyCounts;
 use crate::engine::{Hook, Maker};
 
@@ -75,7 +76,7 @@ struct RefusalLabels {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct LookupLabels {
+struct ResultLabels {
     result: &'static str,
 }
 
@@ -86,8 +87,10 @@ pub(crate) struct Metrics {
     children: Family<ChildLabels, Counter>,
     review_duration: Family<HookLabels, Histogram>,
     findings: FindingCounts,
+    previews: Family<ResultLabels, Counter>,
+    preview_findings: FindingCounts,
     refusals: Family<RefusalLabels, Counter>,
-    lookups: Family<LookupLabels, Counter>,
+    lookups: Family<ResultLabels, Counter>,
     panics: Counter,
     timeouts: Counter,
     unsettled: Counter,
@@ -127,6 +130,8 @@ impl Metrics {
             children: Family::default(),
             review_duration: Family::new_with_constructor(|| Histogram::new(BUCKETS)),
             findings: FindingCounts::default(),
+            previews: Family::default(),
+            preview_findings: FindingCounts::default(),
             refusals: Family::default(),
             lookups: Family::default(),
             panics: Counter::default(),
@@ -143,6 +148,10 @@ impl Metrics {
             policies_refused: Gauge::default(),
             watches_failing: Gauge::default(),
         };
+        // A series that starts at 0 shows its first increase.
+        for outcome in Preview::OUTCOMES {
+            metrics.previews.get_or_create(&ResultLabels { result: outcome.name() }).inc_by(0);
+        }
         metrics.registered()
     }
 
@@ -157,6 +166,11 @@ impl Metrics {
         registry.register_with_unit("review_duration", help, Unit::Seconds, self.review_duration.clone());
         let help = "Findings in reviews, by rule, what was done about them and namespace; dry runs are left out";
         registry.register("findings", help, self.findings.family.clone());
+        let help =
+            "Requests with findings under observe or warn, each once, by the result that enforce would have given";
+        registry.register("previews", help, self.previews.clone());
+        let help = "Findings in those requests, by rule, what enforce would have done about them and namespace";
+        registry.register("preview_findings", help, self.preview_findings.family.clone());
         let help = "Requests that were answered with an HTTP error, by status";
         registry.register("requests_refused", help, self.refusals.clone());
         registry.register("lookups", "Look-ups of objects around a workload, by result", self.lookups.clone());
@@ -206,12 +220,17 @@ impl Metrics {
         self.findings.count(found, namespace);
     }
 
+    pub(crate) fn count_preview(&self, preview: &Preview, namespace: &str) {
+        self.previews.get_or_create(&ResultLabels { result: preview.outcome.name() }).inc();
+        self.preview_findings.count(&preview.found, namespace);
+    }
+
     pub(crate) fn count_refusal(&self, code: u16) {
         self.refusals.get_or_create(&RefusalLabels { code }).inc();
     }
 
     pub(crate) fn count_lookup(&self, result: &'static str) {
-        self.lookups.get_or_create(&LookupLabels { result }).inc();
+        self.lookups.get_or_create(&ResultLabels { result }).inc();
     }
 
     pub(crate) fn count_panic(&self) {

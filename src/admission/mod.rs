@@ -22,6 +22,7 @@ mod no_verdict;
 mod outcome;
 mod outline;
 mod policy_review;
+mod preview;
 mod readiness;
 mod refusal;
 mod request;

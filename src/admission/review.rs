@@ -19,6 +19,7 @@ use super::limits::compute_pool::EndingBudget;
 use super::metrics::{Metrics, ReviewCount, hook_name};
 use super::no_verdict::{NoVerdict, Unanswered};
 use super::outcome::Outcome;
+use super::preview::{Decision, Preview};
 use super::request::is_from_audit;
 use crate::engine::{Hook, Verdict};
 use crate::kubernetes::Lookups;
@@ -78,10 +79,11 @@ impl Reviewer {
             policies,
             budget: EndingBudget::default(),
         };
-        let mut found = RuleActions::default();
+        let (mut found, mut previewed) = (RuleActions::default(), None);
         let (outcome, answer) = match call.verdict().await {
             Ok(None) => (Outcome::Skipped, envelope::write_verdict(&request.uid, &Verdict::default())),
-            Ok(Some(verdict)) => {
+            Ok(Some(Decision { verdict, preview })) => {
+                previewed = preview;
                 if verdict.unsettled {
                     metrics.count_unsettled();
                 }
@@ -101,25 +103,49 @@ impl Reviewer {
         if !request.dry_run.unwrap_or(false) {
             metrics.count_findings(&found, &request.namespace);
         }
-        log_review(&request, &review, &found);
+        if let Some(preview) = &previewed {
+            metrics.count_preview(preview, &request.namespace);
+        }
+        log_review(&request, &review, &found, previewed.as_ref());
         answer.map_err(|error| EnvelopeError::Unwritable(error).into())
     }
 }
 
 /// Never a word of the object. What was found is reported whatever is done about it, but for dry runs: tools that
 /// compare send them every few minutes.
-fn log_review(request: &AdmissionRequest<'_>, review: &ReviewCount<'_>, found: &RuleActions) {
+fn log_review(
+    request: &AdmissionRequest<'_>,
+    review: &ReviewCount<'_>,
+    found: &RuleActions,
+    preview: Option<&Preview>,
+) {
     let micros = u64::try_from(review.took.as_micros()).unwrap_or(u64::MAX);
     let (uid, kind, operation) = (&*request.uid, review.kind, review.operation);
     let (namespace, name, dry_run) = (&*request.namespace, &*request.name, request.dry_run.unwrap_or(false));
     let (hook, result) = (hook_name(review.hook), review.outcome.name());
     let findings = found.to_text();
+    let preview_result = preview.map(|preview| preview.outcome.name());
+    let preview_findings = preview.map(|preview| preview.found.to_text());
     match review.outcome {
         Outcome::Skipped | Outcome::Allowed if found.is_empty() || dry_run => {
             tracing::debug!(uid, hook, kind, namespace, name, operation, dry_run, result, findings, micros, "review");
         }
         Outcome::Skipped | Outcome::Allowed | Outcome::Warned | Outcome::Patched | Outcome::Denied => {
-            tracing::info!(uid, hook, kind, namespace, name, operation, dry_run, result, findings, micros, "review");
+            tracing::info!(
+                uid,
+                hook,
+                kind,
+                namespace,
+                name,
+                operation,
+                dry_run,
+                result,
+                findings,
+                preview_result,
+                preview_findings,
+                micros,
+                "review"
+            );
         }
         Outcome::Failed => {
             tracing::error!(uid, hook, kind, namespace, name, operation, dry_run, result, findings, micros, "review");

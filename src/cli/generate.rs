@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 
 use super::failure::Failure;
 use super::manifests::{AuditManifests, ManifestsCommand};
-use super::monitoring::{Alerts, dashboard};
+use super::monitoring::{Alerts, Dashboard};
 use super::output::{print_bytes, print_document};
 use super::values::Values;
 use crate::audit::{audit_role, continuous_audit_roles};
@@ -35,10 +35,10 @@ enum What {
     Manifests(ManifestsCommand),
     /// The manifests of the continuous audit (`audit --watch`), which needs no webhook: docs/continuous-audit.md.
     Audit(AuditManifests),
-    /// Prometheus alerts for running servers, over the metrics of the Redis exporter (docs/monitoring.md).
+    /// Prometheus alerts for running servers, over the metrics of the Redis exporter, or for the webhook (docs/monitoring.md).
     Alerts(Box<Alerts>),
     /// A Grafana dashboard for running servers and for the webhook, as JSON (docs/monitoring.md).
-    Dashboard,
+    Dashboard(Dashboard),
 }
 
 /// Which rights.
@@ -71,7 +71,7 @@ impl Generate {
             What::Manifests(manifests) => print_bytes(manifests.text()?.as_bytes())?,
             What::Audit(manifests) => print_bytes(manifests.text().as_bytes())?,
             What::Alerts(alerts) => print_document(&alerts.document()?)?,
-            What::Dashboard => print_bytes(format!("{:#}\n", dashboard()).as_bytes())?,
+            What::Dashboard(dashboard) => print_bytes(format!("{:#}\n", dashboard.model()).as_bytes())?,
         }
         Ok(ExitCode::SUCCESS)
     }

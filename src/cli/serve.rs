@@ -238,6 +238,18 @@ mod tests {
     }
 
     #[test]
+    fn a_managed_certificate_takes_all_three_names_and_no_files() {
+        let names = ["serve", "--tls-secret=a", "--tls-service=b", "--webhook-configuration=c"];
+        assert!(Alone::try_parse_from(names).is_ok());
+        for left_out in 1..names.len() {
+            assert!(Alone::try_parse_from([&names[..left_out], &names[left_out + 1..]].concat()).is_err());
+        }
+        for more in ["--tls-cert=a.crt", "--tls-key=a.key", "--namespace=A.b"] {
+            assert!(Alone::try_parse_from([&names[..], &[more]].concat()).is_err(), "{more}");
+        }
+    }
+
+    #[test]
     fn an_error_in_a_policy_has_its_line() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("mine.yaml");

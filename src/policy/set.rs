@@ -28,6 +28,8 @@ pub struct Policies {
     pub(crate) exceptions: Arc<[Exception]>,
     namespaces: Arc<BTreeMap<String, Labels>>,
     mode: Mode,
+    /// If true, every policy runs in `enforce`, whatever the modes say.
+    is_preview: bool,
     pub(crate) now: Option<Timestamp>,
 }
 
@@ -128,6 +130,7 @@ impl Policies {
             exceptions: Arc::default(),
             namespaces: Arc::default(),
             mode: Mode::Enforce,
+            is_preview: false,
             now: None,
         }
     }
@@ -245,7 +248,21 @@ impl Policies {
 
     /// How far a policy may go under the cap of all.
     pub(crate) fn mode(&self, policy: &Policy) -> Mode {
-        self.mode.min(policy.mode)
+        if self.is_preview { Mode::Enforce } else { self.mode.min(policy.mode) }
+    }
+
+    /// Returns these policies with every mode raised to `enforce`; `None` if that changes nothing in this namespace.
+    pub(crate) fn to_preview(&self, namespace: &str) -> Option<Self> {
+        let target = Target::namespace(namespace);
+        let labels = target.namespace_labels(&self.namespaces);
+        let is_lower =
+            self.any(|policy| self.mode(policy) < Mode::Enforce && policy.matches.matches_namespace(&target, &labels));
+        is_lower.then(|| Self { is_preview: true, ..self.clone() })
+    }
+
+    /// Returns true if these policies come from [`Self::to_preview`].
+    pub(crate) fn is_preview(&self) -> bool {
+        self.is_preview
     }
 
     /// How far the policy of this name goes, where it is in force.

@@ -7,16 +7,25 @@ use super::alert_rules::alert_rules;
 use super::promql::{Matcher, narrow};
 use super::thresholds::Thresholds;
 use crate::cli::failure::Failure;
-use crate::kubernetes::{LABEL, is_label, is_subdomain};
+use crate::kubernetes::{LABEL, is_label, is_subdomain, list, text};
+
+/// The chart installs the same file.
+const WEBHOOK_ALERTS: &str = include_str!("../../../deploy/chart/files/alerts.yaml");
+/// Selects the webhook's replicas in that file.
+const WEBHOOK_MATCHER: &str = r#"job="plimsoll""#;
 
 /// The options of `generate alerts`.
 #[derive(Debug, Args)]
 pub(crate) struct Alerts {
+    /// Print the alerts for Plimsoll's own webhook instead. They select job="plimsoll", unless --match is given.
+    #[arg(long, conflicts_with = "Thresholds")]
+    webhook: bool,
     /// The form of the output.
     #[arg(short, long, value_name = "FORMAT", value_enum, default_value_t = Format::PrometheusRule)]
     output: Format,
     /// The name of the rule group, and of the object.
     #[arg(long, value_name = "NAME", default_value = "plimsoll-redis", value_parser = parse_name)]
+    #[arg(default_value_if("webhook", "true", "plimsoll-webhook"))]
     name: String,
     /// The namespace of the object. It does not limit the servers: use --match for that.
     #[arg(short, long, value_name = "NAMESPACE", value_parser = parse_namespace)]
@@ -42,7 +51,9 @@ enum Format {
 impl Alerts {
     /// Returns the document to print.
     pub(crate) fn document(&self) -> Result<Value, Failure> {
-        let groups = json!({"groups": [{"name": self.name, "rules": self.rules()}]});
+        let matchers = self.matchers.iter().map(Matcher::to_string).collect::<Vec<_>>().join(", ");
+        let rules = if self.webhook { webhook_rules(&matchers)? } else { self.server_rules(&matchers) };
+        let groups = json!({"groups": [{"name": self.name, "rules": rules}]});
         if self.output == Format::PrometheusRule {
             return Ok(json!({
                 "apiVersion": "monitoring.coreos.com/v1",
@@ -70,13 +81,12 @@ impl Alerts {
         metadata.into()
     }
 
-    fn rules(&self) -> Vec<Value> {
-        let matchers = self.matchers.iter().map(Matcher::to_string).collect::<Vec<_>>().join(", ");
+    fn server_rules(&self, matchers: &str) -> Vec<Value> {
         let mut rules = Vec::new();
         for rule in alert_rules(&self.thresholds) {
             rules.push(json!({
                 "alert": rule.name,
-                "expr": narrow(&rule.expression, &matchers),
+                "expr": narrow(&rule.expression, matchers),
                 "for": rule.pending,
                 "labels": {"severity": rule.severity},
                 "annotations": {"summary": rule.summary, "description": rule.description},
@@ -84,6 +94,17 @@ impl Alerts {
         }
         rules
     }
+}
+
+fn webhook_rules(matchers: &str) -> Result<Vec<Value>, Failure> {
+    let file: Value = serde_saphyr::from_str(WEBHOOK_ALERTS).map_err(|error| Failure::Run(error.to_string()))?;
+    let mut rules = list(&file, "/groups/0/rules").to_vec();
+    if !matchers.is_empty() {
+        for rule in &mut rules {
+            rule["expr"] = text(rule, "/expr").replace(WEBHOOK_MATCHER, matchers).into();
+        }
+    }
+    Ok(rules)
 }
 
 /// Metadata that the API server would refuse.

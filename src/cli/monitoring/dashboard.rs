@@ -1,5 +1,6 @@
 //! `plimsoll generate dashboard`: a Grafana dashboard for the servers and for the webhook.
 
+use clap::Args;
 use serde_json::{Value, json};
 
 use super::promql::{LAG_BYTES, LAG_SECONDS, MEMORY_RATIO, narrow};
@@ -130,17 +131,108 @@ const WEBHOOK: &[Panel] = &[
     },
     Panel {
         title: "Certificate lifetime left",
-        description: "Renew the webhook's certificate before this reaches 0.",
+        description: "A managed certificate is renewed when about 120 days are left.",
         unit: "s",
-        queries: &[("min(plimsoll_certificate_expiry_timestamp_seconds) - time()", "left")],
+        queries: &[("min(plimsoll_certificate_expiry_timestamp_seconds > 0) - time()", "left")],
     },
 ];
 
-/// Returns the dashboard's JSON model, as Grafana imports and provisions it.
-pub(crate) fn dashboard() -> Value {
+const REPLICAS: &[Panel] = &[
+    Panel {
+        title: "Ready replicas",
+        description: "With none, enforce refuses Redis workloads.",
+        unit: "short",
+        queries: &[("sum(plimsoll_ready)", "ready"), ("count(plimsoll_ready)", "running")],
+    },
+    Panel {
+        title: "Connections",
+        description: "Failed handshakes usually mean that the API server does not trust the certificate.",
+        unit: "short",
+        queries: &[
+            ("sum(plimsoll_connections)", "open"),
+            ("sum(increase(plimsoll_tls_handshake_failures_total[$__rate_interval]))", "failed handshakes"),
+        ],
+    },
+    Panel {
+        title: "Certificate problems",
+        description: "The replica's log names the problem.",
+        unit: "short",
+        queries: &[
+            ("sum(plimsoll_certificate_problem)", "replicas with a problem in the Secret or caBundle"),
+            ("sum(increase(plimsoll_certificate_reload_failures_total[$__rate_interval]))", "unusable files"),
+        ],
+    },
+];
+
+const PREVIEWS: &[Panel] = &[
+    Panel {
+        title: "Requests, by the result under enforce",
+        description: "Requests with findings under observe or warn since the replicas started, each counted once.",
+        unit: "short",
+        queries: &[("sum by(result) (plimsoll_previews_total)", "{{result}}")],
+    },
+    Panel {
+        title: "Would be patched",
+        description: "Fixes that enforce would have applied, since the replicas started.",
+        unit: "short",
+        queries: &[(
+            r#"sum by(namespace, rule) (plimsoll_preview_findings_total{action="mutate"})"#,
+            "{{namespace}} {{rule}}",
+        )],
+    },
+    Panel {
+        title: "Would be denied",
+        description: "Findings for which enforce would have denied a request, since the replicas started.",
+        unit: "short",
+        queries: &[(
+            r#"sum by(namespace, rule) (plimsoll_preview_findings_total{action="deny"})"#,
+            "{{namespace}} {{rule}}",
+        )],
+    },
+];
+
+/// The options of `generate dashboard`.
+#[derive(Debug, Args)]
+pub(crate) struct Dashboard {
+    /// Print the dashboard for Plimsoll's own webhook instead: its health, and what `enforce` would do.
+    #[arg(long)]
+    webhook: bool,
+}
+
+impl Dashboard {
+    /// Returns the JSON model, as Grafana imports and provisions it.
+    pub(crate) fn model(&self) -> Value {
+        let mut variables =
+            vec![json!({"name": "datasource", "label": "Data source", "type": "datasource", "query": "prometheus"})];
+        let (uid, title, panels) = if self.webhook {
+            let rows = [("Replicas", REPLICAS), ("Reviews", WEBHOOK), ("Preview of enforce", PREVIEWS)];
+            ("plimsoll-webhook", "Plimsoll webhook", lay_out(&rows))
+        } else {
+            variables.push(label_variable("namespace", "redis_up"));
+            variables.push(label_variable("instance", r#"redis_up{namespace=~"$namespace"}"#));
+            let rows = [("Redis", SERVERS), ("Plimsoll webhook (all namespaces)", WEBHOOK)];
+            ("plimsoll-redis", "Redis (Plimsoll)", lay_out(&rows))
+        };
+        json!({
+            "uid": uid,
+            "title": title,
+            "tags": ["redis", "plimsoll"],
+            "schemaVersion": 39,
+            "editable": true,
+            "graphTooltip": 1,
+            "refresh": "1m",
+            "time": {"from": "now-6h", "to": "now"},
+            "templating": {"list": variables},
+            "panels": panels,
+        })
+    }
+}
+
+/// Places titled rows of panels on the grid.
+fn lay_out(rows: &[(&str, &[Panel])]) -> Vec<Value> {
     let mut panels = Vec::new();
     let mut top = 0;
-    for (title, row) in [("Redis", SERVERS), ("Plimsoll webhook (all namespaces)", WEBHOOK)] {
+    for (title, row) in rows {
         let place = json!({"x": 0, "y": top, "w": PANELS_IN_LINE * PANEL_WIDTH, "h": 1});
         let id = panels.len() + 1;
         panels
@@ -153,22 +245,7 @@ pub(crate) fn dashboard() -> Value {
             top += PANEL_HEIGHT;
         }
     }
-    json!({
-        "uid": "plimsoll-redis",
-        "title": "Redis (Plimsoll)",
-        "tags": ["redis", "plimsoll"],
-        "schemaVersion": 39,
-        "editable": true,
-        "graphTooltip": 1,
-        "refresh": "1m",
-        "time": {"from": "now-6h", "to": "now"},
-        "templating": {"list": [
-            {"name": "datasource", "label": "Data source", "type": "datasource", "query": "prometheus"},
-            label_variable("namespace", "redis_up"),
-            label_variable("instance", r#"redis_up{namespace=~"$namespace"}"#),
-        ]},
-        "panels": panels,
-    })
+    panels
 }
 
 impl Panel {

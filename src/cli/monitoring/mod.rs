@@ -1,4 +1,4 @@
-//! `plimsoll generate alerts` and `generate dashboard`: monitoring of running servers, over the metrics of `redis_exporter`.
+//! `plimsoll generate alerts` and `generate dashboard`: monitoring of running servers, and of the webhook itself.
 
 mod alert_rules;
 mod alerts;
@@ -7,4 +7,4 @@ mod promql;
 mod thresholds;
 
 pub(super) use self::alerts::Alerts;
-pub(super) use self::dashboard::dashboard;
+pub(super) use self::dashboard::Dashboard;

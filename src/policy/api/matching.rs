@@ -197,7 +197,12 @@ impl RawMatch {
         self.names(target) && self.namespace_selector.matches(namespace) && self.matches_workload(target)
     }
 
-    /// The same, whatever the labels of its namespace.
+    /// Returns true if its conditions on the namespace hold.
+    pub(crate) fn matches_namespace(&self, target: &Target, namespace: &Labels) -> bool {
+        self.names(target) && self.namespace_selector.matches(namespace)
+    }
+
+    /// Like [`Self::matches`], whatever the labels of its namespace.
     pub(crate) fn matches_but_for_labels(&self, target: &Target) -> bool {
         self.names(target) && self.matches_workload(target)
     }

@@ -11,6 +11,7 @@ mod exceptions;
 mod fairness;
 mod hostile;
 mod kinds;
+mod listening;
 mod lives;
 mod looked_up;
 mod operators;

@@ -5,8 +5,8 @@ use std::fs;
 use serde_json::{Value, json};
 
 use crate::support::control_plane::{PATIENCE, wait_until};
-use crate::support::policy::file_with_only;
-use crate::support::statefulset::statefulset;
+use crate::support::policy::{file_with_only, only, policy_file};
+use crate::support::statefulset::{StatefulSet, statefulset};
 use crate::support::webhook::{Webhook, root, with_controllers};
 
 const RULE: &str = "memory-request-below-limit";
@@ -54,9 +54,10 @@ fn log_metrics_and_audit_log_say_what_the_page_shows() {
 
     let metrics = webhook.metrics();
     let mut counts = text[0].lines();
-    let findings = counts.next().unwrap();
-    assert!(metrics.lines().any(|line| line == findings), "{findings}: {metrics}");
-    let (reviews, _) = counts.next().unwrap().rsplit_once(' ').unwrap();
+    let (reviews, _) = counts.next_back().unwrap().rsplit_once(' ').unwrap();
+    for count in counts {
+        assert!(metrics.lines().any(|line| line == count), "{count}: {metrics}");
+    }
     assert!(metrics.contains(&format!("{reviews} {}\n", before + 1)), "{reviews}: {metrics}");
 
     let shown: Value = serde_json::from_str(&json[1]).unwrap();
@@ -76,4 +77,65 @@ fn log_metrics_and_audit_log_say_what_the_page_shows() {
         .map(|(key, value)| (key.clone(), value.clone()))
         .collect();
     assert_eq!(Value::Object(ours), shown, "{audit}");
+}
+
+/// A set that `production` patches, one that it denies, and one without a finding.
+fn sets() -> [StatefulSet; 3] {
+    let sound = |name: &str| statefulset(name).request("1Gi").args(&["--maxmemory", "700mb"]);
+    [
+        statefulset("small").request("256Mi"),
+        statefulset("large").request("1Gi").args(&["--maxmemory", "2gb"]),
+        sound("sound"),
+    ]
+}
+
+#[test]
+fn the_preview_is_what_enforce_does_and_counts_a_create_once() {
+    let Some(cluster) = with_controllers("the_preview_is_what_enforce_does_and_counts_a_create_once") else { return };
+    let rules = [RULE, "maxmemory-missing", "maxmemory-above-ratio"];
+    let enforcing = file_with_only("production", &rules);
+    let warning = policy_file("production-warning", &only("production", &rules, "mode: warn"));
+    let runs = [
+        ("previewed-by-flag", [enforcing.as_str(), "--mode=observe"]),
+        ("previewed-by-policy", [warning.as_str(), "--mode=enforce"]),
+        ("not-previewed", [enforcing.as_str(), "--mode=enforce"]),
+    ];
+    for (name, [policy, mode]) in runs {
+        let webhook = Webhook::start(cluster, name, &["--policy", policy, mode]);
+        let namespace = cluster.namespace(name);
+        webhook.label(&namespace);
+        wait_until("the API server to ask both hooks", PATIENCE, || {
+            let probe = statefulset("probe").build().to_string();
+            cluster.kubectl(&["create", "--dry-run=server", "-n", &namespace, "-f", "-"], &probe).done();
+            let asked = ["mutate", "validate"].map(|hook| webhook.reviews(&[&format!("hook=\"{hook}\"")]));
+            if asked.iter().all(|asked| *asked > 0) { Ok(()) } else { Err(format!("{asked:?}")) }
+        });
+        let created =
+            sets().map(|set| cluster.kubectl(&["create", "-n", &namespace, "-f", "-"], &set.build().to_string()).ok);
+        let pod = wait_until("the Pod", PATIENCE, || cluster.try_get("pod", &namespace, "small-0"));
+        let request = &pod["spec"]["containers"][0]["resources"]["requests"]["memory"];
+        let metrics = webhook.metrics();
+        let mut previews: Vec<&str> =
+            metrics.lines().filter_map(|line| line.strip_prefix("plimsoll_preview")).collect();
+        previews.retain(|line| !line.ends_with(" 0"));
+        previews.sort_unstable();
+        if name == "not-previewed" {
+            assert_eq!((created, request, previews), ([true, false, true], &json!("1Gi"), Vec::new()));
+            continue;
+        }
+        assert_eq!((created, request), ([true; 3], &json!("256Mi")));
+        let finding =
+            |rule, action| format!(r#"_findings_total{{rule="{rule}",action="{action}",namespace="{name}"}} 1"#);
+        let expected = [
+            finding("maxmemory-above-ratio", "deny"),
+            finding("maxmemory-missing", "mutate"),
+            finding(RULE, "mutate"),
+            r#"s_total{result="denied"} 1"#.to_owned(),
+            r#"s_total{result="patched"} 1"#.to_owned(),
+        ];
+        assert_eq!(previews, expected, "{name}");
+        let log = webhook.log();
+        let logged: Vec<&Value> = log.iter().filter_map(|line| line["fields"].get("preview_result")).collect();
+        assert_eq!(logged, [&json!("patched"), &json!("denied")]);
+    }
 }

@@ -17,19 +17,19 @@ fn dashboard() -> Value {
     plimsoll(&["generate", "dashboard"]).json()
 }
 
-fn queries(dashboard: &Value) -> Vec<&str> {
+pub(super) fn queries(dashboard: &Value) -> Vec<&str> {
     let panels = dashboard["panels"].as_array().unwrap();
     let targets = panels.iter().filter_map(|panel| panel["targets"].as_array()).flatten();
     targets.map(|target| target["expr"].as_str().unwrap()).collect()
 }
 
 /// Fills in the variables, as Grafana does.
-fn fill(query: &str, namespace: &str, instance: &str) -> String {
+pub(super) fn fill(query: &str, namespace: &str, instance: &str) -> String {
     query.replace("$namespace", namespace).replace("$instance", instance).replace("$__rate_interval", "1m")
 }
 
 /// Starts the webhook with an API server that closes every connection.
-fn start_webhook(folder: &Path) -> Serving {
+pub(super) fn start_webhook(folder: &Path, options: &[&str]) -> Serving {
     let api_server = TcpListener::bind("127.0.0.1:0").unwrap();
     let kubeconfig = json!({
         "apiVersion": "v1", "kind": "Config", "current-context": "test",
@@ -39,10 +39,10 @@ fn start_webhook(folder: &Path) -> Serving {
     });
     std::thread::spawn(move || api_server.incoming().for_each(drop));
     std::fs::write(folder.join("kubeconfig"), kubeconfig.to_string()).unwrap();
-    Serving::start_at(&folder.join("kubeconfig"), folder, &[])
+    Serving::start_at(&folder.join("kubeconfig"), folder, options)
 }
 
-fn send_review(webhook: &Serving) {
+pub(super) fn send_review(webhook: &Serving) {
     let review = json!({
         "kind": "AdmissionReview", "apiVersion": "admission.k8s.io/v1",
         "request": {
@@ -66,7 +66,7 @@ fn every_query_returns_data_and_follows_the_variables() {
     let master = targets.start_redis("master", "maxmemory 8mb");
     let _replica = targets.start_replica("replica", &master);
     let folder = tempfile::tempdir().unwrap();
-    let webhook = start_webhook(folder.path());
+    let webhook = start_webhook(folder.path(), &[]);
     targets.add("plimsoll", &webhook.metrics);
     let prometheus = targets.scrape("groups: []");
     send_review(&webhook);

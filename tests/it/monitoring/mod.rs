@@ -5,6 +5,7 @@ mod options;
 mod prometheus;
 mod real_servers;
 mod unit;
+mod webhook;
 
 use serde_json::Value;
 

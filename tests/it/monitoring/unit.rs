@@ -15,11 +15,11 @@ use crate::support::control_plane::run;
 /// One entry of `tests/fixtures/monitoring/alerts.yaml`, which describes the fields.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Case {
+pub(super) struct Case {
     name: String,
-    series: Map<String, Value>,
+    pub(super) series: Map<String, Value>,
     at: String,
-    fires: Option<String>,
+    pub(super) fires: Option<String>,
     silenced_by: Option<String>,
 }
 
@@ -37,7 +37,7 @@ fn with_target(series: &str) -> String {
 }
 
 /// Returns promtool's test that exactly this alert fires, or none.
-fn expect(case: &Case, alert: Option<&str>) -> Value {
+pub(super) fn expect(case: &Case, alert: Option<&str>) -> Value {
     let mut input = Vec::new();
     for (series, values) in &case.series {
         input.push(json!({"series": with_target(series), "values": values}));
@@ -52,7 +52,7 @@ fn expect(case: &Case, alert: Option<&str>) -> Value {
 }
 
 #[track_caller]
-fn passes(promtool: &Path, options: &[&str], tests: &[Value]) {
+pub(super) fn passes(promtool: &Path, options: &[&str], tests: &[Value]) {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("rules.yaml"), rule_file(options)).unwrap();
     let file = json!({"rule_files": ["rules.yaml"], "evaluation_interval": "1m", "tests": tests});

@@ -142,6 +142,10 @@ fn missing_rights_and_a_missing_secret_are_named_until_they_are_there() {
     installation.start(1);
     installation.wait_for_log(0, "can't watch Secret no-rights/plimsoll-tls: the API server answered 403; allow");
     assert!(!installation.replicas[0].is_ready());
+    // The alert `PlimsollCallsFailing` reads this series.
+    installation.send_requests().unwrap_err();
+    let failed_calls = r#"apiserver_admission_webhook_rejection_count{error_type="calling_webhook_error",name="port-"#;
+    assert!(installation.kubectl(&["get", "--raw", "/metrics"]).contains(failed_calls));
     installation.grant_rights();
     installation.wait_for_log(0, "kubectl create secret generic plimsoll-tls -n no-rights");
     assert!(!installation.replicas[0].is_ready());

@@ -1,0 +1,52 @@
+//! The result that `enforce` would have given a request which ran in a lower mode. It only goes to the log and the metrics.
+
+use super::findings::RuleActions;
+use super::outcome::Outcome;
+use crate::engine::{Request, Verdict};
+
+/// A verdict, with its preview if one was made.
+pub(super) struct Decision {
+    pub(super) verdict: Verdict,
+    pub(super) preview: Option<Preview>,
+}
+
+impl From<Verdict> for Decision {
+    fn from(verdict: Verdict) -> Self {
+        Self { verdict, preview: None }
+    }
+}
+
+/// The combined result of both hooks under `enforce`.
+#[derive(Debug)]
+pub(crate) struct Preview {
+    pub(crate) outcome: Outcome,
+    pub(crate) found: RuleActions,
+}
+
+impl Preview {
+    /// All outcomes that a preview can have.
+    pub(crate) const OUTCOMES: [Outcome; 5] =
+        [Outcome::Allowed, Outcome::Warned, Outcome::Patched, Outcome::Denied, Outcome::Failed];
+
+    /// Combines the mutation with the validation of the patched object.
+    pub(super) fn new(mutated: &Verdict, validated: &Verdict) -> Self {
+        let outcome = match Outcome::from_verdict(validated) {
+            Outcome::Denied => Outcome::Denied,
+            _ if !mutated.patch.is_empty() => Outcome::Patched,
+            outcome => outcome,
+        };
+        Self { outcome, found: RuleActions::of(mutated).with(RuleActions::of(validated)) }
+    }
+
+    /// A preview that ran out of time or failed.
+    pub(super) fn failed() -> Self {
+        Self { outcome: Outcome::Failed, found: RuleActions::default() }
+    }
+
+    /// Returns true if a validation has findings of its own. The Pods and claims that a controller makes repeat those of
+    /// their workload, and `enforce` would neither patch nor deny them.
+    pub(super) fn is_wanted(request: &Request, verdict: &Verdict) -> bool {
+        let is_derived = verdict.made_by.is_some() || request.target.kind == "PersistentVolumeClaim";
+        !is_derived && !verdict.judged.is_empty() && verdict.denial.is_none()
+    }
+}
