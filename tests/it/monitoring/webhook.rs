@@ -25,7 +25,7 @@ fn cases(job: &str) -> Vec<Case> {
         let written = std::mem::take(&mut case.series);
         case.series.insert(format!(r#"plimsoll_ready{{job="{job}",instance="b"}}"#), json!("1x30"));
         for (series, values) in written {
-            let (name, labels) = series.split_once('{').unwrap_or((&series, "}"));
+            let (name, labels) = series.split_once('{').unwrap_or((series.as_str(), "}"));
             let target =
                 if labels.contains("instance=") { String::new() } else { format!(r#"job="{job}",instance="a","#) };
             case.series.insert(format!("{name}{{{target}{labels}"), values);

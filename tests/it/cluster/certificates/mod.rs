@@ -7,6 +7,9 @@ use std::process::Command;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
+use serde_json::json;
+use time::{Duration, OffsetDateTime};
 
 use self::installation::{Installation, Replica, SECRET};
 use crate::support::control_plane::{Identity, PATIENCE, run, shared, wait_until};
@@ -151,4 +154,54 @@ fn missing_rights_and_a_missing_secret_are_named_until_they_are_there() {
     assert!(!installation.replicas[0].is_ready());
     installation.kubectl(&["create", "secret", "generic", SECRET]);
     installation.wait_until_answered();
+}
+
+/// Returns the data of a Secret as Plimsoll would have written it so many days ago.
+fn aged_secret(namespace: &str, days: i64) -> serde_json::Value {
+    let start = OffsetDateTime::from_unix_timestamp(jiff::Timestamp::now().as_second()).unwrap() - Duration::days(days);
+    let params = |names: Vec<String>| {
+        let mut params = CertificateParams::new(names).unwrap();
+        (params.not_before, params.not_after) = (start, start + Duration::days(365));
+        params
+    };
+    let mut authority = params(Vec::new());
+    authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    authority.distinguished_name.push(DnType::OrganizationName, "plimsoll.dev");
+    let (authority_key, key) = (KeyPair::generate().unwrap(), KeyPair::generate().unwrap());
+    let issuer = Issuer::from_params(&authority, &authority_key);
+    let leaf = params(vec![format!("plimsoll.{namespace}.svc")]).signed_by(&key, &issuer).unwrap();
+    json!({
+        "ca.crt": authority.self_signed(&authority_key).unwrap().pem(), "ca.key": authority_key.serialize_pem(),
+        "tls.crt": leaf.pem(), "tls.key": key.serialize_pem(),
+    })
+}
+
+#[test]
+fn time_alone_renews_a_certificate_and_drops_a_replaced_authority() {
+    const TEST: &str = "time_alone_renews_a_certificate_and_drops_a_replaced_authority";
+    if only_in_test_all(TEST) {
+        return;
+    }
+    let Some(cluster) = shared(TEST) else { return };
+    for (name, days) in [("renewed-yesterday", 1), ("due-for-renewal", 250)] {
+        let mut installation = Installation::new(cluster, name);
+        let (mut data, replaced) = (aged_secret(name, days), aged_secret(name, 300));
+        let authority = data["ca.crt"].as_str().unwrap().to_owned();
+        data["ca.crt"] = json!(format!("{authority}{}", replaced["ca.crt"].as_str().unwrap()));
+        let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": SECRET}, "stringData": data});
+        cluster.apply(name, &secret.to_string());
+        installation.grant_rights();
+        installation.start(0);
+        installation.start(1);
+        installation.wait_until_answered();
+        wait_until(name, PATIENCE, || {
+            installation.send_requests().unwrap();
+            let is_done = match days {
+                1 => installation.ca_bundle() == authority.as_bytes(),
+                _ => installation.shake_hands(0, authority.as_bytes()).is_err(),
+            };
+            if is_done { Ok(()) } else { Err(installation.replicas[0].log()) }
+        });
+        installation.shake_hands(0, &installation.ca_bundle()).unwrap();
+    }
 }
