@@ -99,13 +99,14 @@ impl Audit {
         drop(stored);
         let mut report = report_workloads(set.objects, workloads, &policies, Detail::Places);
         report.passed_over = set.count_passed_over();
+        let unread_redis = set.unread_redis;
         drop(set); // A report says all, and there may be thousands of workloads.
         report.objects += alone.len();
         report.workloads.extend(alone.into_iter().map(|server| report_server(server, &policies)));
         report.namespaces = namespaces;
         // A shard knows only what its own namespaces add.
         report.nodes = nodes.filter(|_| self.shard.is_none());
-        report.unreadable = unread;
+        report.add_unread(&unread, unread_redis);
         report.namespace = namespace;
         report.exceptions = check_exceptions(&policies, &report);
         report.exceptions.retain(|found| self.is_in_shard(&found.judged.finding.workload));
@@ -169,6 +170,7 @@ impl Audit {
     fn read_dump(&self) -> LiveObjects {
         let set = ManifestSet::read(&self.from_dump, None).into_saved();
         print_diagnostics(&name_unjudged(&set.unjudged));
+        print_diagnostics(&set.notes);
         print_diagnostics(&set.diagnostics);
         // Only who saved them knows whether these are all Pods, and says so by -A.
         let nodes = if self.all_namespaces && self.selector.is_empty() { measure_saved_nodes(&set) } else { None };

@@ -49,9 +49,10 @@ impl Check {
         print_diagnostics(&find_labels_to_give(&policies, &workloads));
         let added = outputs.shows_cost().then(|| measure_creation(&policies, &workloads, &manifests));
         let mut report = report_workloads(manifests.objects, workloads, &policies, outputs.detail());
-        report.unreadable = [manifests.diagnostics.clone(), refused].concat();
         report.namespaces = added.unwrap_or_default();
         report.find_excluded(&policies, &Reach::default());
+        report.add_unread(&manifests.diagnostics, manifests.unread_redis);
+        report.add_unread(&refused, 0);
         report.passed_over = manifests.count_passed_over();
         let is_whole = !manifests.absent;
         drop(manifests); // The report says all, and a format may take as much memory again.

@@ -31,7 +31,8 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory as _, Parser, Subcommand};
 
-use crate::kubernetes::printable_lines;
+use crate::kubernetes::{Quantity, printable_lines};
+use crate::manifests::set_max_file_size;
 
 pub(crate) use self::failure::Failure;
 
@@ -43,6 +44,15 @@ pub(crate) use self::failure::Failure;
 struct Plimsoll {
     #[command(subcommand)]
     command: Command,
+    /// The size of the largest file or stream that is read [default: 512Mi].
+    #[arg(long, global = true, env = "PLIMSOLL_MAX_FILE_SIZE", value_name = "SIZE", value_parser = parse_size)]
+    #[arg(hide_short_help = true, display_order = 900)]
+    max_file_size: Option<u64>,
+}
+
+fn parse_size(text: &str) -> Result<u64, &'static str> {
+    let bytes = Quantity::parse(text).ok().filter(|size| !size.is_below_one()).and_then(Quantity::bytes);
+    bytes.filter(|bytes| *bytes > 0).ok_or("write a size such as 2Gi or 100Mi")
 }
 
 /// In the order in which a newcomer meets them.
@@ -56,7 +66,7 @@ enum Command {
     ///
     /// The exit code is 0 where nothing at or above the threshold is found; 11, 12, 13 or 14 where the highest finding is
     /// info, low, medium or high; 3 where nothing could be read; 2 for wrong arguments or policies, or where a path is not there; 1 where it could not run,
-    /// or where under `--strict` anything could not be read or determined.
+    /// where a manifest that may hold Redis could not be read, or where under `--strict` anything could not be read or determined.
     Check(check::Check),
     /// Audit the Redis that runs in a cluster, read only.
     ///
@@ -107,7 +117,11 @@ enum Command {
 /// Runs the command that the arguments of this process name.
 #[must_use]
 pub fn run() -> ExitCode {
-    let result = match Plimsoll::parse().command {
+    let Plimsoll { command, max_file_size } = Plimsoll::parse();
+    if let Some(bytes) = max_file_size {
+        set_max_file_size(bytes);
+    }
+    let result = match command {
         Command::Check(check) => check.run(),
         Command::Audit(audit) => audit.run(),
         Command::Report(report) => report.run(),

@@ -34,6 +34,7 @@ mod verdict;
 pub(crate) use self::changes::changed_paths;
 pub(crate) use self::children::Standing;
 pub use self::judge::exceptions::exception_findings;
+pub(crate) use self::judge::ignore::IGNORE_REASON;
 pub use self::judge::ignore::{IGNORE, suppress, unknown_words};
 pub use self::judge::judge;
 pub(crate) use self::judge::resource::{ResourcePart, is_of_running_server, judge_component, merge_unused_ignores};

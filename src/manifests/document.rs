@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 
 use super::read_bounded::read_file;
 use crate::kubernetes::{Kind, ObjectRef};
-use crate::yaml::{Diagnostic, Part, Path, Position, Span, read_part};
+use crate::yaml::{Diagnostic, Part, Path, Position, Span, decode, read_part};
 
 /// One object of a manifest.
 #[derive(Debug, Clone)]
@@ -39,16 +39,22 @@ pub(crate) struct Document {
 pub(crate) enum Source {
     /// A file.
     File(PathBuf),
-    /// Standard input, and texts that are in memory anyway.
+    /// Texts that are in memory anyway.
     Held(Arc<[u8]>),
+    /// The decoded text of standard input or of a large file.
+    Text(String),
 }
 
 impl Source {
-    /// Its bytes; none where the file is gone since.
+    /// Its text as UTF-8; none where the file is gone since.
     pub(super) fn read(&self) -> Cow<'_, [u8]> {
         match self {
             Self::Held(bytes) => Cow::Borrowed(bytes),
-            Self::File(path) => Cow::Owned(read_file(path).unwrap_or_default()),
+            Self::Text(text) => Cow::Borrowed(text.as_bytes()),
+            Self::File(path) => {
+                let decoded = read_file(path).ok().and_then(|bytes| decode(bytes).ok());
+                Cow::Owned(decoded.map(|(text, _)| text.into_bytes()).unwrap_or_default())
+            }
         }
     }
 }

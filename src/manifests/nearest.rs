@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::document::Document;
-use super::set::{ManifestSet, folder};
+use super::set::ManifestSet;
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen};
 
 /// The inventory as one document sees it: of several objects of one name it means the one nearest to its file.
@@ -26,7 +26,7 @@ impl<'a> NearestFirst<'a> {
         if *name == self.document.name {
             return Some(self.document);
         }
-        self.set.named(name).max_by_key(|document| measure_closeness(&self.document.file, &document.file))
+        self.set.find_nearest(name, &self.document.file)
     }
 
     /// Whether the objects are those of a cluster: then they are in no file that somebody edits.
@@ -50,10 +50,4 @@ impl Inventory for NearestFirst<'_> {
             Some(value) => Seen::Found(std::slice::from_ref(value)),
         }
     }
-}
-
-/// How many folders two files share, and whether they are one file.
-fn measure_closeness(one: &str, other: &str) -> (bool, usize) {
-    let shared = folder(one).split('/').zip(folder(other).split('/')).take_while(|(one, other)| one == other).count();
-    (one == other, shared)
 }

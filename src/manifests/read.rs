@@ -9,17 +9,27 @@ use serde_json::Value;
 
 use super::document::{Document, Source, upgrade_version};
 use super::files;
+use super::namespaces::infer_namespaces;
 use super::parallel::{map_in_parallel, run_on_large_stack};
 use super::read_bounded;
+use super::signs;
+use super::slips::{Located, Slips, find_lost_object};
+use super::typos::{self, Effect};
 use super::unjudged::{Reason, Unjudged};
-use crate::kubernetes::{Kind, ObjectRef, json};
-use crate::yaml::{self, Diagnostic, Part, Position, Span, read_part, split_parts};
+use crate::kubernetes::{Kind, ObjectRef, json, may_concern_redis};
+use crate::yaml::{
+    self, DecodeError, Diagnostic, Part, Position, Span, decode, find_helm_namespace, find_replaced_bytes, read_part,
+    split_parts,
+};
 
 /// How standard input is called in diagnostics and places.
 pub(crate) const STDIN: &str = "<stdin>";
 
 /// A larger file is kept as a text where parts of it may be read again: reading all of it for each would take too long.
 const MAX_READ_AGAIN: usize = 64 << 10;
+
+/// A larger document is parsed only if it looks like a manifest: a tree takes up to 70 times the memory of its text.
+const MAX_UNRELATED: usize = 64 << 10;
 
 /// What is kept of an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,16 +42,22 @@ pub(crate) enum Keep {
     Nothing,
 }
 
-/// Decides what is kept of an object, from its name, the object, and the text of its document.
-pub(crate) type Choice = fn(&ObjectRef, &Value, &[u8]) -> Keep;
+/// Decides what is kept of an object, from its name, the object, and whether its document mentions Redis.
+pub(crate) type Choice = fn(&ObjectRef, &Value, bool) -> Keep;
 
 /// What was read.
 #[derive(Debug, Default)]
 pub(crate) struct Manifests {
     /// The objects that were kept, in the order of the files.
     pub(crate) documents: Vec<Document>,
-    /// What could not be read.
+    /// The manifests that could not be read, or that the API server would refuse.
     pub(crate) diagnostics: Vec<Diagnostic>,
+    /// How many of the `diagnostics`, from the first, are of documents that may hold Redis.
+    pub(crate) unread_redis: usize,
+    /// Remarks that fail no run, such as a duplicate key.
+    pub(crate) notes: Vec<Diagnostic>,
+    /// The errors of files that are no manifests.
+    pub(crate) skipped: Vec<Diagnostic>,
     /// What was read and is not judged as it is.
     pub(crate) unjudged: Vec<Unjudged>,
     /// How many Kubernetes objects there were, kept or not.
@@ -80,53 +96,113 @@ impl Manifests {
 
     /// Reads a text; `file` is its name in diagnostics.
     pub(crate) fn parse(file: &str, text: &str) -> Self {
-        let bytes: Arc<[u8]> = text.as_bytes().into();
-        let read =
-            run_on_large_stack(|| read_text(file, Source::Held(Arc::clone(&bytes)), &bytes, |_, _, _| Keep::Value));
-        read.unwrap_or_else(|error| Self::failed(file, &error))
+        let read = run_on_large_stack(|| read_held(file, text.to_owned(), |_, _, _| Keep::Value));
+        read.unwrap_or_else(|error| Self::failed(file, files::explain(&error)))
+    }
+
+    /// Gives objects without a namespace that of their rendering, with a note.
+    pub(crate) fn infer_namespaces(&mut self) {
+        self.notes.extend(infer_namespaces(&mut self.documents));
+    }
+
+    /// Takes the notes. The errors of other files are among them only if they may explain why nothing was read.
+    pub(crate) fn take_notes(&mut self) -> Vec<Diagnostic> {
+        if self.objects == 0 {
+            self.notes.append(&mut self.skipped);
+        }
+        std::mem::take(&mut self.notes)
     }
 
     fn append(&mut self, other: Self) {
         self.documents.extend(other.documents);
-        self.diagnostics.extend(other.diagnostics);
+        for (index, diagnostic) in other.diagnostics.into_iter().enumerate() {
+            self.add_unread(diagnostic, index < other.unread_redis);
+        }
+        self.notes.extend(other.notes);
+        self.skipped.extend(other.skipped);
         self.unjudged.extend(other.unjudged);
         self.objects += other.objects;
     }
 
-    fn failed(file: &str, error: &io::Error) -> Self {
-        Self { diagnostics: vec![Diagnostic::of_file(file, files::explain(error))], ..Self::default() }
+    fn add_unread(&mut self, diagnostic: Diagnostic, may_hold_redis: bool) {
+        let last = self.diagnostics.len();
+        self.diagnostics.push(diagnostic);
+        if may_hold_redis {
+            self.diagnostics.swap(self.unread_redis, last);
+            self.unread_redis += 1;
+        }
+    }
+
+    /// A file of which nothing is known, so that it may hold Redis.
+    fn failed(file: &str, why: String) -> Self {
+        Self { diagnostics: vec![Diagnostic::of_file(file, why)], unread_redis: 1, ..Self::default() }
     }
 }
 
 fn read_file(path: &Path, choose: Choice) -> Manifests {
     if path.as_os_str() == "-" {
         return match read_bounded::read_stdin() {
-            Ok(bytes) => read_held(STDIN, bytes, choose),
-            Err(error) => Manifests::failed(STDIN, &error),
+            Ok(bytes) => read_bytes(STDIN, None, bytes, choose),
+            Err(error) => Manifests::failed(STDIN, files::explain(&error)),
         };
     }
     let name = path.display().to_string();
-    match read_bounded::read_file(path) {
-        Ok(bytes) if bytes.len() > MAX_READ_AGAIN => read_held(&name, bytes, choose),
-        Ok(bytes) => read_text(&name, Source::File(path.to_owned()), &bytes, choose),
-        Err(error) => Manifests::failed(&name, &error),
+    let error = match read_bounded::read_file(path) {
+        Ok(bytes) => return read_bytes(&name, Some(path), bytes, choose),
+        Err(error) => error,
+    };
+    let head = if error.kind() == io::ErrorKind::FileTooLarge { read_bounded::read_head(path) } else { None };
+    match head.map(|head| signs::to_ascii(&head)) {
+        Some(head) if !head.contains("apiVersion") => {
+            Manifests { notes: vec![Diagnostic::of_file(&name, error.to_string())], ..Manifests::default() }
+        }
+        _ => Manifests::failed(&name, files::explain(&error)),
     }
 }
 
-fn read_held(file: &str, bytes: Vec<u8>, choose: Choice) -> Manifests {
-    let bytes: Arc<[u8]> = bytes.into();
-    read_text(file, Source::Held(Arc::clone(&bytes)), &bytes, choose)
+/// Decodes and reads a file. `path` is where it can be read again.
+fn read_bytes(file: &str, path: Option<&Path>, bytes: Vec<u8>, choose: Choice) -> Manifests {
+    let is_utf8 = !bytes.iter().take(2).any(|byte| *byte == 0) && std::str::from_utf8(&bytes).is_ok();
+    let letters = if is_utf8 { String::new() } else { signs::to_ascii(&bytes) };
+    let (text, encoding) = match decode(bytes) {
+        Ok(decoded) => decoded,
+        Err(error) => {
+            let (mut manifests, diagnostic) = (Manifests::default(), Diagnostic::of_file(file, error.to_string()));
+            match error {
+                DecodeError::Compressed => manifests.add_unread(diagnostic, true),
+                _ if signs::is_manifest(&letters) => manifests.add_unread(diagnostic, signs::may_hold_redis(&letters)),
+                _ => manifests.skipped.push(diagnostic),
+            }
+            return manifests;
+        }
+    };
+    drop(letters);
+    let replaced = find_replaced_bytes(file, &text, encoding);
+    let mut manifests = match path.filter(|_| text.len() <= MAX_READ_AGAIN) {
+        Some(path) => read_text(file, Arc::new(Source::File(path.to_owned())), text.as_bytes(), choose),
+        None => read_held(file, text, choose),
+    };
+    manifests.notes.extend(replaced.filter(|_| manifests.objects > 0));
+    manifests
 }
 
-/// All objects of a text.
-fn read_text(file: &str, source: Source, bytes: &[u8], choose: Choice) -> Manifests {
-    let mut reader =
-        Reader { file: Arc::from(file), source: Arc::new(source), bytes, choose, manifests: Manifests::default() };
+fn read_held(file: &str, text: String, choose: Choice) -> Manifests {
+    let source = Arc::new(Source::Text(text));
+    read_text(file, Arc::clone(&source), &source.read(), choose)
+}
+
+/// All objects of a text in UTF-8.
+fn read_text(file: &str, source: Arc<Source>, bytes: &[u8], choose: Choice) -> Manifests {
+    let (file, manifests) = (Arc::from(file), Manifests::default());
+    let mut reader = Reader { file, source, bytes, choose, release_namespace: None, broken: Vec::new(), manifests };
+    let mut end = 0;
     for part in split_parts(bytes) {
+        let skipped = bytes.get(end..part.start).filter(|skipped| !skipped.is_empty());
+        reader.release_namespace = skipped.and_then(find_helm_namespace).or(reader.release_namespace);
         reader.read_part(part);
+        end = part.end;
     }
-    reader.manifests.documents.shrink_to_fit();
-    reader.manifests
+    reader.finish()
 }
 
 struct Reader<'a> {
@@ -134,35 +210,81 @@ struct Reader<'a> {
     source: Arc<Source>,
     bytes: &'a [u8],
     choose: Choice,
+    /// The namespace in the header that Helm printed above the documents.
+    release_namespace: Option<&'a str>,
+    /// The documents that could not be read. The rest of the file decides what they are.
+    broken: Vec<(Diagnostic, &'a str)>,
     manifests: Manifests,
+}
+
+/// The facts about a document that all its objects share. A List may hold thousands, so each is worked out once.
+#[derive(Clone, Copy)]
+struct PartFacts {
+    part: Part,
+    first_line: usize,
+    is_alone: bool,
+    mentions_redis: bool,
+    mentions_us: bool,
 }
 
 impl Reader<'_> {
     fn read_part(&mut self, part: Part) {
-        let read = read_part(&self.file, self.bytes, part);
-        if let Some(error) = read.errors.into_iter().next() {
-            // Unreadable input is not an object, so a path into it would not help.
-            self.manifests.diagnostics.push(Diagnostic { path: yaml::Path::default(), ..error });
+        let text = std::str::from_utf8(part.slice(self.bytes)).unwrap_or_default();
+        if text.len() > MAX_UNRELATED && !signs::is_manifest(text) {
             return;
         }
-        let is_alone = read.items.len() == 1;
-        for item in read.items {
-            match find_missing_fields(&item.value) {
-                None => self.object(item.path, item.value, part, is_alone),
-                Some(Lacks::All) => {}
-                Some(Lacks::One(what)) => {
-                    let start = Position { line: part.first_line(self.bytes), ..part.position() };
-                    let diagnostic = Diagnostic { message: what.to_owned(), ..Diagnostic::default() };
-                    self.manifests.diagnostics.push(diagnostic.with_location(&self.file, Span::at(start)));
-                }
-            }
+        let read = read_part(&self.file, self.bytes, part);
+        if let Some(error) = read.errors.into_iter().next() {
+            return self.broken.push((error, text));
         }
+        let mentions_redis = may_concern_redis(text.as_bytes());
+        let facts = PartFacts {
+            part,
+            first_line: part.first_line(self.bytes),
+            is_alone: read.items.len() == 1,
+            mentions_redis,
+            mentions_us: mentions_redis && text.contains("plimsol"),
+        };
+        let (before, mut slips) = (self.manifests.objects, Slips::default());
+        for item in read.items {
+            self.read_item(&mut slips, item.path, item.value, facts);
+        }
+        if let Some(lost) = find_lost_object(&read.notes) {
+            self.broken.push((lost, text));
+        } else if self.manifests.objects > before {
+            self.manifests.notes.extend(read.notes);
+        } else if slips.is_empty() && mentions_redis && before > 0 && signs::is_workload_fragment(text) {
+            let message = "containers outside any object; is the `---` above them meant to be there?";
+            let start = Span::at(Position { line: facts.first_line, ..part.position() });
+            self.broken.push((Diagnostic::of_file(&self.file, message).with_location(&self.file, start), text));
+        }
+        self.report_slips(slips, part);
     }
 
-    fn object(&mut self, path: yaml::Path, mut object: Value, part: Part, is_alone: bool) {
+    fn read_item(&mut self, slips: &mut Slips, path: yaml::Path, value: Value, facts: PartFacts) {
+        if let Some(typo) = typos::find_header_typo(&value, facts.mentions_redis) {
+            return slips.add(vec![typo], &path, &value);
+        }
+        if !typos::is_object(&value) {
+            return;
+        }
+        let name = ObjectRef::of(&value);
+        if let Some(kind) = Kind::of(&name).filter(|_| facts.mentions_redis) {
+            let mut found = typos::find_typos(&value, kind);
+            if facts.mentions_us {
+                found.extend(typos::find_misplaced_ignores(&value, &name, kind));
+            }
+            for typo in &mut found {
+                typo.message = format!("{}: {}", name.to_string().trim_end(), typo.message);
+            }
+            slips.add(found, &path, &value);
+        }
+        self.keep(name, path, value, facts);
+    }
+
+    fn keep(&mut self, mut name: ObjectRef, path: yaml::Path, mut object: Value, facts: PartFacts) {
         self.manifests.objects += 1;
-        let (file, line) = (Arc::clone(&self.file), part.first_line(self.bytes));
-        let mut name = ObjectRef::of(&object);
+        let (file, line, part) = (Arc::clone(&self.file), facts.first_line, facts.part);
         if let Some(reason) = Reason::of(&name, &object) {
             self.manifests.unjudged.push(Unjudged { file: Arc::clone(&file), line, name: name.clone(), reason });
         }
@@ -172,32 +294,78 @@ impl Reader<'_> {
             name = ObjectRef::of(&object);
         }
         let is_named = json::at(&object, "/metadata/name").is_some();
-        let value = match (self.choose)(&name, &object, part.slice(self.bytes)) {
+        let value = match (self.choose)(&name, &object, facts.mentions_redis) {
             Keep::Nothing => return,
             // One of many would make all of them be read again.
-            Keep::Name if is_alone => OnceLock::new(),
+            Keep::Name if facts.is_alone => OnceLock::new(),
             Keep::Name | Keep::Value => OnceLock::from(Arc::new(object)),
         };
         let source = Arc::clone(&self.source);
-        self.manifests.documents.push(Document { file, line, name, is_named, is_served, value, source, part, path });
+        let mut document = Document { file, line, name, is_named, is_served, value, source, part, path };
+        if let Some(namespace) = self.release_namespace {
+            document.put_into(namespace);
+        }
+        self.manifests.documents.push(document);
+    }
+
+    fn report_slips(&mut self, slips: Slips, part: Part) {
+        for Located { diagnostic, effect, hides_redis } in slips.locate(&self.file, self.bytes, part) {
+            match effect {
+                Effect::Unused => self.manifests.notes.push(diagnostic),
+                Effect::Refused | Effect::Hidden => self.manifests.add_unread(diagnostic, hides_redis),
+            }
+        }
+    }
+
+    /// Decides what the broken documents are: parts of a chart's template, manifests, or somebody else's data.
+    fn finish(self) -> Manifests {
+        let Self { file, bytes, broken, mut manifests, .. } = self;
+        manifests.documents.shrink_to_fit();
+        if broken.is_empty() && manifests.diagnostics.is_empty() {
+            return manifests;
+        }
+        if signs::is_chart_template(&file, std::str::from_utf8(bytes).unwrap_or_default()) {
+            let errors = broken.into_iter().map(|(error, _)| error).chain(std::mem::take(&mut manifests.diagnostics));
+            let remarks = if may_concern_redis(bytes) { &mut manifests.notes } else { &mut manifests.skipped };
+            remarks.extend(errors.take(1));
+            return Manifests { unread_redis: 0, ..manifests };
+        }
+        let has_manifests = manifests.objects > 0 || broken.iter().any(|(_, text)| signs::is_manifest(text));
+        for (error, text) in broken {
+            if has_manifests {
+                manifests.add_unread(error, signs::may_hold_redis(text));
+            } else {
+                manifests.skipped.push(error);
+            }
+        }
+        manifests
     }
 }
 
-/// Why a value is not a Kubernetes object.
-enum Lacks {
-    /// It is somebody else's: chart values, for example.
-    All,
-    /// It was to be one.
-    One(&'static str),
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-fn find_missing_fields(value: &Value) -> Option<Lacks> {
-    let has = |key: &str| value.get(key).and_then(Value::as_str).is_some_and(|word| !word.is_empty());
-    match (has("apiVersion"), has("kind")) {
-        (true, true) => None,
-        (false, false) => Some(Lacks::All),
-        _ if !value.get("metadata").is_some_and(Value::is_object) => Some(Lacks::All),
-        (true, false) => Some(Lacks::One("an object with `apiVersion` and without `kind`")),
-        (false, true) => Some(Lacks::One("an object with `kind` and without `apiVersion`")),
+    /// Returns how often reading goes over each byte of a text, and the objects found.
+    fn count_passes(text: &str) -> (usize, usize) {
+        yaml::SLICED.set(0);
+        let objects = read_held("a.json", text.to_owned(), |_, _, _| Keep::Name).objects;
+        (yaml::SLICED.get() / text.len(), objects)
+    }
+
+    #[test]
+    fn a_list_on_one_line_takes_as_many_passes_at_any_length() {
+        let item = r#"{"apiVersion":"v1","kind":"Pod","metadata":{"name":"redis","labels":{"a":1}}}"#;
+        for count in [30, 3000] {
+            let text = format!(r#"{{"apiVersion":"v1","kind":"List","items":[{}]}}"#, vec![item; count].join(","));
+            assert_eq!(count_passes(&text), (4, count));
+        }
+    }
+
+    #[test]
+    fn large_unrelated_documents_are_never_parsed() {
+        for text in [format!("[{}1]", r#"{"a":{"apiVersion":1,"kind":2}},"#.repeat(9000)), "- a: 1\n".repeat(20_000)] {
+            assert_eq!(count_passes(&text), (1, 0));
+        }
     }
 }

@@ -3,19 +3,38 @@
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
+use std::sync::OnceLock;
 
-/// The most bytes that are read of a pipe or device, of which nobody knows how much comes.
-const MAX_STREAM: u64 = 256 << 20;
+use crate::kubernetes::Quantity;
+
+const DEFAULT_MAX_SIZE: u64 = 512 << 20;
+/// Enough of a file to tell what it is.
+const HEAD: u64 = 64 << 10;
+
+/// The limit of `--max-file-size`, which holds for every file that the process reads.
+static MAX_SIZE: OnceLock<u64> = OnceLock::new();
+
+/// Sets the size of the largest file or stream that is read, in bytes. Only the first call counts.
+pub(crate) fn set_max_file_size(bytes: u64) {
+    let _ = MAX_SIZE.set(bytes);
+}
+
+fn max_size() -> u64 {
+    MAX_SIZE.get().copied().unwrap_or(DEFAULT_MAX_SIZE)
+}
 
 /// All bytes of a file.
 ///
 /// # Errors
-/// When it can't be read, or is a device that goes on and on.
+/// When it can't be read, or is larger than the limit.
 pub(crate) fn read_file(path: &Path) -> io::Result<Vec<u8>> {
     let file = File::open(path)?;
     let metadata = file.metadata()?;
     if !metadata.is_file() || metadata.len() == 0 {
-        return read_stream(file, MAX_STREAM);
+        return read_stream(file, max_size());
+    }
+    if metadata.len() > max_size() {
+        return Err(too_large(max_size()));
     }
     // With its size known a file takes one read, and there may be very many.
     let mut bytes = Vec::new();
@@ -29,14 +48,26 @@ pub(crate) fn read_file(path: &Path) -> io::Result<Vec<u8>> {
 /// # Errors
 /// As those of [`read_file`].
 pub(crate) fn read_stdin() -> io::Result<Vec<u8>> {
-    read_stream(io::stdin().lock(), MAX_STREAM)
+    read_stream(io::stdin().lock(), max_size())
+}
+
+/// Returns the start of a regular file; `None` for a pipe or device, which can't be read twice.
+pub(super) fn read_head(path: &Path) -> Option<Vec<u8>> {
+    let mut bytes = Vec::new();
+    path.is_file().then(|| File::open(path))?.ok()?.take(HEAD).read_to_end(&mut bytes).ok()?;
+    Some(bytes)
+}
+
+fn too_large(most: u64) -> io::Error {
+    let message = format!("is larger than {}; split it, or raise --max-file-size", Quantity::of_bytes(most));
+    io::Error::new(io::ErrorKind::FileTooLarge, message)
 }
 
 fn read_stream(stream: impl Read, most: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    let read = stream.take(most + 1).read_to_end(&mut bytes)?;
+    let read = stream.take(most.saturating_add(1)).read_to_end(&mut bytes)?;
     if read as u64 > most {
-        return Err(io::Error::other(format!("goes on after {} MiB: write it to a file first", most >> 20)));
+        return Err(too_large(most));
     }
     Ok(bytes)
 }
@@ -48,7 +79,7 @@ mod tests {
     #[test]
     fn a_stream_without_end_is_given_up() {
         let error = read_stream(io::repeat(0), 1 << 20).unwrap_err();
-        assert_eq!(error.to_string(), "goes on after 1 MiB: write it to a file first");
+        assert_eq!(error.to_string(), "is larger than 1Mi; split it, or raise --max-file-size");
         assert_eq!(read_stream(&b"port 1"[..], 6).unwrap(), b"port 1");
         assert_eq!(read_file(Path::new("/dev/null")).unwrap(), b"");
     }

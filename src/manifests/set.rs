@@ -9,13 +9,11 @@ use serde_json::Value;
 
 use super::document::{Document, Source};
 use super::labels::namespace_labels;
-use super::name_index::NameIndex;
+use super::name_index::{NameIndex, NamesakeIndex};
 use super::read::{Keep, Manifests};
 use super::unjudged::Unjudged;
 use super::unseen::Unseen;
-use crate::kubernetes::{
-    ClientIndex, Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, index_clients, may_concern_redis,
-};
+use crate::kubernetes::{ClientIndex, Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, index_clients};
 use crate::policy::{self, Labels};
 use crate::workload::Reading;
 use crate::yaml::Diagnostic;
@@ -24,6 +22,10 @@ use crate::yaml::Diagnostic;
 pub(crate) struct ManifestSet {
     /// What could not be read.
     pub(crate) diagnostics: Vec<Diagnostic>,
+    /// How many of the `diagnostics`, from the first, are of documents that may hold Redis.
+    pub(crate) unread_redis: usize,
+    /// Remarks that fail no run, such as a duplicate key or an assumed namespace.
+    pub(crate) notes: Vec<Diagnostic>,
     /// What is not judged as it is.
     pub(crate) unjudged: Vec<Unjudged>,
     /// Names that are defined more than once in one folder.
@@ -35,6 +37,7 @@ pub(crate) struct ManifestSet {
     documents: Vec<Document>,
     /// Several documents have one name where folders hold the same application.
     by_name: NameIndex,
+    namesakes: NamesakeIndex,
     /// The indices of `documents` by kind, in their order.
     by_kind: HashMap<String, Vec<usize>>,
     /// For objects of a cluster, what was not read of it; nothing for manifests, which are all that there is.
@@ -50,16 +53,30 @@ impl ManifestSet {
         Self::new(Manifests::read_chosen(paths, choose), namespace)
     }
 
-    fn new(manifests: Manifests, namespace: Option<&str>) -> Self {
-        let Manifests { mut documents, mut diagnostics, unjudged, objects, absent } = manifests;
-        if let Some(namespace) = namespace {
-            for document in &mut documents {
-                document.put_into(namespace);
-            }
+    /// Objects that were read already, as a set.
+    pub(crate) fn of_documents(documents: Vec<Document>) -> Self {
+        Self::index(Manifests { documents, ..Manifests::default() })
+    }
+
+    fn new(mut manifests: Manifests, namespace: Option<&str>) -> Self {
+        match namespace {
+            Some(namespace) => manifests.documents.iter_mut().for_each(|document| document.put_into(namespace)),
+            None => manifests.infer_namespaces(),
         }
-        diagnostics.sort_by(|one, other| place_of(one).cmp(&place_of(other)));
+        Self::index(manifests)
+    }
+
+    fn index(mut manifests: Manifests) -> Self {
+        let notes = manifests.take_notes();
+        let Manifests { documents, mut diagnostics, unread_redis, unjudged, objects, absent, .. } = manifests;
+        let (of_redis, others) = diagnostics.split_at_mut(unread_redis);
+        for diagnostics in [of_redis, others] {
+            diagnostics.sort_by(|one, other| place_of(one).cmp(&place_of(other)));
+        }
         let by_name = NameIndex::new(documents.iter().map(|document| &document.name));
         let repeats = find_repeats(&documents, &by_name);
+        let shared = by_name.find_shared().into_iter().filter_map(|index| Some((index, documents.get(index)?)));
+        let namesakes = NamesakeIndex::new(shared.map(|(index, document)| (index, &document.name, &*document.file)));
         let mut by_kind: HashMap<String, Vec<usize>> = HashMap::new();
         for (index, document) in documents.iter().enumerate() {
             match by_kind.get_mut(&document.name.kind) {
@@ -70,12 +87,15 @@ impl ManifestSet {
         let lists = Kind::all().iter().chain([&Kind::REDIS_CANDIDATES]).map(|kind| (kind, OnceLock::new())).collect();
         Self {
             diagnostics,
+            unread_redis,
+            notes,
             unjudged,
             repeats,
             objects,
             absent,
             documents,
             by_name,
+            namesakes,
             by_kind,
             unseen: None,
             clients: OnceLock::new(),
@@ -87,7 +107,7 @@ impl ManifestSet {
     pub(crate) fn of_cluster(kept: Vec<Arc<Value>>, objects: usize, unseen: Unseen) -> Self {
         let (file, source) = (Arc::from("the cluster"), Arc::new(Source::Held(Arc::default())));
         let documents = kept.into_iter().map(|object| Document::of_cluster(&file, &source, object)).collect();
-        let set = Self::new(Manifests { documents, objects, ..Manifests::default() }, None);
+        let set = Self::index(Manifests { documents, objects, ..Manifests::default() });
         Self { unseen: Some(unseen), ..set }
     }
 
@@ -156,6 +176,25 @@ impl ManifestSet {
         alike.filter(move |document| document.name == *name)
     }
 
+    /// The document of a name that is nearest to a file; of several as near, the last.
+    pub(super) fn find_nearest(&self, name: &ObjectRef, file: &str) -> Option<&Document> {
+        let mut named = self.named(name);
+        let first = named.next()?;
+        if named.next().is_none() {
+            return Some(first);
+        }
+        let mut near = self.namesakes.find_near(name, file).filter_map(|index| self.documents.get(index));
+        near.find(|document| document.name == *name)
+    }
+
+    /// Returns false for a document that a later one of its file replaces, or that the last of its name repeats.
+    fn is_listed(&self, document: &Document) -> bool {
+        let near = self.namesakes.find_near(&document.name, &document.file);
+        let mut near = near.filter_map(|index| self.documents.get(index)).filter(|_| document.is_named);
+        let (Some(in_file), Some(last)) = (near.next(), near.last()) else { return true };
+        std::ptr::eq(in_file, document) && (std::ptr::eq(last, document) || last.value() != document.value())
+    }
+
     /// All objects of a kind in a namespace.
     pub(super) fn list(&self, kind: &'static Kind, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
         if *kind == Kind::CLIENTS {
@@ -173,16 +212,18 @@ impl ManifestSet {
         self.clients.get_or_init(|| {
             let documents = self.documents.iter();
             let running = documents.filter(|document| Kind::of(&document.name).is_some_and(Kind::runs_pods));
-            index_clients(running.map(|document| &**document.value()), self)
+            index_clients(running.filter(|document| self.is_listed(document)).map(|document| &**document.value()), self)
         })
     }
 
     fn read_all(&self, kind: &'static Kind) -> Snapshot {
         if *kind == Kind::REDIS_CANDIDATES {
-            return Snapshot::complete(self.candidates().map(Document::value));
+            return Snapshot::complete(
+                self.candidates().filter(|document| self.is_listed(document)).map(Document::value),
+            );
         }
         let documents = self.documents.iter().filter(|document| Kind::of(&document.name) == Some(kind));
-        Snapshot::complete(documents.map(Document::value))
+        Snapshot::complete(documents.filter(|document| self.is_listed(document)).map(Document::value))
     }
 }
 
@@ -205,7 +246,7 @@ impl Inventory for ManifestSet {
 }
 
 /// What is kept of an object while files are read.
-fn choose(name: &ObjectRef, object: &Value, text: &[u8]) -> Keep {
+fn choose(name: &ObjectRef, object: &Value, mentions_redis: bool) -> Keep {
     let Some(kind) = Kind::of(name) else {
         return match (name.group(), name.kind.as_str()) {
             (policy::GROUP, _) => Keep::Value,
@@ -216,7 +257,7 @@ fn choose(name: &ObjectRef, object: &Value, text: &[u8]) -> Keep {
     };
     match kind.role {
         KindRole::Workload if kind.is_operator_resource() => Keep::Value,
-        KindRole::Workload | KindRole::Controller if may_be_redis(object, text) => Keep::Value,
+        KindRole::Workload | KindRole::Controller if mentions_redis || may_be_redis(object) => Keep::Value,
         // By their labels Namespaces decide which policy holds, and a default PriorityClass which quotas count a Pod.
         KindRole::Surroundings | KindRole::Policy => Keep::Value,
         KindRole::Configuration | KindRole::Neighbour if kind.listed || *kind == Kind::SERVICE => Keep::Value,
@@ -227,8 +268,8 @@ fn choose(name: &ObjectRef, object: &Value, text: &[u8]) -> Keep {
 }
 
 /// Whether a workload may be a Redis: its start script may be in a ConfigMap, which nobody has read yet.
-fn may_be_redis(object: &Value, text: &[u8]) -> bool {
-    may_concern_redis(text) || !matches!(Reading::of_object(object, &Snapshot::new()), Reading::NotRedis)
+fn may_be_redis(object: &Value) -> bool {
+    !matches!(Reading::of_object(object, &Snapshot::new()), Reading::NotRedis)
 }
 
 fn place_of(diagnostic: &Diagnostic) -> (Option<&str>, Option<usize>) {

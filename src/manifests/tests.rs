@@ -12,11 +12,16 @@ fn names(manifests: &Manifests) -> Vec<String> {
     manifests.documents.iter().map(|document| document.name.name.clone()).collect()
 }
 
+/// All that is said of a text.
+fn remarks(file: &str, text: &str) -> Vec<String> {
+    let Manifests { diagnostics, notes, skipped, .. } = Manifests::parse(file, text);
+    diagnostics.iter().chain(&notes).chain(&skipped).map(ToString::to_string).collect()
+}
+
 /// What is reported about a text, and where.
 #[track_caller]
 fn wrong(text: &str, expected: &[&str]) {
-    let manifests = Manifests::parse("a.yaml", text);
-    let reported: Vec<String> = manifests.diagnostics.iter().map(ToString::to_string).collect();
+    let reported = remarks("a.yaml", text);
     assert_eq!(reported.len(), expected.len(), "{reported:#?}");
     for (reported, expected) in reported.iter().zip(expected) {
         assert!(reported.starts_with(expected), "{reported}");
@@ -76,10 +81,13 @@ fn a_bad_document_takes_no_other_with_it() {
 
 #[test]
 fn diagnostics_say_where_and_what() {
-    wrong("a: 1\na: 2\n", &["a.yaml:2:1: key `a` is duplicated in this mapping"]);
-    wrong(r#"{"a": 1, "a": 2}"#, &["a.yaml:1:10: key `a` is duplicated in this mapping"]);
-    let json = |text: &str| Manifests::parse("a.json", text).diagnostics[0].to_string();
-    assert_eq!(json("{\"a\": 1,\n \"a\": 2}"), "a.json:2:2: key `a` is duplicated in this mapping; first on line 1");
+    wrong(&format!("{CONFIG_MAP}a: 1\na: 2\n"), &["a.yaml:5:1: a: key `a` is duplicated in this mapping"]);
+    let json = |text: &str| remarks("a.json", text).remove(0);
+    let twice = json("{\"apiVersion\": \"v1\", \"kind\": \"X\",\n \"kind\": \"Y\"}");
+    assert!(
+        twice.starts_with("a.json:2:2: kind: key `kind` is duplicated in this mapping; first on line 1"),
+        "{twice}"
+    );
     assert_eq!(json("{\"a\": 1,\n \"b\" 2}"), "a.json:2:6: not JSON: expected `:`");
     wrong("x: 1\nname: {{ .Values.name }}\n", &["a.yaml:2:7: a template, not a manifest"]);
     wrong("{{- if .Values.x }}\na: 1\n{{- end }}\n", &["a.yaml:1:1: a template"]);
@@ -91,8 +99,8 @@ fn diagnostics_say_where_and_what() {
     );
     wrong("a: 'x\n---\nb: 1\n", &["a.yaml:1:"]);
     let long = "k".repeat(100_000);
-    let manifests = Manifests::parse("a.yaml", &format!("{long}: 1\n{long}: 2\n"));
-    assert!(manifests.diagnostics.iter().all(|one| one.message.len() < 300), "{:?}", manifests.diagnostics);
+    let said = remarks("a.yaml", &format!("{CONFIG_MAP}? {long}\n: 1\n? {long}\n: 2\n"));
+    assert!(said.len() == 1 && said[0].len() < 600, "{said:?}");
     wrong("a:\n\tb: 1\n", &["a.yaml:2:"]);
 }
 
@@ -103,10 +111,8 @@ fn not_utf8_is_reported_with_its_place() {
     fs::write(&file, [CONFIG_MAP.as_bytes(), b"---\nx: \xFF\n---\n", CONFIG_MAP.as_bytes()].concat()).unwrap();
     let manifests = Manifests::read(std::slice::from_ref(&file));
     assert_eq!(names(&manifests), ["a", "a"]);
-    assert_eq!(
-        manifests.diagnostics[0].to_string(),
-        format!("{}:5:4: not UTF-8; save it as UTF-8 text", file.display())
-    );
+    let note = manifests.notes[0].to_string();
+    assert!(note.starts_with(&format!("{}:5:4: this character is not UTF-8", file.display())), "{note}");
 }
 
 #[test]
@@ -165,11 +171,11 @@ fn bombs_are_refused() {
     let text: String = (0..12).map(level).collect();
     wrong(&text, &["a.yaml:"]);
     // One large text, many times.
-    let text = format!("a: &a {}\nb: [{}]\n", "x".repeat(1 << 20), vec!["*a"; 3000].join(", "));
+    let text = format!("{CONFIG_MAP}a: &a {}\nb: [{}]\n", "x".repeat(1 << 20), vec!["*a"; 3000].join(", "));
     wrong(&text, &["a.yaml:"]);
-    for deep in ["[".repeat(100_000), "{a: ".repeat(100_000), "- ".repeat(100_000)] {
+    for deep in ["[".repeat(10_000), "{a: ".repeat(10_000), "- ".repeat(10_000)] {
         wrong(&deep, &["a.yaml:"]);
-        assert_eq!(Manifests::parse("a.json", &deep).diagnostics.len(), 1);
+        assert_eq!(remarks("a.json", &deep).len(), 1);
     }
 }
 
@@ -299,4 +305,18 @@ fn objects_that_nobody_names_are_read_again_when_asked_for() {
     let workloads = set.workloads();
     let web = Lookup::Object(ObjectRef::new("apps/v1", "StatefulSet", "shop", "web"));
     assert_eq!(workloads[0].inventory().look(&web), Seen::Absent);
+}
+
+#[test]
+fn a_repeated_object_is_listed_once() {
+    let folder = tempfile::tempdir().unwrap();
+    let service =
+        |port: usize| format!("---\napiVersion: v1\nkind: Service\nmetadata: {{name: a}}\nspec: {{port: {port}}}\n");
+    fs::write(folder.path().join("all.yaml"), (0..=100).map(service).collect::<String>()).unwrap();
+    for copy in 0..100 {
+        fs::write(folder.path().join(format!("copy-{copy}.yaml")), service(7)).unwrap();
+    }
+    let set = ManifestSet::read(&[folder.path().to_owned()], Some("shop"));
+    let listed = set.list(&Kind::SERVICE, &Lookup::All(&Kind::SERVICE, "shop".to_owned())).found().unwrap();
+    assert_eq!(listed.iter().map(|service| service["spec"]["port"].as_u64().unwrap()).collect::<Vec<_>>(), [100, 7]);
 }

@@ -13,7 +13,7 @@ use super::nearest::NearestFirst;
 use super::parallel::map_in_parallel;
 use super::resource::{Part, has_resource, read_parts};
 use super::set::ManifestSet;
-use crate::engine::{self, IGNORE, Judged, ResourcePart, Standing, as_its_maker_leaves_it};
+use crate::engine::{self, IGNORE, IGNORE_REASON, Judged, ResourcePart, Standing, as_its_maker_leaves_it};
 use crate::kubernetes::{Inventory, ObjectRef, Place};
 use crate::operators::{Component, Note};
 use crate::policy::{Action, Policies, labels_of};
@@ -220,7 +220,9 @@ impl<'a> ManifestWorkload<'a> {
     pub(crate) fn unknown_rules(&self) -> impl Iterator<Item = Diagnostic> {
         engine::unknown_words(self.resource()).filter(|_| self.is_first()).map(|word| {
             let message = format!("{}: annotation {IGNORE} names `{word}`, which is not a rule", self.name());
-            self.document.diagnostic(message)
+            let help =
+                word.contains(' ').then(|| format!("separate rules by commas; a reason goes into {IGNORE_REASON}"));
+            Diagnostic { help, ..self.document.diagnostic(message) }
         })
     }
 }

@@ -1,8 +1,11 @@
 //! Numbers and booleans where Kubernetes takes texts alone: the API server refuses the object, and YAML makes them of words
 //! without quotes.
 
+use std::collections::HashSet;
+
 use serde_json::Value;
 
+use super::typos::wrong_type;
 use super::workload::{ManifestWorkload, locate_in_manifests};
 use crate::kubernetes::{Lookup, Place, Pointer, Seen, json, list};
 use crate::yaml::Diagnostic;
@@ -17,6 +20,7 @@ struct WrongType {
 /// Names them in the words and variables of containers, and in the ConfigMaps that workloads use.
 pub(crate) fn find_wrong_types(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
     let mut found: Vec<(&ManifestWorkload, Place, String)> = Vec::new();
+    let mut config_maps = HashSet::new();
     for workload in workloads {
         for WrongType { at, found: what } in in_template(workload.object(), &workload.workload.template) {
             let place = workload.written_at(workload.workload.place(at));
@@ -28,11 +32,11 @@ pub(crate) fn find_wrong_types(workloads: &[ManifestWorkload]) -> Vec<Diagnostic
         for reference in &workload.workload.references {
             let Lookup::Object(name) = reference else { continue };
             let Seen::Found(config_map) = workload.inventory().object(name) else { continue };
-            for WrongType { at, found: what } in in_map(config_map).into_iter().filter(|_| name.kind == "ConfigMap") {
-                let place = Place::new(name.clone(), at);
-                if !found.iter().any(|(_, known, _)| *known == place) {
-                    found.push((workload, place, describe(&name.to_string(), what)));
-                }
+            if name.kind != "ConfigMap" || !config_maps.insert(std::ptr::from_ref::<Value>(config_map)) {
+                continue;
+            }
+            for WrongType { at, found: what } in in_map(config_map) {
+                found.push((workload, Place::new(name.clone(), at), describe(&name.to_string(), what)));
             }
         }
     }
@@ -51,7 +55,7 @@ pub(crate) fn find_wrong_types(workloads: &[ManifestWorkload]) -> Vec<Diagnostic
 }
 
 fn describe(object: &str, found: &str) -> String {
-    format!("{object}: the API server refuses {found} where a text belongs")
+    format!("{object}: the API server refuses {found} where a string belongs")
 }
 
 fn in_template(object: &Value, template: &Pointer) -> Vec<WrongType> {
@@ -83,15 +87,6 @@ fn in_map(config_map: &Value) -> Vec<WrongType> {
         found.extend(wrong_type(value).map(|found| WrongType { at: Pointer::new("/data").key(key), found }));
     }
     found
-}
-
-fn wrong_type(value: &Value) -> Option<&'static str> {
-    match value {
-        Value::Number(_) => Some("a number"),
-        Value::Bool(_) => Some("true or false (`yes`, `no`, `on` and `off` without quotes)"),
-        Value::Array(_) | Value::Object(_) => Some("a list or map"),
-        Value::String(_) | Value::Null => None,
-    }
 }
 
 #[cfg(test)]

@@ -25,7 +25,7 @@ impl Policies {
             }
             document.with_spans(warnings)
         });
-        Ok(warnings.map(Warning).collect())
+        Ok(loaded.notes.into_iter().chain(warnings).map(Warning).collect())
     }
 
     /// All that is known of an exception beside these policies.

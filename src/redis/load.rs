@@ -10,13 +10,14 @@ use super::args::{Arguments, Reading, readings, takes_more};
 use super::budget::{Budget, MAX_DEPTH, TooMuch, keep_problem};
 use super::commands::Commands;
 use super::glob::fits;
+use super::invisible::{find_look_alike, is_look_alike, shown_name};
 use super::kind::ValueKind;
 use super::line::{Quotes, split_line, split_line_as};
 use super::loaded::{
     Applied, FileSeen, Files, Loaded, Mode, Origin, Problem, ProblemKind, Stage, Start, Unseen, UnseenPart,
 };
 use super::redacted::is_secret_directive;
-use super::refused::{Line, Refused, describe_invisible, is_invisible, shown_name};
+use super::refused::{Line, Refused};
 use super::sentinel;
 use super::server::Knowledge;
 use super::text::{Part, Text};
@@ -221,9 +222,9 @@ impl Loader<'_> {
         }
         if let Err(refused) = self.directive(line, &name, words) {
             let shown = shown_name(&name);
-            let message = match describe_invisible(line.text) {
-                Some(found) if name.contains(is_invisible) => {
-                    format!("{shown}: the line has {found}; retype it with plain spaces")
+            let message = match find_look_alike(line.text) {
+                Some(found) if name.contains(is_look_alike) => {
+                    format!("{shown}: the line has {found}; type it again")
                 }
                 Some(found) => format!("{shown}: {}; the line has {found}", refused.message),
                 None => format!("{shown}: {}", refused.message),

@@ -12,6 +12,7 @@ mod config_set;
 mod effective;
 mod glob;
 mod image;
+mod invisible;
 mod kind;
 mod line;
 mod load;

@@ -1,7 +1,6 @@
 //! Why a server refuses a line, and whether that is certain: another version or a template may see to it.
 
 use super::loaded::{Origin, Problem, ProblemKind, Stage};
-use super::redacted::is_secret_directive;
 
 /// A line that is being read.
 pub(crate) struct Line<'a> {
@@ -135,31 +134,6 @@ fn column(line: &[u8], kind: ProblemKind) -> Option<u32> {
         _ => 1,
     };
     u32::try_from(column).ok()
-}
-
-/// Returns the part of a refused directive's name that a message may show. A password may follow a `=`, or a character that
-/// only looks like a space.
-pub(super) fn shown_name(name: &str) -> String {
-    let first = name.split(is_invisible).next().unwrap_or(name);
-    let name = if first == "sentinel" || is_secret_directive(first) { first } else { name };
-    name.chars().take_while(|letter| *letter != '=').take(64).collect()
-}
-
-/// Returns true for a character that looks like a space or like nothing, and that redis-server takes as part of a word.
-pub(super) fn is_invisible(letter: char) -> bool {
-    !letter.is_ascii()
-        && (letter.is_whitespace() || matches!(letter, '\u{200b}'..='\u{200d}' | '\u{2060}' | '\u{feff}'))
-}
-
-/// Names the first such character of a line.
-pub(super) fn describe_invisible(line: &[u8]) -> Option<String> {
-    let letter = String::from_utf8_lossy(line).chars().find(|letter| is_invisible(*letter))?;
-    let name = match letter {
-        '\u{a0}' | '\u{202f}' => "a no-break space",
-        _ if letter.is_whitespace() => "a Unicode space",
-        _ => "an invisible character",
-    };
-    Some(format!("{name} (U+{:04X})", u32::from(letter)))
 }
 
 #[cfg(test)]

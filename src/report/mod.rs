@@ -71,6 +71,8 @@ pub struct Report {
     pub objects: usize,
     /// The files, documents or kinds that could not be read.
     pub unreadable: Vec<Diagnostic>,
+    /// How many of the `unreadable`, from the first, may hold Redis: they fail the run.
+    pub(crate) unread_redis: usize,
     /// How many objects may run Redis and are not judged, such as the resources of operators.
     pub passed_over: usize,
     /// The one namespace of a cluster that was audited; nothing where there is no such bound.
@@ -149,6 +151,14 @@ impl LocatedFinding {
 }
 
 impl Report {
+    /// Adds what could not be read, of which the first `of_redis` may hold Redis.
+    pub(crate) fn add_unread(&mut self, diagnostics: &[Diagnostic], of_redis: usize) {
+        let (first, others) = diagnostics.split_at(of_redis.min(diagnostics.len()));
+        self.unreadable.splice(self.unread_redis..self.unread_redis, first.iter().cloned());
+        self.unreadable.extend_from_slice(others);
+        self.unread_redis += first.len();
+    }
+
     /// Returns the writes that a workload's peak is counted with: the same as in its findings.
     fn writes_of(&self, reported: &ReportedWorkload) -> Writes {
         self.writes.get(&reported.workload.object).copied().unwrap_or_default()

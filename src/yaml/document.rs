@@ -31,6 +31,8 @@ pub(crate) struct Documents {
     pub(crate) objects: Vec<Document>,
     /// Why documents of it can't be read.
     pub(crate) errors: Vec<Diagnostic>,
+    /// Values that are written and do not count, such as the first of two equal keys.
+    pub(crate) notes: Vec<Diagnostic>,
 }
 
 /// Reads all documents of a file; `file` is its name in diagnostics.
@@ -39,6 +41,7 @@ pub(crate) fn read_documents(file: &str, text: &str) -> Documents {
     let mut documents = Documents::default();
     for part in split_parts(text.as_bytes()) {
         let read = read_part(&file, text.as_bytes(), part);
+        documents.notes.extend(read.notes);
         if read.items.is_empty() {
             documents.errors.extend(read.errors);
             continue;
@@ -46,8 +49,7 @@ pub(crate) fn read_documents(file: &str, text: &str) -> Documents {
         let tags = find_tags(text.get(part.start..part.end).unwrap_or_default());
         let meant: Vec<(Path, String)> =
             tags.iter().filter_map(|tag| Some((tag.path.clone(), tag.meant.clone()?))).collect();
-        let mut misread = read.errors;
-        misread.extend(tags.into_iter().map(|tag| tag.placed_in(&file, part)));
+        let misread: Vec<Diagnostic> = tags.into_iter().map(|tag| tag.placed_in(&file, part)).collect();
         for item in read.items {
             let (file, text, above) = (Arc::clone(&file), Arc::clone(&text), item.path);
             let misread = misread.iter().filter_map(|diagnostic| diagnostic.below(&above)).collect();
@@ -135,7 +137,8 @@ mod tests {
     fn assert_diagnostics(text: &str, expected: &[&str]) {
         let documents = read_documents("x.yaml", text);
         let misread = documents.objects.iter().flat_map(|object| &object.misread);
-        let reported: Vec<String> = documents.errors.iter().chain(misread).map(ToString::to_string).collect();
+        let reported: Vec<String> =
+            documents.errors.iter().chain(&documents.notes).chain(misread).map(ToString::to_string).collect();
         assert_eq!(reported, expected);
     }
 
@@ -143,21 +146,25 @@ mod tests {
     fn a_key_that_occurs_twice_is_reported_with_both_lines() {
         assert_diagnostics(
             "k: v\n---\nb: {x: 1, x: 2}\n",
-            &["x.yaml:3:11: b.x: key `x` is duplicated in this mapping; first on line 3"],
+            &[
+                "x.yaml:3:11: b.x: key `x` is duplicated in this mapping; first on line 3; the last one counts, as in kubectl",
+            ],
         );
         let broken = read_documents("x.yaml", "b: {c: 1, c: 2}\nd: *nope\n").errors;
         let places = broken.iter().map(|error| error.span.unwrap().start);
-        assert_eq!(places.map(|start| (start.line, start.column)).collect::<Vec<_>>(), [(1, 11), (2, 4)], "{broken:?}");
+        assert_eq!(places.map(|start| (start.line, start.column)).collect::<Vec<_>>(), [(2, 4)], "{broken:?}");
         assert_diagnostics(
             "a: 1\nb: {c: 1}\na: 2\n",
-            &["x.yaml:3:1: a: key `a` is duplicated in this mapping; first on line 1"],
+            &[
+                "x.yaml:3:1: a: key `a` is duplicated in this mapping; first on line 1; the last one counts, as in kubectl",
+            ],
         );
         assert_diagnostics(
             "a: 1\nb: {c: 1, c: 2, c: 3}\na: 2\n",
             &[
-                "x.yaml:2:11: b.c: key `c` is duplicated in this mapping; first on line 2",
-                "x.yaml:2:17: b.c: key `c` is duplicated in this mapping; first on line 2",
-                "x.yaml:3:1: a: key `a` is duplicated in this mapping; first on line 1",
+                "x.yaml:2:11: b.c: key `c` is duplicated in this mapping; first on line 2; the last one counts, as in kubectl",
+                "x.yaml:2:17: b.c: key `c` is duplicated in this mapping; first on line 2; the last one counts, as in kubectl",
+                "x.yaml:3:1: a: key `a` is duplicated in this mapping; first on line 1; the last one counts, as in kubectl",
             ],
         );
         assert_eq!(read_documents("x.yaml", "a: 1\na: 2\n").objects[0].value["a"], 2);

@@ -1,6 +1,10 @@
 //! The encodings that kubectl reads: UTF-8, UTF-16 with a byte order mark, and UTF-8 with stray bytes of a Western code page.
 
 use std::fmt;
+use std::sync::Arc;
+
+use super::diagnostic::Diagnostic;
+use super::span::{Position, Span};
 
 /// The encoding of a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -71,6 +75,26 @@ pub(crate) fn encode(text: &str, encoding: Encoding) -> Option<Vec<u8>> {
         Encoding::Latin1 => text.chars().map(to_latin1).collect(),
         Encoding::Mixed => None,
     }
+}
+
+/// Warns of the first byte outside a comment that is not UTF-8: kubectl changes that value without a word.
+pub(crate) fn find_replaced_bytes(file: &str, text: &str, encoding: Encoding) -> Option<Diagnostic> {
+    if !matches!(encoding, Encoding::Latin1 | Encoding::Mixed) {
+        return None;
+    }
+    let mut start = Position::START;
+    for line in text.split_inclusive('\n') {
+        let code = if line.starts_with('#') { "" } else { line.split(" #").next().unwrap_or_default() };
+        let found =
+            code.find(|letter: char| letter == '\u{FFFD}' || (encoding == Encoding::Latin1 && !letter.is_ascii()));
+        if let Some(before) = found.and_then(|at| code.get(..at)) {
+            let note = Diagnostic::of_file(file, "this character is not UTF-8, so kubectl replaces it with U+FFFD");
+            let span = Span::at(start.after(before));
+            return Some(note.with_help("save the file as UTF-8").with_location(&Arc::from(file), span));
+        }
+        start = start.after(line);
+    }
+    None
 }
 
 fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, DecodeError> {

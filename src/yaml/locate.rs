@@ -87,6 +87,14 @@ struct Found {
 }
 
 impl Node {
+    fn forget_below(&mut self) {
+        for below in self.below.values_mut() {
+            if below.found.take().is_some() {
+                below.forget_below();
+            }
+        }
+    }
+
     fn span_of(&self, text: &str, wanted: &Wanted) -> Span {
         if wanted.inside == Inside::Value {
             return self.value_span(text, &wanted.keys).unwrap_or(Span::at(Position::START));
@@ -128,8 +136,8 @@ impl Found {
             Inside::Whole | Inside::Value => None,
             Inside::Line(line, column) => {
                 let is_block = style == ScalarStyle::Literal && start.byte < self.end;
-                let (first, indent) = if is_block { block_start(text, start.line)? } else { return None };
-                Some(Span::of_line(text, first + line - 1, indent + column.unwrap_or(1)))
+                let (first, indent) = if is_block { block_start(text, start)? } else { return None };
+                Some(Span::of_line(text.get(first.byte..)?, line, indent + column.unwrap_or(1)).moved_to(first))
             }
             Inside::Character(characters) => {
                 let before: String = self.text.as_ref()?.chars().take(characters).collect();
@@ -142,11 +150,14 @@ impl Found {
 
 /// The first line of a literal block and its indentation. The parser names its first line that is not blank: above it
 /// come blank ones, which count, and the line with the `|`.
-fn block_start(text: &str, block: usize) -> Option<(usize, usize)> {
-    let lines: Vec<&str> = text.lines().take(block).collect();
-    let (first, above) = lines.split_last()?;
-    let blank = above.iter().rev().take_while(|line| line.trim().is_empty()).count();
-    Some((block - blank, first.chars().take_while(|letter| *letter == ' ').count()))
+fn block_start(text: &str, block: Position) -> Option<(Position, usize)> {
+    let byte = text.get(..block.byte)?.rfind('\n').map_or(0, |end| end + 1);
+    let indent = text.get(byte..)?.bytes().take_while(|byte| *byte == b' ').count();
+    let mut first = Position { line: block.line, column: 1, byte };
+    for blank in text.get(..byte)?.split_inclusive('\n').rev().take_while(|line| line.trim().is_empty()) {
+        first = Position { line: first.line - 1, column: 1, byte: first.byte - blank.len() };
+    }
+    Some((first, indent))
 }
 
 /// Finds what is wanted in a text. Whatever can't be read ends the search; what was found by then stays.
@@ -174,7 +185,9 @@ fn read_node(events: &mut Events, (event, place): &Placed, start: Position, want
         found.scalar = (!text.is_empty()).then(|| (position(place.start), *style));
         found.text = wanted.keeps_text.then(|| text.clone().into_owned());
     }
-    wanted.found = Some(found);
+    if wanted.found.replace(found).is_some() {
+        wanted.forget_below(); // A duplicate key replaces the whole value.
+    }
     match event {
         Event::MappingStart(..) if !wanted.below.is_empty() => read_mapping(events, wanted)?,
         Event::SequenceStart(..) if !wanted.below.is_empty() => read_sequence(events, wanted)?,
@@ -192,6 +205,13 @@ fn read_mapping(events: &mut Events, wanted: &mut Node) -> Option<()> {
         let (key, key_place) = events.read()?;
         let below = match &key {
             Event::MappingEnd => return Some(()),
+            Event::Scalar(key, ScalarStyle::Plain, ..) if key == "<<" => {
+                // The merge may override the keys before it: then an edit of them would change nothing.
+                for found in wanted.below.values_mut().filter_map(|below| below.found.as_mut()) {
+                    found.is_anchored = true;
+                }
+                None
+            }
             Event::Scalar(key, ..) => wanted.below.get_mut(key.as_ref()),
             Event::MappingStart(..) | Event::SequenceStart(..) => {
                 events.skip()?;

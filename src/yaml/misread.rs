@@ -118,10 +118,10 @@ impl Search<'_> {
         }
         let written = self.text.get(start.byte..self.events.end()).unwrap_or_default();
         self.found.push(Misread {
-            path: path.clone(),
+            path: path.parent().key(&shortened(key.to_owned())),
             span: Span { start, end: start.after(written) },
             message: format!("key `{}` {TWICE}", shortened(key.to_owned())),
-            help: None,
+            help: Some("the last one counts, as in kubectl".to_owned()),
             first: Some(first),
             meant: None,
         });

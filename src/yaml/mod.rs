@@ -2,6 +2,7 @@
 //! documents, `read_part` reads one into objects, `find_spans` finds where places in them are written, and a
 //! [`Diagnostic`] says what is wrong and where. Spans are found when somebody asks, and never kept.
 
+mod build;
 mod diagnostic;
 mod document;
 mod encoding;
@@ -12,7 +13,7 @@ mod misread;
 mod parse;
 mod part;
 mod path;
-mod simple;
+mod scalar;
 mod span;
 mod syntax_error;
 mod text;
@@ -20,11 +21,13 @@ mod tree;
 
 pub use self::diagnostic::{Diagnostic, Diagnostics, Warning};
 pub(crate) use self::document::{Document, read_documents};
-pub(crate) use self::encoding::{DecodeError, Encoding, decode, encode};
-pub(crate) use self::hint::{hint, hint_within};
+pub(crate) use self::encoding::{DecodeError, Encoding, decode, encode, find_replaced_bytes};
+pub(crate) use self::hint::{find_invisible, find_misspelt, hint, hint_within};
 pub(crate) use self::locate::{Inside, Wanted, find_spans};
 pub(crate) use self::parse::read_part;
-pub(crate) use self::part::{Part, split_parts};
+#[cfg(test)]
+pub(crate) use self::part::SLICED;
+pub(crate) use self::part::{Part, find_helm_namespace, split_parts};
 pub use self::path::Path;
 pub(crate) use self::path::Segment;
 pub use self::span::{Location, Position, Span};

@@ -2,22 +2,16 @@
 
 use std::sync::Arc;
 
-use serde::de::DeserializeOwned;
 use serde_json::Value;
-use serde_saphyr::options::{DuplicateKeyPolicy, MergeKeyPolicy};
 
+use super::build::{Built, build};
 use super::diagnostic::Diagnostic;
 use super::misread::find_duplicates;
 use super::part::{Part, says_nothing};
 use super::path::Path;
-use super::simple::read_simple;
 use super::span::{Position, Span};
-use super::syntax_error::SyntaxError;
-use super::tree::{MAX_DEPTH, TWICE, Tree};
-
-/// What aliases may add to what a text itself holds.
-const MAX_ALIASED_NODES: usize = 100_000;
-const MAX_ALIASED_BYTES: usize = 16 << 20;
+use super::syntax_error::{SyntaxError, shortened};
+use super::tree::{TWICE, Tree};
 
 /// One value of a document: its root, or an item of a List in it.
 #[derive(Debug, Clone, PartialEq)]
@@ -32,8 +26,10 @@ pub(crate) struct Item {
 pub(crate) struct ReadPart {
     /// What it holds. Where a key occurs twice, the last value counts.
     pub(crate) items: Vec<Item>,
-    /// Why it can't be read as it is.
+    /// Why it can't be read.
     pub(crate) errors: Vec<Diagnostic>,
+    /// Values that are written and do not count.
+    pub(crate) notes: Vec<Diagnostic>,
 }
 
 /// Reads one document of a file.
@@ -44,27 +40,25 @@ pub(crate) fn read_part(file: &Arc<str>, bytes: &[u8], part: Part) -> ReadPart {
         Ok(text) => text,
         Err(error) => return ReadPart::failed(not_utf8(bytes, error.valid_up_to()).into_diagnostic(file, part)),
     };
-    match parse_values::<false>(text, file) {
-        Ok(values) => ReadPart { items: unpack_all(values), errors: Vec::new() },
-        Err(error) if error.message.contains(TWICE) => {
-            let duplicates = find_duplicates(text).into_iter();
-            let mut errors: Vec<Diagnostic> = duplicates.map(|found| found.placed_in(file, part)).collect();
-            match parse_values::<true>(text, file) {
-                Ok(values) if !errors.is_empty() => ReadPart { items: unpack_all(values), errors },
-                Ok(_) => ReadPart::failed(error.into_diagnostic(file, part)),
-                Err(later) => {
-                    errors.push(later.into_diagnostic(file, part));
-                    ReadPart { items: Vec::new(), errors }
-                }
-            }
-        }
-        Err(error) => ReadPart::failed(error.into_diagnostic(file, part)),
+    let built = match parse_values(text, file) {
+        Ok(built) => built,
+        Err(error) => return ReadPart::failed(error.into_diagnostic(file, part)),
+    };
+    let mut notes = Vec::new();
+    if built.has_replaced_keys {
+        notes.extend(find_duplicates(text).into_iter().map(|found| found.placed_in(file, part)));
     }
+    for (at, key) in built.overrides {
+        let message = format!("`<<` overrides the `{}` before it, as in kubectl", shortened(key));
+        let note = Diagnostic::new(Path::default(), message).with_help("move `<<` to the top to keep your own value");
+        notes.push(note.with_location(file, Span::at(at).moved_to(part.position())));
+    }
+    ReadPart { items: unpack_all(built.values), errors: Vec::new(), notes }
 }
 
 impl ReadPart {
     fn failed(error: Diagnostic) -> Self {
-        Self { items: Vec::new(), errors: vec![error] }
+        Self { errors: vec![error], ..Self::default() }
     }
 }
 
@@ -74,51 +68,29 @@ fn not_utf8(bytes: &[u8], valid: usize) -> SyntaxError {
     SyntaxError { span: Some(span), message: "not UTF-8".to_owned(), help: Some("save it as UTF-8 text".to_owned()) }
 }
 
-fn parse_values<const LENIENT: bool>(text: &str, file: &str) -> Result<Vec<Value>, SyntaxError> {
+fn parse_values(text: &str, file: &str) -> Result<Built, SyntaxError> {
     if !text.trim_start().starts_with(['{', '[']) {
-        return read_simple(text).map_or_else(|| parse_yaml::<LENIENT>(text), |value| Ok(vec![value]));
+        return build(text).map_err(|error| SyntaxError::of_yaml(text, &error));
     }
-    let values: Result<Vec<Tree<LENIENT>>, _> = serde_json::Deserializer::from_str(text).into_iter().collect();
-    match values {
-        Ok(values) => Ok(values.into_iter().map(|Tree(value)| value).collect()),
-        Err(error) if file.ends_with(".json") => Err(SyntaxError::of_json(text, &error)),
-        Err(_) => parse_yaml::<LENIENT>(text), // `{a: b}` is YAML.
-    }
-}
-
-fn parse_yaml<const LENIENT: bool>(text: &str) -> Result<Vec<Value>, SyntaxError>
-where
-    Tree<LENIENT>: DeserializeOwned,
-{
-    match serde_saphyr::from_multiple_with_options::<Tree<LENIENT>>(text, build_options(text)) {
-        Ok(values) => Ok(values.into_iter().map(|Tree(value)| value).collect()),
-        Err(error) => Err(SyntaxError::of_yaml(text, &error)),
+    let json = match parse_json::<false>(text) {
+        Err(error) if error.to_string().contains(TWICE) => parse_json::<true>(text),
+        json => json,
+    };
+    // `{a: b}` is YAML, whatever the file is called.
+    match json {
+        Ok(built) => Ok(built),
+        Err(error) if file.ends_with(".json") => build(text).map_err(|_| SyntaxError::of_json(text, &error)),
+        Err(_) => build(text).map_err(|error| SyntaxError::of_yaml(text, &error)),
     }
 }
 
-/// What a text holds can't be more than its bytes; only aliases make more of it.
-fn build_options(text: &str) -> serde_saphyr::Options {
-    let mut budget = serde_saphyr::budget::Budget::default();
-    budget.max_depth = MAX_DEPTH;
-    budget.max_events = text.len().saturating_mul(2).saturating_add(MAX_ALIASED_NODES);
-    budget.max_nodes = text.len().saturating_add(MAX_ALIASED_NODES);
-    budget.max_total_scalar_bytes = text.len().saturating_add(MAX_ALIASED_BYTES);
-    budget.max_total_comment_bytes = text.len();
-    budget.max_documents = usize::MAX;
-    let mut aliases = serde_saphyr::options::AliasLimits::default();
-    aliases.max_total_replayed_events = MAX_ALIASED_NODES;
-    let mut options = serde_saphyr::Options::default();
-    options.budget = Some(budget);
-    options.alias_limits = aliases;
-    // Keys are compared by `Tree`, which needs no second list of them; merges do.
-    options.duplicate_keys = DuplicateKeyPolicy::PassThrough;
-    if !text.contains("<<") {
-        options.merge_keys = MergeKeyPolicy::AsOrdinary;
+fn parse_json<const LENIENT: bool>(text: &str) -> Result<Built, serde_json::Error> {
+    let mut built = Built { has_replaced_keys: LENIENT, ..Built::default() };
+    for tree in serde_json::Deserializer::from_str(text).into_iter() {
+        let Tree::<LENIENT>(value) = tree?;
+        built.values.push(value);
     }
-    options.legacy_octal_numbers = true;
-    options.emit_comments = false;
-    options.with_snippet = false;
-    options
+    Ok(built)
 }
 
 /// The values of a document, without Lists and without those that are nothing.
@@ -162,35 +134,29 @@ fn take_list_items(value: &mut Value) -> Option<Vec<Value>> {
 
 #[cfg(test)]
 mod tests {
-    use proptest::prelude::*;
-
     use super::*;
+    use crate::yaml::part::split_parts;
 
-    const WORD: &str = "[-+.0-9_eExXob]{0,5}|[0-9]{18,21}|[-+.]{0,2}(?i:y|n|yes|no|on|off|true|false|null|inf|nan|~)|\
-                        [0-9]{1,3}(Mi|m|:30|.4.2)|[a-c]|<<|[ -~\t\u{a0}\u{feff}]{0,4}";
-    const LINE: &str =
-        "( {2})?(- )?(K|a|b|'K'): (V|V|'V'|\"V\"|\\[V, K\\]|\\{K: V\\}|[|>]-?\n    V|&a V|\\*a|!!str V|V # c|)\n";
-
-    proptest! {
-        // `make test-all` asks for more with `PROPTEST_CASES`.
-        #![proptest_config(ProptestConfig::with_cases(3_000))]
-
-        #[test]
-        fn a_simple_document_is_read_as_any_other(
-            lines in proptest::string::string_regex(&format!("({LINE}){{1,2}}")).unwrap(),
-            words in proptest::array::uniform2(proptest::string::string_regex(WORD).unwrap()),
-        ) {
-            let text = lines.replace('K', &words[0]).replace('V', &words[1]);
-            if let Some(value) = read_simple(&text) {
-                prop_assert_eq!(parse_yaml::<false>(&text).ok(), Some(vec![value]), "{:?}", text);
-            }
+    /// `tests/it/cli/reading.rs` holds the same answers against kubectl itself.
+    #[test]
+    fn values_are_those_of_kubectl() {
+        let cases: Vec<(String, Value)> =
+            serde_json::from_str(include_str!("../../tests/data/kubectl-yaml.json")).unwrap();
+        for (text, expected) in cases {
+            let part = split_parts(text.as_bytes())[0];
+            let read = read_part(&Arc::from("a.yaml"), text.as_bytes(), part);
+            let value = read.items.first().map_or(&Value::Null, |item| &item.value["w"]);
+            assert_eq!(*value, expected, "{text}: {:?}", read.errors);
         }
     }
 
     #[test]
-    fn usual_manifests_are_simple() {
-        for text in include_str!("../../benches/check/redis.yaml").split("---\n") {
-            assert_eq!(parse_yaml::<false>(text).ok(), Some(vec![read_simple(text).unwrap()]));
-        }
+    fn a_merge_that_changes_an_earlier_key_is_noted() {
+        let notes = |text: &str| {
+            let read = read_part(&Arc::from("a.yaml"), text.as_bytes(), split_parts(text.as_bytes())[0]);
+            read.notes.iter().map(ToString::to_string).collect::<Vec<_>>()
+        };
+        assert!(notes("a: &a {b: 1}\nc: {b: 2, <<: *a}\n")[0].starts_with("a.yaml:2:11: `<<` overrides the `b`"));
+        assert!(notes("a: &a {b: 1}\nc: {<<: *a, b: 2}\nd: {b: 1, <<: *a}\n").is_empty());
     }
 }

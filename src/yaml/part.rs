@@ -16,6 +16,8 @@ pub(crate) struct Part {
 impl Part {
     /// Its bytes, out of those of the file.
     pub(crate) fn slice(self, bytes: &[u8]) -> &[u8] {
+        #[cfg(test)]
+        SLICED.with(|sliced| sliced.set(sliced.get() + self.end - self.start));
         bytes.get(self.start..self.end).unwrap_or_default()
     }
 
@@ -30,36 +32,136 @@ impl Part {
     }
 }
 
+#[cfg(test)]
+thread_local! {
+    /// The bytes of all slices that this thread took: the measure by which tests hold reading linear.
+    pub(crate) static SLICED: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
+}
+
 /// Logs of containers, which `kubectl cluster-info dump` prints between its lists.
 const LOGS: [&[u8]; 2] = [b"==== START logs for ", b"==== END logs for "];
 
+const BOM: &[u8] = b"\xEF\xBB\xBF";
+
 /// Cuts a file before each `---` line and after each `...` line. Such a line ends a document wherever it is, also in a
-/// block of text. Likewise between JSON objects that follow one another, as kubectl prints several lists. A byte order
-/// mark belongs to no document.
+/// block of text. Likewise between JSON objects that follow one another, as kubectl prints several lists.
+///
+/// Some text belongs to no document: a byte order mark before one, logs, and what Helm prints around a release's objects.
 pub(crate) fn split_parts(bytes: &[u8]) -> Vec<Part> {
-    let from = if bytes.starts_with(b"\xEF\xBB\xBF") { 3 } else { 0 };
-    let mut parts = Vec::new();
-    let mut part = Part { start: from, end: from, line: 1 };
-    let mut at = from;
-    let (mut is_log, mut follows_object) = (false, false);
-    for (index, line) in bytes.get(from..).unwrap_or_default().split_inclusive(|byte| *byte == b'\n').enumerate() {
-        let next = at + line.len();
-        let begins_object = follows_object && line.trim_ascii_end() == b"{";
-        follows_object = line.trim_ascii_end() == b"}";
-        is_log |= line.starts_with(LOGS[0]);
-        if is_log || is_marker(line, b"...") {
-            let ended = std::mem::replace(&mut part, Part { start: next, end: next, line: index + 2 });
-            parts.extend(Some(ended).filter(|ended| !is_log || ended.start < ended.end));
-            is_log &= !line.starts_with(LOGS[1]);
-        } else if begins_object || is_marker(line, b"---") {
-            parts.push(std::mem::replace(&mut part, Part { start: at, end: next, line: index + 1 }));
-        } else {
-            part.end = next;
-        }
-        at = next;
+    let from = if bytes.starts_with(BOM) { BOM.len() } else { 0 };
+    let part = Part { start: from, end: from, line: 1 };
+    let mut splitter = Splitter { parts: Vec::new(), part, section: Section::Documents, is_blank: true, last: b"" };
+    let mut start = from;
+    for (index, text) in bytes.get(from..).unwrap_or_default().split_inclusive(|byte| *byte == b'\n').enumerate() {
+        let line = Part { start, end: start + text.len(), line: index + 1 };
+        splitter.add(line, text, bytes.get(line.end..).unwrap_or_default());
+        splitter.last = text;
+        start = line.end;
     }
-    parts.push(part);
-    parts
+    splitter.parts.push(splitter.part);
+    splitter.parts
+}
+
+/// Returns the namespace of the release whose header is in `skipped`, the text between two parts.
+pub(crate) fn find_helm_namespace(skipped: &[u8]) -> Option<&str> {
+    let mut lines = skipped.rsplit(|byte| *byte == b'\n').skip_while(|line| !is_helm_heading(line));
+    std::str::from_utf8(lines.find_map(|line| line.strip_prefix(b"NAMESPACE: "))?.trim_ascii()).ok()
+}
+
+/// The kind of text that a line is in.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Section {
+    Documents,
+    /// The status and the values of a Helm release.
+    Header,
+    /// The objects of a Helm release.
+    Release,
+    /// A chart's NOTES.txt, which is free text up to the next release.
+    Notes,
+    Log,
+}
+
+struct Splitter<'a> {
+    parts: Vec<Part>,
+    /// The part that is being read.
+    part: Part,
+    section: Section,
+    /// True while the part says nothing.
+    is_blank: bool,
+    /// The line before.
+    last: &'a [u8],
+}
+
+impl Splitter<'_> {
+    fn add(&mut self, line: Part, text: &[u8], rest: &[u8]) {
+        let unmarked = text.strip_prefix(BOM).unwrap_or(text);
+        if self.section == Section::Log || text.starts_with(LOGS[0]) {
+            self.section = if text.starts_with(LOGS[1]) { Section::Documents } else { Section::Log };
+            self.skip(line);
+        } else if is_helm_heading(text) && follows_helm_heading(rest) {
+            if self.section == Section::Header {
+                self.part.end = self.part.start;
+            }
+            self.section = Section::Release;
+            self.skip(line);
+        } else if self.section == Section::Notes && !(is_marker(text, b"---") && is_rendered(rest)) {
+            self.skip(line);
+        } else if self.section == Section::Release && text.trim_ascii_end() == b"NOTES:" {
+            self.section = Section::Notes;
+            self.skip(line);
+        } else if is_marker(text, b"...") || text.starts_with(b"---#") {
+            self.begin(Part { start: line.end, end: line.end, line: line.line + 1 }, b"");
+        } else if is_marker(unmarked, b"---") || self.begins_object(text) || (self.is_blank && text != unmarked) {
+            self.begin(Part { start: line.end - unmarked.len(), ..line }, unmarked);
+            if is_rendered(rest) {
+                self.section = Section::Release;
+            }
+        } else if text.starts_with(b"NAME: ") && rest.starts_with(b"LAST DEPLOYED: ") {
+            self.begin(line, text);
+            self.section = Section::Header;
+        } else {
+            if text.starts_with(b"NAME: ") && self.is_blank {
+                self.section = Section::Header;
+            }
+            self.part.end = line.end;
+            self.is_blank = self.is_blank && is_silent(text);
+        }
+    }
+
+    fn begins_object(&self, text: &[u8]) -> bool {
+        text.trim_ascii_end() == b"{" && self.last.trim_ascii_end() == b"}"
+    }
+
+    /// Ends the part, and begins another with its first line.
+    fn begin(&mut self, part: Part, text: &[u8]) {
+        self.parts.push(std::mem::replace(&mut self.part, part));
+        self.is_blank = is_silent(text);
+        if self.section == Section::Header {
+            self.section = Section::Documents;
+        }
+    }
+
+    /// Ends the part before a line that belongs to no document.
+    fn skip(&mut self, line: Part) {
+        let ended = std::mem::replace(&mut self.part, Part { start: line.end, end: line.end, line: line.line + 1 });
+        self.parts.extend(Some(ended).filter(|ended| ended.start < ended.end));
+        self.is_blank = true;
+    }
+}
+
+fn is_helm_heading(line: &[u8]) -> bool {
+    matches!(line.trim_ascii_end(), b"HOOKS:" | b"MANIFEST:")
+}
+
+/// Tells Helm's headings from keys of the same names by the text after them.
+fn follows_helm_heading(rest: &[u8]) -> bool {
+    let rest = rest.trim_ascii_start();
+    rest.is_empty() || [&b"---"[..], b"MANIFEST:", b"NOTES:"].iter().any(|start| rest.starts_with(start))
+}
+
+/// Returns true if a document begins with the comment that Helm puts above what it renders.
+fn is_rendered(document: &[u8]) -> bool {
+    document.starts_with(b"# Source: ")
 }
 
 fn is_marker(line: &[u8], marker: &[u8]) -> bool {
@@ -80,12 +182,37 @@ fn silent_lines(bytes: &[u8]) -> usize {
 
 fn is_silent(line: &[u8]) -> bool {
     let line = line.trim_ascii();
-    line.is_empty() || line == b"---" || line.starts_with(b"#") || line.starts_with(b"%") || line.starts_with(b"--- #")
+    let is_comment = line.starts_with(b"#") || line.starts_with(b"%") || line.starts_with(b"--- #");
+    // A carriage return alone ends a comment too.
+    line.is_empty() || line == b"---" || (is_comment && !line.contains(&b'\r'))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// The texts of the parts that say something.
+    fn documents(text: &str) -> Vec<&str> {
+        let parts = split_parts(text.as_bytes()).into_iter();
+        parts.map(|part| &text[part.start..part.end]).filter(|text| !says_nothing(text)).collect()
+    }
+
+    #[test]
+    fn a_byte_order_mark_may_precede_every_document() {
+        let text = "a: 1\n---\n\u{FEFF}b: 1\n\u{FEFF}---\nc: 1\n---#\n# d\n\u{FEFF}d: 1\n";
+        assert_eq!(documents(text), ["a: 1\n", "b: 1\n", "---\nc: 1\n", "d: 1\n"]);
+    }
+
+    #[test]
+    fn helm_s_text_is_left_out_of_every_release() {
+        let release = "NAME: r\nLAST DEPLOYED: now\nNAMESPACE: shop\nHOOKS:\n---\na: 1\nMANIFEST:\n---\nb: 1\n\nNOTES:\n\
+                       ---\nc: 1\n";
+        assert_eq!(documents(&release.repeat(2)), ["---\na: 1\n", "---\nb: 1\n\n"].repeat(2));
+        assert_eq!(find_helm_namespace(b"NAMESPACE: a\nNAME: r\nNAMESPACE: b\r\nHOOKS:\r\n"), Some("b"));
+        assert_eq!(find_helm_namespace(b"NOTES:\nNAMESPACE: a\n"), None);
+        let values = "NAME: r\nHOOKS:\n  a: 1\nNOTES:\n  b: 1\n";
+        assert_eq!(documents(values), [values]);
+    }
 
     #[test]
     fn lists_that_kubectl_prints_one_after_another_are_cut_apart() {

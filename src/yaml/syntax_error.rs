@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use super::build::BuildError;
 use super::diagnostic::Diagnostic;
+use super::hint::find_invisible;
 use super::part::Part;
 use super::span::{Position, Span};
-use super::tree::TWICE;
 
 /// A message that quotes more than this helps nobody.
 const MAX_MESSAGE: usize = 200;
@@ -28,28 +29,33 @@ impl SyntaxError {
     }
 
     /// What the reader of YAML says.
-    pub(crate) fn of_yaml(text: &str, error: &serde_saphyr::Error) -> Self {
-        let said = error.without_snippet().to_string();
-        let said = first_words(&said);
-        if said.contains(TWICE) {
-            return Self { span: None, message: said.to_owned(), help: None };
-        }
+    pub(super) fn of_yaml(text: &str, error: &BuildError) -> Self {
         if let Some(conflict) = merge_conflict(text) {
             return conflict;
         }
-        let number = |number: u64| usize::try_from(number).ok().filter(|number| *number > 0);
-        let location = error.location();
-        let line = location.and_then(|location| number(location.line()));
-        let column = location.and_then(|location| number(location.column()));
-        let written = line.and_then(|line| text.lines().nth(line - 1)).unwrap_or_default();
-        if let (Some(line), Some(column)) = (line, template_column(written)) {
+        let Position { mut line, mut column, .. } = error.at;
+        // The parser blames the value above a line that is indented with a tab.
+        if error.message.contains("found a tab")
+            && let Some(below) = text.lines().skip(line - 1).position(is_indented_with_tab)
+        {
+            (line, column) = (line + below, 1);
+        }
+        let written = text.lines().nth(line - 1).unwrap_or_default();
+        if let Some(column) = template_column(written) {
             let message = "a template, not a manifest".to_owned();
             let span = Span::at(Span::of_line(text, line, column).start);
             return Self { span: Some(span), message, help: Some(RENDER.to_owned()) };
         }
-        let start = line.map(|line| Span::of_line(text, line, column.unwrap_or(1)).start);
-        let (message, help) = explain(written, said);
-        Self { span: start.map(Span::at), message, help: help.or_else(|| suspect_template(text)) }
+        let above = text.lines().nth(line.saturating_sub(2)).unwrap_or_default();
+        let (message, help) = match find_invisible(written).or_else(|| find_invisible(above)) {
+            Some(character) => {
+                let help = format!("this line or the one above has {character}: type it again");
+                (error.message.clone(), Some(help))
+            }
+            None => explain(written, &error.message),
+        };
+        let span = Span::at(Span::of_line(text, line, column).start);
+        Self { span: Some(span), message, help: help.or_else(|| suspect_template(text)) }
     }
 
     pub(crate) fn into_diagnostic(self, file: &Arc<str>, part: Part) -> Diagnostic {
@@ -74,6 +80,10 @@ fn merge_conflict(text: &str) -> Option<SyntaxError> {
     Some(SyntaxError { span: Some(span), message: "a merge conflict that nobody has resolved".to_owned(), help: None })
 }
 
+fn is_indented_with_tab(line: &str) -> bool {
+    line.trim_start_matches(' ').starts_with('\t')
+}
+
 fn is_conflict_marker(line: &str) -> bool {
     line.starts_with("<<<<<<< ") || line.starts_with(">>>>>>> ") || line == "======="
 }
@@ -93,24 +103,15 @@ fn suspect_template(text: &str) -> Option<String> {
 
 /// What is wrong, and what to do about it. `written` is the line at fault.
 fn explain(written: &str, said: &str) -> (String, Option<String>) {
-    if said.contains("tabs disallowed") || written.trim_start_matches(' ').starts_with('\t') {
-        return ("YAML is indented with blanks, not with tabs".to_owned(), None);
+    if said.contains("tabs disallowed") || is_indented_with_tab(written) {
+        return ("YAML is indented with spaces, not with tabs".to_owned(), None);
     }
-    if said.contains("recursive references") {
-        return ("an alias to the value that contains it".to_owned(), None);
+    if said.starts_with("simple key expected") {
+        return ("expected `key: value`".to_owned(), Some("is the colon missing, or the space after it?".to_owned()));
     }
-    let lower = written.to_ascii_lowercase();
-    if said.contains("non-finite float") && !lower.contains(".nan") && !lower.contains(".inf") {
-        return ("the number is too large".to_owned(), None);
-    }
-    if said.contains("non-finite float") {
-        return ("`.nan` and `.inf` are not numbers that a field can take".to_owned(), None);
-    }
-    if said.contains("alias replay limit") {
-        return ("its aliases expand to too much".to_owned(), None);
-    }
-    if said.contains("budget breached: Depth") {
-        return ("it is nested too deeply".to_owned(), None);
+    // These are not about how the line is written.
+    if ["an alias to", "its aliases", "it is nested", "`.nan`", "`<<`"].iter().any(|start| said.starts_with(start)) {
+        return (said.to_owned(), None);
     }
     read_key(written).map_or_else(|| (said.to_owned(), None), |key| explain_field(key, written, said))
 }
@@ -150,13 +151,6 @@ fn explain_field(key: &str, line: &str, said: &str) -> (String, Option<String>) 
     (said.to_owned(), None)
 }
 
-/// The first line of a parser's message, without the place that is said elsewhere and the advice to programmers.
-fn first_words(message: &str) -> &str {
-    let line = message.lines().next().unwrap_or_default();
-    let line = line.split(" at line ").next().unwrap_or_default();
-    line.strip_prefix("error: ").unwrap_or(line)
-}
-
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
@@ -175,8 +169,7 @@ mod tests {
 
     #[test]
     fn what_is_wrong_is_said_whatever_braces_are_elsewhere() {
-        let broken =
-            ["a: 1\n  b: 2\n", "a: [1\n", "a: 1\na: 2\n", "a: *none\n", "a: 'x\n", "a: x: y\n", "a:\n\tb: 1\n"];
+        let broken = ["a: 1\n  b: 2\n", "a: [1\n", "a: *none\n", "a: 'x\n", "a: x: y\n", "a:\n\tb: 1\n"];
         let surroundings = [
             "note: \"{{ $labels.pod }} is down\"\n",
             "note: '{{ x }}'\n",

@@ -1,5 +1,4 @@
-//! YAML and JSON into trees, as an API server would take them: a key twice is an error, and `1000.0` is the integer
-//! that it is.
+//! JSON into trees, as an API server would take them: `1000.0` is the integer that it is.
 
 use std::fmt;
 
@@ -18,6 +17,15 @@ pub(crate) const TWICE: &str = "is duplicated in this mapping";
 
 /// Up to here every integer has its float.
 const LARGEST_EXACT: f64 = 9_007_199_254_740_992.0;
+
+/// Returns a float as a value; a whole one as an integer.
+#[expect(clippy::cast_possible_truncation, reason = "it is whole and below 2^53")]
+pub(super) fn number_of_float(value: f64) -> Value {
+    if value.fract() == 0.0 && value.abs() <= LARGEST_EXACT {
+        return (value as i64).into();
+    }
+    Number::from_f64(value).map_or(Value::Null, Value::Number)
+}
 
 impl<'de, const LENIENT: bool> Deserialize<'de> for Tree<LENIENT> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
@@ -55,12 +63,8 @@ impl<'de, const LENIENT: bool> Visitor<'de> for Any<LENIENT> {
         Ok(value.to_string().parse::<Number>().map_or(Value::Null, Value::Number))
     }
 
-    #[expect(clippy::cast_possible_truncation, reason = "it is whole and below 2^53")]
     fn visit_f64<E>(self, value: f64) -> Result<Value, E> {
-        if value.fract() == 0.0 && value.abs() <= LARGEST_EXACT {
-            return Ok((value as i64).into());
-        }
-        Ok(Number::from_f64(value).map_or(Value::Null, Value::Number))
+        Ok(number_of_float(value))
     }
 
     fn visit_str<E>(self, value: &str) -> Result<Value, E> {

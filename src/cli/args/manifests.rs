@@ -41,8 +41,9 @@ impl ManifestArgs {
         print_diagnostics(&manifests.find_own_objects());
         print_diagnostics(&name_unjudged(&manifests.unjudged));
         print_diagnostics(&manifests.repeats);
+        print_diagnostics(&manifests.notes);
         print_diagnostics(&manifests.diagnostics);
-        if manifests.objects == 0 && manifests.diagnostics.is_empty() {
+        if manifests.objects == 0 && manifests.diagnostics.is_empty() && manifests.notes.is_empty() {
             let _ = writeln!(io::stderr(), "plimsoll: no Kubernetes object was given");
         }
         Ok(manifests)

@@ -2,30 +2,33 @@
 
 use std::io;
 use std::path::Path;
-use std::sync::Arc;
 
+use super::diagnostics::print_diagnostics;
 use crate::cli::failure::Failure;
 use crate::manifests::{STDIN, read_file, read_stdin};
-use crate::yaml::{Diagnostic, Position, Span};
+use crate::yaml::{decode, find_replaced_bytes, read_documents};
 
 /// What is expected of a file with policies.
 pub(crate) const POLICIES: &str = "a YAML file with RedisPolicy or RedisPolicyException objects";
 
 /// The name of a file in messages and its text; standard input for `-`. `expected` says what should be there.
+///
+/// Values of the file that do not count, such as the first of two equal keys, are named on standard error.
 pub(crate) fn read(path: &Path, expected: &str) -> Result<(String, String), Failure> {
+    let (name, text) = read_without_notes(path, expected)?;
+    print_diagnostics(&read_documents(&name, &text).notes);
+    Ok((name, text))
+}
+
+/// The same as [`read`], for a command that lists such values itself.
+pub(crate) fn read_without_notes(path: &Path, expected: &str) -> Result<(String, String), Failure> {
     let is_stdin = path.as_os_str() == "-";
     let name = if is_stdin { STDIN.to_owned() } else { path.display().to_string() };
     let read = if is_stdin { read_stdin() } else { read_file(path) };
     let bytes = read.map_err(|error| Failure::Usage(format!("{name}: {}", why(&error, path.is_dir(), expected))))?;
-    match String::from_utf8(bytes) {
-        Ok(text) => Ok((name, text)),
-        Err(error) => {
-            let good = error.as_bytes().get(..error.utf8_error().valid_up_to()).unwrap_or_default();
-            let span = Span::at(Position::START.after(&String::from_utf8_lossy(good)));
-            let wrong = Diagnostic::of_file(&name, "not UTF-8").with_help("save it as UTF-8 text");
-            Err(Failure::Usage(wrong.with_location(&Arc::from(name), span).to_string()))
-        }
-    }
+    let (text, encoding) = decode(bytes).map_err(|error| Failure::Usage(format!("{name}: {error}")))?;
+    print_diagnostics(find_replaced_bytes(&name, &text, encoding).as_slice());
+    Ok((name, text))
 }
 
 /// Why a file or folder can't be read, and what should be there.

@@ -10,7 +10,7 @@ use crate::rules::Severity;
 const INCOMPLETE: u8 = 2;
 /// Nothing readable, or no workload where one is required.
 const NOTHING: u8 = 3;
-/// Something could not be seen under `--strict`.
+/// A document that may hold Redis could not be read; under `--strict`, anything could not be read or determined.
 const UNSEEN: u8 = 1;
 
 /// How findings become an exit code.
@@ -39,6 +39,9 @@ impl ThresholdArgs {
     pub(crate) fn code(&self, report: &Report, is_whole: bool) -> u8 {
         if self.no_exit_codes {
             return 0;
+        }
+        if report.unread_redis > 0 {
+            return UNSEEN;
         }
         if self.strict && (report.unknown() > 0 || !report.unreadable.is_empty() || report.passed_over > 0) {
             return UNSEEN;

@@ -144,8 +144,8 @@ struct GivenObjects(Vec<Arc<Value>>);
 impl GivenObjects {
     /// Reads them, and says on standard error what could not be read.
     fn read(paths: &[PathBuf]) -> Self {
-        let manifests = Manifests::read(paths);
-        for diagnostic in &manifests.diagnostics {
+        let mut manifests = Manifests::read(paths);
+        for diagnostic in manifests.take_notes().iter().chain(&manifests.diagnostics) {
             let _ = writeln!(io::stderr().lock(), "plimsoll: {diagnostic}");
         }
         Self(manifests.documents.into_iter().map(Document::into_value).collect())

@@ -185,7 +185,7 @@ fn read_expected(path: &Path, policies: &Policies) -> Result<(Vec<Expected>, Rul
 
 fn read_objects(paths: &[PathBuf]) -> Result<Vec<Arc<Value>>, Failure> {
     let manifests = Manifests::read(paths);
-    match manifests.diagnostics.first() {
+    match manifests.diagnostics.first().or(manifests.skipped.first()) {
         Some(diagnostic) => Err(Failure::Usage(diagnostic.to_string())),
         None => Ok(manifests.documents.into_iter().map(Document::into_value).collect()),
     }

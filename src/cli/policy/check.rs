@@ -23,7 +23,8 @@ pub(crate) struct Check {
 impl Check {
     /// Prints what is wrong.
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
-        let files = self.files.iter().map(|file| text_file::read(file, POLICIES)).collect::<Result<Vec<_>, _>>()?;
+        let files = self.files.iter().map(|file| text_file::read_without_notes(file, POLICIES));
+        let files = files.collect::<Result<Vec<_>, _>>()?;
         let mut check = PolicyCheck { files: files.len(), errors: Vec::new(), warnings: Vec::new() };
         match Policies::check(&files, Timestamp::now()) {
             Ok(warnings) => check.warnings = warnings.iter().map(ToString::to_string).collect(),

@@ -37,6 +37,10 @@ impl Diff {
         let (old, new) = (read_report(&self.old)?, read_report(&self.new)?);
         let difference = Difference::new(&old, &new);
         print(|page| difference.write_with(self.output, self.gate.gate(), &self.formats.options(), page))?;
+        // Its findings would pass for fixed.
+        if let Some(unread) = new.split_unread().0.first() {
+            return Err(Failure::Run(format!("{} is incomplete: {}", self.new.display(), unread.text())));
+        }
         Ok(ExitCode::from(exit_code(difference.highest_new(self.gate.gate()), 0)))
     }
 }

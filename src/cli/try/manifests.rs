@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::tally::Tally;
 use super::verdict;
 use crate::kubernetes::{ObjectRef, Snapshot};
-use crate::manifests::{self, Document, Manifests};
+use crate::manifests::{self, Document, ManifestSet, Manifests};
 use crate::policy::Policies;
 use crate::report::{Trial, TrialCounts, TrialEvent, TrialInput, TrialStage};
 use crate::sandbox::{AppliedObject, Cluster, SandboxError, helm_order};
@@ -26,8 +26,12 @@ pub(crate) async fn try_manifests(
     trial: &mut Trial,
     policies: Policies,
     by: &str,
-    manifests: Manifests,
+    mut manifests: Manifests,
 ) -> Result<bool, SandboxError> {
+    manifests.infer_namespaces();
+    for diagnostic in manifests.take_notes().into_iter().chain(find_refused(&manifests.documents)) {
+        trial.add(TrialEvent::Problem(diagnostic));
+    }
     for diagnostic in manifests.diagnostics.into_iter().chain(manifests::name_unjudged(&manifests.unjudged)) {
         trial.add(TrialEvent::Problem(diagnostic));
     }
@@ -63,6 +67,13 @@ pub(crate) async fn try_manifests(
     trial.add(TrialEvent::Counted(count_results(&tried)));
     trial.add(tally.end(TrialInput::Manifests));
     Ok(true)
+}
+
+/// Finds the values of workloads that a real API server would refuse before it asks any webhook.
+fn find_refused(documents: &[Document]) -> Vec<Diagnostic> {
+    let set = ManifestSet::of_documents(documents.to_vec());
+    let workloads = set.workloads();
+    [manifests::find_wrong_types(&workloads), manifests::find_misplaced(&workloads)].concat()
 }
 
 /// What policies would have to know of namespaces.

@@ -4,13 +4,17 @@
 use serde_json::Value;
 
 use crate::engine::verdict::Judged;
-use crate::kubernetes::{Pointer, json};
+use crate::kubernetes::{Pointer, json, printable};
 use crate::policy::Action;
 use crate::rules::{self, Finding, IGNORE_UNUSED, Identity, Severity, UNKNOWN_FACT};
 use crate::workload::Workload;
 
-/// The annotation: rule ids, separated by commas, or `*` for all.
+/// The annotation: rule ids, separated by commas or line breaks, or `*` for all.
 pub const IGNORE: &str = "plimsoll.dev/ignore";
+/// The annotation that says why. It is apart from the list, so that earlier releases still read that.
+pub(crate) const IGNORE_REASON: &str = "plimsoll.dev/ignore-reason";
+/// The characters of a reason that are shown.
+const MAX_REASON: usize = 200;
 const ALL: &str = "*";
 
 /// Marks the findings that the annotation of `object` suppresses, and adds one for each of its words that suppresses none.
@@ -19,7 +23,7 @@ pub fn suppress(judged: &mut Vec<Judged>, workload: &Workload, object: &Value) {
     for word in read_ignored_ids(object).filter(|word| is_known(word)) {
         let mut is_used = false;
         for judged in judged.iter_mut().filter(|judged| word == ALL || judged.finding.rule == *word) {
-            judged.suppressed_by = Some(format!("annotation {IGNORE}"));
+            judged.suppressed_by = Some(describe_annotation(object));
             is_used = true;
         }
         if !is_used {
@@ -28,6 +32,17 @@ pub fn suppress(judged: &mut Vec<Judged>, workload: &Workload, object: &Value) {
         }
     }
     judged.append(&mut unused);
+}
+
+/// Names the annotation, with its reason on one line.
+fn describe_annotation(object: &Value) -> String {
+    let words: Vec<&str> = read_annotation(object, IGNORE_REASON).split_whitespace().collect();
+    let reason: String = printable(&words.join(" ")).chars().take(MAX_REASON).collect();
+    if reason.is_empty() { format!("annotation {IGNORE}") } else { format!("annotation {IGNORE}: {reason}") }
+}
+
+fn read_annotation<'a>(object: &'a Value, key: &str) -> &'a str {
+    json::at(object, "/metadata/annotations").and_then(|annotations| annotations.get(key)?.as_str()).unwrap_or_default()
 }
 
 fn unused_word(word: &str, workload: &Workload) -> Finding {
@@ -47,6 +62,9 @@ fn is_known(word: &str) -> bool {
 }
 
 fn read_ignored_ids(object: &Value) -> impl Iterator<Item = &str> {
-    let text = json::at(object, "/metadata/annotations").and_then(|annotations| annotations.get(IGNORE)?.as_str());
-    text.unwrap_or_default().split(',').map(str::trim).filter(|word| !word.is_empty()).map(rules::resolve_alias)
+    read_annotation(object, IGNORE)
+        .split([',', '\n'])
+        .map(str::trim)
+        .filter(|word| !word.is_empty())
+        .map(rules::resolve_alias)
 }

@@ -17,6 +17,8 @@ pub(crate) struct Loaded {
     pub(crate) exceptions: Vec<Exception>,
     /// Where each exception is.
     pub(crate) places: Vec<Document>,
+    /// Values that are written and do not count.
+    pub(crate) notes: Vec<Diagnostic>,
 }
 
 /// All policies and exceptions of files: each is a name to quote and its text.
@@ -27,6 +29,7 @@ pub(crate) fn read_policies(files: &[(String, String)]) -> Result<Loaded, Diagno
         if documents.objects.is_empty() && documents.errors.is_empty() {
             errors.push(Diagnostic::of_file(file, format!("holds no {POLICY}")));
         }
+        loaded.notes.extend(documents.notes);
         let mut found = documents.errors;
         for document in documents.objects {
             found.extend(loaded.add(document));

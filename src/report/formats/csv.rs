@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use crate::kubernetes::printable;
 use crate::report::forecast::Forecast;
-use crate::report::saved::{SavedFinding, SavedReport};
+use crate::report::saved::{SavedFinding, SavedReport, SavedUnread, UNREAD_REDIS};
 
 const COLUMNS: [&str; 16] = [
     "severity",
@@ -28,11 +28,26 @@ const COLUMNS: [&str; 16] = [
 pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Forecast) -> io::Result<()> {
     let mut table = csv::Writer::from_writer(out);
     table.write_record(COLUMNS)?;
+    for unread in report.split_unread().0 {
+        table.write_record(COLUMNS.map(|column| escape_formula(&fill_unread(unread, column))))?;
+    }
     for finding in &report.findings {
         let cells = build_row(finding, forecast);
         table.write_record(cells.iter().map(|cell| escape_formula(cell)))?;
     }
     table.flush()
+}
+
+/// A cell of the row for a Redis that was not read: without one the table would look clean.
+fn fill_unread(unread: &SavedUnread, column: &str) -> String {
+    match column {
+        "severity" => "high".to_owned(),
+        "rule" => UNREAD_REDIS.to_owned(),
+        "message" => unread.why.clone(),
+        "file" => unread.file.clone().unwrap_or_default(),
+        "line" => unread.line.map_or(String::new(), |line| line.to_string()),
+        _ => String::new(),
+    }
 }
 
 /// In the order of the columns.

@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 
 use super::checkout::Checkout;
 use crate::report::forecast::Forecast;
-use crate::report::saved::{SavedFinding, SavedReport};
+use crate::report::saved::{SavedFinding, SavedReport, SavedUnread, UNREAD_REDIS};
 use crate::rules::Severity;
 
 #[derive(Debug, Serialize)]
@@ -34,7 +34,19 @@ struct Lines {
 /// Without what is suppressed or could not be seen: GitLab has no word for either.
 pub(super) fn issues<'a>(report: &'a SavedReport, forecast: &Forecast, checkout: &Checkout) -> Vec<Issue<'a>> {
     let known = report.counted().filter(|finding| !finding.is_unknown());
-    known.map(|finding| build_issue(finding, forecast, checkout)).collect()
+    let unread = report.split_unread().0.iter().map(|unread| build_unread_issue(unread, checkout));
+    unread.chain(known.map(|finding| build_issue(finding, forecast, checkout))).collect()
+}
+
+fn build_unread_issue(unread: &SavedUnread, checkout: &Checkout) -> Issue<'static> {
+    let (path, begin) = (checkout.path_of(unread.file.as_deref().unwrap_or_default()), unread.line.unwrap_or(1));
+    Issue {
+        description: format!("may hold Redis and could not be read: {}", unread.why),
+        check_name: UNREAD_REDIS,
+        fingerprint: compute_fingerprint(&format!("{begin}:{}", unread.why), &path),
+        severity: "blocker",
+        location: Location { path, lines: Lines { begin } },
+    }
 }
 
 fn build_issue<'a>(finding: &'a SavedFinding, forecast: &Forecast, checkout: &Checkout) -> Issue<'a> {
@@ -46,15 +58,15 @@ fn build_issue<'a>(finding: &'a SavedFinding, forecast: &Forecast, checkout: &Ch
     Issue {
         description: format!("{}: {}{advice}", finding.workload, finding.message),
         check_name: &finding.rule,
-        fingerprint: compute_fingerprint(finding, stable),
+        fingerprint: compute_fingerprint(&finding.fingerprint, stable),
         severity: map_severity(finding.severity),
         location: Location { path, lines: Lines { begin: finding.line.unwrap_or(1) } },
     }
 }
 
 /// GitLab shows one issue for a fingerprint, and overlays may hold the same workload in several files.
-fn compute_fingerprint(finding: &SavedFinding, path: &str) -> String {
-    let digest = Sha256::digest(format!("{}\0{path}", finding.fingerprint).as_bytes());
+fn compute_fingerprint(identity: &str, path: &str) -> String {
+    let digest = Sha256::digest(format!("{identity}\0{path}").as_bytes());
     digest.iter().take(16).fold(String::new(), |mut text, byte| {
         let _ = write!(text, "{byte:02x}");
         text

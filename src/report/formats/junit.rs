@@ -50,13 +50,15 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Foreca
     let outcomes: Vec<Outcome> = report.findings.iter().map(|finding| classify_finding(finding, gate)).collect();
     let mut xml = Writer::new_with_indent(out, b' ', 2);
     xml.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
+    let (of_redis, others) = report.split_unread();
     let cases: usize = suites.iter().map(|suite| suite.findings.len().max(1)).sum::<usize>() + report.unread.len();
-    let skipped = outcomes.iter().filter(|outcome| **outcome == Outcome::Skipped).count() + report.unread.len();
+    let skipped = outcomes.iter().filter(|outcome| **outcome == Outcome::Skipped).count() + others.len();
+    let failed = outcomes.iter().filter(|outcome| **outcome == Outcome::Failed).count() + of_redis.len();
     let element = xml.create_element("testsuites").with_attribute(("name", "plimsoll"));
     let element = element.with_attribute(("tests", cases.to_string().as_str()));
-    let element = element.with_attribute(("failures", count_outcomes(&outcomes, Outcome::Failed).as_str()));
+    let element = element.with_attribute(("failures", failed.to_string().as_str()));
     element.with_attribute(("skipped", skipped.to_string().as_str())).write_inner_content(|xml| {
-        write_unread(xml, &report.unread)?;
+        write_unread(xml, &report.unread, of_redis.len())?;
         for suite in &suites {
             write_suite(xml, suite, forecast, gate)?;
         }
@@ -128,23 +130,26 @@ fn write_suite(xml: &mut Xml, suite: &Suite, forecast: &Forecast, gate: Gate) ->
     Ok(())
 }
 
-/// What could not be read: skipped, since nobody knows what is in it.
-fn write_unread(xml: &mut Xml, unread: &[SavedUnread]) -> io::Result<()> {
+/// What could not be read: the first `of_redis` fail, as they fail the run, and the others are skipped.
+fn write_unread(xml: &mut Xml, unread: &[SavedUnread], of_redis: usize) -> io::Result<()> {
     if unread.is_empty() {
         return Ok(());
     }
     let count = unread.len().to_string();
     let element = xml.create_element("testsuite").with_attribute(("name", "could not be read"));
-    let element = element.with_attribute(("tests", count.as_str())).with_attribute(("skipped", count.as_str()));
+    let element = element.with_attribute(("tests", count.as_str()));
+    let element = element.with_attribute(("failures", of_redis.to_string().as_str()));
+    let element = element.with_attribute(("skipped", (unread.len() - of_redis).to_string().as_str()));
     element.write_inner_content(|xml| {
         let mut names = Names::default();
-        for unread in unread {
+        for (index, unread) in unread.iter().enumerate() {
             let name = names.give(unread.file.as_deref().unwrap_or("cluster"));
             let case = xml.create_element("testcase").with_attribute(("name", name.as_str()));
             let case = case.with_attribute(("classname", "could not be read"));
             case.write_inner_content(|xml| {
                 let why = sanitize_text(&unread.text());
-                xml.create_element("skipped").with_attribute(("message", why.as_str())).write_empty()?;
+                let outcome = if index < of_redis { "failure" } else { "skipped" };
+                xml.create_element(outcome).with_attribute(("message", why.as_str())).write_empty()?;
                 Ok(())
             })?;
         }

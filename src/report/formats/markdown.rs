@@ -7,7 +7,7 @@ use crate::kubernetes::is_unprintable;
 use crate::report::difference::{DiffStatus, Difference};
 use crate::report::forecast::Forecast;
 use crate::report::page::counted;
-use crate::report::saved::{SavedFinding, SavedReport};
+use crate::report::saved::{SavedFinding, SavedReport, describe_unread_redis};
 use crate::rules::Severity;
 
 /// What joins two characters without a width: behind it neither a name nor a number is a mention or a link.
@@ -78,7 +78,7 @@ pub(super) fn write_difference(out: &mut dyn Write, difference: &Difference) -> 
         counts.extend((count > 0).then(|| format!("{count} {}", status.name())));
     }
     let counts = if counts.is_empty() { "nothing found in either".to_owned() } else { counts.join(", ") };
-    writeln!(out, "## Plimsoll: {counts}")?;
+    writeln!(out, "## Plimsoll: {}{counts}", format_failure(difference.new))?;
     let mut room = Room::new(MAX_BYTES);
     for status in DiffStatus::ALL.into_iter().filter(|status| *status != DiffStatus::Unchanged) {
         let mut findings: Vec<&SavedFinding> = difference.of(status).collect();
@@ -108,11 +108,16 @@ fn format_headline(report: &SavedReport) -> String {
         }
     }
     let summary = &report.summary;
-    if parts.is_empty() {
+    if parts.is_empty() && report.unread_redis == 0 {
         parts.push("nothing found".to_owned());
     }
     parts.extend(summary.others());
-    format!("{} on {}", parts.join(", "), counted(summary.workloads, "Redis workload"))
+    format!("{}{} on {}", format_failure(report), parts.join(", "), counted(summary.workloads, "Redis workload"))
+}
+
+/// The start of a headline, if a Redis may be unread.
+fn format_failure(report: &SavedReport) -> String {
+    describe_unread_redis(report.unread_redis).map_or(String::new(), |why| format!("failed, {why}; "))
 }
 
 fn format_row(finding: &SavedFinding, forecast: &Forecast) -> String {

@@ -167,6 +167,6 @@ impl Difference<'_> {
         let workloads =
             self.new.workloads.iter().filter(|saved| named.contains(&(&saved.object, &saved.file))).cloned().collect();
         let added = SavedReport::of_findings(self.added().cloned().collect(), workloads, summary.objects, *time);
-        SavedReport { unread: unread.clone(), ..added }
+        SavedReport { unread: unread.clone(), unread_redis: self.new.unread_redis, ..added }
     }
 }

@@ -23,6 +23,7 @@ pub use self::rollout::SavedRollout;
 pub(crate) use self::rollout::{SavedAdoptable, SavedExclusion, SavedNamespace};
 pub(crate) use self::undated::format_time;
 pub use self::unread::SavedUnread;
+pub(crate) use self::unread::{UNREAD_REDIS, describe_unread_redis};
 pub use self::workload::SavedWorkload;
 
 use self::gap::{SavedGap, list_gaps};
@@ -49,6 +50,9 @@ pub struct SavedReport {
     /// What could not be read.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unread: Vec<SavedUnread>,
+    /// How many of the `unread`, from the first, may hold Redis: they fail the run.
+    #[serde(default, rename = "unreadRedis", skip_serializing_if = "is_zero")]
+    pub(crate) unread_redis: usize,
     /// For a cluster, what enforcing the policies would do.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rollouts: Option<Vec<SavedRollout>>,
@@ -152,6 +156,7 @@ impl SavedReport {
                 .map(|reported| SavedWorkload::new(reported, report.writes_of(reported)))
                 .collect(),
             unread: report.unreadable.iter().map(SavedUnread::new).collect(),
+            unread_redis: report.unread_redis,
             rollouts: is_of_cluster.then(|| report.rollouts.iter().map(SavedRollout::new).collect()),
             repairs: report.repairs.clone(),
             namespaces: (is_of_cluster || !report.namespaces.is_empty())
@@ -184,6 +189,7 @@ impl SavedReport {
             summary,
             workloads,
             unread: Vec::new(),
+            unread_redis: 0,
             rollouts: None,
             repairs: Vec::new(),
             namespaces: None,
@@ -221,10 +227,20 @@ impl SavedReport {
         (all, others)
     }
 
+    /// Splits what could not be read into that which may hold Redis, and the rest.
+    pub(crate) fn split_unread(&self) -> (&[SavedUnread], &[SavedUnread]) {
+        self.unread.split_at(self.unread_redis.min(self.unread.len()))
+    }
+
     /// The findings that nobody suppressed.
     pub fn counted(&self) -> impl Iterator<Item = &SavedFinding> {
         self.findings.iter().filter(|finding| finding.counts())
     }
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+fn is_zero(count: &usize) -> bool {
+    *count == 0
 }
 
 /// Tells each fix its number in the order of repair.

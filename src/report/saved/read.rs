@@ -1,24 +1,50 @@
 //! Reading a saved report.
 
 use serde::Deserialize;
-use serde::de::IgnoredAny;
+use serde::de::{Error as _, IgnoredAny};
 use serde_json::Value;
+use serde_json::error::Category;
 
 use super::undated::add_missing_fields;
 use super::{SavedReport, VERSION};
+use crate::yaml::decode;
+
+const NO_REPORT: &str = "is not a report of `plimsoll check` or `plimsoll audit` with `-o json`";
 
 /// Why a text is not a saved report.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     /// It is something else, or is cut off.
-    #[error("is not a report of `plimsoll check` or `plimsoll audit` with `-o json`")]
+    #[error("{}", explain(.0))]
     Other(#[from] serde_json::Error),
     /// This program does not know its shape.
     #[error("has version {0} of the format; this Plimsoll reads version {VERSION}")]
     Version(u32),
 }
 
+fn explain(error: &serde_json::Error) -> String {
+    let said = error.to_string();
+    let cause = said.rsplit_once(" at line ").map_or(said.as_str(), |(cause, _)| cause);
+    // Whatever else the file is, it may hold secrets.
+    let cause = match (cause.split_once(" \""), cause.rsplit_once("\", ")) {
+        (Some((before, _)), Some((_, after))) => format!("{before}, {after}"),
+        _ => cause.to_owned(),
+    };
+    let place = format!("line {}, column {}", error.line(), error.column());
+    match error.classify() {
+        Category::Eof if error.line() == 1 && error.column() == 0 => "is empty".to_owned(),
+        Category::Eof => format!("is cut off: its JSON ends early at {place}; save the report again"),
+        Category::Syntax if cause == "trailing characters" => {
+            format!("has more text after its JSON, at {place}; save one report a file, without standard error")
+        }
+        Category::Syntax => format!("{NO_REPORT}: invalid JSON at {place}: {cause}"),
+        Category::Data | Category::Io if error.line() == 0 => format!("{NO_REPORT}: {cause}"),
+        Category::Data | Category::Io => format!("{NO_REPORT}: {cause} at {place}"),
+    }
+}
+
 #[derive(Deserialize)]
+#[serde(expecting = "an object")]
 struct Versioned {
     version: u32,
     time: Option<IgnoredAny>,
@@ -30,6 +56,15 @@ impl SavedReport {
     /// # Errors
     /// When it is something else.
     pub fn read(text: &[u8]) -> Result<Self, ReadError> {
+        // PowerShell saves it as UTF-16, or with a byte order mark.
+        if text.first() == Some(&b'{') && text.get(1) != Some(&0) && std::str::from_utf8(text).is_ok() {
+            return Self::read_utf8(text);
+        }
+        let (text, _) = decode(text.to_vec()).map_err(|error| serde_json::Error::custom(format_args!("it {error}")))?;
+        Self::read_utf8(text.as_bytes())
+    }
+
+    fn read_utf8(text: &[u8]) -> Result<Self, ReadError> {
         // Of another version nothing but that number can be trusted.
         match serde_json::from_slice(text)? {
             Versioned { version: VERSION, time: Some(_) } => Ok(serde_json::from_slice(text)?),

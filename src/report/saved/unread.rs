@@ -4,6 +4,15 @@ use serde::{Deserialize, Serialize};
 
 use crate::yaml::Diagnostic;
 
+/// Stands in the place of a rule id, in the formats that hold nothing but findings.
+pub(crate) const UNREAD_REDIS: &str = "unreadable";
+
+/// Says in a summary why the run fails; `None` if no Redis is unread.
+pub(crate) fn describe_unread_redis(count: usize) -> Option<String> {
+    let inputs = if count == 1 { "input" } else { "inputs" };
+    (count > 0).then(|| format!("{count} {inputs} that may hold Redis could not be read"))
+}
+
 /// A file, a document or a kind of a cluster that could not be read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedUnread {

@@ -11,7 +11,7 @@ use crate::kubernetes::printable;
 use crate::policy::Action;
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page, counted};
-use crate::report::saved::introduce_fix;
+use crate::report::saved::{describe_unread_redis, introduce_fix};
 use crate::report::{Headroom, LocatedFinding, Report, ReportedWorkload};
 use crate::rules::{Finding, Severity};
 
@@ -191,6 +191,9 @@ impl Page<'_> {
         let objects = counted(report.objects, "object");
         let namespace = report.namespace.as_ref().map_or(String::new(), |name| format!(" of namespace {name}"));
         writeln!(self.out, "{BOLD}{workloads}{BOLD:#} in {objects}{}{found}", printable(&namespace))?;
+        if let Some(why) = describe_unread_redis(report.unread_redis) {
+            writeln!(self.out, "{0}Failed: {why}.{0:#}", color(Severity::High))?;
+        }
         if report.workloads.is_empty() && report.namespace.is_some() {
             writeln!(self.out, "{DIM}`-n NAMESPACE` audits another namespace, `-A` all of them.{DIM:#}")?;
         }

@@ -9,7 +9,7 @@ use crate::report::format::ToText;
 use crate::report::groups::group;
 use crate::report::overview::Overview;
 use crate::report::page::{BOLD, DIM, Page, counted};
-use crate::report::saved::{BySeverity, format_time};
+use crate::report::saved::{BySeverity, describe_unread_redis, format_time};
 use crate::report::trend::TrendPoint;
 
 impl ToText for Overview<'_> {
@@ -18,6 +18,9 @@ impl ToText for Overview<'_> {
         let workloads = counted(summary.workloads, "Redis workload");
         let time = format_time(self.report.time, "%Y-%m-%d %H:%M UTC");
         writeln!(page.out, "{BOLD}{workloads}{BOLD:#} in {}, {time}", counted(summary.objects, "object"))?;
+        if let Some(why) = describe_unread_redis(self.report.unread_redis) {
+            writeln!(page.out, "{BOLD}Incomplete: {why}.{BOLD:#}")?;
+        }
         let others = summary.others();
         if !others.is_empty() {
             writeln!(page.out, "{DIM}not in the table: {}{DIM:#}", others.join(", "))?;

@@ -88,7 +88,10 @@ fn no_patch_is_promised_for_a_version_that_is_not_served() {
 #[test]
 fn what_is_wrong_with_yaml_is_said_whatever_else_is() {
     let twice = run("check", "yaml/duplicate-key-beside-braces.yaml");
-    says(&twice, &["duplicate-key-beside-braces.yaml:17:3: key `replicas` is duplicated", "first on line 16"]);
+    says(
+        &twice,
+        &["duplicate-key-beside-braces.yaml:17:3: spec.replicas: key `replicas` is duplicated", "first on line 16"],
+    );
     is_silent_on(&twice, &["template"]);
     let conflict = run("check", "yaml/conflict-across-documents.yaml");
     says(&conflict, &[":2:1: a merge conflict", ":7:1: a merge conflict"]);

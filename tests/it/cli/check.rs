@@ -208,7 +208,7 @@ fn a_path_that_is_not_there_is_no_success() {
         path.to_str().unwrap().to_owned()
     };
     let sound = file("sound.yaml", &stream(&[good("a").build(), headless_service("a")]));
-    let broken = file("broken.yaml", "a: [");
+    let broken = file("broken.yaml", "apiVersion: v1\nkind: Secret\ndata: [");
     exits(&check_files(&[&sound], &[]), 0);
     let absent = check_files(&[&sound, "nowhere.yaml"], &[]);
     exits(&absent, 2);

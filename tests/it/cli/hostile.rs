@@ -150,9 +150,10 @@ fn quantities_that_are_none() {
 fn nesting_without_end() {
     for (open, close) in [("[", "]"), ("{\"a\":", "}"), ("- ", ""), ("a: {b: [", "")] {
         let text = format!("{}1{}", open.repeat(200_000), close.repeat(200_000));
-        let answer = survives("deep nesting", text.as_bytes());
+        assert_eq!(survives("deep nesting", text.as_bytes()).code, 3);
+        let answer = survives("a deep object", format!("apiVersion: v1\nkind: Secret\ndata:\n  {text}").as_bytes());
         assert_eq!(answer.code, 3);
-        assert!(answer.err.starts_with("plimsoll: <stdin>:"), "{}", answer.err);
+        assert!(answer.err.contains("<stdin>:4:") && answer.err.contains("100 levels"), "{}", answer.err);
     }
     // As deep as is read, in a workload.
     let mut deep = json!(1);

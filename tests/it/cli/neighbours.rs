@@ -44,7 +44,7 @@ fn of_two_neighbours_of_one_name_the_last_counts() {
 #[test]
 fn a_namespace_is_given_to_those_that_name_none() {
     let objects = [good("a").build(), in_namespace(headless_service("a"), "shop")];
-    assert_eq!(rules(&check(&objects, &["-o", "json"])), ["governing-service-missing"]);
+    assert_eq!(rules(&check(&objects, &["-o", "json", "-n", "other"])), ["governing-service-missing"]);
     let answer = check(&objects, &["-o", "json", "-n", "shop"]);
     assert_eq!(rules(&answer), [""; 0]);
 }

@@ -98,8 +98,8 @@ fn policy_check_warns_of_exceptions_that_do_not_count() {
 fn what_can_not_be_read_is_told_with_what_was_expected() {
     let folder = tempfile::tempdir().unwrap();
     let at = folder.path().to_str().unwrap();
-    let latin = folder.path().join("latin.yaml");
-    fs::write(&latin, b"a: b\nc: caf\xe9\n").unwrap();
+    let wide = folder.path().join("wide.yaml");
+    fs::write(&wide, b"a\0:\0 \0b\0").unwrap();
     let wrong = |arguments: &[&str]| {
         let (code, stdout, stderr) = run(&mut plimsoll(arguments));
         assert_eq!((code, stdout.as_str()), (2, ""), "{stderr}");
@@ -112,12 +112,11 @@ fn what_can_not_be_read_is_told_with_what_was_expected() {
         format!("plimsoll: absent.yaml: there is no such file or folder; expected {policies}\n")
     );
     assert_eq!(
-        wrong(&["policy", "check", latin.to_str().unwrap()]),
-        "plimsoll: DIR/latin.yaml:2:7: not UTF-8; save it as UTF-8 text\n"
+        wrong(&["policy", "check", wide.to_str().unwrap()]),
+        "plimsoll: DIR/wide.yaml: is UTF-16 without a byte order mark, which kubectl does not read; save it as UTF-8\n"
     );
     assert!(
-        wrong(&["policy", "test", latin.to_str().unwrap()])
-            .contains("DIR/latin.yaml: is a file; expected a folder with")
+        wrong(&["policy", "test", wide.to_str().unwrap()]).contains("DIR/wide.yaml: is a file; expected a folder with")
     );
     assert!(wrong(&["check", at, "--policy", at]).contains("DIR: is a folder; expected a YAML file"));
 }

@@ -4,10 +4,13 @@ use maud::{Markup, html};
 
 use super::row::Row;
 use crate::report::page::counted;
-use crate::report::saved::{Headroom, SavedReport};
+use crate::report::saved::{Headroom, SavedReport, describe_unread_redis};
 
 /// Returns a sentence such as `3 of 12 workloads will be killed as their data grows`.
 pub(super) fn headline(report: &SavedReport, rows: &[Row]) -> String {
+    if let Some(why) = describe_unread_redis(report.unread_redis) {
+        return format!("Incomplete: {why}");
+    }
     let of = counted(rows.len(), "workload");
     let (tight, unknown) = (count_rows(rows, is_tight), count_rows(rows, |headroom| headroom == Headroom::Unknown));
     match count_rows(rows, Headroom::is_deadly) {

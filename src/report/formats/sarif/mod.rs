@@ -34,6 +34,9 @@ pub(super) fn log<'a>(report: &'a SavedReport, forecast: &Forecast, all: bool) -
     let findings = report.findings.iter().filter(|finding| all || finding.counts() && !finding.is_unknown());
     let mut entries: Vec<Entry> = findings.map(|finding| (finding, None)).collect();
     let mut notifications: Vec<Notification> = report.unread.iter().map(build_notification).collect();
+    for notification in notifications.iter_mut().take(report.unread_redis) {
+        notification.level = Level::Error;
+    }
     if !all {
         notifications.extend(keep_most_severe(&mut entries));
     }
@@ -112,7 +115,8 @@ fn log_of<'a>(findings: Vec<Entry<'a>>, notifications: Vec<Notification>, foreca
     }
     let mut invocations = Vec::new();
     if !notifications.is_empty() {
-        invocations.push(Invocation { execution_successful: true, notifications });
+        let execution_successful = !notifications.iter().any(|one| matches!(one.level, Level::Error));
+        invocations.push(Invocation { execution_successful, notifications });
     }
     Log {
         schema: "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json",

@@ -1,0 +1,174 @@
+//! What a text is, told without a parser: for documents that don't parse, and for those that are too large to try.
+
+use crate::kubernetes::may_concern_redis;
+
+/// The keys at the top of a document.
+#[derive(Debug, Default, Clone, Copy)]
+struct TopKeys([bool; KEYS.len()]);
+
+const KEYS: [&str; 5] = ["apiVersion", "kind", "metadata", "items", "spec"];
+
+/// Words that only the templates of Helm charts hold.
+const HELM_WORDS: [&str; 9] =
+    [".Values", ".Release", ".Chart", ".Capabilities", ".Files", "{{-", "{{ include ", "{{ template ", "{{/*"];
+
+/// Returns true if a text begins like a Kubernetes object, a List, or an array of objects. It allocates nothing.
+pub(super) fn is_manifest(text: &str) -> bool {
+    let keys = find_top_keys(text);
+    let TopKeys([_, kind, _, items, _]) = keys;
+    keys.is_manifest() || (kind && items && text.contains("apiVersion"))
+}
+
+/// Returns true for the lower half of a workload, as a stray `---` leaves it.
+pub(super) fn is_workload_fragment(text: &str) -> bool {
+    let TopKeys([.., spec]) = find_top_keys(text);
+    let first = text.lines().find(|line| !line.trim().is_empty() && !line.trim_start().starts_with(['#', '-']));
+    text.contains("containers:") && (spec || first.is_some_and(|line| line.starts_with(' ')))
+}
+
+/// Returns true if a manifest mentions Redis, or is a workload that ends before its image.
+pub(super) fn may_hold_redis(text: &str) -> bool {
+    may_concern_redis(text.as_bytes()) || (!text.contains("image") && text.lines().any(names_workload_kind))
+}
+
+fn names_workload_kind(line: &str) -> bool {
+    let Some((key, value)) = line.split_once(':') else { return false };
+    let kind = value.trim_matches([' ', '"', '\'', ',']);
+    ["kind", "\"kind\""].contains(&key.trim()) && ["StatefulSet", "Deployment", "DaemonSet", "Pod"].contains(&kind)
+}
+
+/// Returns true for a template of a Helm chart. Actions in quotes, comments and blocks of text don't count outside a
+/// `templates` folder: rendered manifests hold such, for Prometheus or Vault.
+pub(super) fn is_chart_template(file: &str, text: &str) -> bool {
+    let is_rendered = text.starts_with("---\n# Source: ");
+    if file.split(['/', '\\']).any(|folder| folder == "templates") && text.contains("{{") && !is_rendered {
+        return true;
+    }
+    let mut block: Option<usize> = None;
+    for line in text.lines().filter(|line| !line.trim().is_empty()) {
+        let indent = line.len() - line.trim_start().len();
+        if block.is_some_and(|above| indent > above) {
+            continue;
+        }
+        block = line.trim_end().trim_end_matches(['-', '+']).ends_with(['|', '>']).then_some(indent);
+        let Some((before, _)) = line.split_once("{{") else { continue };
+        let is_text = before.contains('#') || ['"', '\''].iter().any(|quote| before.matches(*quote).count() % 2 == 1);
+        if !is_text && HELM_WORDS.iter().any(|word| line.contains(word)) {
+            return true;
+        }
+    }
+    false
+}
+
+/// Returns the ASCII letters of bytes in any encoding.
+pub(super) fn to_ascii(bytes: &[u8]) -> String {
+    bytes.iter().filter(|byte| **byte != 0 && byte.is_ascii()).map(|byte| char::from(*byte)).collect()
+}
+
+/// Reads on until the keys show a manifest.
+fn find_top_keys(text: &str) -> TopKeys {
+    let mut keys = TopKeys::default();
+    let (mut top, mut start) = (None, 0);
+    for line in text.split_inclusive(['\n', '\r']) {
+        let content = line.trim_start_matches(|letter: char| letter.is_whitespace() || "-\u{FEFF}".contains(letter));
+        let indent = line.len() - content.len();
+        start += line.len();
+        if content.is_empty() || content.starts_with(['#', '%']) || content.starts_with("{{") {
+            continue;
+        }
+        // In a list at the top, the keys of all items are indented alike.
+        if indent > *top.get_or_insert(indent) {
+            continue;
+        }
+        if content.starts_with(['{', '[']) {
+            keys.add_flow(text.as_bytes().get(start - content.len()..).unwrap_or_default());
+            break;
+        }
+        keys.add(content.split([':', ' ', '\n']).next().unwrap_or_default().as_bytes());
+        if keys.is_manifest() {
+            break;
+        }
+    }
+    keys
+}
+
+impl TopKeys {
+    fn is_manifest(self) -> bool {
+        let Self([version, kind, metadata, items, spec]) = self;
+        (version && (kind || metadata || items)) || (metadata && (kind || spec))
+    }
+
+    fn add(&mut self, written: &[u8]) {
+        let key = match written.trim_ascii() {
+            [b'"' | b'\'', key @ .., b'"' | b'\''] | key => key,
+        };
+        for (is_found, name) in self.0.iter_mut().zip(KEYS) {
+            *is_found |= key.eq_ignore_ascii_case(name.as_bytes());
+        }
+    }
+
+    /// Adds the keys of the outermost mappings of JSON, or of YAML in its style.
+    fn add_flow(&mut self, text: &[u8]) {
+        let (mut depth, mut key_start) = (0_usize, 0);
+        let (mut is_quoted, mut is_escaped) = (false, false);
+        for (at, byte) in text.iter().enumerate() {
+            match byte {
+                _ if is_escaped => is_escaped = false,
+                b'\\' => is_escaped = true,
+                b'"' => is_quoted = !is_quoted,
+                // No string of JSON spans lines: a lost quote hides no more than its own.
+                b'\n' => (is_quoted, key_start) = (false, at),
+                _ if is_quoted => {}
+                b'{' => (depth, key_start) = (depth + 1, at + 1),
+                b'}' => depth = depth.saturating_sub(1),
+                b',' => key_start = at + 1,
+                b':' if depth == 1 => {
+                    self.add(text.get(key_start..at).unwrap_or_default());
+                    key_start = at;
+                    if self.is_manifest() {
+                        return;
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn manifests_are_told_by_the_keys_at_their_top() {
+        for text in [
+            "# a\n---\napiVersion: v1\n\tbroken\nkind: Pod\n",
+            "  Kind: Pod\n  metadata:\n",
+            "- apiVersion: v1\n  kind: Pod\n",
+            "{\"apiVersion\":\"v1\",\"items\":[",
+            "// a\n[{\n  \"a\": \"\\\"{\",\n  \"kind\": \"Pod,\n  \"metadata\": {",
+            "--- {apiVersion: v1, kind: Pod",
+        ] {
+            assert!(is_manifest(text), "{text}");
+        }
+        for text in [
+            "services:\n  redis:\n    image: [redis\n",
+            "master:\n  kind: StatefulSet\nextraDeploy:\n- apiVersion: v1\n  kind: Pod\n",
+            "apiVersion: v2\nname: redis\n",
+            "{\"definitions\": {\"apiVersion\": 1, \"kind\": 2}, \"a\": \"kind: b, metadata: c\"}",
+        ] {
+            assert!(!is_manifest(text), "{text}");
+        }
+    }
+
+    #[test]
+    fn actions_in_rendered_text_make_no_chart_template() {
+        assert!(is_chart_template("a.yaml", "a: |\n  b\nc: {{ .Values.c }}\n"));
+        assert!(is_chart_template("chart/templates/a.yaml", "a: {{ $a }}\n"));
+        for text in
+            ["a: |-\n  {{- with secret }}\n\n  {{- end }}\n", "a: '{{- b }}'\n", "# {{ .Values }}\n", "a: {{ b }}"]
+        {
+            assert!(!is_chart_template("a.yaml", text), "{text}");
+        }
+    }
+}

@@ -1,0 +1,39 @@
+//! Characters that text from a web page or a word processor brings into redis.conf, and that nobody notices there.
+
+/// Returns the part of a refused directive's name that a message may show. A password may follow a `=`, or a character that
+/// only looks like a space.
+pub(super) fn shown_name(name: &str) -> String {
+    let letters = name.trim_start_matches(is_look_alike).chars();
+    let shown: String = letters.take_while(|letter| !is_look_alike(*letter) && *letter != '=').take(64).collect();
+    if shown.is_empty() { "a line".to_owned() } else { shown }
+}
+
+/// Names the first character of a line that is invisible, or that looks like one of redis.conf's own signs.
+pub(super) fn find_look_alike(line: &[u8]) -> Option<String> {
+    String::from_utf8_lossy(line)
+        .chars()
+        .find_map(|letter| name(letter).map(|name| format!("{name} (U+{:04X})", u32::from(letter))))
+}
+
+pub(super) fn is_look_alike(letter: char) -> bool {
+    name(letter).is_some()
+}
+
+fn name(letter: char) -> Option<&'static str> {
+    Some(match letter {
+        '\u{A0}' => "a no-break space",
+        '\u{202F}' => "a narrow no-break space",
+        '\u{200B}' => "a zero-width space",
+        '\u{FEFF}' => "a byte order mark",
+        '\u{AD}' => "a soft hyphen",
+        '\u{200C}' | '\u{200D}' | '\u{2060}' => "a zero-width character",
+        '\u{200E}' | '\u{200F}' | '\u{202A}'..='\u{202E}' | '\u{2066}'..='\u{2069}' => "a text direction mark",
+        '\u{85}' | '\u{2028}' | '\u{2029}' => "a Unicode line break",
+        '\u{2010}'..='\u{2015}' | '\u{2212}' => "a typographic dash",
+        '\u{2018}'..='\u{201F}' => "a typographic quote",
+        '\u{FFFD}' => "a byte that is not UTF-8",
+        _ if letter.is_whitespace() && !letter.is_ascii() => "a Unicode space",
+        _ if letter.is_control() && !letter.is_whitespace() => "a control character",
+        _ => return None,
+    })
+}

@@ -1,0 +1,65 @@
+//! Scalars as kubectl resolves them: the booleans and octals of YAML 1.1, without its timestamps and base 60.
+
+use std::borrow::Cow;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::Value;
+use serde_saphyr::granit_parser::{ScalarStyle, Tag};
+
+use super::tree::number_of_float;
+
+/// Returns the value of a scalar, or why JSON has none for it.
+pub(super) fn read_scalar(text: Cow<str>, style: ScalarStyle, tag: Option<&Tag>) -> Result<Value, &'static str> {
+    let is_resolved = match tag.map(|tag| tag.suffix_in_namespace("tag:yaml.org,2002:")) {
+        None => style == ScalarStyle::Plain,
+        Some(Some(name)) if name == "binary" => return decode_binary(&text),
+        Some(name) => matches!(name.as_deref(), Some("bool" | "int" | "float" | "null")),
+    };
+    if !is_resolved {
+        return Ok(Value::from(&*text));
+    }
+    Ok(match &*text {
+        "" | "~" | "null" | "Null" | "NULL" => Value::Null,
+        "y" | "Y" | "yes" | "Yes" | "YES" | "true" | "True" | "TRUE" | "on" | "On" | "ON" => Value::Bool(true),
+        "n" | "N" | "no" | "No" | "NO" | "false" | "False" | "FALSE" | "off" | "Off" | "OFF" => Value::Bool(false),
+        word if !word.starts_with(|letter: char| letter.is_ascii_digit() || "+-.".contains(letter)) => {
+            Value::String(text.into_owned())
+        }
+        word if is_not_finite(word) => return Err("`.nan` and `.inf` are not numbers that a field can take"),
+        word => read_number(word).unwrap_or_else(|| Value::from(word)),
+    })
+}
+
+fn decode_binary(text: &str) -> Result<Value, &'static str> {
+    let letters: String = text.split_whitespace().collect();
+    let bytes = STANDARD.decode(letters).map_err(|_| "a `!!binary` value is not valid base64")?;
+    Ok(String::from_utf8_lossy(&bytes).into())
+}
+
+fn is_not_finite(word: &str) -> bool {
+    let unsigned = word.strip_prefix(['+', '-']).unwrap_or(word);
+    matches!(word, ".nan" | ".NaN" | ".NAN") || matches!(unsigned, ".inf" | ".Inf" | ".INF")
+}
+
+/// Reads `0755`, `0x1F`, `1_000` and `1e3`; `None` for `128Mi`, `-c` or `7.4.2`.
+fn read_number(word: &str) -> Option<Value> {
+    if !word.bytes().all(|byte| byte.is_ascii_hexdigit() || b"+-._xXoO".contains(&byte)) {
+        return None;
+    }
+    let digits = if word.starts_with('.') { word.to_owned() } else { word.replace('_', "") };
+    read_integer(&digits).or_else(|| digits.parse::<f64>().ok().filter(|float| float.is_finite()).map(number_of_float))
+}
+
+fn read_integer(word: &str) -> Option<Value> {
+    let unsigned = word.strip_prefix(['+', '-']).unwrap_or(word);
+    let (radix, digits) = match unsigned.split_at_checked(2) {
+        Some(("0x" | "0X", digits)) => (16, digits),
+        Some(("0o" | "0O", digits)) => (8, digits),
+        Some(("0b" | "0B", digits)) => (2, digits),
+        _ if unsigned.starts_with('0') => (8, unsigned),
+        _ => (10, unsigned),
+    };
+    let size = u64::from_str_radix(digits, radix).ok().filter(|_| !digits.starts_with('+'))?;
+    if word.starts_with('-') { 0_i64.checked_sub_unsigned(size).map(Value::from) } else { Some(size.into()) }
+}
