@@ -1,10 +1,13 @@
 # What the API server asks Plimsoll under `enforce`. `plimsoll generate manifests` prints it for each mode, with `caBundle`.
 #
-# Mutation is skipped where Plimsoll can't be reached; validation of workloads is not, and refuses an update that would drop
-# what Plimsoll wrote. A namespace labelled `plimsoll.dev/mode: off` is never asked about, even while Plimsoll is dead.
+# Where Plimsoll can't be reached, a Redis workload is refused, so none is created without its patch. Validation also refuses an
+# update that would drop what Plimsoll wrote.
+# A namespace labelled `plimsoll.dev/mode: off` is never asked about, even while Plimsoll is dead.
 # The matchConditions keep away what can't be Redis, so that it costs nothing; what they let through Plimsoll decides.
-# The API server refuses an object on which a condition takes too long, or leaves the webhook out: so sizes are asked first,
-# and Plimsoll decides on what has too much of something; and a long argument is searched for plain words and no pattern.
+# A condition may cost 1,000,000 units. Above that the API server refuses the object, or skips a webhook that fails open. So the
+# conditions of workloads first bound the totals over all containers, and send a larger object to Plimsoll: 2,000 arguments, ports
+# and variables at about 100 units each, and 2,000,000 characters of arguments. The longer these are, the coarser the search:
+# patterns (7 units a character) up to 32,768 characters, seven `contains` (0.1 each) up to 700,000, and then three.
 # DELETE is never intercepted.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
@@ -41,17 +44,76 @@ webhooks:
           size(object.metadata.?labels.orValue({})) > 500 ||
           object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('redis|valkey|keydb')) ||
           size(object.spec.template.spec.containers) + size(object.spec.template.spec.?initContainers.orValue([])) > 64 ||
-          (object.spec.template.spec.containers +
-          object.spec.template.spec.?initContainers.orValue([]).filter(c, c.?restartPolicy.orValue('') == 'Always')).exists(c,
-          size(c.?command.orValue([])) + size(c.?args.orValue([])) > 100 || size(c.?ports.orValue([])) > 100 ||
-          size(c.?env.orValue([])) > 250 ||
+          [object.spec.template.spec.containers +
+          object.spec.template.spec.?initContainers.orValue([]).filter(c, c.?restartPolicy.orValue('') == 'Always')].exists(running,
+          running.map(c, size(c.?command.orValue([])) + size(c.?args.orValue([])) +
+          size(c.?ports.orValue([])) + size(c.?env.orValue([]))).sum() > 2000 ||
+          [running.map(c, (c.?command.orValue([]) + c.?args.orValue([])).map(a, size(a)).sum()).sum()].exists(length,
+          length > 2000000 || running.exists(c, size(c.?image.orValue('')) > 256 ||
           c.name.matches('redis|valkey|keydb|sentinel') || c.?image.orValue('').matches('redis|valkey|keydb') ||
           c.?ports.orValue([]).exists(p, p.containerPort in [6379, 26379]) ||
           (c.?command.orValue([]) + c.?args.orValue([])).exists(a,
-          (a.contains('redis') || a.contains('valkey') || a.contains('keydb') || a.contains('sentinel')) && (size(a) > 1024 ||
+          (a.contains('redis') || a.contains('valkey') || a.contains('keydb') || a.contains('sentinel')) && (length > 32768 ||
           a.matches('(redis|valkey|keydb)-(server|sentinel)|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)'))) ||
-          c.?env.orValue([]).exists(e,
-          (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) && e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))
+          c.?env.orValue([]).exists(e, size(e.name) < 30 &&
+          (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) &&
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))
+  # A new workload without the mark was missed by the webhook above, which may have met a dead replica. This one asks again and
+  # fails closed, for the same objects as `workloads.validate`. In `observe` and `warn` it has no rules.
+  - name: workloads.retry.plimsoll.dev
+    clientConfig:
+      service: {namespace: plimsoll-system, name: plimsoll, path: /mutate, port: 443}
+    rules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        resources: [statefulsets, deployments, daemonsets]
+        operations: [CREATE]
+        scope: Namespaced
+    failurePolicy: Fail
+    timeoutSeconds: 3
+    sideEffects: None
+    admissionReviewVersions: [v1]
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, plimsoll-system]}
+        - {key: plimsoll.dev/mode, operator: NotIn, values: ["off"]}
+    matchConditions:
+      - name: not-mutated
+        expression: "!('plimsoll.dev/applied' in object.metadata.?annotations.orValue({}))"
+      # The object is not validated yet. Without containers, it gets the API server's own error.
+      - name: has-containers
+        expression: "object.?spec.?template.?spec.?containers.orValue(null) != null"
+      # This webhook fails closed, so clients, exporters, proxies and scripts that wait for a Redis are left out.
+      - name: may-be-redis
+        expression: >-
+          size(object.metadata.?labels.orValue({})) > 500 ||
+          size(object.spec.template.spec.containers) + size(object.spec.template.spec.?initContainers.orValue([])) > 64 ||
+          [(object.spec.template.spec.containers +
+          object.spec.template.spec.?initContainers.orValue([]).filter(c, c.?restartPolicy.orValue('') == 'Always')).filter(c,
+          !((c.?command.orValue([]) + c.?args.orValue([]) + [''])[0] in
+          ['redis-cli', 'valkey-cli', 'keydb-cli', 'redis-benchmark', 'valkey-benchmark', 'redis_exporter', '/redis_exporter', 'sleep']) &&
+          (size(c.?image.orValue('')) > 256 || !c.?image.orValue('').matches(
+          '(exporter[^/]*|redisinsight[^/]*|(-proxy|(^|/)(redis-(commander|operator|shake)|envoy|haproxy|twemproxy))([:@][^/]*)?)$')))
+          ].exists(others, others != [] && (
+          object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('redis|valkey|keydb') &&
+          !object.metadata.labels[k].matches('exporter|client|commander|insight')) ||
+          others.map(c, size(c.?command.orValue([])) + size(c.?args.orValue([])) +
+          size(c.?ports.orValue([])) + size(c.?env.orValue([]))).sum() > 2000 ||
+          [others.map(c, (c.?command.orValue([]) + c.?args.orValue([])).map(a, size(a)).sum()).sum()].exists(length,
+          length > 2000000 || others.exists(c, size(c.?image.orValue('')) > 256 ||
+          (c.name.matches('redis|valkey|keydb|sentinel') && !c.name.matches('exporter|client|wait')) ||
+          c.?image.orValue('').matches('redis|valkey|keydb') ||
+          c.?ports.orValue([]).exists(p, p.containerPort in [6379, 26379]) ||
+          (c.?command.orValue([]) + c.?args.orValue([])).exists(a,
+          (length > 700000 || a.contains('redis') || a.contains('valkey') || a.contains('keydb') || a.contains('sentinel')) && (
+          (a.contains('-se') && (length > 32768 || a.matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])'))) ||
+          (a.contains('.conf') && (length > 32768 || a.matches('(redis|valkey|keydb|sentinel)[^ ]*[.]conf($|[^a-z])'))) ||
+          (a.contains('.sh') && (length > 32768 || (a.matches('(redis|valkey|keydb|sentinel)[^ ]*[.]sh($|[^a-z])') &&
+          (!a.matches('(wait|check|ping|ready)[^ /]*[.]sh') || a.matches('(start|run)[-_](redis|valkey|keydb|sentinel)'))))))) ||
+          c.?env.orValue([]).exists(e, size(e.name) < 30 &&
+          (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) &&
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
   # Workloads that only some clusters have. Their fields get no defaults and may be null, and a Rollout may have no template.
   - name: custom-workloads.mutate.plimsoll.dev
     clientConfig:
@@ -72,7 +134,7 @@ webhooks:
         resources: [deploymentconfigs]
         operations: [CREATE, UPDATE]
         scope: Namespaced
-    failurePolicy: Ignore
+    failurePolicy: Fail
     timeoutSeconds: 3
     sideEffects: None
     admissionReviewVersions: [v1]
@@ -90,14 +152,18 @@ webhooks:
         expression: "object.?spec.?template.?spec.?containers.orValue(null) != null"
       - name: may-be-redis
         expression: >-
-          size(object.spec.template.spec.containers) > 64 || object.spec.template.spec.containers.exists(c,
+          size(object.spec.template.spec.containers) > 64 ||
+          object.spec.template.spec.containers.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null)].map(l,
+          l == null ? 0 : size(l)).sum()).sum() > 2000 ||
+          object.spec.template.spec.containers.map(c, [c.?command.orValue(null), c.?args.orValue(null)].map(l,
+          l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() > 400000 ||
+          object.spec.template.spec.containers.exists(c,
           [c.?name.orValue(null), c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 ||
           (t.matches('redis|valkey|keydb') && !t.matches('exporter|client|commander|insight|wait|-proxy|-operator')))) ||
-          (c.?ports.orValue(null) != null &&
-          (size(c.ports) > 100 || c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379]))) ||
-          [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && (size(l) > 100 ||
+          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) ||
+          [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null &&
           l.exists(a, a != null && string(a).contains('-se') &&
-          ['redis', 'valkey', 'keydb'].exists(n, a.contains(n + '-server') || a.contains(n + '-sentinel'))))))
+          ['redis', 'valkey', 'keydb'].exists(n, a.contains(n + '-server') || a.contains(n + '-sentinel')))))
   # Operators' resources. A rule for a kind that is not installed matches nothing. `/status` carries a blanked spec.
   - name: resources.mutate.plimsoll.dev
     clientConfig:
@@ -118,7 +184,7 @@ webhooks:
         resources: [valkeyclusters]
         operations: [CREATE, UPDATE]
         scope: Namespaced
-    failurePolicy: Ignore
+    failurePolicy: Fail
     timeoutSeconds: 3
     sideEffects: None
     admissionReviewVersions: [v1]
@@ -277,20 +343,22 @@ webhooks:
           ].exists(others, others != [] && (
           object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('redis|valkey|keydb') &&
           !object.metadata.labels[k].matches('exporter|client|commander|insight')) ||
-          others.exists(c,
-          size(c.?command.orValue([])) + size(c.?args.orValue([])) > 100 || size(c.?ports.orValue([])) > 100 ||
-          size(c.?env.orValue([])) > 250 ||
+          others.map(c, size(c.?command.orValue([])) + size(c.?args.orValue([])) +
+          size(c.?ports.orValue([])) + size(c.?env.orValue([]))).sum() > 2000 ||
+          [others.map(c, (c.?command.orValue([]) + c.?args.orValue([])).map(a, size(a)).sum()).sum()].exists(length,
+          length > 2000000 || others.exists(c, size(c.?image.orValue('')) > 256 ||
           (c.name.matches('redis|valkey|keydb|sentinel') && !c.name.matches('exporter|client|wait')) ||
           c.?image.orValue('').matches('redis|valkey|keydb') ||
           c.?ports.orValue([]).exists(p, p.containerPort in [6379, 26379]) ||
           (c.?command.orValue([]) + c.?args.orValue([])).exists(a,
-          (a.contains('redis') || a.contains('valkey') || a.contains('keydb') || a.contains('sentinel')) && (size(a) > 1024 ||
-          (a.contains('-se') && a.matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])')) ||
-          (a.contains('.conf') && a.matches('(redis|valkey|keydb|sentinel)[^ ]*[.]conf($|[^a-z])')) ||
-          (a.contains('.sh') && a.matches('(redis|valkey|keydb|sentinel)[^ ]*[.]sh($|[^a-z])') &&
-          (!a.matches('(wait|check|ping|ready)[^ /]*[.]sh') || a.matches('(start|run)[-_](redis|valkey|keydb|sentinel)'))))) ||
-          c.?env.orValue([]).exists(e,
-          (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) && e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))
+          (length > 700000 || a.contains('redis') || a.contains('valkey') || a.contains('keydb') || a.contains('sentinel')) && (
+          (a.contains('-se') && (length > 32768 || a.matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])'))) ||
+          (a.contains('.conf') && (length > 32768 || a.matches('(redis|valkey|keydb|sentinel)[^ ]*[.]conf($|[^a-z])'))) ||
+          (a.contains('.sh') && (length > 32768 || (a.matches('(redis|valkey|keydb|sentinel)[^ ]*[.]sh($|[^a-z])') &&
+          (!a.matches('(wait|check|ping|ready)[^ /]*[.]sh') || a.matches('(start|run)[-_](redis|valkey|keydb|sentinel)'))))))) ||
+          c.?env.orValue([]).exists(e, size(e.name) < 30 &&
+          (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) &&
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
   # Workloads that only some clusters have. Their fields get no defaults and may be null, and a Rollout may have no template.
   - name: custom-workloads.validate.plimsoll.dev
     clientConfig:
@@ -328,14 +396,18 @@ webhooks:
         expression: "object.?spec.?template.?spec.?containers.orValue(null) != null"
       - name: may-be-redis
         expression: >-
-          size(object.spec.template.spec.containers) > 64 || object.spec.template.spec.containers.exists(c,
+          size(object.spec.template.spec.containers) > 64 ||
+          object.spec.template.spec.containers.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null)].map(l,
+          l == null ? 0 : size(l)).sum()).sum() > 2000 ||
+          object.spec.template.spec.containers.map(c, [c.?command.orValue(null), c.?args.orValue(null)].map(l,
+          l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() > 400000 ||
+          object.spec.template.spec.containers.exists(c,
           [c.?name.orValue(null), c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 ||
           (t.matches('redis|valkey|keydb') && !t.matches('exporter|client|commander|insight|wait|-proxy|-operator')))) ||
-          (c.?ports.orValue(null) != null &&
-          (size(c.ports) > 100 || c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379]))) ||
-          [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && (size(l) > 100 ||
+          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) ||
+          [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null &&
           l.exists(a, a != null && string(a).contains('-se') &&
-          ['redis', 'valkey', 'keydb'].exists(n, a.contains(n + '-server') || a.contains(n + '-sentinel'))))))
+          ['redis', 'valkey', 'keydb'].exists(n, a.contains(n + '-server') || a.contains(n + '-sentinel')))))
   # A ReplicaSet or ReplicationController that somebody applies starts Pods as a Deployment does.
   - name: controllers.validate.plimsoll.dev
     clientConfig:
@@ -383,20 +455,22 @@ webhooks:
           ].exists(others, others != [] && (
           object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('redis|valkey|keydb') &&
           !object.metadata.labels[k].matches('exporter|client|commander|insight')) ||
-          others.exists(c,
-          size(c.?command.orValue([])) + size(c.?args.orValue([])) > 100 || size(c.?ports.orValue([])) > 100 ||
-          size(c.?env.orValue([])) > 250 ||
+          others.map(c, size(c.?command.orValue([])) + size(c.?args.orValue([])) +
+          size(c.?ports.orValue([])) + size(c.?env.orValue([]))).sum() > 2000 ||
+          [others.map(c, (c.?command.orValue([]) + c.?args.orValue([])).map(a, size(a)).sum()).sum()].exists(length,
+          length > 2000000 || others.exists(c, size(c.?image.orValue('')) > 256 ||
           (c.name.matches('redis|valkey|keydb|sentinel') && !c.name.matches('exporter|client|wait')) ||
           c.?image.orValue('').matches('redis|valkey|keydb') ||
           c.?ports.orValue([]).exists(p, p.containerPort in [6379, 26379]) ||
           (c.?command.orValue([]) + c.?args.orValue([])).exists(a,
-          (a.contains('redis') || a.contains('valkey') || a.contains('keydb') || a.contains('sentinel')) && (size(a) > 1024 ||
-          (a.contains('-se') && a.matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])')) ||
-          (a.contains('.conf') && a.matches('(redis|valkey|keydb|sentinel)[^ ]*[.]conf($|[^a-z])')) ||
-          (a.contains('.sh') && a.matches('(redis|valkey|keydb|sentinel)[^ ]*[.]sh($|[^a-z])') &&
-          (!a.matches('(wait|check|ping|ready)[^ /]*[.]sh') || a.matches('(start|run)[-_](redis|valkey|keydb|sentinel)'))))) ||
-          c.?env.orValue([]).exists(e,
-          (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) && e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))
+          (length > 700000 || a.contains('redis') || a.contains('valkey') || a.contains('keydb') || a.contains('sentinel')) && (
+          (a.contains('-se') && (length > 32768 || a.matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])'))) ||
+          (a.contains('.conf') && (length > 32768 || a.matches('(redis|valkey|keydb|sentinel)[^ ]*[.]conf($|[^a-z])'))) ||
+          (a.contains('.sh') && (length > 32768 || (a.matches('(redis|valkey|keydb|sentinel)[^ ]*[.]sh($|[^a-z])') &&
+          (!a.matches('(wait|check|ping|ready)[^ /]*[.]sh') || a.matches('(start|run)[-_](redis|valkey|keydb|sentinel)'))))))) ||
+          c.?env.orValue([]).exists(e, size(e.name) < 30 &&
+          (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) &&
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
   # Operators' resources. A rule for a kind that is not installed matches nothing. `/status` carries a blanked spec.
   - name: resources.validate.plimsoll.dev
     clientConfig:

@@ -4,6 +4,7 @@
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock};
 
+use cel::extractors::This;
 use cel::objects::{Key, Map};
 use cel::{Context, Env, ExecutionError, Program};
 use serde_json::Value;
@@ -33,6 +34,7 @@ impl CompiledCondition {
     /// Whether it is met. The error says why that is unknown.
     pub(crate) fn holds(&self, subject: &MatchVariables) -> Result<bool, EvalError> {
         let mut context = Context::with_env(Arc::clone(&ENV));
+        context.add_function("sum", sum).map_err(|_| EvalError::Undeclared("sum".to_owned()))?;
         for (name, value) in &subject.variables {
             context.add_variable_from_value(*name, value.clone());
         }
@@ -49,6 +51,17 @@ impl MatchVariables {
         let old = old.map_or(cel::Value::Null, to_cel);
         Self { variables: [("object", to_cel(object)), ("oldObject", old), ("request", to_cel(request))] }
     }
+}
+
+/// Kubernetes' `sum()`, for lists of integers.
+fn sum(This(list): This<cel::Value>) -> Result<cel::Value, ExecutionError> {
+    let cel::Value::List(items) = list else { return Err(ExecutionError::function_error("sum", "not a list")) };
+    let mut total = 0_i64;
+    for item in items.iter() {
+        let cel::Value::Int(number) = item else { return Err(ExecutionError::function_error("sum", "not an integer")) };
+        total = total.saturating_add(*number);
+    }
+    Ok(cel::Value::Int(total))
 }
 
 /// JSON as CEL sees it. A field that is null is one that is not there: the API server drops it when it reads the object.

@@ -303,7 +303,7 @@ mod tests {
     /// The API server gives up a condition that takes too long, and then leaves the webhook out or refuses the object.
     #[test]
     fn what_has_too_much_of_something_is_asked_about() {
-        let many = json!(vec!["a"; 101]);
+        let many = json!(vec!["a"; 2001]);
         for kind in ["StatefulSet", "ReplicaSet", "Pod"] {
             for at in ["/spec/template/spec/containers/0", "/spec/containers/0"] {
                 let mut object = object(kind, "web");

@@ -42,14 +42,13 @@ fn the_shipped_server_is_admitted_and_its_arguments_are_taken() {
 #[test]
 fn the_shipped_configurations_ask_for_little() {
     for configuration in shipped("webhooks.yaml") {
-        let mutating = configuration["kind"] == "MutatingWebhookConfiguration";
         for hook in configuration["webhooks"].as_array().unwrap() {
             let name = hook["name"].as_str().unwrap();
             assert_eq!(hook["timeoutSeconds"], 3, "{name}");
             assert_eq!(hook["sideEffects"], "None", "{name}");
             let is_of_servers =
                 name.contains("workloads.") || name.starts_with("controllers.") || name.starts_with("resources.");
-            let must = !mutating && is_of_servers;
+            let must = is_of_servers && !name.starts_with("workloads.mutate.");
             assert_eq!(hook["failurePolicy"], if must { "Fail" } else { "Ignore" }, "{name}");
             for rule in hook["rules"].as_array().unwrap() {
                 for operation in rule["operations"].as_array().unwrap() {

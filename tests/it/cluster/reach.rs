@@ -121,12 +121,8 @@ fn a_dead_webhook_stops_new_workloads_and_nothing_else() {
     webhook.kill();
     let apply = |manifest: &str| cluster.kubectl(&["apply", "-n", &namespace, "-f", "-"], manifest);
     let refused = apply(&release.set().to_string());
-    assert!(!refused.ok, "validation of workloads must not be skipped");
-    assert!(
-        refused.stderr.contains("failed calling webhook \"workloads.validate.plimsoll.dev\""),
-        "{}",
-        refused.stderr
-    );
+    assert!(!refused.ok, "the webhooks of workloads must not be skipped");
+    assert!(refused.stderr.contains("failed calling webhook \"workloads.retry.plimsoll.dev\""), "{}", refused.stderr);
     for passes in [release.service(), objects[0].clone(), unrelated] {
         let ran = apply(&passes.to_string());
         assert!(ran.ok, "{}", ran.stderr);
