@@ -15,10 +15,9 @@ spec:
       labels: {app.kubernetes.io/name: plimsoll-audit}
     spec:
       serviceAccountName: plimsoll-audit
+      # No user id is set: the image's is 65532, and OpenShift assigns its own.
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: plimsoll
@@ -28,8 +27,9 @@ spec:
             - audit
             - --watch
             - --all-namespaces
-            - --metrics-listen=0.0.0.0:8080
+            - "--metrics-listen=[::]:8080"
             - --log-format=json
+            - --lease-namespace=plimsoll-system
           env:
             # The allocator gives memory back at once and takes no huge pages: a peak is half as high.
             - {name: MIMALLOC_PURGE_DELAY, value: "0"}

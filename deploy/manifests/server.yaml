@@ -5,6 +5,7 @@ metadata:
   namespace: plimsoll-system
   labels: {app.kubernetes.io/name: plimsoll}
 spec:
+  ipFamilyPolicy: PreferDualStack
   selector: {app.kubernetes.io/name: plimsoll}
   ports:
     - {name: webhook, port: 443, targetPort: webhook}
@@ -39,11 +40,9 @@ spec:
       serviceAccountName: plimsoll
       # More than the shutdown delay (5 s) and the longest drain (20 s): nothing in flight is cut off.
       terminationGracePeriodSeconds: 40
+      # No user id is set: the image's is 65532, and OpenShift assigns its own.
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
         seccompProfile: {type: RuntimeDefault}
       topologySpreadConstraints:
         - maxSkew: 1
@@ -58,11 +57,11 @@ spec:
           args:
             # The RedisPolicy objects of the cluster hold, and where none matches the profile baseline.
             - serve
-            - --tls-cert=/etc/plimsoll/tls/tls.crt
-            - --tls-key=/etc/plimsoll/tls/tls.key
             # Readiness ends first; Services need some seconds to notice.
             - --shutdown-delay=5
             - --log-format=json
+            - --tls-cert=/etc/plimsoll/tls/tls.crt
+            - --tls-key=/etc/plimsoll/tls/tls.key
           env:
             # The allocator gives memory back at once and takes no huge pages: a peak is half as high.
             - {name: MIMALLOC_PURGE_DELAY, value: "0"}
@@ -73,7 +72,7 @@ spec:
           startupProbe:
             httpGet: {path: /readyz, port: metrics}
             periodSeconds: 1
-            failureThreshold: 30
+            failureThreshold: 90
           readinessProbe:
             httpGet: {path: /readyz, port: metrics}
             periodSeconds: 2

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 
 use super::failure::Failure;
-use super::manifests::{AuditManifests, ManifestsCommand};
+use super::manifests::{Installation, ManifestsCommand};
 use super::monitoring::{Alerts, Dashboard};
 use super::output::{print_bytes, print_document};
 use super::values::Values;
@@ -31,10 +31,10 @@ enum What {
     Values(Box<Values>),
     /// The manifests to install Plimsoll in a mode, or to go on to the next: observe, warn, enforce.
     ///
-    /// `deploy/README.md` says what comes before.
+    /// `deploy/README.md` says what comes before. The Helm chart (docs/install.md) installs the same objects.
     Manifests(ManifestsCommand),
     /// The manifests of the continuous audit (`audit --watch`), which needs no webhook: docs/continuous-audit.md.
-    Audit(AuditManifests),
+    Audit(Installation),
     /// Prometheus alerts for running servers, over the metrics of the Redis exporter, or for the webhook (docs/monitoring.md).
     Alerts(Box<Alerts>),
     /// A Grafana dashboard for running servers and for the webhook, as JSON (docs/monitoring.md).
@@ -68,8 +68,8 @@ impl Generate {
                     print_document(&definition)?;
                 }
             }
-            What::Manifests(manifests) => print_bytes(manifests.text()?.as_bytes())?,
-            What::Audit(manifests) => print_bytes(manifests.text().as_bytes())?,
+            What::Manifests(manifests) => manifests.objects()?.iter().try_for_each(print_document)?,
+            What::Audit(installation) => installation.audit_objects()?.iter().try_for_each(print_document)?,
             What::Alerts(alerts) => print_document(&alerts.document()?)?,
             What::Dashboard(dashboard) => print_bytes(format!("{:#}\n", dashboard.model()).as_bytes())?,
         }

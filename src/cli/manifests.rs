@@ -1,80 +1,95 @@
-//! `plimsoll generate manifests`: the files of `deploy/manifests` for a mode. A trial registers nothing that could stop a
-//! request: only under `enforce` is a workload refused while nobody answers.
+//! `plimsoll generate manifests` and `generate audit`: the files of `deploy/` with the user's options applied.
+//!
+//! The Helm chart renders the same objects; `tests/it/chart` holds the two equal.
 
-use std::fmt::Write as _;
 use std::path::PathBuf;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use clap::Args;
+use serde_json::{Value, json};
 
 use super::args::policies::Mode;
 use super::args::text_file;
 use super::failure::Failure;
+use crate::kubernetes::is_label;
+use crate::policy::{PROFILE_NAMES, Policies, Ruleset};
 
 const NAMESPACE: &str = include_str!("../../deploy/manifests/namespace.yaml");
-const RIGHTS: &str = include_str!("../../deploy/manifests/rbac.yaml");
+const RBAC: &str = include_str!("../../deploy/manifests/rbac.yaml");
+const TLS: &str = include_str!("../../deploy/manifests/tls.yaml");
 const SERVER: &str = include_str!("../../deploy/manifests/server.yaml");
 const WEBHOOKS: &str = include_str!("../../deploy/manifests/webhooks.yaml");
-const AUDIT_RIGHTS: &str = include_str!("../../deploy/audit/rbac.yaml");
+const AUDIT_RBAC: &str = include_str!("../../deploy/audit/rbac.yaml");
 const AUDIT: &str = include_str!("../../deploy/audit/deployment.yaml");
 
-/// Where cert-manager finds the authority: the certificate of `certs/cert-manager.yaml`.
-const INJECTED: &str = "  annotations: {cert-manager.io/inject-ca-from: plimsoll-system/plimsoll-tls}\n";
-/// What `server.yaml` calls the image.
-const IMAGE: &str = concat!("plimsoll:", env!("CARGO_PKG_VERSION"));
+/// The namespace and the image that the files name.
+const DEFAULT_NAMESPACE: &str = "plimsoll-system";
+const DEFAULT_IMAGE: &str = concat!("plimsoll:", env!("CARGO_PKG_VERSION"));
 
+const SELF_MANAGED_ARGS: [&str; 3] =
+    ["--tls-secret=plimsoll-tls", "--tls-service=plimsoll", "--webhook-configuration=plimsoll"];
 const CERTIFICATES: &str = "certificates as PEM";
+const POD: &str = "/spec/template/spec";
+const CONTAINER: &str = "/spec/template/spec/containers/0";
 
-/// What the manifests are to say.
+/// The arguments of `generate manifests`.
 #[derive(Debug, Args)]
 pub(crate) struct ManifestsCommand {
     /// How far Plimsoll may go. Under `observe` and `warn` nothing is stopped, not even while Plimsoll is away.
     #[arg(long, value_name = "MODE", value_enum)]
     mode: Mode,
-    #[command(flatten)]
-    authority: Authority,
-    /// The image as your registry has it.
-    #[arg(long, value_name = "IMAGE", default_value = IMAGE)]
-    image: String,
-}
-
-/// What the manifests of the continuous audit are to say.
-#[derive(Debug, Args)]
-pub(crate) struct AuditManifests {
-    /// The image as your registry has it.
-    #[arg(long, value_name = "IMAGE", default_value = IMAGE)]
-    image: String,
-}
-
-impl AuditManifests {
-    /// All of them, in the order in which they are to be applied.
-    pub(crate) fn text(&self) -> String {
-        let deployment = with_image(AUDIT, &self.image);
-        [NAMESPACE, AUDIT_RIGHTS, &deployment].iter().map(|document| format!("---\n{document}")).collect()
-    }
-}
-
-/// A Plimsoll Deployment with another image.
-fn with_image(text: &str, image: &str) -> String {
-    text.replace(&format!("image: {IMAGE}\n"), &format!("image: {image}\n"))
-}
-
-/// Whom the API server trusts when it calls the webhook. One has to be named: without any, no call succeeds.
-#[derive(Debug, Args)]
-#[group(required = true, multiple = false)]
-struct Authority {
-    /// The authorities behind the certificate, as PEM: trusted.crt of certs/self-signed.sh.
+    /// Use your own certificate, issued by the CAs in this PEM file (certs/README.md).
+    ///
+    /// Without this option or --cert-manager, Plimsoll issues and renews its certificate itself.
     #[arg(long, value_name = "FILE")]
     ca_bundle: Option<PathBuf>,
-    /// Leave it to cert-manager, with certs/cert-manager.yaml.
-    #[arg(long)]
+    /// Leave the certificate to cert-manager, with certs/cert-manager.yaml.
+    #[arg(long, conflicts_with = "ca_bundle")]
     cert_manager: bool,
+    #[command(flatten)]
+    installation: Installation,
 }
 
-impl Authority {
-    /// The `caBundle` of each webhook.
-    fn bundle(&self) -> Result<Option<String>, Failure> {
+/// The options that the webhook and the continuous audit share.
+#[derive(Debug, Args)]
+pub(crate) struct Installation {
+    /// The image as your registry has it.
+    #[arg(long, value_name = "IMAGE", default_value = DEFAULT_IMAGE)]
+    image: String,
+    /// The namespace to install into. The webhook never sees it.
+    #[arg(short, long, value_name = "NAMESPACE", default_value = DEFAULT_NAMESPACE, value_parser = parse_namespace)]
+    namespace: String,
+    /// The profile for workloads that no RedisPolicy matches; without it baseline.
+    #[arg(long, value_name = "NAME", value_parser = PROFILE_NAMES)]
+    profile: Option<String>,
+    /// The version whose rules the profile enforces, such as 0.2; without it, rules newer than 0.1 warn at most.
+    #[arg(long, value_name = "VERSION")]
+    ruleset: Option<Ruleset>,
+}
+
+impl ManifestsCommand {
+    /// Returns the webhook's objects, in the order in which to apply them.
+    pub(crate) fn objects(&self) -> Result<Vec<Value>, Failure> {
+        let bundle = self.read_bundle()?;
+        let is_self_managed = bundle.is_none() && !self.cert_manager;
+        let files: &[&str] = if is_self_managed { &[RBAC, TLS, SERVER, WEBHOOKS] } else { &[RBAC, SERVER, WEBHOOKS] };
+        let mut objects = self.installation.objects(files)?;
+        for object in &mut objects {
+            if object["kind"] == "Deployment" {
+                insert_option(object, &format!("--mode={}", self.mode.name()));
+                if is_self_managed {
+                    use_self_managed_certificate(object);
+                }
+            } else if object["webhooks"].is_array() {
+                self.configure_webhooks(object, bundle.as_deref());
+            }
+        }
+        Ok(objects)
+    }
+
+    /// Reads the `caBundle`, if the user gives one.
+    fn read_bundle(&self) -> Result<Option<String>, Failure> {
         let Some(file) = &self.ca_bundle else { return Ok(None) };
         let (name, text) = text_file::read(file, CERTIFICATES)?;
         if text.contains("PRIVATE KEY") || !text.contains("BEGIN CERTIFICATE") {
@@ -82,112 +97,147 @@ impl Authority {
         }
         Ok(Some(STANDARD.encode(text)))
     }
-}
 
-impl ManifestsCommand {
-    /// All of them, in the order in which they are to be applied.
-    pub(crate) fn text(&self) -> Result<String, Failure> {
-        let bundle = self.authority.bundle()?;
-        let documents = [NAMESPACE.to_owned(), RIGHTS.to_owned(), self.server(), self.webhooks(bundle.as_deref())];
-        Ok(documents.iter().map(|document| format!("---\n{document}")).collect())
-    }
-
-    fn server(&self) -> String {
-        let mode = format!("            - serve\n            - --mode={}\n", self.mode.name());
-        with_image(&SERVER.replace("            - serve\n", &mode), &self.image)
-    }
-
-    fn webhooks(&self, bundle: Option<&str>) -> String {
-        let mut text = String::with_capacity(2 * WEBHOOKS.len());
-        for line in WEBHOOKS.lines() {
-            let line = match self.mode {
-                Mode::Enforce => line.to_owned(),
-                Mode::Observe | Mode::Warn => line.replace("failurePolicy: Fail", "failurePolicy: Ignore"),
-            };
-            text.push_str(&line);
-            text.push('\n');
-            if let (Some(bundle), Some(indent)) = (bundle, line.strip_suffix("clientConfig:")) {
-                _ = writeln!(text, "{indent}  caBundle: {bundle}");
+    fn configure_webhooks(&self, configuration: &mut Value, bundle: Option<&str>) {
+        let namespace = &self.installation.namespace;
+        if self.cert_manager {
+            let annotations = json!({"cert-manager.io/inject-ca-from": format!("{namespace}/plimsoll-tls")});
+            configuration["metadata"]["annotations"] = annotations;
+        }
+        let mut excluded = vec!["kube-system", namespace.as_str()];
+        excluded.dedup();
+        for webhook in items(configuration, "/webhooks") {
+            webhook["clientConfig"]["service"]["namespace"] = json!(namespace);
+            if let Some(bundle) = bundle {
+                webhook["clientConfig"]["caBundle"] = json!(bundle);
             }
-            if self.authority.cert_manager && line == "  name: plimsoll" {
-                text.push_str(INJECTED);
+            if !matches!(self.mode, Mode::Enforce) {
+                fail_open(webhook);
+            }
+            for requirement in items(webhook, "/namespaceSelector/matchExpressions") {
+                if requirement["key"] == "kubernetes.io/metadata.name" {
+                    requirement["values"] = json!(excluded);
+                }
             }
         }
-        text
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use std::fs;
-
-    use serde_json::Value;
-
-    use super::*;
-
-    const AUTHORITY: &str = "-----BEGIN CERTIFICATE-----\n";
-
-    fn manifests(mode: Mode, authority: Authority) -> Vec<Value> {
-        let manifests = ManifestsCommand { mode, authority, image: "r.example/plimsoll:1".to_owned() };
-        serde_saphyr::from_multiple(&manifests.text().unwrap()).unwrap()
+impl Installation {
+    /// Returns the continuous audit's objects, in the order in which to apply them.
+    pub(crate) fn audit_objects(&self) -> Result<Vec<Value>, Failure> {
+        let mut objects = self.objects(&[AUDIT_RBAC, AUDIT])?;
+        for object in &mut objects {
+            for word in items(object, &format!("{CONTAINER}/args")) {
+                if has_prefix(word, "--lease-namespace=") {
+                    *word = json!(format!("--lease-namespace={}", self.namespace));
+                }
+            }
+        }
+        Ok(objects)
     }
 
-    fn by_cert_manager() -> Authority {
-        Authority { ca_bundle: None, cert_manager: true }
+    /// Returns the namespace and the objects of these files, with the options applied.
+    fn objects(&self, files: &[&str]) -> Result<Vec<Value>, Failure> {
+        // Fail here rather than in the Pods.
+        Policies::pinned_profile(self.profile.as_deref().unwrap_or("baseline"), self.ruleset)
+            .map_err(|error| Failure::Usage(error.to_string()))?;
+        let mut objects = self.namespace_objects()?;
+        for file in files {
+            for mut object in parse(file)? {
+                self.move_to_namespace(&mut object);
+                if object["kind"] == "Deployment" {
+                    self.configure_deployment(&mut object);
+                }
+                objects.push(object);
+            }
+        }
+        Ok(objects)
     }
 
-    fn webhooks(manifests: &[Value]) -> Vec<&Value> {
-        manifests.iter().filter_map(|object| object["webhooks"].as_array()).flatten().collect()
-    }
-
-    #[test]
-    fn only_enforce_can_stop_a_request() {
-        for (mode, stopping) in [(Mode::Observe, 0), (Mode::Warn, 0), (Mode::Enforce, 4)] {
-            let manifests = manifests(mode, by_cert_manager());
-            let policies = webhooks(&manifests).into_iter().map(|webhook| webhook["failurePolicy"].as_str().unwrap());
-            assert_eq!(policies.filter(|policy| *policy != "Ignore").count(), stopping, "{mode:?}");
-            let deployment = manifests.iter().find(|object| object["kind"] == "Deployment").unwrap();
-            let container = &deployment["spec"]["template"]["spec"]["containers"][0];
-            assert_eq!(container["args"][1], format!("--mode={}", mode.name()));
-            assert_eq!(container["image"], "r.example/plimsoll:1");
+    /// Only Plimsoll's own namespace gets Pod Security `restricted`: in another, the label could stop other Pods.
+    fn namespace_objects(&self) -> Result<Vec<Value>, Failure> {
+        match self.namespace.as_str() {
+            DEFAULT_NAMESPACE => parse(NAMESPACE),
+            name if name == "default" || name.starts_with("kube-") => Ok(Vec::new()),
+            name => Ok(vec![json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})]),
         }
     }
 
-    #[test]
-    fn the_audit_brings_its_rights_and_takes_another_image() {
-        let text = AuditManifests { image: "r.example/plimsoll:1".to_owned() }.text();
-        let manifests: Vec<Value> = serde_saphyr::from_multiple(&text).unwrap();
-        let kinds: Vec<&str> = manifests.iter().map(|object| object["kind"].as_str().unwrap()).collect();
-        assert_eq!((kinds[0], kinds[1], kinds.last().copied()), ("Namespace", "ServiceAccount", Some("Deployment")));
-        let deployment = manifests.last().unwrap();
-        assert_eq!(deployment["spec"]["template"]["spec"]["containers"][0]["image"], "r.example/plimsoll:1");
-    }
-
-    #[test]
-    fn every_webhook_trusts_the_authority() {
-        let file = tempfile::NamedTempFile::new().unwrap();
-        fs::write(&file, AUTHORITY).unwrap();
-        let manifests = manifests(Mode::Warn, Authority { ca_bundle: Some(file.path().into()), cert_manager: false });
-        assert!(webhooks(&manifests).len() >= 12);
-        for webhook in webhooks(&manifests) {
-            assert_eq!(webhook["clientConfig"]["caBundle"], STANDARD.encode(AUTHORITY));
+    fn move_to_namespace(&self, object: &mut Value) {
+        if let Some(namespace) = object.pointer_mut("/metadata/namespace") {
+            *namespace = json!(self.namespace);
+        }
+        for subject in items(object, "/subjects") {
+            subject["namespace"] = json!(self.namespace);
         }
     }
 
-    #[test]
-    fn cert_manager_learns_where_the_authority_is() {
-        let manifests = manifests(Mode::Warn, by_cert_manager());
-        for configuration in manifests.iter().filter(|object| object["webhooks"].is_array()) {
-            let annotations = &configuration["metadata"]["annotations"];
-            assert_eq!(annotations["cert-manager.io/inject-ca-from"], "plimsoll-system/plimsoll-tls");
+    fn configure_deployment(&self, deployment: &mut Value) {
+        if let Some(container) = deployment.pointer_mut(CONTAINER) {
+            container["image"] = json!(self.image);
+        }
+        if let Some(ruleset) = self.ruleset {
+            insert_option(deployment, &format!("--ruleset={ruleset}"));
+        }
+        if let Some(profile) = &self.profile {
+            insert_option(deployment, &format!("--profile={profile}"));
         }
     }
+}
 
-    #[test]
-    fn a_private_key_is_no_authority() {
-        let file = tempfile::NamedTempFile::new().unwrap();
-        fs::write(&file, format!("{AUTHORITY}-----BEGIN PRIVATE KEY-----\n")).unwrap();
-        let authority = Authority { ca_bundle: Some(file.path().into()), cert_manager: false };
-        assert!(authority.bundle().unwrap_err().to_string().contains("expected certificates"));
+/// A text that can't name a namespace.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("a namespace has up to 63 lower-case letters, digits and inner hyphens")]
+pub(super) struct NamespaceError;
+
+pub(super) fn parse_namespace(text: &str) -> Result<String, NamespaceError> {
+    if is_label(text) { Ok(text.to_owned()) } else { Err(NamespaceError) }
+}
+
+fn parse(file: &str) -> Result<Vec<Value>, Failure> {
+    serde_saphyr::from_multiple(file).map_err(|error| Failure::Run(format!("a built-in manifest is invalid: {error}")))
+}
+
+/// Lets requests pass without an answer. The retry stays registered without rules, and so keeps its `caBundle`.
+fn fail_open(webhook: &mut Value) {
+    webhook["failurePolicy"] = json!("Ignore");
+    if webhook["name"] == "workloads.retry.plimsoll.dev"
+        && let Some(fields) = webhook.as_object_mut()
+    {
+        fields.shift_remove("rules");
     }
+}
+
+/// Replaces the mounted certificate with the one that Plimsoll keeps in its Secret.
+fn use_self_managed_certificate(deployment: &mut Value) {
+    for (parent, field) in [(POD, "volumes"), (CONTAINER, "volumeMounts")] {
+        if let Some(fields) = deployment.pointer_mut(parent).and_then(Value::as_object_mut) {
+            fields.shift_remove(field);
+        }
+    }
+    if let Some(args) = args_of(deployment) {
+        args.retain(|word| !has_prefix(word, "--tls-"));
+        args.extend(SELF_MANAGED_ARGS.map(Value::from));
+    }
+}
+
+/// Inserts an option right after the subcommand.
+fn insert_option(deployment: &mut Value, option: &str) {
+    if let Some(args) = args_of(deployment) {
+        args.insert(1, json!(option));
+    }
+}
+
+fn args_of(deployment: &mut Value) -> Option<&mut Vec<Value>> {
+    deployment.pointer_mut(CONTAINER)?.get_mut("args")?.as_array_mut()
+}
+
+/// Returns the items of the list at a JSON pointer; none if there is no such list.
+fn items<'a>(object: &'a mut Value, pointer: &str) -> &'a mut [Value] {
+    object.pointer_mut(pointer).and_then(Value::as_array_mut).map(Vec::as_mut_slice).unwrap_or_default()
+}
+
+fn has_prefix(word: &Value, prefix: &str) -> bool {
+    word.as_str().is_some_and(|word| word.starts_with(prefix))
 }

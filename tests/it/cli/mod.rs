@@ -7,6 +7,7 @@ mod difference;
 mod explain;
 mod forecast;
 mod formats;
+mod generate;
 mod hostile;
 mod impact;
 mod inspect;

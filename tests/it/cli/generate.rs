@@ -1,0 +1,64 @@
+//! `generate manifests` and `generate audit`. `chart::rendering` compares their whole output with the chart.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use crate::support::command::plimsoll;
+use crate::support::releases::documents;
+
+#[track_caller]
+fn manifests(options: &[&str]) -> Vec<Value> {
+    let answer = plimsoll(&[&["generate", "manifests"][..], options].concat());
+    assert_eq!(answer.code, 0, "{}", answer.err);
+    documents(&answer.out)
+}
+
+#[test]
+fn only_enforce_can_stop_a_request() {
+    for (mode, stopping) in [("observe", 0), ("warn", 0), ("enforce", 7)] {
+        let objects = manifests(&["--mode", mode]);
+        let webhooks = objects.iter().filter_map(|object| object["webhooks"].as_array()).flatten();
+        assert_eq!(webhooks.filter(|webhook| webhook["failurePolicy"] != "Ignore").count(), stopping, "{mode}");
+    }
+}
+
+#[test]
+fn serve_takes_the_generated_arguments() {
+    let objects = manifests(&["--mode=warn", "--profile=production", "--ruleset=0.2"]);
+    let deployment = objects.iter().find(|object| object["kind"] == "Deployment").unwrap();
+    let args = deployment["spec"]["template"]["spec"]["containers"][0]["args"].as_array().unwrap();
+    let mut words: Vec<&str> = args.iter().map(|word| word.as_str().unwrap()).collect();
+    words.push("--print-config");
+    let config = plimsoll(&words).json();
+    assert_eq!([&config["mode"], &config["profile"], &config["ruleset"]], ["warn", "production", "0.2"]);
+    assert_eq!(config["tlsSecret"], "plimsoll-tls");
+}
+
+#[test]
+fn a_namespace_that_others_may_use_is_not_restricted() {
+    let namespace = |name: &str| {
+        manifests(&["--mode=warn", "--namespace", name]).into_iter().find(|object| object["kind"] == "Namespace")
+    };
+    let own = namespace("plimsoll-system").unwrap();
+    assert_eq!(own["metadata"]["labels"]["pod-security.kubernetes.io/enforce"], "restricted");
+    assert_eq!(namespace("platform").unwrap()["metadata"], json!({"name": "platform"}));
+    assert_eq!(namespace("kube-system"), None);
+}
+
+#[test]
+fn wrong_options_are_refused() {
+    let key = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&key, "-----BEGIN CERTIFICATE-----\n-----BEGIN PRIVATE KEY-----\n").unwrap();
+    let key = key.path().to_str().unwrap();
+    for (options, part) in [
+        (&["--profile=strict"][..], "baseline, production, cache"),
+        (&["--ruleset=new"], "write a version"),
+        (&["--namespace=Shop"], "lower-case"),
+        (&["--ca-bundle", key], "expected certificates"),
+        (&["--ca-bundle", key, "--cert-manager"], "cannot be used with"),
+    ] {
+        let answer = plimsoll(&[&["generate", "manifests", "--mode=warn"][..], options].concat());
+        assert!(answer.code == 2 && answer.out.is_empty() && answer.err.contains(part), "{options:?}: {}", answer.err);
+    }
+}
