@@ -19,6 +19,7 @@ mod policy;
 mod repairs;
 mod report;
 mod rules;
+mod self_test;
 mod serve;
 mod size;
 mod r#try;
@@ -89,8 +90,13 @@ enum Command {
     Explain(explain::Explain),
     /// List all rules.
     Rules(rules::Rules),
-    /// Run the admission webhook in a cluster (see deploy/README.md).
+    /// Run the admission webhook in a cluster (see docs/install.md).
     Serve(serve::Serve),
+    /// Test the webhook of a cluster with dry runs.
+    ///
+    /// It sends a Redis without maxmemory, and prints the mode in which the webhook acted. Nothing is stored. It needs the right
+    /// to create StatefulSets and, in mode observe, RedisPolicyExceptions. The exit code is 1 if the test fails.
+    SelfTest(Box<self_test::SelfTest>),
     /// Check policies, test them with your own cases, and see which workloads they affect.
     #[command(subcommand)]
     Policy(policy::PolicyCommand),
@@ -132,6 +138,7 @@ pub fn run() -> ExitCode {
         Command::Exception(exception) => exception.run(),
         Command::Generate(generate) => generate.run(),
         Command::Serve(serve) => serve.run(),
+        Command::SelfTest(test) => test.run(),
         Command::Try(trial) => trial.run(),
         Command::Policy(policy) => policy.run(),
         Command::Why(why) => why.run(),

@@ -1,5 +1,6 @@
 //! `plimsoll report`: what `check` and `audit` found once, shown again, counted, and compared.
 
+mod delete;
 mod diff;
 mod objects;
 mod saved;
@@ -40,13 +41,17 @@ enum Command {
     /// The exit code is 0 where nothing new or worse fails the run; 11, 12, 13 or 14 where the highest of such findings is
     /// info, low, medium or high; 2 where a file is not a report.
     Diff(diff::Diff),
+    /// Delete the report objects that `plimsoll audit --watch` wrote. Stop the audit first, or it writes them again.
+    Delete(Box<delete::Delete>),
 }
 
 impl ReportCommand {
     /// Shows the newest report. It succeeds whatever the findings are: they were reported when they were found.
     pub(crate) fn run(self) -> Result<ExitCode, Failure> {
-        if let Some(Command::Diff(diff)) = self.command {
-            return diff.run();
+        match self.command {
+            Some(Command::Diff(diff)) => return diff.run(),
+            Some(Command::Delete(delete)) => return delete.run(),
+            None => {}
         }
         let outputs = self.outputs.resolve()?;
         if self.objects.from_cluster && matches!(self.by, GroupBy::Label(_)) {

@@ -3,6 +3,7 @@
 mod audit;
 mod certificates;
 mod claims;
+mod condition_cost;
 mod connections;
 mod continuous;
 mod continuous_live;
@@ -33,6 +34,7 @@ mod reach;
 mod receivers;
 mod releases;
 mod repairs;
+mod self_test;
 mod takeover;
 mod updates;
 mod valid;

@@ -1,0 +1,142 @@
+//! `plimsoll self-test`: proves by dry runs that the API server reaches the webhook, and in which mode it runs.
+
+use std::process::ExitCode;
+use std::time::Duration;
+
+use clap::Args;
+use hyper::header::{CONTENT_TYPE, WARNING};
+use hyper::{Request, StatusCode};
+use kube::Client;
+use kube::client::Body;
+use serde_json::Value;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::args::cluster::{ClusterArgs, block_on};
+use super::args::policies::Mode;
+use super::failure::Failure;
+use super::manifests::parse_namespace;
+use super::output::print_bytes;
+
+const REDIS: &str = include_str!("redis.yaml");
+const INVALID_EXCEPTION: &str = include_str!("exception.yaml");
+/// The rule that `REDIS` breaks.
+const RULE: &str = "maxmemory-missing";
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(30);
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+
+/// The arguments of `self-test`.
+#[derive(Debug, Args)]
+pub(crate) struct SelfTest {
+    /// Fail unless the webhook acts in this mode.
+    #[arg(long, value_name = "MODE", value_enum)]
+    mode: Option<Mode>,
+    /// The namespace of the dry runs; without it that of the context. The webhook must not exclude it.
+    #[arg(short, long, value_name = "NAMESPACE", value_parser = parse_namespace)]
+    namespace: Option<String>,
+    /// Retry a failed test for this many seconds, for a webhook that is still starting.
+    #[arg(long, value_name = "SECONDS", default_value_t = 0)]
+    wait: u32,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+}
+
+/// The API server's answer to a dry run.
+struct Answer {
+    status: StatusCode,
+    warnings: Vec<String>,
+    /// The object as it would be stored, or a `Status`.
+    body: Value,
+}
+
+impl SelfTest {
+    /// Prints the proof, or fails with the reason of the last attempt.
+    pub(crate) fn run(self) -> Result<ExitCode, Failure> {
+        let proof = block_on(async {
+            let cluster = self.cluster.connect().await?;
+            let namespace = self.namespace.clone().unwrap_or(cluster.namespace);
+            let deadline = Instant::now() + Duration::from_secs(self.wait.into());
+            loop {
+                let attempt = timeout(ATTEMPT_TIMEOUT, self.attempt(&cluster.client, &namespace)).await;
+                match attempt.unwrap_or_else(|_| Err(Failure::Run("the API server did not answer".to_owned()))) {
+                    Err(_) if Instant::now() < deadline => sleep(RETRY_INTERVAL).await,
+                    result => return result,
+                }
+            }
+        })?;
+        print_bytes(format!("{proof}\n").as_bytes())?;
+        Ok(ExitCode::SUCCESS)
+    }
+
+    async fn attempt(&self, client: &Client, namespace: &str) -> Result<String, Failure> {
+        let (mode, evidence) = find_mode(client, namespace).await?;
+        match self.mode {
+            Some(expected) if expected.name() != mode.name() => Err(Failure::Run(format!(
+                "expected mode {}, but {evidence}; check that a rollout has finished, that namespace {namespace} is not \
+                 excluded, and that no RedisPolicy changes its mode or {RULE}",
+                expected.name()
+            ))),
+            _ => Ok(format!("ok, mode {}: {evidence}", mode.name())),
+        }
+    }
+}
+
+/// Returns the mode in which the webhook acts in a namespace, with the evidence.
+async fn find_mode(client: &Client, namespace: &str) -> Result<(Mode, String), Failure> {
+    let redis = dry_run(client, &format!("/apis/apps/v1/namespaces/{namespace}/statefulsets"), REDIS).await?;
+    if !redis.status.is_success() {
+        return Err(Failure::Run(format!("the dry run of a Redis was refused: {}", redis.message())));
+    }
+    if let Some(maxmemory) = redis.maxmemory() {
+        return Ok((Mode::Enforce, format!("a Redis with a limit of 1Gi was given --maxmemory {maxmemory}")));
+    }
+    if redis.warnings.iter().any(|warning| warning.contains(RULE)) {
+        return Ok((Mode::Warn, format!("a Redis without maxmemory was left unchanged, with the warning {RULE}")));
+    }
+    // `observe` looks the same as a webhook that is down, so ask something that it always answers.
+    let path = format!("/apis/plimsoll.dev/v1alpha1/namespaces/{namespace}/redispolicyexceptions");
+    let exception = dry_run(client, &path, INVALID_EXCEPTION).await?;
+    let failure = match exception.status {
+        _ if exception.message().contains("plimsoll.dev\" denied the request") => {
+            let evidence = "a Redis without maxmemory was left unchanged, and the webhook refused an invalid exception";
+            return Ok((Mode::Observe, evidence.to_owned()));
+        }
+        StatusCode::CREATED => "the API server gets no answer from the webhook; see docs/troubleshooting.md".to_owned(),
+        StatusCode::NOT_FOUND => "RedisPolicyException is not installed; see docs/install.md".to_owned(),
+        _ => format!("the dry run of an exception was refused: {}", exception.message()),
+    };
+    Err(Failure::Run(failure))
+}
+
+/// Creates an object as a dry run. kube's typed API would drop the warnings.
+async fn dry_run(client: &Client, path: &str, manifest: &str) -> Result<Answer, Failure> {
+    let request = Request::post(format!("{path}?dryRun=All")).header(CONTENT_TYPE, "application/yaml");
+    let request = request.body(Body::from(manifest.as_bytes().to_vec())).map_err(|error| not_asked(&error))?;
+    let (head, body) = client.send(request).await.map_err(|error| not_asked(&error))?.into_parts();
+    let body = body.collect_bytes().await.map_err(|error| not_asked(&error))?;
+    let warnings = head.headers.get_all(WARNING).iter();
+    Ok(Answer {
+        status: head.status,
+        warnings: warnings.map(|warning| String::from_utf8_lossy(warning.as_bytes()).into_owned()).collect(),
+        body: serde_json::from_slice(&body).unwrap_or_default(),
+    })
+}
+
+fn not_asked(error: &(dyn std::error::Error + 'static)) -> Failure {
+    let mut root = error;
+    while let Some(source) = root.source() {
+        root = source;
+    }
+    Failure::Run(format!("the API server could not be asked: {root}"))
+}
+
+impl Answer {
+    fn message(&self) -> &str {
+        self.body.get("message").and_then(Value::as_str).unwrap_or(self.status.as_str())
+    }
+
+    fn maxmemory(&self) -> Option<&str> {
+        let containers = self.body.pointer("/spec/template/spec/containers")?.as_array()?;
+        let redis = containers.iter().find(|container| container["name"] == "redis")?;
+        redis.get("args")?.as_array()?.iter().skip_while(|word| *word != "--maxmemory").nth(1)?.as_str()
+    }
+}

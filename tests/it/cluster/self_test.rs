@@ -1,0 +1,20 @@
+//! `plimsoll self-test` against a real webhook in each mode.
+
+use super::plimsoll;
+use super::webhook::{Webhook, with_controllers};
+
+#[test]
+fn the_self_test_tells_the_modes_apart() {
+    let Some(cluster) = with_controllers("the_self_test_tells_the_modes_apart") else { return };
+    let mut webhook = Webhook::start(cluster, "self-test", &["--profile", "production"]);
+    let namespace = webhook.namespace("self-test");
+    for (mode, evidence) in [("enforce", "--maxmemory 768mb"), ("warn", "warning"), ("observe", "invalid exception")] {
+        webhook.restart(&["--profile", "production", &format!("--mode={mode}")], &namespace);
+        let passed = plimsoll(cluster, &["self-test", "-n", &namespace, "--mode", mode, "--wait=60"]);
+        assert!(passed.code == 0 && passed.out.contains(evidence), "{mode}: {}{}", passed.out, passed.err);
+    }
+    let failed = plimsoll(cluster, &["self-test", "-n", &namespace, "--mode=enforce"]);
+    assert!(failed.code == 1 && failed.err.contains("expected mode enforce"), "{}", failed.err);
+    let stored = cluster.kubectl(&["get", "statefulsets,redispolicyexceptions", "-n", &namespace, "-o", "name"], "");
+    assert_eq!(stored.done(), "");
+}
