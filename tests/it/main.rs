@@ -4,6 +4,7 @@
 mod admission;
 mod architecture;
 mod cases;
+mod chart;
 mod cli;
 mod cluster;
 mod deliveries;

@@ -8,6 +8,7 @@ mod guard;
 #[cfg(target_os = "linux")]
 mod hostile;
 mod in_cluster;
+mod installation;
 mod lives;
 mod overlay;
 mod proof;
@@ -40,7 +41,12 @@ pub(crate) fn shared(test: &str) -> Option<&'static Node> {
 /// The node that all tests share, also in `make test`.
 fn shared_in_every_run(test: &str) -> Option<&'static Node> {
     static SHARED: OnceLock<Result<Node, String>> = OnceLock::new();
-    match SHARED.get_or_init(|| missing().map_or_else(|| Ok(Node::start()), Err)) {
+    start_once(&SHARED, "shared", test)
+}
+
+/// Starts the node of this name, unless `cell` has it already.
+fn start_once(cell: &'static OnceLock<Result<Node, String>>, name: &str, test: &str) -> Option<&'static Node> {
+    match cell.get_or_init(|| missing().map_or_else(|| Ok(Node::start(name)), Err)) {
         Ok(node) => Some(node),
         Err(why) => {
             left_out(test, &format!("no node ({why})"));
@@ -88,9 +94,9 @@ pub(crate) struct Node {
 }
 
 impl Node {
-    fn start() -> Self {
+    fn start(name: &str) -> Self {
         let folder = run_folder("node");
-        let name = format!("plimsoll-{}", std::process::id());
+        let name = format!("plimsoll-{name}-{}", std::process::id());
         fs::create_dir_all(folder.join("bin")).unwrap();
         std::os::unix::fs::symlink(tool("kubelet").unwrap(), folder.join("bin/kubelet")).unwrap();
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/node/start.sh");

@@ -42,6 +42,16 @@ fn the_definitions_in_deploy_are_up_to_date() {
         let read: Value = serde_saphyr::from_str(document).unwrap();
         assert_eq!(read, definition, "{name} reads as it was written");
         assert_file_holds(&root().join("deploy/crds").join(name), document);
+        assert_file_holds(&root().join("deploy/chart/files/crds").join(name), document);
+    }
+}
+
+/// A chart can read only its own folder.
+#[test]
+fn the_copies_in_the_chart_are_up_to_date() {
+    for file in ["manifests/webhooks.yaml", "manifests/rbac.yaml", "audit/rbac.yaml", "reports/openreports.yaml"] {
+        let original = fs::read_to_string(root().join("deploy").join(file)).unwrap();
+        assert_file_holds(&root().join("deploy/chart/files").join(file), &original);
     }
 }
 

@@ -1,6 +1,7 @@
 //! What the tests share: running commands, building manifests, a namespace in memory, a real control plane.
 
 pub(crate) mod attacks;
+pub(crate) mod chart;
 pub(crate) mod client;
 pub(crate) mod command;
 pub(crate) mod control_plane;

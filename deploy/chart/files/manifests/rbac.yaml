@@ -1,0 +1,80 @@
+# Plimsoll reads what a review names, in the reviewed object's own namespace, and follows policies, exceptions, quotas and
+# the labels of namespaces. It writes the statuses of its own kinds and nothing else. No Secrets.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: plimsoll
+  namespace: plimsoll-system
+  labels: {app.kubernetes.io/name: plimsoll}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: plimsoll
+  labels: {app.kubernetes.io/name: plimsoll}
+rules:
+  # The workload behind a scale; those that read a ConfigMap, are governed by a Service, mount a claim or add Sentinels.
+  - apiGroups: [apps]
+    resources: [statefulsets, deployments, daemonsets]
+    verbs: [get, list]
+  - apiGroups: [argoproj.io]
+    resources: [rollouts]
+    verbs: [get, list]
+  - apiGroups: [apps.kruise.io]
+    resources: [clonesets, statefulsets]
+    verbs: [get, list]
+  - apiGroups: [apps.openshift.io]
+    resources: [deploymentconfigs]
+    verbs: [get, list]
+  # The Deployment behind a Pod is the owner of its owner. Pods that run without their workload tell by these what it was.
+  - apiGroups: [apps]
+    resources: [replicasets, controllerrevisions]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [replicationcontrollers]
+    verbs: [get]
+  # What a workload names: its configuration, its governing Service, the claim that holds its data.
+  - apiGroups: [""]
+    resources: [configmaps, services, persistentvolumeclaims]
+    verbs: [get]
+  # Whether Pods of a new workload already run: that of a StatefulSet by its name.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get, list]
+  # The limits that a namespace gives by default.
+  - apiGroups: [""]
+    resources: [limitranges]
+    verbs: [list]
+  # What a namespace may ask for: no memory request is raised above that.
+  - apiGroups: [""]
+    resources: [resourcequotas]
+    verbs: [list, watch]
+  # The overhead of a workload's RuntimeClass, which a quota counts.
+  - apiGroups: [node.k8s.io]
+    resources: [runtimeclasses]
+    verbs: [get]
+  # Policies and exceptions are followed, and told what became of them.
+  - apiGroups: [plimsoll.dev]
+    resources: [redispolicies, redispolicyexceptions]
+    verbs: [list, watch]
+  - apiGroups: [plimsoll.dev]
+    resources: [redispolicies/status, redispolicyexceptions/status]
+    verbs: [patch]
+  # Policies select namespaces by their labels.
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [list, watch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: plimsoll
+  labels: {app.kubernetes.io/name: plimsoll}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: plimsoll
+subjects:
+  - kind: ServiceAccount
+    name: plimsoll
+    namespace: plimsoll-system

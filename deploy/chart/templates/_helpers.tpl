@@ -1,0 +1,122 @@
+{{/* The name of the release's objects. It starts with a letter, as a Service's must, and leaves room for suffixes. */}}
+{{- define "plimsoll.name" -}}
+{{- $name := .Release.Name | replace "." "-" -}}
+{{- ternary $name (print "plimsoll-" $name) (hasPrefix "plimsoll" $name) | trunc 48 | trimAll "-" -}}
+{{- end -}}
+
+{{/* The labels of an object. Takes (list $ APP). Selectors use only APP, as the plain manifests do: they are immutable. */}}
+{{- define "plimsoll.labels" -}}
+{{- $ := first . -}}
+app.kubernetes.io/name: {{ last . }}
+app.kubernetes.io/instance: {{ $.Release.Name | quote }}
+app.kubernetes.io/version: {{ $.Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ $.Release.Service }}
+{{- end -}}
+
+{{/* The name and labels of a cluster-scoped object. Takes (list $ APP SUFFIX). */}}
+{{- define "plimsoll.clusterMetadata" -}}
+name: {{ include "plimsoll.name" (first .) }}{{ last . }}
+labels:
+  {{- include "plimsoll.labels" (initial .) | nindent 2 }}
+{{- end -}}
+
+{{/* The same with the release's namespace. It ends with the labels, so a caller can append more. */}}
+{{- define "plimsoll.metadata" -}}
+namespace: {{ (first .).Release.Namespace | quote }}
+{{ include "plimsoll.clusterMetadata" . }}
+{{- end -}}
+
+{{/* The body of a binding. Takes (list $ KIND ROLE-SUFFIX ACCOUNT-SUFFIX). */}}
+{{- define "plimsoll.binding" -}}
+{{- $ := first . -}}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: {{ index . 1 }}
+  name: {{ include "plimsoll.name" $ }}{{ index . 2 }}
+subjects:
+  - kind: ServiceAccount
+    name: {{ include "plimsoll.name" $ }}{{ index . 3 }}
+    namespace: {{ $.Release.Namespace | quote }}
+{{- end -}}
+
+{{/* The rules of a role in a file of plain manifests. Takes (list $ FILE KIND). */}}
+{{- define "plimsoll.rules" -}}
+{{- $kind := last . -}}
+{{- range (first .).Files.Get (index . 1) | splitList "\n---" -}}
+{{- $object := fromYaml . -}}
+{{- if eq $object.kind $kind }}{{ pick $object "rules" | toYaml }}{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The metadata of a Pod. Takes (list $ APP). */}}
+{{- define "plimsoll.podMetadata" -}}
+{{- $ := first . -}}
+labels:
+  {{- merge (include "plimsoll.labels" . | fromYaml) (default dict $.Values.podLabels) | toYaml | nindent 2 }}
+{{- with $.Values.podAnnotations }}
+annotations:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end -}}
+
+{{/* The fields that all Pods share. */}}
+{{- define "plimsoll.pod" -}}
+securityContext:
+  {{- default dict .Values.podSecurityContext | toYaml | nindent 2 }}
+{{- range $field, $value := pick .Values "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
+{{- if $value }}
+{{ dict $field $value | toYaml }}
+{{- end }}
+{{- end }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- end -}}
+
+{{/* The fields that all containers share. */}}
+{{- define "plimsoll.container" -}}
+{{- $image := .Values.image -}}
+{{- /* Helm reads a number in a values file as a float. */ -}}
+{{- $tag := kindIs "string" $image.tag | ternary $image.tag (int64 $image.tag | toString) | default .Chart.AppVersion -}}
+name: plimsoll
+image: {{ print $image.repository (empty $image.digest | ternary (print ":" $tag) (print "@" $image.digest)) | quote }}
+{{- with $image.pullPolicy }}
+imagePullPolicy: {{ . }}
+{{- end }}
+env:
+  # The allocator returns memory at once and takes no huge pages, which halves the peak.
+  - {name: MIMALLOC_PURGE_DELAY, value: "0"}
+  - {name: MIMALLOC_ALLOW_THP, value: "0"}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end -}}
+
+{{/* The options that choose the profile. */}}
+{{- define "plimsoll.profileArgs" -}}
+- --profile={{ .Values.profile }}
+{{- with .Values.ruleset }}
+- --ruleset={{ . }}
+{{- end }}
+{{- end -}}
+
+{{/* The annotations of a hook's object, which exists only while the hook runs. Takes (list EVENT WEIGHT). */}}
+{{- define "plimsoll.hook" -}}
+helm.sh/hook: {{ first . }}
+helm.sh/hook-weight: {{ last . | quote }}
+helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+{{- end -}}
+
+{{/* The apps of the release that serve metrics, with the suffixes of their objects. */}}
+{{- define "plimsoll.apps" -}}
+{{- if .Values.webhook.enabled }}
+plimsoll: ""
+{{- end }}
+{{- if .Values.audit.enabled }}
+plimsoll-audit: -audit
+{{- end }}
+{{- end -}}

@@ -1,0 +1,63 @@
+{{- if .Values.audit.enabled }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  {{- include "plimsoll.metadata" (list . "plimsoll-audit" "-audit") | nindent 2 }}
+spec:
+  replicas: {{ .Values.audit.replicas }}
+  selector:
+    matchLabels: {app.kubernetes.io/name: plimsoll-audit}
+  template:
+    metadata:
+      {{- include "plimsoll.podMetadata" (list . "plimsoll-audit") | nindent 6 }}
+    spec:
+      serviceAccountName: {{ include "plimsoll.name" . }}-audit
+      {{- include "plimsoll.pod" . | nindent 6 }}
+      containers:
+        - {{ include "plimsoll.container" . | indent 10 | trim }}
+          args:
+            - audit
+            {{- include "plimsoll.profileArgs" . | nindent 12 }}
+            - --watch
+            - --all-namespaces
+            - "--metrics-listen=[::]:8080"
+            - --log-format=json
+            - --lease-namespace={{ .Release.Namespace }}
+            {{- if .Values.audit.live.enabled }}
+            - --live
+            {{- end }}
+            {{- if .Values.audit.live.credentialsSecret }}
+            - --live-credentials=/etc/plimsoll/live/credentials.yaml
+            {{- end }}
+            {{- range .Values.audit.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
+          ports:
+            - {name: metrics, containerPort: 8080}
+          readinessProbe:
+            httpGet: {path: /readyz, port: metrics}
+            periodSeconds: 5
+          livenessProbe:
+            httpGet: {path: /healthz, port: metrics}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          resources:
+            {{- default dict .Values.audit.resources | toYaml | nindent 12 }}
+      {{- with .Values.audit.live.credentialsSecret }}
+          volumeMounts:
+            - {name: live, mountPath: /etc/plimsoll/live, readOnly: true}
+      volumes:
+        - name: live
+          secret: {secretName: {{ quote . }}}
+      {{- end }}
+---
+# The audit would create it itself, but then Helm would not delete it.
+apiVersion: coordination.k8s.io/v1
+kind: Lease
+metadata:
+  name: plimsoll-audit
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- include "plimsoll.labels" (list . "plimsoll-audit") | nindent 4 }}
+{{- end }}

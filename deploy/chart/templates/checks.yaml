@@ -1,0 +1,32 @@
+{{- /* Mistakes that involve several values; values.schema.json finds the others. */ -}}
+{{- $certificates := .Values.certificates -}}
+{{- if eq $certificates.source "secret" -}}
+  {{- if not $certificates.secret.name -}}
+    {{- fail "certificates.source=secret needs certificates.secret.name: a Secret with tls.crt and tls.key" -}}
+  {{- end -}}
+  {{- if or (not (contains "BEGIN CERTIFICATE" $certificates.secret.caBundle)) (contains "PRIVATE KEY" $certificates.secret.caBundle) -}}
+    {{- fail "certificates.secret.caBundle must hold certificates as PEM and no key: use --set-file certificates.secret.caBundle=ca.crt" -}}
+  {{- end -}}
+{{- else if or $certificates.secret.name $certificates.secret.caBundle -}}
+  {{- fail "certificates.secret has no effect without certificates.source=secret" -}}
+{{- end -}}
+{{- if and $certificates.certManager.issuerRef (ne $certificates.source "cert-manager") -}}
+  {{- fail "certificates.certManager has no effect without certificates.source=cert-manager" -}}
+{{- end -}}
+{{- if and .Values.metrics.serviceMonitor.enabled (not .Values.metrics.service.enabled) -}}
+  {{- fail "metrics.serviceMonitor.enabled needs metrics.service.enabled" -}}
+{{- end -}}
+{{- if and .Values.audit.live.enabled (not .Values.audit.enabled) -}}
+  {{- fail "audit.live.enabled needs audit.enabled" -}}
+{{- end -}}
+{{- if and .Values.audit.live.credentialsSecret (not .Values.audit.live.enabled) -}}
+  {{- fail "audit.live.credentialsSecret needs audit.live.enabled" -}}
+{{- end -}}
+{{- if eq (int .Values.ports.webhook) (int .Values.ports.metrics) -}}
+  {{- fail "ports.webhook and ports.metrics must differ" -}}
+{{- end -}}
+{{- range .Values.extraArgs -}}
+  {{- if regexMatch "^--(mode|profile|ruleset|listen|metrics-listen|tls-[a-z]+|webhook-configuration)($|=)" . -}}
+    {{- fail (printf "extraArgs: %s is set by the chart; use the values mode, profile, ruleset, ports or certificates" .) -}}
+  {{- end -}}
+{{- end -}}

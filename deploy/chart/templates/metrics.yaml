@@ -1,0 +1,33 @@
+{{- range $app, $suffix := include "plimsoll.apps" . | fromYaml }}
+{{- if $.Values.metrics.service.enabled }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "plimsoll.metadata" (list $ $app (print $suffix "-metrics")) | nindent 2 }}
+    app.kubernetes.io/component: metrics
+spec:
+  ipFamilyPolicy: PreferDualStack
+  selector: {app.kubernetes.io/name: {{ $app }}}
+  ports:
+    - {name: metrics, port: 8080, targetPort: metrics}
+{{- end }}
+{{- if $.Values.metrics.serviceMonitor.enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  {{- include "plimsoll.metadata" (list $ $app $suffix) | nindent 2 }}
+    {{- with $.Values.metrics.serviceMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  # The alerts and the dashboard select job="plimsoll".
+  jobLabel: app.kubernetes.io/name
+  selector:
+    matchLabels: {app.kubernetes.io/name: {{ $app }}, app.kubernetes.io/component: metrics}
+  endpoints:
+    - port: metrics
+      interval: {{ $.Values.metrics.serviceMonitor.interval }}
+      # Keeps the `namespace` of a finding, which would otherwise be replaced by Plimsoll's own.
+      honorLabels: true
+{{- end }}
+{{- end }}

@@ -1,0 +1,34 @@
+{{- if .Values.webhook.enabled }}
+{{- $name := include "plimsoll.name" . }}
+{{- /* Without the release's namespace, a webhook that is down could refuse its own repair. */}}
+{{- $excluded := concat (list "kube-system" .Release.Namespace) (default list .Values.excludedNamespaces) | uniq }}
+{{- range .Files.Get "files/manifests/webhooks.yaml" | splitList "\n---" }}
+{{- $configuration := fromYaml . }}
+{{- range $webhook := $configuration.webhooks }}
+  {{- $_ := set $webhook.clientConfig.service "name" $name }}
+  {{- $_ = set $webhook.clientConfig.service "namespace" $.Release.Namespace }}
+  {{- /* Otherwise Plimsoll or cert-manager writes caBundle. Helm leaves a field alone that it never rendered. */}}
+  {{- with $.Values.certificates.secret.caBundle }}
+    {{- $_ = set $webhook.clientConfig "caBundle" (b64enc .) }}
+  {{- end }}
+  {{- if ne $.Values.mode "enforce" }}
+    {{- $_ = set $webhook "failurePolicy" "Ignore" }}
+    {{- /* It stays registered, so that it has its caBundle when the mode changes. */}}
+    {{- if eq $webhook.name "workloads.retry.plimsoll.dev" }}{{ $_ = unset $webhook "rules" }}{{ end }}
+  {{- end }}
+  {{- range dig "namespaceSelector" "matchExpressions" list $webhook }}
+    {{- if eq .key "kubernetes.io/metadata.name" }}{{ $_ = set . "values" $excluded }}{{ end }}
+  {{- end }}
+{{- end }}
+---
+apiVersion: {{ $configuration.apiVersion }}
+kind: {{ $configuration.kind }}
+metadata:
+  {{- include "plimsoll.clusterMetadata" (list $ "plimsoll" "") | nindent 2 }}
+  {{- if eq $.Values.certificates.source "cert-manager" }}
+  annotations:
+    cert-manager.io/inject-ca-from: {{ $.Release.Namespace }}/{{ $name }}-tls
+  {{- end }}
+{{ pick $configuration "webhooks" | toYaml }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,76 @@
+{{- if .Values.webhook.enabled }}
+{{- /* One name for all: `helm test --logs` takes every hook for a Pod. The hash keeps the namespace from being one that exists. */}}
+{{- $test := print "plimsoll-self-test-" (print .Release.Namespace "/" .Release.Name | sha256sum | trunc 10) }}
+{{- $labels := include "plimsoll.labels" (list . "plimsoll-test") }}
+# The dry runs need a namespace that the webhook sees, and the right to create there. Both exist only during the test.
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: {{ $test }}
+  labels:
+    {{- $labels | nindent 4 }}
+  annotations:
+    {{- include "plimsoll.hook" (list "test" 0) | nindent 4 }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ $test }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- $labels | nindent 4 }}
+  annotations:
+    {{- include "plimsoll.hook" (list "test" 1) | nindent 4 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: {{ $test }}
+  namespace: {{ $test }}
+  labels:
+    {{- $labels | nindent 4 }}
+  annotations:
+    {{- include "plimsoll.hook" (list "test" 1) | nindent 4 }}
+rules:
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    verbs: [create]
+  - apiGroups: [plimsoll.dev]
+    resources: [redispolicyexceptions]
+    verbs: [create]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: {{ $test }}
+  namespace: {{ $test }}
+  labels:
+    {{- $labels | nindent 4 }}
+  annotations:
+    {{- include "plimsoll.hook" (list "test" 2) | nindent 4 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $test }}}
+subjects:
+  - {kind: ServiceAccount, name: {{ $test }}, namespace: {{ .Release.Namespace | quote }}}
+---
+apiVersion: v1
+kind: Pod
+metadata:
+  name: {{ $test }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- $labels | nindent 4 }}
+    {{- with .Values.podLabels }}{{ toYaml . | nindent 4 }}{{ end }}
+  annotations:
+    {{- include "plimsoll.hook" (list "test" 3) | nindent 4 }}
+    helm.sh/hook-output-log-policy: hook-succeeded,hook-failed
+    {{- with .Values.podAnnotations }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  serviceAccountName: {{ $test }}
+  restartPolicy: Never
+  {{- include "plimsoll.pod" . | nindent 2 }}
+  containers:
+    - {{ include "plimsoll.container" . | indent 6 | trim }}
+      args: [self-test, --wait=90, --mode={{ .Values.mode }}, --namespace={{ $test }}]
+      resources:
+        {{- default dict .Values.resources | toYaml | nindent 8 }}
+{{- end }}

@@ -1,0 +1,112 @@
+# docs/install.md describes installing, upgrading and uninstalling.
+
+# observe: log and count findings. warn: also warn users. enforce: patch and deny as the policies say.
+# Under enforce, creates and updates of Redis workloads are refused while no replica answers.
+mode: observe
+# The profile for workloads that no RedisPolicy matches: baseline, production or cache.
+profile: baseline
+# The version whose rules the profile enforces; newer rules only audit. Set it yourself to keep it across chart upgrades.
+# With "", rules newer than 0.1 warn at most.
+ruleset: "0.2"
+# Namespaces that the webhook never sees, besides kube-system and the release's own.
+excludedNamespaces: []
+
+image:
+  repository: plimsoll
+  # Defaults to the chart's appVersion.
+  tag: ""
+  # sha256:…; takes precedence over the tag.
+  digest: ""
+  # Always, IfNotPresent or Never. With "", Kubernetes chooses.
+  pullPolicy: ""
+  # Names of Secrets in the release's namespace.
+  pullSecrets: []
+
+webhook:
+  # false removes the webhook and leaves the audit.
+  enabled: true
+replicas: 2
+resources:
+  requests: {cpu: 50m, memory: 128Mi}
+  limits: {memory: 128Mi}
+# For clusters whose API server can't reach Pod addresses. Needs free ports, a node for each replica, and a namespace at
+# Pod Security level privileged.
+hostNetwork: false
+ports:
+  webhook: 9443
+  metrics: 8080
+# More options of `plimsoll serve` (docs/serve.md), such as --log-level=debug.
+extraArgs: []
+
+certificates:
+  # self-managed: Plimsoll issues and renews them. cert-manager: cert-manager does. secret: you do.
+  source: self-managed
+  certManager:
+    # Your issuer, as {kind: ClusterIssuer, name: …}. It must put ca.crt into the Secret. With {}, the chart adds one.
+    issuerRef: {}
+  secret:
+    # An existing Secret with tls.crt and tls.key.
+    name: ""
+    # The issuing CA as PEM: --set-file certificates.secret.caBundle=ca.crt
+    caBundle: ""
+
+crds:
+  # Install and upgrade the definitions of RedisPolicy and RedisPolicyException.
+  install: true
+  # false makes `helm uninstall` delete them, and with them every policy and exception.
+  keep: true
+
+# The continuous audit (docs/continuous-audit.md).
+audit:
+  enabled: false
+  replicas: 2
+  resources:
+    requests: {cpu: 50m, memory: 256Mi}
+    limits: {memory: 256Mi}
+  # Install the definition of openreports.io's Report. Set false if another tool has installed it, or PolicyReport.
+  installReportDefinition: true
+  # Also query the running servers (docs/audit.md). This grants pods/portforward, which reaches every port of every Pod.
+  live:
+    enabled: false
+    # An existing Secret, mounted at /etc/plimsoll/live. Its key credentials.yaml holds the servers' passwords.
+    credentialsSecret: ""
+  # More options of `plimsoll audit --watch`, such as --live-interval=5m.
+  extraArgs: []
+
+# These apply to all Pods of the chart.
+nodeSelector: {}
+tolerations: []
+affinity: {}
+priorityClassName: ""
+podLabels: {}
+podAnnotations: {}
+# No user id is set: the image's is 65532, and OpenShift assigns its own.
+podSecurityContext:
+  runAsNonRoot: true
+  seccompProfile: {type: RuntimeDefault}
+# For the webhook's Pods. With [], they are spread over nodes where possible.
+topologySpreadConstraints: []
+
+# Restricts ingress to Plimsoll's Pods. Each list holds NetworkPolicy peers; [] admits everybody to that port.
+networkPolicy:
+  enabled: false
+  # The API servers, such as [{ipBlock: {cidr: 192.0.2.10/32}}].
+  webhookFrom: []
+  metricsFrom: []
+
+metrics:
+  service:
+    enabled: true
+  # Needs the Prometheus Operator.
+  serviceMonitor:
+    enabled: false
+    interval: 30s
+    labels: {}
+# A PrometheusRule with the alerts for the webhook itself. Needs the Prometheus Operator.
+alerts:
+  enabled: false
+  labels: {}
+# A ConfigMap with the webhook's dashboard, for Grafana's sidecar.
+dashboard:
+  enabled: false
+  labels: {grafana_dashboard: "1"}

@@ -1,0 +1,156 @@
+//! Installing, upgrading, taking over and uninstalling on a real API server. No Pod runs here; `node::installation` has that.
+
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+
+use serde_json::json;
+
+use crate::support::chart::{
+    CHART, CONFIGURATIONS, ChartRelease, SYSTEM, await_nothing_installed, ca_bundles, delete_definitions, helms,
+    install_before_the_chart, installed_objects, run_documented,
+};
+use crate::support::command::plimsoll;
+use crate::support::control_plane::{ControlPlane, PATIENCE, Place, has_controllers, wait_until};
+use crate::support::left_out::left_out;
+
+const POLICY: &str =
+    "---\n{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {name: kept}, spec: {priority: 1}}";
+/// Base64, in place of what Plimsoll writes.
+const WRITTEN: &str = "d3JpdHRlbg==";
+
+/// A control plane for one of these tests at a time: an installation covers the whole cluster.
+fn exclusive(test: &str) -> Option<MutexGuard<'static, ControlPlane>> {
+    static CLUSTER: OnceLock<Result<Mutex<ControlPlane>, String>> = OnceLock::new();
+    if !has_controllers() {
+        left_out(test, "kube-controller-manager is absent");
+        return None;
+    }
+    match CLUSTER.get_or_init(|| ControlPlane::start("chart", &Place::here()).map(Mutex::new)) {
+        Ok(cluster) => Some(cluster.lock().unwrap_or_else(PoisonError::into_inner)),
+        Err(why) => {
+            left_out(test, why);
+            None
+        }
+    }
+}
+
+/// Writes the Secret and every `caBundle` under another field manager, as Plimsoll does.
+fn write_certificates(cluster: &ControlPlane) {
+    let data = json!({"data": {"tls.crt": WRITTEN}}).to_string();
+    cluster.kubectl(&["patch", "secret", "plimsoll-tls", "-n", SYSTEM, "-p", &data], "").done();
+    for kind in CONFIGURATIONS {
+        let mut configuration = cluster.get(kind, SYSTEM, "plimsoll");
+        for webhook in configuration["webhooks"].as_array_mut().unwrap() {
+            webhook["clientConfig"]["caBundle"] = json!(WRITTEN);
+        }
+        cluster.kubectl(&["replace", "-f", "-"], &configuration.to_string()).done();
+    }
+}
+
+fn failure_policy(cluster: &ControlPlane) -> String {
+    cluster.get(CONFIGURATIONS[1], SYSTEM, "plimsoll")["webhooks"][0]["failurePolicy"].as_str().unwrap().to_owned()
+}
+
+#[test]
+fn upgrades_keep_the_certificates_and_an_uninstall_keeps_only_policies() {
+    const TEST: &str = "upgrades_keep_the_certificates_and_an_uninstall_keeps_only_policies";
+    let Some(cluster) = exclusive(TEST) else { return };
+    for helm in helms(TEST) {
+        let release = ChartRelease::usual(&cluster, helm);
+        release.install_as_documented();
+        assert_eq!(failure_policy(&cluster), "Ignore");
+        write_certificates(&cluster);
+        release.set("mode=enforce,excludedNamespaces={legacy}");
+        assert_eq!(failure_policy(&cluster), "Fail");
+        release.run("rollback", &[]).done();
+        assert_eq!(failure_policy(&cluster), "Ignore");
+        assert!(ca_bundles(&cluster, "plimsoll").iter().all(|bundle| bundle == WRITTEN), "{helm}");
+        assert_eq!(cluster.get("secret", SYSTEM, "plimsoll-tls")["data"]["tls.crt"], WRITTEN, "{helm}");
+
+        cluster.kubectl(&["apply", "-f", "-"], POLICY).done();
+        let kubeconfig = cluster.kubeconfig();
+        let test = plimsoll(&["self-test", "--kubeconfig", kubeconfig.to_str().unwrap()]);
+        assert!(test.code == 1 && test.err.contains("no answer from the webhook"), "{}{}", test.out, test.err);
+        release.run("uninstall", &[]).done();
+        await_nothing_installed(&cluster);
+        cluster.get("redispolicy", SYSTEM, "kept");
+
+        release.run("install", &[CHART, "--set", "crds.keep=false"]).done();
+        release.run("uninstall", &[]).done();
+        wait_until("the definitions to go", PATIENCE, || {
+            let left = cluster.kubectl(&["get", "customresourcedefinitions", "-o", "name"], "").done();
+            if left.is_empty() { Ok(()) } else { Err(left) }
+        });
+    }
+}
+
+#[test]
+fn any_names_work_and_the_audit_outlives_the_webhook() {
+    const TEST: &str = "any_names_work_and_the_audit_outlives_the_webhook";
+    const LONGEST: &str = "1.a-release-name-that-is-as-long-as-helm-allows-it-be";
+    let Some(cluster) = exclusive(TEST) else { return };
+    for (helm, (name, namespace)) in helms(TEST).into_iter().zip([(LONGEST, "123"), ("true", "no")]) {
+        cluster.namespace(namespace);
+        cluster.kubectl(&["label", "namespace", namespace, "pod-security.kubernetes.io/enforce=restricted"], "").done();
+        let release = ChartRelease { cluster: &cluster, helm, name, namespace };
+        release.run("install", &[CHART, "--set", "mode=enforce,audit.enabled=true,networkPolicy.enabled=true"]).done();
+        wait_until("Pod Security to admit all Pods", PATIENCE, || {
+            let pods = cluster.kubectl(&["get", "pods", "-n", namespace, "-o", "name"], "").done();
+            if pods.lines().count() == 4 { Ok(()) } else { Err(pods) }
+        });
+        release.set("webhook.enabled=false");
+        assert_only_the_audit_remains(&cluster);
+        // The hook that deletes reports needs a node.
+        release.run("uninstall", &["--no-hooks"]).done();
+        await_nothing_installed(&cluster);
+        delete_definitions(&cluster);
+    }
+}
+
+#[track_caller]
+fn assert_only_the_audit_remains(cluster: &ControlPlane) {
+    wait_until("the webhook's objects to go", PATIENCE, || {
+        let mut left = installed_objects(cluster);
+        assert!(left.iter().any(|name| name.starts_with("deployment") && name.ends_with("-audit")), "{left:?}");
+        // The name of a Pod may be cut short.
+        left.retain(|name| !["-audit", "sh.helm.release", "pod/"].iter().any(|part| name.contains(part)));
+        if left.is_empty() { Ok(()) } else { Err(left.join(" ")) }
+    });
+}
+
+#[test]
+fn the_chart_takes_over_an_installation_with_its_certificate() {
+    const TEST: &str = "the_chart_takes_over_an_installation_with_its_certificate";
+    let Some(cluster) = exclusive(TEST) else { return };
+    for helm in helms(TEST) {
+        install_before_the_chart(&cluster);
+        let certificates =
+            || (ca_bundles(&cluster, "plimsoll"), cluster.get("secret", SYSTEM, "plimsoll-tls")["data"].clone());
+        let (bundles, secret) = certificates();
+        let release = ChartRelease::usual(&cluster, helm);
+        release.take_over();
+        assert_eq!(failure_policy(&cluster), "Fail");
+        // kubectl set these fields: a server-side apply would conflict with it.
+        release.set("mode=warn,excludedNamespaces={legacy}");
+        let (mut bundles_now, secret_now) = certificates();
+        // A webhook that is new gets its `caBundle` from the first new Pod.
+        bundles_now.retain(|bundle| !bundle.is_empty());
+        assert!(bundles_now == bundles && secret_now == secret, "{helm} changed the certificates");
+        release.run("uninstall", &[]).done();
+        await_nothing_installed(&cluster);
+        delete_definitions(&cluster);
+    }
+}
+
+#[test]
+fn removing_the_plain_webhook_leaves_the_audit() {
+    let Some(cluster) = exclusive("removing_the_plain_webhook_leaves_the_audit") else { return };
+    for arguments in [&["generate", "manifests", "--mode=enforce"][..], &["generate", "audit"]] {
+        cluster.kubectl(&["apply", "-f", "-"], &plimsoll(arguments).out).done();
+    }
+    for part in ["delete validatingwebhookconfiguration", "app.kubernetes.io/name=plimsoll "] {
+        run_documented(&cluster, "kubectl", "deploy/README.md", part, &[]);
+    }
+    assert_only_the_audit_remains(&cluster);
+    run_documented(&cluster, "kubectl", "deploy/README.md", "app.kubernetes.io/name=plimsoll-audit", &[]);
+    await_nothing_installed(&cluster);
+}

@@ -1,0 +1,184 @@
+//! `helm template` of the chart, compared with the plain manifests and with its schema.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::process::Command;
+
+use plimsoll::policy::PROFILE_NAMES;
+use serde_json::{Value, json};
+
+use crate::support::chart::{CHART, helms};
+use crate::support::command::{plimsoll, root};
+use crate::support::control_plane::{Ran, run, tool};
+use crate::support::releases::documents;
+
+const EVERYTHING: &str = "audit.enabled=true,audit.live.enabled=true,audit.live.credentialsSecret=passwords,\
+    networkPolicy.enabled=true,metrics.serviceMonitor.enabled=true,alerts.enabled=true,dashboard.enabled=true";
+
+/// Objects by `Kind/name`.
+type Objects = BTreeMap<String, Value>;
+
+fn template(helm: &str, release: &str, namespace: &str, more: &[&str]) -> Ran {
+    let mut command = Command::new(tool(helm).unwrap());
+    run(command.args(["template", release, CHART, "-n", namespace]).args(more).env("KUBECONFIG", "/dev/null"), "")
+}
+
+#[track_caller]
+fn render(helm: &str, values: &str) -> Objects {
+    by_name(&template(helm, "plimsoll", "guard", &["--no-hooks", "--set", values]).done())
+}
+
+fn by_name(manifests: &str) -> Objects {
+    let mut objects = Objects::new();
+    for object in documents(manifests).into_iter().filter(Value::is_object) {
+        let name = format!("{}/{}", object["kind"].as_str().unwrap(), object["metadata"]["name"].as_str().unwrap());
+        assert!(objects.insert(name.clone(), object).is_none(), "{name} is there twice");
+    }
+    objects
+}
+
+/// Asserts that the chart renders exactly these objects, but for Helm's labels and what only the chart has.
+#[track_caller]
+fn assert_same(mut chart: Objects, plain: &str) {
+    let mut plain = by_name(plain);
+    plain.remove("Namespace/guard").unwrap();
+    chart.retain(|name, _| !name.starts_with("CustomResourceDefinition/") && !name.starts_with("Lease/"));
+    assert_eq!(chart.keys().collect::<Vec<_>>(), plain.keys().collect::<Vec<_>>());
+    for (name, mut object) in chart {
+        for pointer in ["/metadata/labels", "/spec/template/metadata/labels"] {
+            if let Some(labels) = object.pointer_mut(pointer).and_then(Value::as_object_mut) {
+                labels.retain(|key, _| key == "app.kubernetes.io/name");
+            }
+        }
+        assert_eq!(object, plain[&name], "{name}");
+    }
+}
+
+#[track_caller]
+fn generate(what: &str, more: &[&str]) -> String {
+    let options = ["generate", what, "--namespace=guard", "--profile=cache", "--ruleset=0.2", "--image=r.example/p:1"];
+    let answer = plimsoll(&[&options[..], more].concat());
+    assert_eq!(answer.code, 0, "{}", answer.err);
+    answer.out
+}
+
+#[test]
+fn the_chart_and_generate_manifests_give_the_same_objects() {
+    const COMMON: &str = "profile=cache,image.repository=r.example/p,image.tag=1,metrics.service.enabled=false";
+    const CA: &str = "-----BEGIN CERTIFICATE-----";
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, CA).unwrap();
+    for helm in helms("the_chart_and_generate_manifests_give_the_same_objects") {
+        for mode in ["observe", "warn", "enforce"] {
+            assert_same(render(helm, &format!("{COMMON},mode={mode}")), &generate("manifests", &["--mode", mode]));
+        }
+        let own = format!(
+            "certificates.source=secret,certificates.secret.name=plimsoll-tls,certificates.secret.caBundle={CA}"
+        );
+        let plain = generate("manifests", &["--mode=observe", "--ca-bundle", file.path().to_str().unwrap()]);
+        assert_same(render(helm, &format!("{COMMON},{own}")), &plain);
+
+        let issuers = fs::read_to_string(root().join("certs/cert-manager.yaml")).unwrap();
+        let plain = format!("{}---\n{issuers}", generate("manifests", &["--mode=observe", "--cert-manager"]));
+        let mut chart = render(helm, &format!("{COMMON},certificates.source=cert-manager"));
+        for object in chart.values_mut().filter(|object| object["apiVersion"] == "cert-manager.io/v1") {
+            object["metadata"].as_object_mut().unwrap().remove("labels");
+        }
+        assert_same(chart, &plain.replace("plimsoll-system", "guard"));
+
+        let audit = render(helm, &format!("{COMMON},webhook.enabled=false,audit.enabled=true"));
+        assert_same(audit, &generate("audit", &[]));
+    }
+}
+
+#[test]
+fn the_chart_has_the_version_ruleset_and_profiles_of_the_program() {
+    let read = |file: &str| documents(&fs::read_to_string(format!("{CHART}/{file}")).unwrap()).remove(0);
+    let (chart, schema) = (read("Chart.yaml"), read("values.schema.json"));
+    let version = env!("CARGO_PKG_VERSION");
+    assert_eq!([&chart["version"], &chart["appVersion"]], [version, version]);
+    assert_eq!(read("values.yaml")["ruleset"], version.rsplit_once('.').unwrap().0);
+    assert_eq!(schema["properties"]["profile"]["enum"], json!(PROFILE_NAMES));
+}
+
+#[test]
+fn it_renders_the_same_twice_and_with_either_helm() {
+    let mut renderings = Vec::new();
+    for helm in helms("it_renders_the_same_twice_and_with_either_helm") {
+        let [first, second] = [1, 2].map(|_| template(helm, "plimsoll", "guard", &["--set", EVERYTHING]).done());
+        assert_eq!(first, second);
+        renderings.push(by_name(&first));
+        run(Command::new(tool(helm).unwrap()).args(["lint", "--strict", CHART, "--set", EVERYTHING]), "").done();
+    }
+    assert!(renderings.windows(2).all(|pair| pair[0] == pair[1]));
+}
+
+#[test]
+fn mistakes_are_refused_with_the_name_of_the_value() {
+    for helm in helms("mistakes_are_refused_with_the_name_of_the_value") {
+        for (values, named) in [
+            ("mode=enforced", "mode"),
+            ("profile=prod", "profile"),
+            ("ruleset=9.9", "ruleset"),
+            ("replicaCount=3", "replicaCount"),
+            ("replicas=0", "replicas"),
+            ("image.repository=r.example/plimsoll:1", "repository"),
+            ("resources.limits.memory=128m", "memory"),
+            ("audit.enable=true", "enable"),
+            ("excludedNamespaces=shop", "excludedNamespaces"),
+            ("excludedNamespaces={kube-*}", "excludedNamespaces"),
+            ("certificates.source=secret", "certificates.secret.name"),
+            ("certificates.source=secret,certificates.secret.name=a", "certificates.secret.caBundle"),
+            ("certificates.secret.name=a", "certificates.source=secret"),
+            ("ports.metrics=9443", "ports.metrics"),
+            ("extraArgs={--mode=enforce}", "extraArgs"),
+        ] {
+            let ran = template(helm, "plimsoll", "guard", &["--set", values]);
+            assert!(!ran.ok && ran.stderr.contains(named), "{helm} --set {values}: {}", ran.stderr);
+        }
+    }
+}
+
+#[test]
+fn values_reach_the_objects() {
+    const VALUES: &str = "excludedNamespaces={legacy,kube-system},hostNetwork=true,ports.webhook=10260,replicas=3,\
+        nodeSelector.pool=system,tolerations[0].operator=Exists,priorityClassName=high,image.pullSecrets={pull},\
+        networkPolicy.webhookFrom[0].ipBlock.cidr=192.0.2.10/32,alerts.labels.release=prometheus";
+    for helm in helms("values_reach_the_objects") {
+        let objects = render(helm, &format!("{EVERYTHING},{VALUES}"));
+        let selector = &objects["ValidatingWebhookConfiguration/plimsoll"]["webhooks"][0]["namespaceSelector"];
+        assert_eq!(selector["matchExpressions"][0]["values"], json!(["kube-system", "guard", "legacy"]));
+        let webhook = &objects["Deployment/plimsoll"]["spec"];
+        assert_eq!([&webhook["replicas"], &webhook["strategy"]["rollingUpdate"]["maxSurge"]], [3, 0]);
+        assert_eq!(webhook["template"]["spec"]["hostNetwork"], true);
+        assert_eq!(webhook["template"]["spec"]["containers"][0]["ports"][0]["containerPort"], 10260);
+        for name in ["Deployment/plimsoll", "Deployment/plimsoll-audit"] {
+            let pod = &objects[name]["spec"]["template"]["spec"];
+            assert_eq!([&pod["nodeSelector"]["pool"], &pod["priorityClassName"]], ["system", "high"]);
+            assert_eq!([&pod["tolerations"][0]["operator"], &pod["imagePullSecrets"][0]["name"]], ["Exists", "pull"]);
+            assert!(pod["securityContext"]["runAsUser"].is_null(), "OpenShift assigns the user id");
+        }
+        assert_eq!(
+            objects["NetworkPolicy/plimsoll"]["spec"]["ingress"][0]["from"][0]["ipBlock"]["cidr"],
+            "192.0.2.10/32"
+        );
+        let live = objects["ClusterRole/plimsoll-continuous-audit"]["rules"].as_array().unwrap().last().unwrap();
+        assert_eq!(live["resources"], json!(["pods/portforward"]));
+    }
+}
+
+#[test]
+fn alerts_and_dashboard_are_wrapped_unchanged_and_their_job_is_scraped() {
+    let file = |name: &str| fs::read_to_string(format!("{CHART}/files/{name}")).unwrap();
+    for helm in helms("alerts_and_dashboard_are_wrapped_unchanged_and_their_job_is_scraped") {
+        let objects = render(helm, EVERYTHING);
+        assert_eq!(objects["PrometheusRule/plimsoll"]["spec"], documents(&file("alerts.yaml"))[0]);
+        assert_eq!(objects["ConfigMap/plimsoll-dashboard"]["data"]["plimsoll.json"], file("dashboard.json"));
+        let monitor = &objects["ServiceMonitor/plimsoll"]["spec"];
+        let labels = &objects["Service/plimsoll-metrics"]["metadata"]["labels"];
+        for (key, value) in monitor["selector"]["matchLabels"].as_object().unwrap() {
+            assert_eq!(labels[key], *value);
+        }
+        assert_eq!(labels[monitor["jobLabel"].as_str().unwrap()], "plimsoll");
+    }
+}

@@ -1,0 +1,261 @@
+//! The chart on a real node, from the image and behind its Service: installed, upgraded, disturbed and removed.
+
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{OnceLock, PoisonError, RwLockWriteGuard};
+
+use serde_json::{Value, json};
+
+use super::{BUSY, Node, PATIENCE, start_once};
+use crate::support::chart::{
+    CHART, ChartRelease, SYSTEM, await_nothing_installed, ca_bundles, delete_definitions, helms,
+    install_before_the_chart,
+};
+use crate::support::control_plane::{ControlPlane, run, wait_until};
+use crate::support::left_out::only_in_test_all;
+use crate::support::statefulset::statefulset;
+
+const REDIS: &str = include_str!("../../fixtures/node/bitnami-shaped.yaml");
+const REDIS_POD: &str = "ledger-master-0";
+/// 0.75 of its limit of 256Mi.
+const MAXMEMORY: &str = "201326592";
+const WEBHOOK_PODS: &str = "app.kubernetes.io/name=plimsoll";
+/// The least number of creates around each disturbance.
+const CREATES: usize = 300;
+
+/// A node for one of these tests at a time: an installation covers the whole cluster, and its timeouts are the shipped 3 s.
+fn exclusive(test: &str) -> Option<(&'static Node, RwLockWriteGuard<'static, ()>)> {
+    static NODE: OnceLock<Result<Node, String>> = OnceLock::new();
+    if only_in_test_all(test) {
+        return None;
+    }
+    let alone = BUSY.write().unwrap_or_else(PoisonError::into_inner);
+    Some((start_once(&NODE, "installation", test)?, alone))
+}
+
+/// Waits until all replicas of the webhook are current and ready and no old one is left, and returns them.
+#[track_caller]
+fn await_replicas(release: &ChartRelease) -> Vec<Value> {
+    let list = |kind: &str| {
+        let args = ["get", kind, "-n", release.namespace, "-l", WEBHOOK_PODS, "-o", "json"];
+        let list: Value = serde_json::from_str(&release.cluster.kubectl(&args, "").done()).unwrap();
+        list["items"].as_array().unwrap().clone()
+    };
+    wait_until("the webhook's replicas", PATIENCE, || {
+        let (deployment, pods) = (list("deployments").remove(0), list("pods"));
+        let (status, replicas) = (&deployment["status"], &deployment["spec"]["replicas"]);
+        let is_current = status["observedGeneration"] == deployment["metadata"]["generation"];
+        let is_ready = pods.iter().all(|pod| pod["status"]["containerStatuses"][0]["ready"] == true);
+        if is_current && is_ready && status["updatedReplicas"] == *replicas && *replicas == pods.len() {
+            return Ok(pods);
+        }
+        let logs = release.cluster.kubectl(&["logs", "-n", release.namespace, "-l", WEBHOOK_PODS], "");
+        Err(format!("{status}\n{}{}", logs.stdout, logs.stderr))
+    })
+}
+
+/// Runs `helm test` once the rollout is over, and checks the proof that it prints.
+#[track_caller]
+fn assert_helm_test_proves(release: &ChartRelease, proof: &str) {
+    await_replicas(release);
+    let ran = release.run("test", if release.helm == "helm4" { &["--logs"] } else { &[] });
+    assert!(ran.ok && format!("{}{}", ran.stdout, ran.stderr).contains(proof), "{}{}", ran.stdout, ran.stderr);
+}
+
+/// A Redis that runs with the maxmemory that Plimsoll gave it.
+struct Redis<'a> {
+    node: &'a Node,
+    namespace: String,
+    uid: Value,
+}
+
+impl<'a> Redis<'a> {
+    #[track_caller]
+    fn start(node: &'a Node, namespace: &str) -> Self {
+        let namespace = node.cluster.namespace(namespace);
+        node.cluster.apply(&namespace, REDIS);
+        let uid = node.await_pod_ready(&namespace, REDIS_POD)["metadata"]["uid"].clone();
+        assert_eq!(node.config_get(&namespace, REDIS_POD, "maxmemory"), MAXMEMORY);
+        Self { node, namespace, uid }
+    }
+
+    /// Applies the same manifest, as a GitOps sync does.
+    #[track_caller]
+    fn sync(&self) {
+        self.node.cluster.apply(&self.namespace, REDIS);
+    }
+
+    #[track_caller]
+    fn assert_undisturbed(&self) {
+        let cluster = &self.node.cluster;
+        assert_eq!(cluster.get("statefulset", &self.namespace, "ledger-master")["metadata"]["generation"], 1);
+        let pod = cluster.get("pod", &self.namespace, REDIS_POD);
+        assert_eq!(pod["metadata"]["uid"], self.uid);
+        assert_eq!(pod["status"]["containerStatuses"][0]["restartCount"], 0);
+        assert_eq!(self.node.config_get(&self.namespace, REDIS_POD, "maxmemory"), MAXMEMORY);
+    }
+}
+
+/// The creates that did not end as a patched set.
+#[derive(Debug, Default)]
+struct Losses {
+    refused: Vec<String>,
+    unpatched: usize,
+}
+
+/// Creates sets one after the other, from before `disturb` starts until after it has returned.
+fn create_during(cluster: &ControlPlane, namespace: &str, disturb: impl FnOnce() + Send) -> Losses {
+    let namespace = cluster.namespace(namespace);
+    let path = format!("/apis/apps/v1/namespaces/{namespace}/statefulsets");
+    let (created, is_over) = (AtomicUsize::new(0), AtomicBool::new(false));
+    let mut losses = Losses::default();
+    std::thread::scope(|scope| {
+        let disturbing = scope.spawn(|| {
+            wait_until("the first creates", PATIENCE, || {
+                if created.load(Ordering::Acquire) >= 10 { Ok(()) } else { Err("too few".to_owned()) }
+            });
+            disturb();
+            is_over.store(true, Ordering::Release);
+        });
+        while !disturbing.is_finished()
+            || (is_over.load(Ordering::Acquire) && created.load(Ordering::Acquire) < CREATES)
+        {
+            let name = format!("set-{}", created.fetch_add(1, Ordering::AcqRel));
+            let set = statefulset(&name).label("app", "redis").replicas(0).limit("128Mi").build();
+            let ran = cluster.kubectl(&["create", "--raw", &path, "-f", "-"], &set.to_string());
+            if !ran.ok {
+                losses.refused.push(ran.stderr);
+            } else if !ran.stdout.contains(r#""--maxmemory","96mb""#) {
+                losses.unpatched += 1;
+            }
+        }
+    });
+    cluster.kubectl(&["delete", "--raw", &path], "").done();
+    losses
+}
+
+/// Forces a new CA and certificate, and waits until every replica serves it.
+fn renew(release: &ChartRelease) {
+    let cluster = release.cluster;
+    let expiry = |pod: &Value| {
+        let path = format!(
+            "/api/v1/namespaces/{SYSTEM}/pods/{}:8080/proxy/metrics",
+            pod["metadata"]["name"].as_str().unwrap()
+        );
+        let metrics = cluster.kubectl(&["get", "--raw", &path], "").done();
+        metrics
+            .lines()
+            .find(|line| line.starts_with("plimsoll_certificate_expiry_timestamp_seconds"))
+            .unwrap()
+            .to_owned()
+    };
+    let pods = await_replicas(release);
+    let (old_expiry, old_bundles) = (expiry(&pods[0]), ca_bundles(cluster, "plimsoll"));
+    cluster.kubectl(&["annotate", "secret", "plimsoll-tls", "-n", SYSTEM, "plimsoll.dev/renew=now"], "").done();
+    wait_until("every replica to serve a new certificate", PATIENCE, || {
+        if pods.iter().all(|pod| expiry(pod) != old_expiry) { Ok(()) } else { Err(old_expiry.clone()) }
+    });
+    assert!(ca_bundles(cluster, "plimsoll") != old_bundles, "the CA is the old one");
+}
+
+/// Sends SIGKILL to one replica, and waits until it is back.
+fn kill_replica(node: &Node, release: &ChartRelease) {
+    let pod = await_replicas(release).remove(0);
+    let id = pod["status"]["containerStatuses"][0]["containerID"].as_str().unwrap().trim_start_matches("containerd://");
+    let mut kill = std::process::Command::new("nsenter");
+    kill.arg(format!("--mount=/proc/{}/ns/mnt", node.pid));
+    run(kill.args(["--", "ctr", "-n", "k8s.io", "task", "kill", "--signal", "SIGKILL", id]), "").done();
+    wait_until("the replica to restart", PATIENCE, || {
+        let seen = node.cluster.try_get("pod", SYSTEM, pod["metadata"]["name"].as_str().unwrap())?;
+        let container = &seen["status"]["containerStatuses"][0];
+        if container["restartCount"] == 1 && container["ready"] == true { Ok(()) } else { Err(container.to_string()) }
+    });
+}
+
+#[track_caller]
+fn uninstall(release: &ChartRelease) {
+    release.run("uninstall", &[]).done();
+    await_nothing_installed(release.cluster);
+}
+
+#[test]
+fn one_command_installs_it_and_no_disturbance_lets_a_redis_through() {
+    const TEST: &str = "one_command_installs_it_and_no_disturbance_lets_a_redis_through";
+    let Some((node, _alone)) = exclusive(TEST) else { return };
+    let Some(helm) = helms(TEST).into_iter().next() else { return };
+    let release = ChartRelease::usual(&node.cluster, helm);
+    release.install_as_documented();
+    assert_helm_test_proves(&release, "ok, mode observe");
+    release.set("mode=enforce");
+    assert_helm_test_proves(&release, "--maxmemory 768mb");
+    let redis = Redis::start(node, "shop");
+
+    let upgrade = create_during(&node.cluster, "upgrade", || {
+        release.set("podAnnotations.upgraded=yes");
+        await_replicas(&release);
+    });
+    assert!(upgrade.refused.is_empty() && upgrade.unpatched == 0, "upgrade: {upgrade:?}");
+    let renewal = create_during(&node.cluster, "renewal", || renew(&release));
+    assert!(renewal.refused.is_empty() && renewal.unpatched == 0, "renewal: {renewal:?}");
+    let kill = create_during(&node.cluster, "kill", || kill_replica(node, &release));
+    assert_eq!(kill.unpatched, 0, "kill: {kill:?}");
+
+    release.run("rollback", &["1"]).done();
+    assert_helm_test_proves(&release, "ok, mode observe");
+    redis.sync();
+    redis.assert_undisturbed();
+    uninstall(&release);
+    redis.assert_undisturbed();
+    delete_definitions(&node.cluster);
+}
+
+#[test]
+fn the_chart_takes_over_a_running_installation_unnoticed() {
+    const TEST: &str = "the_chart_takes_over_a_running_installation_unnoticed";
+    let Some((node, _alone)) = exclusive(TEST) else { return };
+    let Some(helm) = helms(TEST).pop() else { return };
+    let release = ChartRelease::usual(&node.cluster, helm);
+    install_before_the_chart(&node.cluster);
+    await_replicas(&release);
+    let kubeconfig = node.cluster.kubeconfig();
+    let mut self_test = node.cluster.place.command(env!("CARGO_BIN_EXE_plimsoll"));
+    run(self_test.args(["self-test", "--mode=enforce", "--wait=60", "--kubeconfig"]).arg(kubeconfig), "").done();
+    let redis = Redis::start(node, "before");
+
+    let takeover = create_during(&node.cluster, "takeover", || {
+        release.take_over();
+        renew(&release);
+    });
+    assert!(takeover.refused.is_empty() && takeover.unpatched == 0, "{takeover:?}");
+    redis.sync();
+    redis.assert_undisturbed();
+    uninstall(&release);
+    delete_definitions(&node.cluster);
+}
+
+#[test]
+fn it_runs_on_the_host_network_as_any_user_and_its_reports_go_with_the_audit() {
+    const TEST: &str = "it_runs_on_the_host_network_as_any_user_and_its_reports_go_with_the_audit";
+    const VALUES: &str = "mode=enforce,profile=cache,replicas=1,hostNetwork=true,ports.webhook=10270,ports.metrics=10271,\
+        podSecurityContext.runAsUser=1000680000,podSecurityContext.runAsGroup=0,audit.enabled=true,audit.replicas=1";
+    let Some((node, _alone)) = exclusive(TEST) else { return };
+    let Some(helm) = helms(TEST).pop() else { return };
+    let release = ChartRelease { cluster: &node.cluster, helm, name: "guard", namespace: "platform" };
+    release.run("install", &[CHART, "--create-namespace", "--set", VALUES]).done();
+    assert_helm_test_proves(&release, "--maxmemory 768mb");
+    let redis = Redis::start(node, "audited");
+    let foreign = json!({"apiVersion": "openreports.io/v1alpha1", "kind": "Report", "metadata": {"name": "foreign"}});
+    node.cluster.apply(&redis.namespace, &foreign.to_string());
+    let reports = || node.cluster.kubectl(&["get", "reports", "-n", &redis.namespace, "-o", "name"], "").done();
+    let await_report =
+        || wait_until("the report", PATIENCE, || reports().contains("ledger").then_some(()).ok_or_else(reports));
+
+    await_report();
+    release.set("audit.enabled=false");
+    assert_eq!(reports(), "report.openreports.io/foreign\n");
+    release.set("audit.enabled=true,webhook.enabled=false");
+    await_report();
+    uninstall(&release);
+    assert_eq!(reports(), "report.openreports.io/foreign\n");
+    redis.assert_undisturbed();
+    delete_definitions(&node.cluster);
+}

@@ -1,0 +1,123 @@
+//! Plimsoll's Helm chart, the documented commands that install it, and the objects that an installation leaves.
+
+use std::fs;
+use std::process::Command;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+
+use super::command::root;
+use super::control_plane::{ControlPlane, PATIENCE, Ran, run, tool, wait_until};
+use super::left_out::left_out;
+
+pub(crate) const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/deploy/chart");
+pub(crate) const SYSTEM: &str = "plimsoll-system";
+pub(crate) const CONFIGURATIONS: [&str; 2] = ["mutatingwebhookconfiguration", "validatingwebhookconfiguration"];
+
+/// Returns the programs of Helm 3 and Helm 4, and reports those that are absent.
+pub(crate) fn helms(test: &str) -> Vec<&'static str> {
+    let mut found = Vec::new();
+    for helm in ["helm", "helm4"] {
+        match tool(helm) {
+            Ok(_) => found.push(helm),
+            Err(why) => left_out(test, &why),
+        }
+    }
+    found
+}
+
+/// A release of the chart in a cluster.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ChartRelease<'a> {
+    pub(crate) cluster: &'a ControlPlane,
+    pub(crate) helm: &'a str,
+    pub(crate) name: &'a str,
+    pub(crate) namespace: &'a str,
+}
+
+impl<'a> ChartRelease<'a> {
+    /// The release that the docs speak of.
+    pub(crate) fn usual(cluster: &'a ControlPlane, helm: &'a str) -> Self {
+        Self { cluster, helm, name: "plimsoll", namespace: SYSTEM }
+    }
+
+    /// Runs `helm VERB RELEASE -n NAMESPACE …`.
+    pub(crate) fn run(&self, verb: &str, more: &[&str]) -> Ran {
+        run(self.cluster.command(self.helm, &[verb, self.name, "-n", self.namespace]).args(more), "")
+    }
+
+    /// Runs the README's one command.
+    #[track_caller]
+    pub(crate) fn install_as_documented(&self) {
+        run_documented(self.cluster, self.helm, "README.md", "--create-namespace", &[]);
+    }
+
+    /// Changes some values and keeps the others.
+    #[track_caller]
+    pub(crate) fn set(&self, values: &str) {
+        self.run("upgrade", &[CHART, "--reset-then-reuse-values", "--set", values]).done();
+    }
+
+    /// Runs the documented command that takes over an installation without Helm.
+    #[track_caller]
+    pub(crate) fn take_over(&self) {
+        let more: &[&str] = if self.helm == "helm4" { &["--server-side=false"] } else { &[] };
+        run_documented(self.cluster, self.helm, "docs/install.md", "--take-ownership --set", more);
+    }
+}
+
+/// Runs the first command of a page that has `part`, with `program` for its first word.
+#[track_caller]
+pub(crate) fn run_documented(cluster: &ControlPlane, program: &str, page: &str, part: &str, more: &[&str]) {
+    let text = fs::read_to_string(root().join(page)).unwrap().replace("\\\n", " ");
+    let is_command = |line: &&str| line.starts_with("helm ") || line.starts_with("kubectl ");
+    let line = text.lines().filter(is_command).find(|line| line.contains(part));
+    let line = line.unwrap_or_else(|| panic!("{page} has no command with `{part}`"));
+    let words: Vec<&str> = line.split_whitespace().skip(1).take_while(|word| *word != "#").collect();
+    run(cluster.command(program, &words).args(more).current_dir(root()), "").done();
+}
+
+/// Installs Plimsoll in mode enforce as it was done before there was a chart.
+pub(crate) fn install_before_the_chart(cluster: &ControlPlane) {
+    let made = tempfile::tempdir().unwrap();
+    run(Command::new(root().join("certs/self-signed.sh")).arg("--out").arg(made.path()), "").done();
+    let bundle = STANDARD.encode(fs::read(made.path().join("trusted.crt")).unwrap());
+    let manifests = include_str!("../../fixtures/installation/before-the-chart.yaml").replace("CA_BUNDLE", &bundle);
+    cluster.kubectl(&["apply", "--server-side", "-f", root().join("deploy/crds").to_str().unwrap()], "").done();
+    cluster.kubectl(&["apply", "-f", "-"], &manifests).done();
+    cluster.kubectl(&["apply", "-f", made.path().join("secret.yaml").to_str().unwrap()], "").done();
+}
+
+/// Returns the `caBundle` of every webhook, or "" for one that has none.
+pub(crate) fn ca_bundles(cluster: &ControlPlane, name: &str) -> Vec<String> {
+    let mut bundles = Vec::new();
+    for kind in CONFIGURATIONS {
+        for webhook in cluster.get(kind, "default", name)["webhooks"].as_array().unwrap() {
+            bundles.push(webhook["clientConfig"]["caBundle"].as_str().unwrap_or_default().to_owned());
+        }
+    }
+    bundles
+}
+
+/// Lists the objects that are named after Plimsoll, but for namespaces and definitions.
+pub(crate) fn installed_objects(cluster: &ControlPlane) -> Vec<String> {
+    let kinds = "mutatingwebhookconfigurations,validatingwebhookconfigurations,clusterroles,clusterrolebindings,roles,\
+                 rolebindings,serviceaccounts,secrets,configmaps,services,deployments,jobs,pods,poddisruptionbudgets,leases,\
+                 networkpolicies";
+    let names = cluster.kubectl(&["get", kinds, "-A", "-o", "name"], "").done();
+    names.lines().filter(|name| name.contains("plimsoll")).map(str::to_owned).collect()
+}
+
+/// Waits until no such object is left.
+#[track_caller]
+pub(crate) fn await_nothing_installed(cluster: &ControlPlane) {
+    wait_until("Plimsoll's objects to go", PATIENCE, || {
+        let left = installed_objects(cluster);
+        if left.is_empty() { Ok(()) } else { Err(left.join(" ")) }
+    });
+}
+
+/// Deletes the definitions that an uninstall keeps, so that another release can install them.
+pub(crate) fn delete_definitions(cluster: &ControlPlane) {
+    cluster.kubectl(&["delete", "customresourcedefinitions", "--all"], "").done();
+}
