@@ -1,21 +1,23 @@
 //! `plimsoll check`: what is wrong with manifests that nobody has applied yet.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::Args;
 
 use super::args::diagnostics::print_diagnostics;
-use super::args::manifests::ManifestArgs;
 use super::args::outputs::OutputArgs;
 use super::args::policies::PolicyArgs;
+use super::args::project::ProjectArgs;
 use super::args::threshold::ThresholdArgs;
+use super::baseline::Baseline;
 use super::failure::Failure;
 use super::judged::{places, report_workloads, with_locations};
 use crate::engine;
 use crate::impact::measure_creation;
 use crate::manifests::{
-    ManifestWorkload, Manifests, find_labels_to_give, find_misplaced, find_wrong_types, locate_places,
+    ManifestSet, ManifestWorkload, Manifests, Project, RenderOptions, find_labels_to_give, find_misplaced,
+    find_wrong_types, locate_places,
 };
 use crate::policy::{Policies, Reach};
 use crate::report::{self, Report};
@@ -24,43 +26,97 @@ use crate::yaml::{Diagnostic, Location};
 #[derive(Debug, Args)]
 pub(crate) struct Check {
     #[command(flatten)]
-    input: ManifestArgs,
+    input: ProjectArgs,
+    /// Take each PATH for a changed file: read the whole project, and report the workloads that they affect.
+    #[arg(long)]
+    changed: bool,
     #[command(flatten)]
     policies: PolicyArgs,
     #[command(flatten)]
     outputs: OutputArgs,
     #[command(flatten)]
     threshold: ThresholdArgs,
+    /// Accept the findings that `-o json` saved in this file: only new and worse ones count.
+    #[arg(long, value_name = "FILE")]
+    baseline: Option<PathBuf>,
+    /// Ignore the baseline of plimsoll.toml.
+    #[arg(long, conflicts_with = "baseline")]
+    no_baseline: bool,
 }
 
 impl Check {
     /// Checks, prints, and says by the exit code how bad it is.
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let outputs = self.outputs.resolve()?;
-        let policies = self.policies.load()?;
-        let manifests = self.input.read()?;
-        let policies = policies.with_namespaces(manifests.namespaces());
-        let workloads = manifests.workloads_under(Some(&policies));
-        let unknown: Vec<Diagnostic> = workloads.iter().flat_map(ManifestWorkload::unknown_rules).collect();
-        print_diagnostics(&unknown);
-        print_diagnostics(&find_misplaced(&workloads));
-        let refused = find_wrong_types(&workloads);
-        print_diagnostics(&refused);
-        print_diagnostics(&find_labels_to_give(&policies, &workloads));
-        let added = outputs.shows_cost().then(|| measure_creation(&policies, &workloads, &manifests));
-        let mut report = report_workloads(manifests.objects, workloads, &policies, outputs.detail());
+        let settings = if self.changed { self.input.load_settings_here()? } else { self.input.load_settings()? };
+        let policy_args = self.policies.with_settings(&settings);
+        let policies = policy_args.load()?;
+        let baseline_file = self.baseline.as_ref().or(settings.file.baseline.as_ref());
+        let baseline = baseline_file.filter(|_| !self.no_baseline).map(|file| Baseline::read(file)).transpose()?;
+        let mut input = if self.changed {
+            self.input.resolve_changed(&settings, policy_args.files())?
+        } else {
+            self.input.resolve(&settings)?
+        };
+        input.leave_out(baseline_file);
+        let project = input.read(&settings)?;
+        let policies = policies.with_namespaces(project.sets().flat_map(ManifestSet::namespaces).collect());
+        let workloads = find_workloads(&project, &policies, &input.options);
+        let refused = print_mistakes(&workloads, &policies);
+        let added = outputs.shows_cost().then(|| measure_creation(&policies, &workloads, &project.plain));
+        let mut report = report_workloads(project.objects(), workloads, &policies, outputs.detail());
         report.namespaces = added.unwrap_or_default();
         report.find_excluded(&policies, &Reach::default());
-        report.add_unread(&manifests.diagnostics, manifests.unread_redis);
+        add_gaps(&mut report, &project);
         report.add_unread(&refused, 0);
-        report.passed_over = manifests.count_passed_over();
-        let is_whole = !manifests.absent;
-        drop(manifests); // The report says all, and a format may take as much memory again.
-        report.exceptions = check_exceptions(&policies, &report, self.policies.files());
-        outputs.write_findings(&report, self.threshold.gate())?;
-        let code = self.threshold.code(&report, is_whole);
+        let mut threshold = self.threshold.with_settings(&settings);
+        threshold.may_be_empty = self.changed || project.has_sources;
+        let is_whole = !project.plain.absent;
+        drop(project); // The report says all, and a format may take as much memory again.
+        // With only some of the workloads, an exception would look unused.
+        if input.options.changed.is_none() {
+            report.exceptions = check_exceptions(&policies, &report, policy_args.files());
+        }
+        if let Some(baseline) = &baseline {
+            baseline.apply(&mut report);
+        }
+        outputs.write_findings(&report, threshold.gate())?;
+        let code = threshold.code(&report, is_whole);
         std::mem::forget(report); // The process ends, and a large report is slow to free.
         Ok(ExitCode::from(code))
+    }
+}
+
+/// Returns the workloads of all sets; with `--changed`, those that a changed file affects.
+fn find_workloads<'a>(project: &'a Project, policies: &Policies, options: &RenderOptions) -> Vec<ManifestWorkload<'a>> {
+    let mut workloads = project.plain.workloads_under(Some(policies));
+    if options.changed.is_some() {
+        workloads.retain(|workload| workload.files().iter().any(|file| options.is_changed(Path::new(file))));
+    }
+    for rendering in &project.renderings {
+        workloads.extend(rendering.workloads_under(Some(policies)));
+    }
+    workloads
+}
+
+/// Prints the mistakes that are no findings. Returns those for which the API server refuses an object.
+fn print_mistakes(workloads: &[ManifestWorkload], policies: &Policies) -> Vec<Diagnostic> {
+    let unknown: Vec<Diagnostic> = workloads.iter().flat_map(ManifestWorkload::unknown_rules).collect();
+    print_diagnostics(&unknown);
+    print_diagnostics(&find_misplaced(workloads));
+    let refused = find_wrong_types(workloads);
+    print_diagnostics(&refused);
+    print_diagnostics(&find_labels_to_give(policies, workloads));
+    refused
+}
+
+/// Adds to the report what was not read, not rendered or not judged.
+fn add_gaps(report: &mut Report, project: &Project) {
+    report.add_unread(&project.gaps.errors, project.gaps.errors.len());
+    report.passed_over = project.gaps.passed_over;
+    for set in project.sets() {
+        report.add_unread(&set.diagnostics, set.unread_redis);
+        report.passed_over += set.count_passed_over();
     }
 }
 

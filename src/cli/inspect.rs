@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use clap::Args;
 
 use super::args::diagnostics::print_diagnostics;
-use super::args::manifests::ManifestArgs;
+use super::args::project::ProjectArgs;
 use super::failure::Failure;
 use super::output::print_report;
 use crate::kubernetes::{Place, Pointer};
@@ -20,7 +20,7 @@ const NOTHING: u8 = 3;
 #[derive(Debug, Args)]
 pub(crate) struct Inspect {
     #[command(flatten)]
-    input: ManifestArgs,
+    input: ProjectArgs,
     /// How models are printed.
     #[arg(short, long, value_name = "FORMAT", value_enum, default_value_t = Format::Text)]
     output: Format,
@@ -29,16 +29,16 @@ pub(crate) struct Inspect {
 impl Inspect {
     /// Prints the model of each Redis workload.
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
-        let manifests = self.input.read()?;
-        let models = read_models(&manifests);
+        let settings = self.input.load_settings()?;
+        let project = self.input.resolve(&settings)?.read(&settings)?;
+        let models = read_models(project.sets().flat_map(ManifestSet::workloads).collect());
         print_report(self.output, &models)?;
-        Ok(if manifests.objects == 0 { ExitCode::from(NOTHING) } else { ExitCode::SUCCESS })
+        Ok(if project.objects() == 0 { ExitCode::from(NOTHING) } else { ExitCode::SUCCESS })
     }
 }
 
-fn read_models(manifests: &ManifestSet) -> Inspection {
+fn read_models(workloads: Vec<ManifestWorkload>) -> Inspection {
     let mut places = Vec::new();
-    let workloads = manifests.workloads();
     print_diagnostics(&find_misplaced(&workloads));
     print_diagnostics(&name_refused(&workloads));
     for one in workloads.into_iter().filter(ManifestWorkload::is_made) {

@@ -2,6 +2,7 @@
 
 pub(crate) mod args;
 mod audit;
+mod baseline;
 mod check;
 mod completions;
 mod edits;
@@ -63,12 +64,12 @@ enum Command {
     ///
     /// Starts it on loopback and asks it, as an API server would, about a built-in release or about your manifests.
     Try(r#try::Try),
-    /// Check manifests: files, folders, or what is piped in.
+    /// Check manifests, Kustomize overlays and Helm charts, or what is piped in.
     ///
     /// The exit code is 0 where nothing at or above the threshold is found; 11, 12, 13 or 14 where the highest finding is
     /// info, low, medium or high; 3 where nothing could be read; 2 for wrong arguments or policies, or where a path is not there; 1 where it could not run,
-    /// where a manifest that may hold Redis could not be read, or where under `--strict` anything could not be read or determined.
-    Check(check::Check),
+    /// where a manifest that may hold Redis could not be read or rendered, or where under `--strict` anything could not be read or determined.
+    Check(Box<check::Check>),
     /// Audit the Redis that runs in a cluster, read only.
     ///
     /// It also says what enforcing the policies would do to each workload. Its findings and exit codes are those of
@@ -80,7 +81,7 @@ enum Command {
     /// `plimsoll audit -A -o json=FILE` saves them, and `plimsoll audit --watch` keeps them in the cluster.
     Report(Box<report::ReportCommand>),
     /// Show what Plimsoll understands of manifests, and where each value comes from.
-    Inspect(inspect::Inspect),
+    Inspect(Box<inspect::Inspect>),
     /// Work out the memory, maxmemory, claim and CPU for a data set.
     ///
     /// From your numbers (`plimsoll size --data 4Gi --writes 2000 --topology sentinel`) or from a running server. It shows the

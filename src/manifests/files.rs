@@ -1,59 +1,113 @@
-//! Which files a path stands for.
+//! Finds the files under a path.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
-use std::fs::{self, DirEntry};
+use std::fs::{self, DirEntry, FileType};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use super::excludes::{Excludes, GitIgnores};
 use crate::yaml::Diagnostic;
 
 /// The endings of files that are read in folders.
 const ENDINGS: [&str; 3] = ["yaml", "yml", "json"];
+/// The names that Kustomize looks for.
+pub(super) const KUSTOMIZATIONS: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
+/// The file that makes a folder a Helm chart.
+pub(super) const CHART: &str = "Chart.yaml";
+/// The entries of a chart that only Helm can read.
+const CHART_PARTS: [&str; 5] = [CHART, "values.yaml", "templates", "charts", "crds"];
+
+/// The result of a search, sorted.
+#[derive(Default)]
+pub(super) struct Listing {
+    pub(super) files: Vec<PathBuf>,
+    /// Kustomization files; they are not among `files`.
+    pub(super) kustomizations: Vec<PathBuf>,
+    /// The folders of charts; their templates and subcharts are not searched.
+    pub(super) charts: Vec<PathBuf>,
+    pub(super) errors: Vec<Diagnostic>,
+}
 
 /// A path's files: itself, whatever its ending, or all manifests under it, sorted. Hidden ones are left out, links are
 /// followed, and no folder is read twice. What can't be read is a diagnostic beside the rest.
 pub(crate) fn list_files(path: &Path) -> (Vec<PathBuf>, Vec<Diagnostic>) {
-    let mut walk = Walk::default();
-    match fs::metadata(path) {
-        Ok(metadata) if metadata.is_dir() => match fs::canonicalize(path) {
-            Ok(real) => walk.folder(path, &real),
-            Err(error) => walk.errors.push(diagnostic(path, &error)),
-        },
-        Ok(_) => walk.files.push(path.to_owned()),
-        Err(error) => walk.errors.push(diagnostic(path, &error)),
+    let listing = Walk::default().run(path);
+    (listing.files, listing.errors)
+}
+
+/// Searches like [`list_files`], but leaves out excluded and git-ignored entries. With `finds_sources`, charts and
+/// kustomizations are listed apart.
+pub(super) fn search(path: &Path, excludes: &Excludes, finds_sources: bool) -> Listing {
+    let root = fs::canonicalize(path).unwrap_or_default();
+    let is_folder = root.is_dir();
+    if excludes.has_named(&root, is_folder) {
+        return Listing::default();
     }
-    (walk.files, walk.errors)
+    let ignores = if is_folder { GitIgnores::above(&root) } else { None };
+    let excludes = Some(excludes).filter(|excludes| !excludes.is_empty());
+    Walk { root, excludes, ignores, finds_sources, ..Walk::default() }.run(path)
 }
 
 #[derive(Default)]
-struct Walk {
-    files: Vec<PathBuf>,
-    errors: Vec<Diagnostic>,
+struct Walk<'a> {
+    listing: Listing,
     /// Folders by their real paths: a link may lead back up.
     entered: BTreeSet<PathBuf>,
+    root: PathBuf,
+    excludes: Option<&'a Excludes>,
+    ignores: Option<GitIgnores>,
+    finds_sources: bool,
 }
 
-impl Walk {
+impl Walk<'_> {
+    fn run(mut self, path: &Path) -> Listing {
+        match fs::metadata(path) {
+            Ok(metadata) if metadata.is_dir() => match fs::canonicalize(path) {
+                Ok(real) => self.folder(path, &real),
+                Err(error) => self.listing.errors.push(diagnostic(path, &error)),
+            },
+            Ok(_) if self.finds_sources && path.ends_with(CHART) => self.listing.charts.push(folder_of(path)),
+            Ok(_) if self.is_kustomization(path) => self.listing.kustomizations.push(path.to_owned()),
+            Ok(_) => self.listing.files.push(path.to_owned()),
+            Err(error) => self.listing.errors.push(diagnostic(path, &error)),
+        }
+        self.listing
+    }
+
     fn folder(&mut self, folder: &Path, real: &Path) {
         let entries = match fs::read_dir(folder) {
             Ok(entries) => entries,
-            Err(error) => return self.errors.push(diagnostic(folder, &error)),
+            Err(error) => return self.listing.errors.push(diagnostic(folder, &error)),
         };
         if !self.entered.insert(real.to_owned()) {
             return;
         }
         let mut found: Vec<DirEntry> = Vec::new();
+        let (mut has_ignores, mut is_chart) = (false, false);
         for entry in entries {
-            match entry {
-                Ok(entry) if entry.file_name().as_encoded_bytes().starts_with(b".") => {}
-                Ok(entry) => found.push(entry),
-                Err(error) => self.errors.push(diagnostic(folder, &error)),
+            match entry.map(|entry| (entry.file_name(), entry)) {
+                Ok((name, _)) if name.as_encoded_bytes().starts_with(b".") => has_ignores |= name == ".gitignore",
+                Ok((name, entry)) => {
+                    is_chart |= self.finds_sources && name == CHART;
+                    found.push(entry);
+                }
+                Err(error) => self.listing.errors.push(diagnostic(folder, &error)),
             }
         }
+        if is_chart && !self.is_excluded(real, OsStr::new(CHART), false) {
+            self.listing.charts.push(folder.to_owned());
+        }
+        found.retain(|entry| !is_chart || !CHART_PARTS.iter().any(|part| entry.file_name() == *part));
         found.sort_by_cached_key(DirEntry::file_name);
+        if let Some(ignores) = self.ignores.as_mut().filter(|_| has_ignores) {
+            ignores.push(real, ".gitignore");
+        }
         for entry in found {
             self.entry(&entry, real);
+        }
+        if let Some(ignores) = self.ignores.as_mut().filter(|_| has_ignores) {
+            ignores.pop();
         }
     }
 
@@ -65,20 +119,41 @@ impl Walk {
             Ok(kind) if kind.is_symlink() => fs::metadata(&path).map(|metadata| metadata.file_type()),
             kind => kind,
         };
+        if self.is_excluded(above, path.file_name().unwrap_or_default(), kind.as_ref().is_ok_and(FileType::is_dir)) {
+            return;
+        }
         match kind {
             Ok(kind) if kind.is_dir() => {
+                let here = above.join(entry.file_name());
+                if self.ignores.as_ref().is_some_and(|ignores| ignores.has_folder(&here)) {
+                    return;
+                }
                 let is_link = entry.file_type().is_ok_and(|kind| kind.is_symlink());
-                let real = if is_link { fs::canonicalize(&path) } else { Ok(above.join(entry.file_name())) };
+                let real = if is_link { fs::canonicalize(&path) } else { Ok(here) };
                 match real {
                     Ok(real) => self.folder(&path, &real),
-                    Err(error) => self.errors.push(diagnostic(&path, &error)),
+                    Err(error) => self.listing.errors.push(diagnostic(&path, &error)),
                 }
             }
-            Ok(kind) if kind.is_file() && is_manifest => self.files.push(path),
-            Err(error) if is_manifest => self.errors.push(diagnostic(&path, &error)),
+            Ok(kind) if kind.is_file() && self.is_kustomization(&path) => self.listing.kustomizations.push(path),
+            Ok(kind) if kind.is_file() && is_manifest => self.listing.files.push(path),
+            Err(error) if is_manifest => self.listing.errors.push(diagnostic(&path, &error)),
             Ok(_) | Err(_) => {}
         }
     }
+
+    fn is_excluded(&self, folder: &Path, name: &OsStr, is_folder: bool) -> bool {
+        self.excludes.is_some_and(|excludes| excludes.has(&self.root, &folder.join(name), is_folder))
+    }
+
+    fn is_kustomization(&self, path: &Path) -> bool {
+        self.finds_sources && path.file_name().is_some_and(|name| KUSTOMIZATIONS.iter().any(|known| name == *known))
+    }
+}
+
+/// Returns the folder that holds a file; `.` for a bare name.
+pub(crate) fn folder_of(file: &Path) -> PathBuf {
+    file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new(".")).to_owned()
 }
 
 fn diagnostic(path: &Path, error: &io::Error) -> Diagnostic {

@@ -6,6 +6,7 @@
 //! reads those files again that a finding is in.
 
 mod document;
+mod excludes;
 mod files;
 mod labels;
 mod locate;
@@ -16,6 +17,7 @@ mod nearest;
 mod parallel;
 mod read;
 mod read_bounded;
+mod render;
 mod resource;
 mod set;
 mod signs;
@@ -27,12 +29,15 @@ mod workload;
 mod wrong_types;
 
 pub(crate) use self::document::Document;
+pub(crate) use self::excludes::Excludes;
+pub(crate) use self::files::folder_of;
 pub(crate) use self::labels::{find_missing_labels, namespace_labels, with_name_label};
 pub(crate) use self::locate::locate_places;
 pub(crate) use self::misplaced::find_misplaced;
 pub(crate) use self::parallel::map_in_parallel;
 pub(crate) use self::read::{Manifests, STDIN};
 pub(crate) use self::read_bounded::{read_file, read_stdin, set_max_file_size};
+pub(crate) use self::render::{ChartValues, Project, RenderOptions, find_sources, list_sources, normalize};
 pub(crate) use self::resource::has_resource;
 pub(crate) use self::set::ManifestSet;
 pub(crate) use self::unjudged::name_unjudged;

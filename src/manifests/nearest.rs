@@ -29,6 +29,11 @@ impl<'a> NearestFirst<'a> {
         self.set.find_nearest(name, &self.document.file)
     }
 
+    /// The set that the document is in.
+    pub(super) fn set(&self) -> &'a ManifestSet {
+        self.set
+    }
+
     /// Whether the objects are those of a cluster: then they are in no file that somebody edits.
     pub(super) fn is_of_cluster(&self) -> bool {
         self.set.is_of_cluster()

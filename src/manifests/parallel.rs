@@ -11,15 +11,20 @@ const BATCH: usize = 16;
 
 /// What comes out for each item, in their order.
 pub(crate) fn map_in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
+    map_in_batches(items, BATCH, work)
+}
+
+/// The same, with a thread taking `size` items at once: 1 for slow work.
+pub(super) fn map_in_batches<T: Sync, R: Send>(items: &[T], size: usize, work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     let next = AtomicUsize::new(0);
-    let threads = thread::available_parallelism().map_or(1, usize::from).min(items.len().div_ceil(BATCH));
+    let threads = thread::available_parallelism().map_or(1, usize::from).min(items.len().div_ceil(size));
     let mut batches: Vec<(usize, Vec<R>)> = thread::scope(|scope| {
         let mut workers = Vec::new();
         for _ in 0..threads {
-            workers.extend(spawn(scope, || map_batches(items, &next, &work)).ok());
+            workers.extend(spawn(scope, || map_batches(items, size, &next, &work)).ok());
         }
         if workers.is_empty() {
-            return map_batches(items, &next, &work);
+            return map_batches(items, size, &next, &work);
         }
         workers.into_iter().flat_map(join).collect()
     });
@@ -30,12 +35,12 @@ pub(crate) fn map_in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -
 }
 
 /// What comes out for the batches that no other thread takes, each with where it starts.
-fn map_batches<T, R>(items: &[T], next: &AtomicUsize, work: impl Fn(&T) -> R) -> Vec<(usize, Vec<R>)> {
+fn map_batches<T, R>(items: &[T], size: usize, next: &AtomicUsize, work: impl Fn(&T) -> R) -> Vec<(usize, Vec<R>)> {
     let mut done = Vec::new();
     loop {
-        let start = next.fetch_add(BATCH, Ordering::Relaxed);
+        let start = next.fetch_add(size, Ordering::Relaxed);
         let Some(rest) = items.get(start..).filter(|rest| !rest.is_empty()) else { return done };
-        done.push((start, rest.iter().take(BATCH).map(&work).collect()));
+        done.push((start, rest.iter().take(size).map(&work).collect()));
     }
 }
 

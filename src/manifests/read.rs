@@ -86,7 +86,13 @@ impl Manifests {
             manifests.diagnostics.extend(errors);
         }
         drop(seen);
-        let read = map_in_parallel(&inputs, |path| read_file(path, choose));
+        manifests.read_listed(&inputs, choose)
+    }
+
+    /// Adds the objects of these files; `-` is standard input.
+    pub(super) fn read_listed(self, inputs: &[PathBuf], choose: Choice) -> Self {
+        let mut manifests = self;
+        let read = map_in_parallel(inputs, |path| read_file(path, choose));
         manifests.documents.reserve_exact(read.iter().map(|one| one.documents.len()).sum());
         for one in read {
             manifests.append(one);

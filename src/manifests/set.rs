@@ -11,6 +11,7 @@ use super::document::{Document, Source};
 use super::labels::namespace_labels;
 use super::name_index::{NameIndex, NamesakeIndex};
 use super::read::{Keep, Manifests};
+use super::render::{Origin, describes_release};
 use super::unjudged::Unjudged;
 use super::unseen::Unseen;
 use crate::kubernetes::{ClientIndex, Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, index_clients};
@@ -45,6 +46,8 @@ pub(crate) struct ManifestSet {
     /// The objects of each kind by their namespaces, once somebody asks for them.
     lists: HashMap<&'static Kind, OnceLock<Snapshot>>,
     clients: OnceLock<ClientIndex>,
+    /// The inputs of a rendering; `None` for plain manifests.
+    origin: Option<Arc<Origin>>,
 }
 
 impl ManifestSet {
@@ -100,7 +103,46 @@ impl ManifestSet {
             unseen: None,
             clients: OnceLock::new(),
             lists,
+            origin: None,
         }
+    }
+
+    /// Reads the files that a search found; `errors` are those of the search.
+    pub(super) fn read_listed(files: &[PathBuf], errors: Vec<Diagnostic>, namespace: Option<&str>) -> Self {
+        Self::new(Manifests { diagnostics: errors, ..Manifests::default() }.read_listed(files, choose), namespace)
+    }
+
+    /// Reads the output of Kustomize or Helm. Its lines mean nothing to the user, so messages point at the anchor.
+    pub(super) fn of_rendering(text: &str, origin: Origin, namespace: Option<&str>) -> Self {
+        let anchor = origin.anchor();
+        let mut manifests = Manifests::parse(&anchor.file, text);
+        manifests.documents.iter_mut().for_each(|document| document.line = anchor.span.start.line);
+        manifests.unjudged.iter_mut().for_each(|unjudged| unjudged.line = anchor.span.start.line);
+        for diagnostic in manifests.diagnostics.iter_mut().chain(&mut manifests.notes).chain(&mut manifests.skipped) {
+            diagnostic.span = Some(anchor.span);
+        }
+        Self { origin: Some(Arc::new(origin)), ..Self::new(manifests, namespace) }
+    }
+
+    pub(super) fn origin(&self) -> Option<&Arc<Origin>> {
+        self.origin.as_ref()
+    }
+
+    /// The documents of a kind, in the order of the files.
+    pub(super) fn documents_of_kind(&self, kind: &str) -> impl Iterator<Item = &Document> + use<'_> {
+        let indices = self.by_kind.get(kind).map_or(&[] as &[usize], Vec::as_slice);
+        indices.iter().filter_map(|index| self.documents.get(*index))
+    }
+
+    /// Forgets the messages about all files but those that `is_wanted` accepts.
+    pub(crate) fn keep_notes(&mut self, is_wanted: impl Fn(&str) -> bool) {
+        self.unjudged.retain(|unjudged| is_wanted(&unjudged.file));
+        let mut others = self.diagnostics.split_off(self.unread_redis);
+        for diagnostics in [&mut self.diagnostics, &mut others, &mut self.repeats, &mut self.notes] {
+            diagnostics.retain(|diagnostic| diagnostic.file.as_deref().is_none_or(&is_wanted));
+        }
+        self.unread_redis = self.diagnostics.len();
+        self.diagnostics.append(&mut others);
     }
 
     /// Objects of a cluster, of which `objects` were read and these were kept.
@@ -152,9 +194,7 @@ impl ManifestSet {
 
     /// All objects of a kind, in the order of the files.
     pub(crate) fn of_kind<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = &'a Value> {
-        let indices = self.by_kind.get(kind).map_or(&[] as &[usize], Vec::as_slice);
-        let documents = indices.iter().filter_map(|index| self.documents.get(*index));
-        documents.map(|document| &**document.value()).filter(|object| !object.is_null())
+        self.documents_of_kind(kind).map(|document| &**document.value()).filter(|object| !object.is_null())
     }
 
     /// The labels of the Namespaces among the manifests, by which a policy may match.
@@ -252,6 +292,7 @@ fn choose(name: &ObjectRef, object: &Value, mentions_redis: bool) -> Keep {
             (policy::GROUP, _) => Keep::Value,
             ("admissionregistration.k8s.io", "MutatingWebhookConfiguration") => Keep::Value,
             ("", "Node") => Keep::Name,
+            _ if describes_release(name) => Keep::Value,
             _ => Keep::Nothing,
         };
     };

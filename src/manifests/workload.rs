@@ -14,7 +14,7 @@ use super::parallel::map_in_parallel;
 use super::resource::{Part, has_resource, read_parts};
 use super::set::ManifestSet;
 use crate::engine::{self, IGNORE, IGNORE_REASON, Judged, ResourcePart, Standing, as_its_maker_leaves_it};
-use crate::kubernetes::{Inventory, ObjectRef, Place};
+use crate::kubernetes::{Inventory, Lookup, ObjectRef, Place};
 use crate::operators::{Component, Note};
 use crate::policy::{Action, Policies, labels_of};
 use crate::workload::{Peer, Surroundings, Workload, find_ties};
@@ -182,6 +182,26 @@ impl<'a> ManifestWorkload<'a> {
         }
     }
 
+    /// Lists the files of the workload, of the objects that it names, and of the Services in its namespace that select it.
+    pub(crate) fn files(&self) -> Vec<&str> {
+        let mut documents = vec![self.document];
+        for reference in &self.workload.references {
+            if let Lookup::Object(name) = reference {
+                documents.extend(self.inventory.find(name));
+            }
+        }
+        let labels = self.workload.template.join("metadata/labels");
+        for service in self.inventory.set().documents_of_kind("Service") {
+            let selector = service.value().pointer("/spec/selector").and_then(Value::as_object);
+            let mut pairs = selector.into_iter().flatten();
+            let selects = pairs.all(|(key, value)| labels.key(key).find(self.object()) == Some(value));
+            if selects && selector.is_some() && service.name.namespace == self.document.name.namespace {
+                documents.push(service);
+            }
+        }
+        documents.into_iter().map(|document| &*document.file).collect()
+    }
+
     /// The labels of the object.
     pub(crate) fn labels(&self) -> BTreeMap<String, String> {
         labels_of(self.object())
@@ -235,7 +255,13 @@ pub(crate) fn find_labels_to_give(policies: &Policies, workloads: &[ManifestWork
 
 /// Where places are in their files; nothing where a place's object is not among the manifests, or all are of a cluster.
 pub(crate) fn locate_in_manifests(wanted: &[(&ManifestWorkload, &Place)]) -> Vec<Option<Location>> {
-    locate(wanted, |known| locate_places(known).into_iter().map(Some).collect())
+    let mut located = locate(wanted, |known| locate_places(known).into_iter().map(Some).collect());
+    for ((workload, place), location) in wanted.iter().zip(&mut located) {
+        if let Some(origin) = workload.inventory.set().origin() {
+            *location = workload.inventory.find(&place.object).map(|document| origin.trace(document, place));
+        }
+    }
+    located
 }
 
 /// Where values are written, each on one line, so that others may be written in their place; nothing for one that is not.
@@ -249,7 +275,7 @@ type Locate = fn(&[(&Document, &Place)]) -> Vec<Option<Location>>;
 fn locate(wanted: &[(&ManifestWorkload, &Place)], locate: Locate) -> Vec<Option<Location>> {
     let mut documents = Vec::with_capacity(wanted.len());
     for (workload, place) in wanted {
-        let is_in_file = !workload.inventory.is_of_cluster();
+        let is_in_file = !workload.inventory.is_of_cluster() && workload.inventory.set().origin().is_none();
         let document = workload.inventory.find(&place.object).filter(|_| is_in_file);
         documents.push(document.map(|document| (document, *place)));
     }

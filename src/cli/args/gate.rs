@@ -1,7 +1,9 @@
 //! The arguments that say which findings fail a run.
 
-use clap::{Args, ValueEnum};
+use clap::Args;
 
+use super::settings::Settings;
+use super::settings_file::{FailOn, Level};
 use crate::policy::Action;
 use crate::report::Gate;
 use crate::rules::Severity;
@@ -17,23 +19,15 @@ pub(crate) struct GateArgs {
     fail_on: Option<FailOn>,
 }
 
-#[derive(Debug, Clone, Copy, ValueEnum)]
-enum Level {
-    Info,
-    Low,
-    Medium,
-    High,
-}
-
-#[derive(Debug, Clone, Copy, ValueEnum)]
-enum FailOn {
-    /// What is refused.
-    Deny,
-    /// Everything that is refused, patched or warned about.
-    Warn,
-}
-
 impl GateArgs {
+    /// Takes the gate of the settings, unless a flag chose one.
+    pub(crate) fn with_settings(&self, settings: &Settings) -> Self {
+        if settings.is_given(&["threshold", "fail_on"]) {
+            return Self { ..*self };
+        }
+        Self { threshold: settings.file.threshold.unwrap_or(self.threshold), fail_on: settings.file.fail_on }
+    }
+
     /// What a finding has to be to fail a run.
     pub(crate) fn gate(&self) -> Gate {
         match (self.fail_on, self.threshold) {

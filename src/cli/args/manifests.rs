@@ -26,26 +26,44 @@ impl ManifestArgs {
         Self { paths, namespace }
     }
 
+    /// The paths that were named.
+    pub(crate) fn paths(&self) -> &[PathBuf] {
+        &self.paths
+    }
+
+    pub(crate) fn namespace(&self) -> Option<&str> {
+        self.namespace.as_deref()
+    }
+
+    /// The paths that were named, or else `-` if something is piped in.
+    pub(crate) fn paths_or_stdin(&self) -> Result<Vec<PathBuf>, Failure> {
+        if !self.paths.is_empty() {
+            return Ok(self.paths.clone());
+        }
+        if io::stdin().is_terminal() {
+            return Err(Failure::Usage(
+                "name files or folders, or pipe manifests in: `helm template … | plimsoll check -`".to_owned(),
+            ));
+        }
+        Ok(vec![PathBuf::from("-")])
+    }
+
     /// Reads all of it, and says on standard error what could not be read.
     pub(crate) fn read(&self) -> Result<ManifestSet, Failure> {
-        let mut paths = self.paths.clone();
-        if paths.is_empty() {
-            if io::stdin().is_terminal() {
-                return Err(Failure::Usage(
-                    "name files or folders, or pipe manifests in: `helm template … | plimsoll check -`".to_owned(),
-                ));
-            }
-            paths.push(PathBuf::from("-"));
-        }
-        let manifests = ManifestSet::read(&paths, self.namespace.as_deref());
-        print_diagnostics(&manifests.find_own_objects());
-        print_diagnostics(&name_unjudged(&manifests.unjudged));
-        print_diagnostics(&manifests.repeats);
-        print_diagnostics(&manifests.notes);
-        print_diagnostics(&manifests.diagnostics);
+        let manifests = ManifestSet::read(&self.paths_or_stdin()?, self.namespace.as_deref());
+        print_notes(&manifests);
         if manifests.objects == 0 && manifests.diagnostics.is_empty() && manifests.notes.is_empty() {
             let _ = writeln!(io::stderr(), "plimsoll: no Kubernetes object was given");
         }
         Ok(manifests)
     }
+}
+
+/// Says on standard error what could not be read or is not judged.
+pub(crate) fn print_notes(manifests: &ManifestSet) {
+    print_diagnostics(&manifests.find_own_objects());
+    print_diagnostics(&name_unjudged(&manifests.unjudged));
+    print_diagnostics(&manifests.repeats);
+    print_diagnostics(&manifests.notes);
+    print_diagnostics(&manifests.diagnostics);
 }

@@ -6,12 +6,13 @@ use clap::{Args, ValueEnum};
 use jiff::Timestamp;
 use serde::Serialize;
 
+use super::settings::Settings;
 use super::text_file::{self, POLICIES};
 use crate::cli::failure::Failure;
 use crate::policy::{self, Policies, Ruleset};
 
 /// Which policies hold. The flag wins over its environment variable.
-#[derive(Debug, Args, Serialize)]
+#[derive(Debug, Clone, Args, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct PolicyArgs {
     /// The built-in profile to check against: baseline, production or cache.
@@ -64,6 +65,22 @@ impl From<Mode> for policy::Mode {
 }
 
 impl PolicyArgs {
+    /// Fills in the defaults of the settings. A flag that chooses a profile replaces their policy files, and the reverse.
+    pub(crate) fn with_settings(&self, settings: &Settings) -> Self {
+        let mut merged = self.clone();
+        if settings.is_given(&["policy"]) {
+            return merged;
+        }
+        if !settings.is_given(&["profile", "ruleset"]) {
+            merged.policy.clone_from(&settings.file.policy);
+        }
+        if let Some(profile) = settings.file.profile.as_ref().filter(|_| !settings.is_given(&["profile"])) {
+            merged.profile.clone_from(profile);
+        }
+        merged.ruleset = self.ruleset.or(settings.file.ruleset);
+        merged
+    }
+
     /// How to call them, such as `profile baseline`.
     pub(crate) fn name(&self) -> String {
         let files: Vec<String> = self.policy.iter().map(|path| path.display().to_string()).collect();

@@ -3,6 +3,7 @@
 use clap::Args;
 
 use super::gate::GateArgs;
+use super::settings::Settings;
 use crate::report::{Gate, Report};
 use crate::rules::Severity;
 
@@ -27,9 +28,23 @@ pub(crate) struct ThresholdArgs {
     /// Exit with 0 whatever was found.
     #[arg(long)]
     no_exit_codes: bool,
+    /// True if input without objects is no mistake.
+    #[arg(skip)]
+    pub(crate) may_be_empty: bool,
 }
 
 impl ThresholdArgs {
+    /// Fills in the defaults of the settings. A run over the changed files alone need not find a workload.
+    pub(crate) fn with_settings(&self, settings: &Settings) -> Self {
+        let requires_workloads = settings.file.require_workloads && !settings.is_given(&["changed"]);
+        Self {
+            gate: self.gate.with_settings(settings),
+            strict: self.strict || settings.file.strict,
+            require_workloads: self.require_workloads || requires_workloads,
+            ..*self
+        }
+    }
+
     /// What a finding has to be to count.
     pub(crate) fn gate(&self) -> Gate {
         self.gate.gate()
@@ -46,7 +61,7 @@ impl ThresholdArgs {
         if self.strict && (report.unknown() > 0 || !report.unreadable.is_empty() || report.passed_over > 0) {
             return UNSEEN;
         }
-        if report.objects == 0 || (self.require_workloads && report.workloads.is_empty()) {
+        if (report.objects == 0 && !self.may_be_empty) || (self.require_workloads && report.workloads.is_empty()) {
             return NOTHING;
         }
         let gate = self.gate();

@@ -11,7 +11,7 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 
 use self::objects::ReportObjectArgs;
-use self::saved::read_report;
+pub(super) use self::saved::read_report;
 use super::args::outputs::OutputArgs;
 use super::failure::Failure;
 use crate::report::{GroupBy, Overview, TrendPoint};

@@ -15,6 +15,7 @@ pub(crate) mod policy;
 pub(crate) mod redis;
 pub(crate) mod releases;
 pub(crate) mod renewal;
+pub(crate) mod repository;
 pub(crate) mod said;
 pub(crate) mod serving;
 pub(crate) mod stalls;

@@ -1,0 +1,65 @@
+#!/usr/bin/env bash
+# The steps of action.yml: `run.sh find`, `run.sh build` and `run.sh check`.
+set -euo pipefail
+source_folder=$(cd "$(dirname "$0")/.." && pwd)
+install_folder=$RUNNER_TEMP/plimsoll
+
+# Sets a cache key unless plimsoll is installed. The key is the hash of the sources, since a branch name can move.
+find_plimsoll() {
+    if command -v plimsoll >/dev/null; then return; fi
+    local hash
+    hash=$(cd "$source_folder" && find Cargo.toml Cargo.lock src policies deploy docs/schemas -type f -print0 | LC_ALL=C sort -z |
+        xargs -0 cksum | git hash-object --stdin)
+    echo "cache-key=plimsoll-${ImageOS:-$RUNNER_OS}-$RUNNER_ARCH-$hash" >>"$GITHUB_OUTPUT"
+}
+
+build() {
+    if [ -x "$install_folder/bin/plimsoll" ]; then return; fi
+    if ! command -v cargo >/dev/null; then
+        echo "::error::neither plimsoll nor cargo is on PATH; install one of them in an earlier step"
+        exit 1
+    fi
+    # In its own folder, so that the rust-toolchain file of the checked repository does not apply.
+    (cd "$source_folder" && cargo install --locked --path . --root "$install_folder" --target-dir "$RUNNER_TEMP/plimsoll-build")
+    echo "built=true" >>"$GITHUB_OUTPUT"
+}
+
+# Appends the words of a text to `arguments`. xargs honours quotes, and expands nothing.
+add_words() {
+    local word
+    [[ $1 == *[![:space:]]* ]] || return 0
+    printf '%s\n' "$1" | xargs printf '%s\0' >"$RUNNER_TEMP/plimsoll-words"
+    while IFS= read -r -d '' word; do arguments+=("$word"); done <"$RUNNER_TEMP/plimsoll-words"
+}
+
+check() {
+    local annotations=$RUNNER_TEMP/plimsoll-annotations summary=$RUNNER_TEMP/plimsoll-summary.md code=0
+    arguments=(-o text -o "github=$annotations" -o "markdown=$summary")
+    if [ -n "${INPUT_SARIF_FILE:-}" ]; then arguments+=(-o "sarif=$INPUT_SARIF_FILE"); fi
+    if [ "${INPUT_ALLOW_DOWNLOAD:-}" = true ]; then arguments+=(--allow-download); fi
+    add_words "${INPUT_ARGS:-}"
+    arguments+=(--)
+    add_words "${INPUT_PATHS:-}"
+    if [ -z "${INPUT_PATHS:-}" ] && ! grep -Eqs '^[[:space:]]*paths[[:space:]]*=' plimsoll.toml; then arguments+=(.); fi
+    : >"$annotations"
+    : >"$summary"
+    # The text quotes the repository's files, and the runner must not take a line of them for a command.
+    local token=plimsoll-$RANDOM$RANDOM$RANDOM$RANDOM
+    echo "::stop-commands::$token"
+    PATH=$PATH:$install_folder/bin plimsoll check "${arguments[@]}" </dev/null 2>&1 || code=$?
+    echo "::$token::"
+    cat "$annotations"
+    cat "$summary" >>"$GITHUB_STEP_SUMMARY"
+    echo "exit-code=$code" >>"$GITHUB_OUTPUT"
+    exit "$code"
+}
+
+case ${1:-} in
+    find) find_plimsoll ;;
+    build) build ;;
+    check) check ;;
+    *)
+        echo "usage: $0 find|build|check" >&2
+        exit 2
+        ;;
+esac

@@ -1,0 +1,145 @@
+//! The arguments of the commands that render what they find.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::io::{self, Write as _};
+use std::path::PathBuf;
+
+use clap::Args;
+
+use super::diagnostics::print_diagnostics;
+use super::manifests::{ManifestArgs, print_notes};
+use super::settings::{Settings, SettingsArgs};
+use super::text_file;
+use crate::cli::failure::Failure;
+use crate::manifests::{ChartValues, Project, RenderOptions, find_sources, folder_of, list_sources};
+
+/// Manifests, overlays and charts. Flatten it first, as [`SettingsArgs`] requires.
+#[derive(Debug, Args)]
+pub(crate) struct ProjectArgs {
+    #[command(flatten)]
+    settings: SettingsArgs,
+    #[command(flatten)]
+    manifests: ManifestArgs,
+    /// A values file for the Helm charts that are found; may be repeated.
+    #[arg(long, value_name = "FILE")]
+    values: Vec<PathBuf>,
+    /// A value for the Helm charts that are found, as for `helm --set`; may be repeated.
+    #[arg(long, value_name = "KEY=VALUE")]
+    set: Vec<String>,
+    /// The release name for the Helm charts that are found; by default, each chart's name.
+    #[arg(long, value_name = "NAME")]
+    release_name: Option<String>,
+    /// Download remote bases, chart dependencies, and the charts of Flux and Argo CD releases.
+    #[arg(long)]
+    allow_download: bool,
+    /// Run neither Kustomize nor Helm: read every file as it is.
+    #[arg(long, conflicts_with_all = ["values", "set", "release_name", "allow_download"])]
+    no_render: bool,
+}
+
+/// The input of a run.
+pub(crate) struct Input {
+    paths: Vec<PathBuf>,
+    pub(crate) options: RenderOptions,
+    /// The canonical paths of the files that configure the run, and are no manifests.
+    own_files: BTreeSet<PathBuf>,
+}
+
+impl ProjectArgs {
+    pub(crate) fn load_settings(&self) -> Result<Settings, Failure> {
+        self.settings.load(self.manifests.paths())
+    }
+
+    /// Reads the settings of the working directory, whatever paths were named.
+    pub(crate) fn load_settings_here(&self) -> Result<Settings, Failure> {
+        self.settings.load(&[])
+    }
+
+    /// Returns the input with the paths that were named, or else with those of the settings.
+    pub(crate) fn resolve(&self, settings: &Settings) -> Result<Input, Failure> {
+        let uses_settings = self.manifests.paths().is_empty() && !settings.file.paths.is_empty();
+        let paths = if uses_settings { settings.file.paths.clone() } else { self.manifests.paths_or_stdin()? };
+        self.with_paths(paths, settings)
+    }
+
+    /// Returns the whole project as the input; the paths that were named are the files that changed.
+    pub(crate) fn resolve_changed(&self, settings: &Settings, own_files: &[PathBuf]) -> Result<Input, Failure> {
+        let mut paths = settings.file.paths.clone();
+        if paths.is_empty() {
+            paths.push(settings.path.as_deref().map_or_else(|| PathBuf::from("."), folder_of));
+        }
+        let mut input = self.with_paths(paths, settings)?;
+        let changed = canonicalize_all(self.manifests.paths());
+        // Other settings or policies may change any finding.
+        let is_general = !changed.is_disjoint(&canonicalize_all(own_files.iter().chain(&settings.path)));
+        input.options.changed = (!is_general).then_some(changed);
+        Ok(input)
+    }
+
+    fn with_paths(&self, paths: Vec<PathBuf>, settings: &Settings) -> Result<Input, Failure> {
+        for file in &self.values {
+            if !file.is_file() {
+                let why = text_file::why(&io::ErrorKind::NotFound.into(), file.is_dir(), "a file with Helm values");
+                return Err(Failure::Usage(format!("{}: {why}", file.display())));
+            }
+        }
+        if self.set.iter().any(|assignment| !assignment.contains('=')) {
+            return Err(Failure::Usage("--set takes KEY=VALUE, such as `--set architecture=standalone`".to_owned()));
+        }
+        let namespace = self.manifests.namespace().map(str::to_owned);
+        let wants_rendering = settings.is_given(&["values", "set", "release_name", "allow_download"]);
+        let options = RenderOptions {
+            namespace: namespace.clone().or_else(|| settings.file.namespace.clone()),
+            allows_download: self.allow_download,
+            is_off: self.no_render || (settings.file.no_render && !wants_rendering),
+            typed: ChartValues {
+                files: self.values.clone(),
+                set: self.set.clone(),
+                release: self.release_name.clone(),
+                namespace,
+            },
+            charts: settings.file.charts.clone(),
+            changed: None,
+        };
+        let own_files = canonicalize_all(settings.file.policy.iter().chain(&self.values));
+        Ok(Input { paths, options, own_files })
+    }
+}
+
+impl Input {
+    /// Keeps a file that configures the run from being read as a manifest.
+    pub(crate) fn leave_out(&mut self, file: Option<&PathBuf>) {
+        self.own_files.extend(canonicalize_all(file));
+    }
+
+    /// Reads and renders everything, and says on standard error what could not be.
+    pub(crate) fn read(&self, settings: &Settings) -> Result<Project, Failure> {
+        let find = if self.options.is_off { list_sources } else { find_sources };
+        let mut sources = find(&self.paths, &settings.excludes);
+        let typed = &self.options.typed;
+        if sources.charts.is_empty() && !sources.absent && !(typed.files.is_empty() && typed.set.is_empty()) {
+            return Err(Failure::Usage(
+                "--values and --set are for Helm charts, but no Chart.yaml was found".to_owned(),
+            ));
+        }
+        sources.leave_out(&self.own_files);
+        let mut project = Project::read(sources, &self.options);
+        if self.options.changed.is_some() {
+            project.plain.keep_notes(|file| self.options.is_changed(file.as_ref()));
+        }
+        project.sets().for_each(print_notes);
+        print_diagnostics(&project.gaps.notes);
+        print_diagnostics(&project.gaps.errors);
+        let is_explained =
+            project.has_sources || !project.plain.diagnostics.is_empty() || !project.plain.notes.is_empty();
+        if project.objects() == 0 && !is_explained && self.options.changed.is_none() {
+            let _ = writeln!(io::stderr(), "plimsoll: no Kubernetes object was given");
+        }
+        Ok(project)
+    }
+}
+
+fn canonicalize_all<'a>(files: impl IntoIterator<Item = &'a PathBuf>) -> BTreeSet<PathBuf> {
+    files.into_iter().filter_map(|file| fs::canonicalize(file).ok()).collect()
+}

@@ -1,0 +1,172 @@
+//! The format of `plimsoll.toml`. Anybody who can open a pull request can write it, so it can't allow downloads.
+
+use std::fs;
+use std::ops::Range;
+use std::path::{Component, Path, PathBuf};
+
+use clap::ValueEnum;
+use serde::Deserialize;
+use toml::Spanned;
+
+use super::text_file;
+use crate::cli::failure::Failure;
+use crate::manifests::{ChartValues, Excludes, folder_of, normalize};
+use crate::policy::{Policies, Ruleset};
+use crate::yaml::Position;
+
+/// The checked contents. Paths are relative to the working directory.
+#[derive(Debug, Default)]
+pub(crate) struct SettingsFile {
+    pub(crate) paths: Vec<PathBuf>,
+    pub(crate) namespace: Option<String>,
+    pub(crate) profile: Option<String>,
+    pub(crate) policy: Vec<PathBuf>,
+    pub(crate) ruleset: Option<Ruleset>,
+    pub(crate) threshold: Option<Level>,
+    pub(crate) fail_on: Option<FailOn>,
+    pub(crate) strict: bool,
+    pub(crate) require_workloads: bool,
+    pub(crate) baseline: Option<PathBuf>,
+    pub(crate) no_render: bool,
+    /// By the canonical folder of the chart.
+    pub(crate) charts: Vec<(PathBuf, ChartValues)>,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Level {
+    Info,
+    Low,
+    Medium,
+    High,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum FailOn {
+    /// What is refused.
+    Deny,
+    /// Everything that is refused, patched or warned about.
+    Warn,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "kebab-case", default, deny_unknown_fields)]
+struct Written {
+    paths: Vec<Spanned<String>>,
+    exclude: Vec<Spanned<String>>,
+    namespace: Option<String>,
+    profile: Option<Spanned<String>>,
+    policy: Vec<Spanned<String>>,
+    ruleset: Option<Spanned<String>>,
+    threshold: Option<Level>,
+    fail_on: Option<Spanned<FailOn>>,
+    strict: bool,
+    require_workloads: bool,
+    baseline: Option<String>,
+    render: Option<bool>,
+    chart: Vec<WrittenChart>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+struct WrittenChart {
+    path: Spanned<String>,
+    #[serde(default)]
+    values: Vec<Spanned<String>>,
+    #[serde(default)]
+    set: Vec<String>,
+    release_name: Option<String>,
+    namespace: Option<String>,
+}
+
+/// A message, and the bytes of the file that it is about.
+type Mistake = (Range<usize>, String);
+
+impl SettingsFile {
+    /// Reads a file, and adds its patterns to `excludes`.
+    pub(super) fn read(path: &Path, excludes: &mut Excludes) -> Result<Self, Failure> {
+        let (name, text) = text_file::read(path, "a TOML file with settings")?;
+        let checked = parse(&text).and_then(|written| Self::check(written, &folder_of(path), excludes));
+        checked.map_err(|(span, message)| {
+            let Position { line, column, .. } = Position::START.after(text.get(..span.start).unwrap_or_default());
+            Failure::Usage(format!("{name}:{line}:{column}: {message}"))
+        })
+    }
+
+    fn check(written: Written, folder: &Path, excludes: &mut Excludes) -> Result<Self, Mistake> {
+        if let Some(fail_on) = written.fail_on.as_ref().filter(|_| written.threshold.is_some()) {
+            return Err((fail_on.span(), "set either `fail-on` or `threshold`".to_owned()));
+        }
+        let of_profile = written.profile.as_ref().or(written.ruleset.as_ref());
+        if let Some(key) = of_profile.filter(|_| !written.policy.is_empty()) {
+            return Err((key.span(), "`profile` and `ruleset` can't be combined with `policy`".to_owned()));
+        }
+        if let Some(profile) = &written.profile {
+            Policies::pinned_profile(profile.get_ref(), None).map_err(|error| (profile.span(), error.to_string()))?;
+        }
+        let mut patterns = Vec::new();
+        for pattern in &written.exclude {
+            patterns.push(pattern.get_ref().clone());
+            excludes.set_written(folder, &patterns).map_err(|error| (pattern.span(), error))?;
+        }
+        let mut charts = Vec::new();
+        for chart in written.chart {
+            let real = fs::canonicalize(folder.join(chart.path.get_ref())).ok();
+            let Some(real) = real.filter(|real| real.join("Chart.yaml").is_file()) else {
+                return Err((chart.path.span(), format!("{} is not a folder with a Chart.yaml", chart.path.get_ref())));
+            };
+            let (files, release) = (resolve_all(folder, &chart.values)?, chart.release_name);
+            charts.push((real, ChartValues { files, set: chart.set, release, namespace: chart.namespace }));
+        }
+        Ok(Self {
+            paths: resolve_all(folder, &written.paths)?,
+            namespace: written.namespace,
+            profile: written.profile.map(Spanned::into_inner),
+            policy: resolve_all(folder, &written.policy)?,
+            ruleset: written.ruleset.as_ref().map(parse_ruleset).transpose()?,
+            threshold: written.threshold,
+            fail_on: written.fail_on.map(Spanned::into_inner),
+            strict: written.strict,
+            require_workloads: written.require_workloads,
+            baseline: written.baseline.map(|file| resolve(folder, &file)),
+            no_render: written.render == Some(false),
+            charts,
+        })
+    }
+}
+
+fn parse(text: &str) -> Result<Written, Mistake> {
+    toml::from_str(text).map_err(|error| {
+        let message = match error.message().trim() {
+            message if message.starts_with("unknown field `allow") => {
+                "a file can't allow downloads; pass --allow-download on the command line".to_owned()
+            }
+            message => message.replace("unknown field", "unknown key").replace("unknown variant", "unknown value"),
+        };
+        (error.span().unwrap_or_default(), message.replace("expected a sequence", "expected a list in [brackets]"))
+    })
+}
+
+fn parse_ruleset(ruleset: &Spanned<String>) -> Result<Ruleset, Mistake> {
+    ruleset.get_ref().parse::<Ruleset>().map_err(|error| (ruleset.span(), error.to_string()))
+}
+
+fn resolve(folder: &Path, path: &str) -> PathBuf {
+    let path = normalize(&folder.join(path));
+    // Never `-`, which is standard input.
+    let bare: PathBuf = path.components().filter(|part| *part != Component::CurDir).collect();
+    if bare.as_os_str().is_empty() || bare.as_os_str() == "-" { path } else { bare }
+}
+
+fn resolve_all(folder: &Path, paths: &[Spanned<String>]) -> Result<Vec<PathBuf>, Mistake> {
+    let mut resolved = Vec::with_capacity(paths.len());
+    for written in paths {
+        let path = resolve(folder, written.get_ref());
+        if !path.exists() {
+            return Err((written.span(), format!("{} does not exist", path.display())));
+        }
+        resolved.push(path);
+    }
+    Ok(resolved)
+}

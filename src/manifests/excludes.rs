@@ -1,0 +1,129 @@
+//! The files and folders that a search leaves out: those that the user excludes, and the folders that git ignores.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use ignore::Match;
+use ignore::gitignore::{Gitignore, GitignoreBuilder};
+
+/// Patterns in the syntax of `.gitignore`. All paths given to its methods are canonical.
+#[derive(Debug, Default)]
+pub(crate) struct Excludes {
+    /// From the command line, with the working directory.
+    typed: Option<(PathBuf, Gitignore)>,
+    /// From the command line too: paths that no relative pattern can spell.
+    paths: Vec<PathBuf>,
+    /// From a file, with its folder.
+    written: Option<(PathBuf, Gitignore)>,
+}
+
+impl Excludes {
+    /// Sets the patterns of the command line. They start at the working directory, or at a folder that is searched.
+    pub(crate) fn set_typed(&mut self, patterns: &[String]) -> Result<(), String> {
+        let mut relative = Vec::new();
+        for pattern in patterns {
+            let is_outside = pattern.starts_with("..") || Path::new(pattern).is_absolute();
+            match fs::canonicalize(pattern) {
+                Ok(path) if is_outside => self.paths.push(path),
+                _ => relative.push(pattern.clone()),
+            }
+        }
+        if !relative.is_empty() {
+            self.typed = Some((fs::canonicalize(".").unwrap_or_default(), compile(&relative)?));
+        }
+        Ok(())
+    }
+
+    /// Sets the patterns of a file in `folder`.
+    pub(crate) fn set_written(&mut self, folder: &Path, patterns: &[String]) -> Result<(), String> {
+        self.written = Some((fs::canonicalize(folder).unwrap_or_default(), compile(patterns)?));
+        Ok(())
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.typed.is_none() && self.paths.is_empty() && self.written.is_none()
+    }
+
+    /// Returns true if a path that the user named is excluded. A file's defaults never overrule the user.
+    pub(super) fn has_named(&self, path: &Path, is_folder: bool) -> bool {
+        let Some((working, patterns)) = &self.typed else { return self.paths.iter().any(|own| path.starts_with(own)) };
+        let relative = path.strip_prefix(working).ok().filter(|relative| !relative.as_os_str().is_empty());
+        self.paths.iter().any(|own| path.starts_with(own))
+            || relative.is_some_and(|relative| patterns.matched_path_or_any_parents(relative, is_folder).is_ignore())
+    }
+
+    /// Returns true if an entry that was found under `root` is excluded.
+    pub(super) fn has(&self, root: &Path, path: &Path, is_folder: bool) -> bool {
+        let is_typed = self.typed.as_ref().is_some_and(|(working, patterns)| {
+            matches(patterns, working, path, is_folder) || matches(patterns, root, path, is_folder)
+        });
+        is_typed
+            || self.paths.iter().any(|own| own == path)
+            || self.written.as_ref().is_some_and(|(folder, patterns)| matches(patterns, folder, path, is_folder))
+    }
+}
+
+fn compile(patterns: &[String]) -> Result<Gitignore, String> {
+    let mut builder = GitignoreBuilder::new(".");
+    builder.allow_unclosed_class(false);
+    for pattern in patterns {
+        let line = pattern.strip_prefix("./").map_or_else(|| pattern.clone(), |rest| format!("/{rest}"));
+        builder.add_line(None, &line).map_err(|error| error.to_string())?;
+    }
+    builder.build().map_err(|error| error.to_string())
+}
+
+fn matches(patterns: &Gitignore, base: &Path, path: &Path, is_folder: bool) -> bool {
+    path.strip_prefix(base).is_ok_and(|relative| patterns.matched(relative, is_folder).is_ignore())
+}
+
+/// The `.gitignore` files that apply in a folder, outermost first, each with its own folder.
+#[derive(Default)]
+pub(super) struct GitIgnores(Vec<(PathBuf, Gitignore)>);
+
+impl GitIgnores {
+    /// Reads the files between the top of the repository and `root`. Returns `None` if they ignore `root` or all of its
+    /// contents: a user who names such a folder wants it read.
+    pub(super) fn above(root: &Path) -> Option<Self> {
+        let mut ignores = Self::default();
+        let Some(top) = root.ancestors().find(|folder| folder.join(".git").exists()) else { return Some(ignores) };
+        ignores.push(top, ".git/info/exclude");
+        let folders: Vec<&Path> = root.ancestors().take_while(|folder| folder.starts_with(top)).collect();
+        for folder in folders.into_iter().rev() {
+            if folder != top && ignores.has_folder(folder) {
+                return None;
+            }
+            ignores.push(folder, ".gitignore");
+        }
+        if root != top && ignores.has_folder(&root.join("any folder")) {
+            return None;
+        }
+        ignores.pop(); // The search reads the root's own file.
+        Some(ignores)
+    }
+
+    /// Adds a file of patterns. As in git, a missing file and a bad line count as empty.
+    pub(super) fn push(&mut self, folder: &Path, file: &str) {
+        let mut builder = GitignoreBuilder::new(".");
+        let file = folder.join(file);
+        if file.is_file() {
+            let _ = builder.add(file);
+        }
+        self.0.push((folder.to_owned(), builder.build().unwrap_or_else(|_| Gitignore::empty())));
+    }
+
+    pub(super) fn pop(&mut self) {
+        self.0.pop();
+    }
+
+    pub(super) fn has_folder(&self, path: &Path) -> bool {
+        for (folder, patterns) in self.0.iter().rev() {
+            let Ok(relative) = path.strip_prefix(folder) else { continue };
+            match patterns.matched(relative, true) {
+                Match::None => {}
+                found => return found.is_ignore(),
+            }
+        }
+        false
+    }
+}

@@ -1,0 +1,26 @@
+//! Renders the Kustomize overlays, Helm charts and GitOps releases among the manifests with the user's own tools, and
+//! traces places in a rendering back to the user's files.
+//!
+//! `sources` finds what can be rendered, `project` renders it, `origin` traces. Only `tools` starts programs.
+
+mod argo;
+mod chart;
+mod flux;
+mod layer;
+mod matching;
+mod origin;
+mod overlay;
+mod paths;
+mod plan;
+mod project;
+mod release;
+mod signs;
+mod sources;
+mod tools;
+mod unrendered;
+
+pub(super) use self::origin::Origin;
+pub(crate) use self::paths::normalize;
+pub(crate) use self::project::{ChartValues, Project, RenderOptions};
+pub(super) use self::signs::describes_release;
+pub(crate) use self::sources::{find_sources, list_sources};

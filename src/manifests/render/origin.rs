@@ -1,0 +1,238 @@
+//! Traces a place in a rendering to the user's files: to the patch, base, values file or template that holds its value,
+//! or else to the chart or overlay. A line of the rendering itself is never returned.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::layer::{Layer, Line, Written, child, find, scalar};
+use super::matching::{Sought, find_value};
+use super::paths::Named;
+use crate::kubernetes::{ObjectRef, Place, Pointer};
+use crate::manifests::document::Document;
+use crate::manifests::locate::locate_places;
+use crate::yaml::{Location, Span};
+
+/// The inputs of one rendering. In each list the first has the highest precedence.
+pub(crate) struct Origin {
+    /// The chart, overlay or release.
+    pub(super) anchor: Location,
+    /// Resources and strategic merge patches.
+    pub(super) objects: Vec<SourceObject>,
+    /// Chart values, JSON patches and the fields of kustomizations.
+    pub(super) values: Vec<Layer>,
+    /// The files of ConfigMap generators.
+    pub(super) texts: Vec<Named>,
+    /// The folder of a chart that is the user's own.
+    pub(super) chart: Option<Named>,
+}
+
+/// An object as it is written for Kustomize.
+pub(super) struct SourceObject {
+    pub(super) layer: Layer,
+    /// With the namespace that its kustomizations give it.
+    pub(super) name: ObjectRef,
+    pub(super) is_patch: bool,
+}
+
+impl Origin {
+    pub(super) fn new(anchor: Location) -> Self {
+        Self { anchor, objects: Vec::new(), values: Vec::new(), texts: Vec::new(), chart: None }
+    }
+
+    pub(crate) fn anchor(&self) -> &Location {
+        &self.anchor
+    }
+
+    /// Locates a place of a rendered document. A whole object is located at the anchor, which tells renderings apart.
+    pub(crate) fn trace(&self, document: &Document, place: &Place) -> Location {
+        let mut keys: Vec<String> = place.at.segments().collect();
+        move_to_value(document.value(), &mut keys);
+        let line = place.line.and_then(to_usize).map(|line| (line, place.column.and_then(to_usize)));
+        let found = if keys.is_empty() { None } else { self.search(document, &keys, line) };
+        found.unwrap_or_else(|| self.anchor.clone())
+    }
+
+    fn search(&self, document: &Document, keys: &[String], line: Option<Line>) -> Option<Location> {
+        let object: &Value = document.value();
+        let sources = self.sources_of(&document.name);
+        let Some(sought) = Sought::new(object, keys, line) else { return locate_nearest(&sources, object, keys) };
+        for source in &sources {
+            let (written, value) = follow(object, &source.layer.value, keys);
+            if written.len() == keys.len() && is_same(value, sought.value) {
+                return source.layer.locate(&written, line);
+            }
+        }
+        if let Some(location) = self.texts.iter().find_map(|file| locate_in_text(file, &sought, line)) {
+            return Some(location);
+        }
+        if let Some(location) = find_value(&self.values, &sought) {
+            return Some(location);
+        }
+        if scalar(sought.value).is_none() {
+            return locate_nearest(&sources, object, keys);
+        }
+        locate_in_template(&self.template_of(document)?, &sought)
+    }
+
+    /// Returns the resource and the patches of a rendered object. Kustomize may have added a prefix and a suffix to its name.
+    fn sources_of(&self, rendered: &ObjectRef) -> Vec<&SourceObject> {
+        let mut sources: Vec<&SourceObject> = self.objects.iter().collect();
+        sources.retain(|source| {
+            let ObjectRef { kind, namespace, .. } = &source.name;
+            *kind == rendered.kind && (namespace.is_empty() || *namespace == rendered.namespace)
+        });
+        let resources = sources.iter().filter(|source| !source.is_patch);
+        let names: Vec<String> = resources.map(|source| source.name.name.clone()).collect();
+        let own = names.iter().filter(|name| rendered.name.contains(name.as_str())).max_by_key(|name| name.len());
+        // A patch with a `target` may have any name.
+        sources.retain(|source| Some(&source.name.name) == own || !names.contains(&source.name.name));
+        sources
+    }
+
+    /// Returns the template that Helm names in a comment above the document.
+    fn template_of(&self, document: &Document) -> Option<Named> {
+        let chart = self.chart.as_ref()?;
+        let bytes = document.source.read();
+        let text = std::str::from_utf8(document.part.slice(&bytes)).ok()?;
+        let (_, path) = text.lines().find_map(|line| line.strip_prefix("# Source: "))?.split_once('/')?;
+        chart.join_inside(path.trim())
+    }
+}
+
+/// Moves from a flag to the argument after it: a patch or a value may replace that alone.
+fn move_to_value(object: &Value, keys: &mut [String]) {
+    let Some((last, above)) = keys.split_last_mut() else { return };
+    let (Ok(index), Some(words)) = (last.parse::<usize>(), find(object, above)) else { return };
+    let word = |index: usize| words.get(index).and_then(scalar);
+    let is_flag = word(index).is_some_and(|flag| flag.starts_with("--") && !flag.contains([' ', '=']));
+    if is_flag && word(index + 1).is_some_and(|next| !next.starts_with("--")) {
+        *last = (index + 1).to_string();
+    }
+}
+
+fn to_usize(number: u32) -> Option<usize> {
+    usize::try_from(number).ok()
+}
+
+fn is_same(one: &Value, other: &Value) -> bool {
+    one == other || scalar(one).is_some_and(|text| Some(text) == scalar(other))
+}
+
+/// Follows keys of a rendered object in one of its sources, as far as they exist there. Returns the source's own keys,
+/// since lists may be in another order, and the last value.
+fn follow<'a>(rendered: &Value, mut source: &'a Value, keys: &[String]) -> (Vec<String>, &'a Value) {
+    let mut written = Vec::new();
+    let mut rendered = Some(rendered);
+    for key in keys {
+        rendered = rendered.and_then(|value| child(value, key));
+        let own = match (source.as_array(), rendered) {
+            (Some(items), Some(item)) => find_item(items, item, key).map(|index| index.to_string()),
+            _ => Some(key.clone()),
+        };
+        let Some((below, own)) = own.and_then(|own| Some((child(source, &own)?, own))) else { break };
+        source = below;
+        written.push(own);
+    }
+    (written, source)
+}
+
+fn find_item(items: &[Value], item: &Value, key: &str) -> Option<usize> {
+    if let Some(name) = item.get("name") {
+        return items.iter().position(|own| own.get("name") == Some(name));
+    }
+    let same_index = key.parse::<usize>().ok();
+    let is_kept = same_index.and_then(|index| items.get(index)).is_some_and(|own| own == item || item.is_object());
+    if is_kept { same_index } else { items.iter().position(|own| own == item) }
+}
+
+/// Locates an absent or merged value in the source that has most of its path. Of equal ones, the base wins.
+fn locate_nearest(sources: &[&SourceObject], object: &Value, keys: &[String]) -> Option<Location> {
+    let followed = sources.iter().map(|source| (source, follow(object, &source.layer.value, keys).0));
+    let (source, written) = followed.max_by_key(|(_, written)| written.len())?;
+    // A patch that only shares the path to the containers says nothing about this one.
+    let is_inside = written.len() == keys.len() || written.iter().any(|key| key.parse::<usize>().is_ok());
+    if source.is_patch && !is_inside { None } else { source.layer.locate(&written, None) }
+}
+
+/// Locates a value that is the whole text of a file.
+fn locate_in_text(file: &Named, sought: &Sought, line: Option<Line>) -> Option<Location> {
+    let text = file.read().filter(|text| sought.value.as_str() == Some(text.as_str()))?;
+    let (line, column) = line.unwrap_or((1, None));
+    Some(Location { file: file.label(), span: Span::of_line(&text, line, column.unwrap_or(1)) })
+}
+
+/// Locates a value that is spelled out once in a template, under the same keys.
+fn locate_in_template(template: &Named, sought: &Sought) -> Option<Location> {
+    let text = template.read().filter(|_| !sought.text.is_empty())?;
+    let lines: Vec<&str> = text.lines().collect();
+    let mut found = Vec::new();
+    for (index, line) in lines.iter().enumerate() {
+        let Some(at) = find_word(line, &sought.text).filter(|_| !line.trim_start().starts_with('#')) else { continue };
+        let before = line.get(..at)?;
+        let context = format!("{} {before}", list_parents(lines.get(..=index)?).join(" "));
+        let is_own_line = line.trim() == sought.text;
+        if is_own_line || sought.fields.iter().rev().take(2).all(|field| context.contains(field.as_str())) {
+            found.push((index + 1, before.chars().count() + 1));
+        }
+    }
+    let [(line, column)] = found.as_slice() else { return None };
+    let start = Span::of_line(&text, *line, *column).start;
+    Some(Location { file: template.label(), span: Span { start, end: start.after(&sought.text) } })
+}
+
+/// Returns the byte at which `word` stands in a line, apart from other letters and digits.
+fn find_word(line: &str, word: &str) -> Option<usize> {
+    let mut starts = line.match_indices(word).map(|(at, _)| at);
+    starts.find(|at| {
+        let (before, after) = (line.get(..*at).unwrap_or_default(), line.get(at + word.len()..).unwrap_or_default());
+        !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
+    })
+}
+
+/// Returns the lines that the last line is nested in, by indentation.
+fn list_parents<'a>(lines: &[&'a str]) -> Vec<&'a str> {
+    let mut parents = Vec::new();
+    let mut depth = usize::MAX;
+    for line in lines.iter().rev() {
+        let content = line.trim_start_matches([' ', '-']);
+        let indent = line.len() - content.len();
+        if depth == usize::MAX {
+            depth = indent;
+        } else if indent < depth && !content.is_empty() && !content.starts_with("{{") {
+            depth = indent;
+            parents.push(content);
+        }
+    }
+    parents
+}
+
+/// An object among the manifests, which may itself be rendered.
+struct InObject {
+    document: Document,
+    origin: Option<Arc<Origin>>,
+}
+
+impl Written for InObject {
+    fn locate(&self, keys: &[String], line: Option<Line>) -> Option<Location> {
+        // A value that was filled in, as by an ApplicationSet, is located at the string that holds the placeholder.
+        let is_string = find(self.document.value(), keys).is_some_and(Value::is_string);
+        let line = line.filter(|_| is_string);
+        let place = Place {
+            object: self.document.name.clone(),
+            at: keys.iter().fold(Pointer::root(), |at, key| at.key(key)),
+            line: line.and_then(|(line, _)| u32::try_from(line).ok()),
+            column: line.and_then(|(_, column)| u32::try_from(column?).ok()),
+        };
+        match &self.origin {
+            Some(origin) => Some(origin.trace(&self.document, &place)),
+            None => locate_places(&[(&self.document, &place)]).pop(),
+        }
+    }
+}
+
+/// Makes a layer of an object, such as a HelmRelease with its values.
+pub(super) fn layer_of(document: &Document, origin: Option<&Arc<Origin>>) -> Layer {
+    let value = Arc::clone(document.value());
+    Layer::new(value, Some(Arc::new(InObject { document: document.clone(), origin: origin.cloned() })))
+}

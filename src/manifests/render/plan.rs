@@ -1,0 +1,205 @@
+//! One run of `helm template`: a chart, a release name and values.
+
+use std::ffi::OsString;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value, json};
+
+use super::chart::Chart;
+use super::layer::{Layer, scalar};
+use super::origin::Origin;
+use super::paths::Named;
+use super::signs::Sign;
+use super::tools::{Obstacle, RemoteChart, Tools};
+use crate::yaml::Location;
+
+/// Helm's limit.
+const MAX_RELEASE_NAME: usize = 53;
+
+pub(super) enum ChartSource {
+    Local(Chart),
+    Remote(RemoteChart),
+}
+
+/// One source of values.
+pub(super) enum Values {
+    File(Named),
+    /// A file relative to the chart, and whether it may be absent.
+    InChart(String, bool),
+    /// A map, or a string of YAML.
+    Inline(Layer),
+    /// The argument of `--set`, or of `--set-string` if true, and where its value is written.
+    Set(String, bool, Layer),
+}
+
+pub(super) struct Plan {
+    pub(super) chart: ChartSource,
+    pub(super) release: String,
+    pub(super) namespace: String,
+    /// A later one overrides an earlier one.
+    pub(super) values: Vec<Values>,
+    /// Flux's post-renderers: each is the `patches` and `images` of a kustomization.
+    pub(super) post_renderers: Vec<Layer>,
+}
+
+impl Plan {
+    pub(super) fn new(chart: ChartSource, release: &str, namespace: &str) -> Self {
+        let namespace = if namespace.is_empty() { "default" } else { namespace }.to_owned();
+        Self { chart, release: to_release_name(release), namespace, values: Vec::new(), post_renderers: Vec::new() }
+    }
+
+    pub(super) fn local_chart(&self) -> Option<&Chart> {
+        match &self.chart {
+            ChartSource::Local(chart) => Some(chart),
+            ChartSource::Remote(_) => None,
+        }
+    }
+
+    /// Guesses from the user's own chart and values files whether the rendering holds Redis.
+    pub(super) fn sign(&self) -> Sign {
+        let mut sign = self.local_chart().map(Chart::sign).unwrap_or_default();
+        for values in &self.values {
+            let layers = match values {
+                Values::File(file) => Layer::of_file(file),
+                Values::Inline(layer) => [layer.embedded(), vec![layer.clone()]].concat(),
+                Values::Set(_, _, layer) => {
+                    let nested =
+                        layer.target.iter().rev().fold((*layer.value).clone(), |value, key| json!({key: value}));
+                    vec![layer.with_value(nested)]
+                }
+                Values::InChart(path, _) => read_in_chart(self.local_chart().map(|chart| &chart.folder), path),
+            };
+            sign = layers.iter().map(|layer| Sign::of_values(&layer.value)).fold(sign, Sign::max);
+        }
+        sign
+    }
+
+    /// Lists the user's files and folders that the rendering depends on.
+    pub(super) fn inputs(&self) -> Vec<PathBuf> {
+        let mut inputs = Vec::new();
+        if let Some(chart) = self.local_chart() {
+            inputs.push(chart.folder.real.clone());
+            inputs.extend(chart.local_dependencies().into_iter().map(|folder| folder.real));
+        }
+        for values in &self.values {
+            match values {
+                Values::File(file) => inputs.push(file.real.clone()),
+                Values::Inline(layer) => {
+                    inputs.extend(layer.locate(&[], None).and_then(|location| fs::canonicalize(&*location.file).ok()));
+                }
+                Values::InChart(..) | Values::Set(..) => {}
+            }
+        }
+        inputs
+    }
+
+    pub(super) fn render(&self, tools: &Tools) -> Result<String, Obstacle> {
+        let folder = match &self.chart {
+            ChartSource::Local(chart) => chart.complete(tools)?,
+            ChartSource::Remote(chart) => tools.pull(chart)?,
+        };
+        let mut arguments: Vec<OsString> = vec![format!("--namespace={}", self.namespace).into()];
+        let scratch = tools.new_folder()?;
+        for (index, values) in self.values.iter().enumerate() {
+            let text = match values {
+                Values::Set(assignment, is_string, _) => {
+                    arguments.push(format!("--set{}={assignment}", if *is_string { "-string" } else { "" }).into());
+                    continue;
+                }
+                Values::Inline(layer) => layer.value.as_str().map_or_else(|| layer.value.to_string(), str::to_owned),
+                Values::File(file) => file.read().ok_or_else(|| unreadable(&file.label()))?,
+                Values::InChart(path, is_optional) => {
+                    match Named::new(&folder).and_then(|chart| chart.join_inside(path)?.read()) {
+                        None if *is_optional => continue,
+                        text => text.ok_or_else(|| unreadable(path))?,
+                    }
+                }
+            };
+            // A copy, because Helm splits the name of a values file at commas.
+            let file = scratch.join(format!("values-{index}.yaml"));
+            fs::write(&file, text)?;
+            arguments.extend(["--values".into(), file.into()]);
+        }
+        arguments.extend(["--".into(), self.release.as_str().into(), folder.into()]);
+        let mut text = tools.helm_template(&arguments).map_err(|obstacle| self.name_files(obstacle, &scratch))?;
+        for renderer in &self.post_renderers {
+            let mut kustomization = json!({"resources": ["rendered.yaml"]});
+            for field in ["patches", "images"] {
+                kustomization[field] = renderer.value.get(field).cloned().unwrap_or_else(|| json!([]));
+            }
+            fs::write(scratch.join("rendered.yaml"), &text)?;
+            fs::write(scratch.join("kustomization.yaml"), kustomization.to_string())?;
+            text = tools.kustomize(&scratch, &[])?;
+        }
+        Ok(text)
+    }
+
+    /// Replaces the names of temporary copies in an error.
+    fn name_files(&self, obstacle: Obstacle, scratch: &Path) -> Obstacle {
+        let Obstacle::Failed(mut message) = obstacle else { return obstacle };
+        for (index, values) in self.values.iter().enumerate() {
+            let name = match values {
+                Values::File(file) => file.label().to_string(),
+                Values::InChart(path, _) => path.clone(),
+                Values::Inline(_) | Values::Set(..) => "the inline values".to_owned(),
+            };
+            message = message.replace(&*scratch.join(format!("values-{index}.yaml")).to_string_lossy(), &name);
+        }
+        Obstacle::Failed(message)
+    }
+
+    /// Reads the inputs that findings may point at.
+    pub(super) fn origin(&self, anchor: Location) -> Origin {
+        let chart = self.local_chart().map(|chart| chart.folder.clone());
+        let mut origin = Origin { chart, ..Origin::new(anchor) };
+        let mut files = Vec::new();
+        for values in self.values.iter().rev() {
+            match values {
+                // `--set` overrides every file.
+                Values::Set(_, _, layer) => origin.values.push(layer.clone()),
+                Values::Inline(layer) if layer.value.is_string() => files.extend(layer.embedded()),
+                Values::Inline(layer) => files.push(layer.clone()),
+                Values::File(file) => files.extend(Layer::of_file(file)),
+                Values::InChart(path, _) => files.extend(read_in_chart(origin.chart.as_ref(), path)),
+            }
+        }
+        files.extend(read_in_chart(origin.chart.as_ref(), "values.yaml"));
+        origin.values.extend(files);
+        origin
+    }
+}
+
+impl Values {
+    /// Makes the value of `--set` on the command line.
+    pub(super) fn of_flag(assignment: &str) -> Self {
+        let (path, value) = assignment.split_once('=').unwrap_or((assignment, ""));
+        Self::Set(assignment.to_owned(), false, Layer::new(Value::from(value).into(), None).assigned_to(path, '.'))
+    }
+
+    /// Makes an assignment of the scalar in `value`.
+    pub(super) fn assignment(path: &str, value: Layer, is_string: bool) -> Self {
+        let text = scalar(&value.value).unwrap_or_default();
+        // Braces are Helm's list; any other comma would start the next assignment.
+        let text = if text.starts_with('{') && text.ends_with('}') { text } else { text.replace(',', "\\,") };
+        Self::Set(format!("{path}={text}"), is_string, value.assigned_to(path, '.'))
+    }
+}
+
+fn read_in_chart(chart: Option<&Named>, path: &str) -> Vec<Layer> {
+    chart.and_then(|chart| chart.join_inside(path)).map(|file| Layer::of_file(&file)).unwrap_or_default()
+}
+
+fn unreadable(file: &str) -> Obstacle {
+    Obstacle::Failed(format!("the values file {file} can't be read"))
+}
+
+/// Makes a valid release name of any name.
+fn to_release_name(name: &str) -> String {
+    let letters = name.chars().map(|c| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '-' });
+    let name: String = letters.take(MAX_RELEASE_NAME).collect();
+    match name.trim_matches('-') {
+        "" => "release".to_owned(),
+        name => name.to_owned(),
+    }
+}

@@ -1,0 +1,152 @@
+//! Sorts the files under some paths into plain manifests, overlays and charts, so that no object is read twice.
+
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::chart::Chart;
+use super::overlay::{Overlay, Role};
+use super::paths::Named;
+use crate::manifests::excludes::Excludes;
+use crate::manifests::files::{KUSTOMIZATIONS, Listing, folder_of, search};
+use crate::yaml::Diagnostic;
+
+/// The inputs of a run.
+#[derive(Default)]
+pub(crate) struct Sources {
+    /// Plain manifests, and `-` for standard input.
+    pub(crate) files: Vec<PathBuf>,
+    /// The kustomizations that no other one uses.
+    pub(crate) overlays: Vec<Overlay>,
+    /// The charts that are no dependency of another chart or of an overlay.
+    pub(crate) charts: Vec<Chart>,
+    pub(crate) errors: Vec<Diagnostic>,
+    /// True if a path that was named does not exist or can't be read.
+    pub(crate) absent: bool,
+}
+
+/// Searches paths for manifests, overlays and charts.
+pub(crate) fn find_sources(paths: &[PathBuf], excludes: &Excludes) -> Sources {
+    let (listing, absent) = search_all(paths, excludes, true);
+    let mut sources = Sources { files: listing.files, errors: listing.errors, absent, ..Sources::default() };
+    let mut overlays = BTreeMap::new();
+    for file in listing.kustomizations {
+        match Overlay::read(&file) {
+            Some(overlay) => drop(overlays.entry(overlay.file.real.clone()).or_insert(overlay)),
+            None => sources.files.push(file),
+        }
+    }
+    for overlay in find_owners_of_patches(paths, &sources.files) {
+        overlays.entry(overlay.file.real.clone()).or_insert(overlay);
+    }
+    let overlays: Vec<Overlay> = overlays.into_values().collect();
+    let mut used = BTreeSet::new();
+    for overlay in &overlays {
+        // Only another kustomization can build a component. Without one, its resources are plain manifests.
+        let inputs = overlay.inputs.iter().filter(|input| !overlay.is_component || input.role != Role::Resource);
+        used.extend(inputs.map(|input| input.file.real.clone()));
+        used.extend(overlay.charts.iter().map(|chart| chart.real.clone()));
+    }
+    let charts: Vec<Chart> = listing.charts.iter().filter_map(|folder| Named::new(folder)).map(Chart::read).collect();
+    for chart in &charts {
+        // Of two charts that depend on each other, one is rendered and reports the cycle.
+        if !used.contains(&chart.folder.real) || chart.is_library {
+            let others = chart.local_dependencies().into_iter().filter(|other| other.real != chart.folder.real);
+            used.extend(others.map(|other| other.real));
+        }
+    }
+    sources.leave_out(&used);
+    sources.charts = charts.into_iter().filter(|chart| used.insert(chart.folder.real.clone())).collect();
+    sources.overlays = keep_outermost(overlays);
+    sources
+}
+
+/// Searches paths for files alone: kustomizations, patches and templates are files like any other.
+pub(crate) fn list_sources(paths: &[PathBuf], excludes: &Excludes) -> Sources {
+    let (listing, absent) = search_all(paths, excludes, false);
+    Sources { files: listing.files, errors: listing.errors, absent, ..Sources::default() }
+}
+
+impl Sources {
+    /// Lists the files of the overlays that hold whole objects, as opposed to patches.
+    pub(crate) fn bases(&self) -> Vec<PathBuf> {
+        list_resources(&self.overlays)
+    }
+
+    /// Removes plain files by their canonical paths.
+    pub(crate) fn leave_out(&mut self, files: &BTreeSet<PathBuf>) {
+        if files.is_empty() {
+            return;
+        }
+        // Resolving a path is slow, and there may be very many.
+        let names: HashSet<_> = files.iter().map(|file| file.file_name()).collect();
+        self.files.retain(|file| {
+            let may_be_listed = names.contains(&file.file_name()) || file.is_symlink();
+            !may_be_listed || !fs::canonicalize(file).is_ok_and(|real| files.contains(&real))
+        });
+    }
+}
+
+/// Lists the resource files of overlays, each once.
+pub(super) fn list_resources<'a>(overlays: impl IntoIterator<Item = &'a Overlay>) -> Vec<PathBuf> {
+    let mut listed = HashSet::new();
+    let inputs = overlays.into_iter().flat_map(|overlay| &overlay.inputs);
+    let resources = inputs.filter(|input| input.role == Role::Resource && listed.insert(input.file.real.clone()));
+    resources.map(|input| input.file.name.clone()).collect()
+}
+
+fn search_all(paths: &[PathBuf], excludes: &Excludes, finds_sources: bool) -> (Listing, bool) {
+    let (mut all, mut absent) = (Listing::default(), false);
+    let mut listed = HashSet::new();
+    for path in paths {
+        let found = if path.as_os_str() == "-" {
+            Listing { files: vec![path.clone()], ..Listing::default() }
+        } else {
+            search(path, excludes, finds_sources)
+        };
+        absent |= !found.errors.is_empty() && !path.is_dir();
+        // One path names no file twice.
+        all.files.extend(found.files.into_iter().filter(|file| paths.len() == 1 || listed.insert(file.clone())));
+        all.kustomizations.extend(found.kustomizations);
+        all.charts.extend(found.charts);
+        all.errors.extend(found.errors);
+    }
+    (all, absent)
+}
+
+/// Finds the overlays beside or just above named paths that have a patch among `files`. Alone, a patch would look like a
+/// workload without limits.
+fn find_owners_of_patches(paths: &[PathBuf], files: &[PathBuf]) -> Vec<Overlay> {
+    let mut folders = BTreeSet::new();
+    for path in paths.iter().filter(|path| path.as_os_str() != "-") {
+        let own = (!path.is_dir()).then(|| folder_of(path));
+        folders.insert(own.as_ref().unwrap_or(path).join(".."));
+        folders.extend(own);
+    }
+    let mut owners = Vec::new();
+    for folder in folders {
+        let file = KUSTOMIZATIONS.iter().map(|name| folder.join(name)).find(|file| file.is_file());
+        let named = file.and_then(|file| Named::new(Path::new("."))?.join(file));
+        let Some(overlay) = named.and_then(|file| Overlay::read(&file.name)) else { continue };
+        let patches = overlay.inputs.iter().filter(|input| input.role == Role::Patch);
+        let patches: BTreeSet<&PathBuf> = patches.map(|input| &input.file.real).collect();
+        if files.iter().filter_map(|file| fs::canonicalize(file).ok()).any(|real| patches.contains(&real)) {
+            owners.push(overlay);
+        }
+    }
+    owners
+}
+
+/// Keeps the overlays that no other one uses. Of those in a cycle one stays, so that Kustomize reports it.
+fn keep_outermost(mut overlays: Vec<Overlay>) -> Vec<Overlay> {
+    overlays.retain(|overlay| !overlay.is_component);
+    let mut used = BTreeSet::new();
+    for overlay in &overlays {
+        if !used.contains(&overlay.file.real) {
+            let others = overlay.inputs.iter().filter(|input| input.file.real != overlay.file.real);
+            used.extend(others.map(|input| input.file.real.clone()));
+        }
+    }
+    overlays.retain(|overlay| !used.contains(&overlay.file.real));
+    overlays
+}
