@@ -17,6 +17,7 @@ use super::args::running::RunningArgs;
 use super::args::threshold::ThresholdArgs;
 use super::failure::Failure;
 use super::judged::{Detail, places, report_server, report_workloads};
+use super::progress::{self, Progress};
 use super::repairs::try_fixes;
 use super::watch::{WatchArgs, Watched};
 use crate::audit::{Shard, measure_saved_nodes, parse_selector};
@@ -81,14 +82,18 @@ impl Audit {
             };
             return self.watch.run(&self.cluster, watched);
         }
+        let _progress = Progress::start();
         let LiveObjects { set, unread, is_whole, nodes, namespace } = self.read_objects()?;
         let policies = if self.policies.are_files() { policies } else { add_policies_of(&set, &policies) };
         let policies = policies.with_namespaces(set.namespaces());
+        progress::stage("Reading workloads");
         let mut workloads = self.select_workloads(&set, &policies)?;
+        progress::stage("Querying servers");
         let alone = self.running.ask(Some(&self.cluster).filter(|_| self.from_dump.is_empty()), &mut workloads)?;
         let unknown: Vec<Diagnostic> = workloads.iter().flat_map(ManifestWorkload::unknown_rules).collect();
         print_diagnostics(&unknown);
         print_diagnostics(&find_labels_to_give(&policies, &workloads));
+        progress::stage("Predicting rollouts");
         let reach = Reach::read(set.of_kind(Kind::MUTATING_WEBHOOKS.name));
         let Prediction { mut rollouts, stored, adoptable } = predict_rollouts(&policies, &reach, &workloads);
         let stored: Vec<StoredWorkload> = stored.into_iter().flat_map(|stored| stored.into_workloads(&set)).collect();
@@ -115,6 +120,7 @@ impl Audit {
         report.find_excluded(&policies, &reach);
         report.lower_excluded_actions();
         if self.server_dry_run {
+            progress::stage("Trying fixes in a dry run");
             try_fixes(&self.cluster, &mut report)?;
         }
         report.find_restarts();
@@ -168,6 +174,7 @@ impl Audit {
     }
 
     fn read_dump(&self) -> LiveObjects {
+        progress::stage("Reading the dump");
         let set = ManifestSet::read(&self.from_dump, None).into_saved();
         print_diagnostics(&name_unjudged(&set.unjudged));
         print_diagnostics(&set.notes);

@@ -13,6 +13,7 @@ use super::args::threshold::ThresholdArgs;
 use super::baseline::Baseline;
 use super::failure::Failure;
 use super::judged::{places, report_workloads, with_locations};
+use super::progress::{self, Progress};
 use crate::engine;
 use crate::impact::measure_creation;
 use crate::manifests::{
@@ -48,6 +49,8 @@ impl Check {
     /// Checks, prints, and says by the exit code how bad it is.
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let outputs = self.outputs.resolve()?;
+        let _progress = Progress::start();
+        progress::stage("Reading manifests");
         let settings = if self.changed { self.input.load_settings_here()? } else { self.input.load_settings()? };
         let policy_args = self.policies.with_settings(&settings);
         let policies = policy_args.load()?;

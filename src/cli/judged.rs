@@ -1,15 +1,17 @@
 //! From judged workloads to a report, with the place of each finding where it is in a file.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
 use super::edits::find_edits;
+use super::excerpts::ExcerptReader;
+use super::progress;
 use crate::engine::{self, Judged};
 use crate::kubernetes::{Place, Pointer, Snapshot};
 use crate::manifests::{ManifestWorkload, judge_workloads, locate_in_manifests};
 use crate::policy::{Policies, Target};
-use crate::report::{self, Report, ReportedWorkload, TextEdit};
+use crate::report::{self, Excerpts, Report, ReportedWorkload, TextEdit};
 use crate::rules::Finding;
 use crate::workload::Workload;
 use crate::yaml::Location;
@@ -28,6 +30,10 @@ pub(crate) enum Detail {
     Places,
     /// What their fixes would write there too.
     Edits,
+    /// Their source lines too.
+    Excerpts,
+    /// Both edits and source lines.
+    All,
 }
 
 /// Judges all workloads, then finds all places at once.
@@ -37,6 +43,7 @@ pub(crate) fn report_workloads(
     policies: &Policies,
     detail: Detail,
 ) -> Report {
+    progress::stage("Checking workloads");
     let judged = judge_workloads(policies, &workloads);
     let mut found = Vec::with_capacity(workloads.len());
     for (workload, judged) in workloads.into_iter().zip(judged) {
@@ -50,12 +57,18 @@ pub(crate) fn report_workloads(
             wanted.push((workload, place));
         }
     }
-    let mut locations = locate_in_manifests(&wanted).into_iter();
+    progress::stage("Locating findings");
+    let locations = locate_in_manifests(&wanted);
+    let excerpts = collect_excerpts(&found, &locations, detail);
+    let mut locations = locations.into_iter();
     let mut edits = collect_edits(&found, detail).into_iter();
     let mut reported = Vec::with_capacity(found.len());
-    let mut writes = BTreeMap::new();
+    let (mut writes, mut rendered) = (BTreeMap::new(), BTreeSet::new());
     for JudgedWorkload { workload, judged, .. } in found {
         let spot = locations.next().flatten();
+        if workload.is_rendered() {
+            rendered.extend(spot.clone());
+        }
         let labels = workload.labels();
         if let Some(given) = policies.of(&Target::workload(&workload.workload, workload.object())).writes {
             writes.insert(workload.workload.object.clone(), given);
@@ -68,7 +81,7 @@ pub(crate) fn report_workloads(
         let workload = workload.into_model_to_show();
         reported.push(ReportedWorkload { workload, labels, spot, findings });
     }
-    Report { objects, workloads: reported, writes, ..Report::default() }
+    Report { objects, workloads: reported, writes, excerpts, rendered, ..Report::default() }
 }
 
 /// Judges a server of which no object is known.
@@ -80,11 +93,31 @@ pub(crate) fn report_server(server: Workload, policies: &Policies) -> ReportedWo
 
 /// What the fixes of all findings write in files, in their order.
 fn collect_edits(found: &[JudgedWorkload], detail: Detail) -> Vec<Vec<TextEdit>> {
-    if detail == Detail::Places {
+    if matches!(detail, Detail::Places | Detail::Excerpts) {
         return Vec::new();
     }
     let judged = found.iter().flat_map(|found| found.judged.iter().map(move |judged| (&found.workload, judged)));
     find_edits(&judged.collect::<Vec<_>>())
+}
+
+/// Reads the source lines of all findings. `locations` has each workload's own, then those of its findings.
+fn collect_excerpts(found: &[JudgedWorkload], locations: &[Option<Location>], detail: Detail) -> Excerpts {
+    if matches!(detail, Detail::Places | Detail::Edits) {
+        return Excerpts::new();
+    }
+    let mut reader = ExcerptReader::default();
+    let mut locations = locations.iter();
+    for JudgedWorkload { workload, judged, .. } in found {
+        locations.next();
+        for Judged { finding, .. } in judged {
+            for (place, location) in places(finding).zip(&mut locations) {
+                if let Some(location) = location {
+                    reader.add((workload, place), location, finding.quoted.as_deref());
+                }
+            }
+        }
+    }
+    reader.read()
 }
 
 /// The places of a finding: its own, then the related ones.

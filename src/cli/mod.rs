@@ -7,6 +7,7 @@ mod check;
 mod completions;
 mod edits;
 mod exception;
+mod excerpts;
 mod explain;
 mod failure;
 mod generate;
@@ -17,6 +18,7 @@ mod manifests;
 mod monitoring;
 mod output;
 mod policy;
+mod progress;
 mod repairs;
 mod report;
 mod rules;
@@ -95,7 +97,7 @@ enum Command {
     Serve(serve::Serve),
     /// Test the webhook of a cluster with dry runs.
     ///
-    /// It sends a Redis without maxmemory, and prints the mode in which the webhook acted. Nothing is stored. It needs the right
+    /// It sends a Redis without maxmemory, and prints the mode in which the webhook acted. Nothing is stored. It requires the right
     /// to create StatefulSets and, in mode observe, RedisPolicyExceptions. The exit code is 1 if the test fails.
     SelfTest(Box<self_test::SelfTest>),
     /// Check policies, test them with your own cases, and see which workloads they affect.

@@ -34,7 +34,7 @@ pub(crate) use self::files::folder_of;
 pub(crate) use self::labels::{find_missing_labels, namespace_labels, with_name_label};
 pub(crate) use self::locate::locate_places;
 pub(crate) use self::misplaced::find_misplaced;
-pub(crate) use self::parallel::map_in_parallel;
+pub(crate) use self::parallel::{count_parallel_work, map_in_parallel};
 pub(crate) use self::read::{Manifests, STDIN};
 pub(crate) use self::read_bounded::{read_file, read_stdin, set_max_file_size};
 pub(crate) use self::render::{ChartValues, Project, RenderOptions, find_sources, list_sources, normalize};

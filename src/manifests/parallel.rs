@@ -9,6 +9,15 @@ const STACK: usize = 8 << 20;
 /// How many neighbours a thread takes at once.
 const BATCH: usize = 16;
 
+/// The items that this process has finished, and all that it has taken on. Only the progress bar reads them.
+static DONE: AtomicUsize = AtomicUsize::new(0);
+static TAKEN: AtomicUsize = AtomicUsize::new(0);
+
+/// Returns how many items are finished, and how many there are so far.
+pub(crate) fn count_parallel_work() -> (usize, usize) {
+    (DONE.load(Ordering::Relaxed), TAKEN.load(Ordering::Relaxed))
+}
+
 /// What comes out for each item, in their order.
 pub(crate) fn map_in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     map_in_batches(items, BATCH, work)
@@ -16,6 +25,7 @@ pub(crate) fn map_in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -
 
 /// The same, with a thread taking `size` items at once: 1 for slow work.
 pub(super) fn map_in_batches<T: Sync, R: Send>(items: &[T], size: usize, work: impl Fn(&T) -> R + Sync) -> Vec<R> {
+    TAKEN.fetch_add(items.len(), Ordering::Relaxed);
     let next = AtomicUsize::new(0);
     let threads = thread::available_parallelism().map_or(1, usize::from).min(items.len().div_ceil(size));
     let mut batches: Vec<(usize, Vec<R>)> = thread::scope(|scope| {
@@ -41,6 +51,7 @@ fn map_batches<T, R>(items: &[T], size: usize, next: &AtomicUsize, work: impl Fn
         let start = next.fetch_add(size, Ordering::Relaxed);
         let Some(rest) = items.get(start..).filter(|rest| !rest.is_empty()) else { return done };
         done.push((start, rest.iter().take(size).map(&work).collect()));
+        DONE.fetch_add(rest.len().min(size), Ordering::Relaxed);
     }
 }
 

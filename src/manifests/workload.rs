@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::document::Document;
+use super::document::{Document, Source};
 use super::labels::find_missing_labels;
 use super::locate::{locate_places, locate_values};
 use super::nearest::NearestFirst;
@@ -179,6 +179,23 @@ impl<'a> ManifestWorkload<'a> {
         match self.model_to_show() {
             Cow::Owned(workload) => Box::new(workload),
             Cow::Borrowed(_) => self.workload,
+        }
+    }
+
+    /// Returns true if it comes from a chart or an overlay that was rendered.
+    pub(crate) fn is_rendered(&self) -> bool {
+        self.inventory.set().origin().is_some()
+    }
+
+    /// The text of the file that a place is in; `None` unless it is kept in memory as it was written.
+    pub(crate) fn held_text(&self, place: &Place) -> Option<&'a str> {
+        if self.is_rendered() {
+            return None;
+        }
+        match &*self.inventory.find(&place.object)?.source {
+            Source::Held(bytes) => str::from_utf8(bytes).ok(),
+            Source::Text(text) => Some(text),
+            Source::File(_) => None,
         }
     }
 

@@ -3,6 +3,7 @@
 
 mod cases;
 mod difference;
+mod excerpt;
 mod forecast;
 mod format;
 mod formats;
@@ -25,10 +26,11 @@ mod trial;
 mod worse;
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 pub use self::cases::{CaseResult, CaseResults};
 pub use self::difference::{Compared, DiffStatus, Difference};
+pub(crate) use self::excerpt::{Excerpts, WantedExcerpt, take_excerpts};
 pub use self::format::{Format, ToJson, ToText, write};
 pub(crate) use self::formats::{Checkout, FormatOptions};
 pub use self::formats::{DifferenceFormat, Findings, FindingsFormat};
@@ -47,7 +49,7 @@ pub use self::saved::{
     BySeverity, Headroom, Inner, ReadError, SavedEdit, SavedFinding, SavedFix, SavedOrigin, SavedPeak, SavedRelated,
     SavedReport, SavedRollout, SavedServer, SavedSummary, SavedUnread, SavedWorkload, WorkloadFindings,
 };
-pub(crate) use self::text::ReportText;
+pub(crate) use self::text::{ReportText, ShortText};
 pub use self::text::{notice_page, page};
 pub use self::trend::TrendPoint;
 pub use self::trial::{
@@ -95,6 +97,10 @@ pub struct Report {
     pub(crate) nodes: Option<NodeMemory>,
     /// The writes during a snapshot, for the workloads whose policy gives them.
     pub(crate) writes: BTreeMap<ObjectRef, Writes>,
+    /// The source lines of the findings; empty unless the text is printed.
+    pub(crate) excerpts: Excerpts,
+    /// The locations of the workloads that charts and overlays make. `plimsoll fix` does not edit those.
+    pub(crate) rendered: BTreeSet<Location>,
 }
 
 /// A workload and what was found on it.

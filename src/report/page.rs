@@ -27,6 +27,11 @@ impl<'a> Page<'a> {
         Self { out, width }
     }
 
+    /// Returns true if a line, which may hold styles, is not wider than the terminal.
+    pub(crate) fn fits(&self, line: &str) -> bool {
+        self.width.is_none_or(|width| textwrap::core::display_width(line) <= width)
+    }
+
     /// Writes a text under an indentation, broken at the width of the terminal.
     pub(crate) fn wrapped(&mut self, text: &str, indent: usize) -> io::Result<()> {
         let blank = " ".repeat(indent);

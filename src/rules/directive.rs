@@ -42,7 +42,7 @@ impl From<&str> for DirectiveValue {
 
 impl Fix {
     /// Gives a server a directive, where that takes effect. Safe on CREATE, where Plimsoll already owns it and where the
-    /// policy gives it to existing servers; else Unsafe on a running data set, and for a human where there is no place that
+    /// policy gives it to existing servers; else Unsafe on a running data set, and manual where there is no place that
     /// Plimsoll may write. It replaces what somebody else has set.
     #[must_use]
     pub fn directive(context: &Context, server: &Container, name: &str, value: impl Into<DirectiveValue>) -> Self {

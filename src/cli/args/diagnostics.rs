@@ -2,6 +2,7 @@
 
 use std::io::{self, Write as _};
 
+use crate::cli::progress;
 use crate::kubernetes::printable;
 use crate::yaml::Diagnostic;
 
@@ -10,6 +11,10 @@ const MAX_PRINTED: usize = 20;
 
 /// Says on standard error what is wrong with what was given.
 pub(crate) fn print_diagnostics(diagnostics: &[Diagnostic]) {
+    progress::suspend(|| write_diagnostics(diagnostics));
+}
+
+fn write_diagnostics(diagnostics: &[Diagnostic]) {
     let mut stderr = io::stderr().lock();
     for diagnostic in diagnostics.iter().take(MAX_PRINTED) {
         let _ = writeln!(stderr, "plimsoll: {}", printable(&diagnostic.to_string()));

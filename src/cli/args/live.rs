@@ -4,6 +4,7 @@ use super::cluster::{ClusterArgs, block_on};
 use super::diagnostics::print_diagnostics;
 use crate::audit::{AuditScope, scan};
 use crate::cli::failure::Failure;
+use crate::cli::progress;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::ManifestSet;
 use crate::policy::Policies;
@@ -37,6 +38,7 @@ impl LiveObjects {
     pub(crate) fn read(cluster: &ClusterArgs, scope: LiveScope) -> Result<Self, Failure> {
         block_on(async {
             let cluster = cluster.connect().await?;
+            progress::stage("Reading the cluster");
             let namespace = scope.namespace.unwrap_or(cluster.namespace);
             let scope =
                 AuditScope { namespace: (!scope.all_namespaces).then_some(namespace), selector: scope.selector };

@@ -13,10 +13,14 @@ use super::formats::FormatArgs;
 use crate::cli::failure::Failure;
 use crate::cli::judged::Detail;
 use crate::cli::output::print;
+use crate::cli::progress;
 use crate::report::{
-    Findings, FindingsFormat, FormatOptions, Gate, Overview, Page, Report, ReportText, SavedReport, ToText,
+    Findings, FindingsFormat, FormatOptions, Gate, Overview, Page, Report, ReportText, SavedReport, ShortText, ToText,
 };
 use crate::rules::Severity;
+
+/// The name of the text format with one line a finding.
+const SHORT: &str = "short";
 
 /// The formats of findings.
 #[derive(Debug, Args)]
@@ -38,6 +42,8 @@ pub(crate) struct OutputArgs {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Output {
     format: FindingsFormat,
+    /// True for `short`, which is a form of the text.
+    is_short: bool,
     /// Nothing for standard output.
     file: Option<PathBuf>,
 }
@@ -54,7 +60,7 @@ impl OutputArgs {
     pub(crate) fn resolve(&self) -> Result<Outputs, Failure> {
         let printed: Vec<&Output> = self.output.iter().filter(|output| output.file.is_none()).collect();
         if let [_, second, ..] = printed.as_slice() {
-            let name = name_format(second.format);
+            let name = if second.is_short { SHORT.to_owned() } else { name_format(second.format) };
             let what = format!("only one format can be printed; write the other to a file: `-o {name}=FILE`");
             return Err(Failure::Usage(what));
         }
@@ -77,7 +83,12 @@ impl Outputs {
     pub(crate) fn detail(&self) -> Detail {
         let shows_edits =
             self.targets.iter().any(|output| matches!(output.format, FindingsFormat::Json | FindingsFormat::Sarif));
-        if shows_edits { Detail::Edits } else { Detail::Places }
+        match (shows_edits, self.targets.iter().any(Output::is_full_text)) {
+            (false, false) => Detail::Places,
+            (true, false) => Detail::Edits,
+            (false, true) => Detail::Excerpts,
+            (true, true) => Detail::All,
+        }
     }
 
     /// Returns true if a format holds the memory that the fixes add.
@@ -89,33 +100,48 @@ impl Outputs {
     pub(crate) fn write_findings(&self, report: &Report, gate: Gate) -> Result<(), Failure> {
         // A threshold of info asks for them too.
         let text = ReportText { report, is_folded: !self.shows_all && gate != Gate::Severity(Severity::Info) };
-        if self.targets.iter().all(|output| output.format == FindingsFormat::Text) {
+        if self.targets.iter().all(Output::is_full_text) {
             return self.write(|_, page| text.write_text(page));
         }
         let saved = SavedReport::new(report, Timestamp::now());
         let findings = Findings { text: &text, saved: &saved, gate, trend: &[] };
-        self.write(|format, page| findings.write_with(format, &self.options, page))
+        self.write(|output, page| output.write(&findings, &self.options, page))
     }
 
     /// Writes what was saved.
     pub(crate) fn write_saved(&self, overview: &Overview) -> Result<(), Failure> {
         let gate = Gate::Severity(Severity::Low);
         let findings = Findings { text: overview, saved: overview.report, gate, trend: overview.trend };
-        self.write(|format, page| findings.write_with(format, &self.options, page))
+        self.write(|output, page| output.write(&findings, &self.options, page))
     }
 
     /// Files first: whoever closes a pipe early still gets them.
-    fn write(&self, write: impl Fn(FindingsFormat, &mut Page<'_>) -> io::Result<()>) -> Result<(), Failure> {
-        for Output { format, file } in &self.targets {
-            let Some(file) = file else { continue };
+    fn write(&self, write: impl Fn(&Output, &mut Page<'_>) -> io::Result<()>) -> Result<(), Failure> {
+        progress::finish();
+        for output in &self.targets {
+            let Some(file) = &output.file else { continue };
             let mut out = anstream::StripStream::new(Vec::new());
-            let written = write(*format, &mut Page::new(&mut out, None));
+            let written = write(output, &mut Page::new(&mut out, None));
             let written = written.and_then(|()| fs::write(file, out.into_inner()));
             written.map_err(|error| Failure::Run(format!("{}: {error}", file.display())))?;
         }
         match self.targets.iter().find(|output| output.file.is_none()) {
-            Some(output) => print(|page| write(output.format, page)),
+            Some(output) => print(|page| write(output, page)),
             None => Ok(()),
+        }
+    }
+}
+
+impl Output {
+    fn is_full_text(&self) -> bool {
+        self.format == FindingsFormat::Text && !self.is_short
+    }
+
+    fn write(&self, findings: &Findings, options: &FormatOptions, page: &mut Page<'_>) -> io::Result<()> {
+        if self.is_short {
+            ShortText(findings.saved).write_text(page)
+        } else {
+            findings.write_with(self.format, options, page)
         }
     }
 }
@@ -130,15 +156,21 @@ impl TypedValueParser for OutputParser {
     fn parse_ref(&self, command: &Command, argument: Option<&Arg>, value: &OsStr) -> Result<Output, Error> {
         let value = value.to_string_lossy();
         let (format, file) = value.split_once('=').map_or((&*value, None), |(format, file)| (format, Some(file)));
-        match FindingsFormat::from_str(format, false) {
-            Ok(format) if file != Some("") => Ok(Output { format, file: file.map(PathBuf::from) }),
+        let is_short = format == SHORT;
+        match FindingsFormat::from_str(if is_short { "text" } else { format }, false) {
+            Ok(format) if file != Some("") => Ok(Output { format, is_short, file: file.map(PathBuf::from) }),
             _ => Err(invalid_value(command, argument, &value)),
         }
     }
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
-        Some(Box::new(FindingsFormat::value_variants().iter().filter_map(FindingsFormat::to_possible_value)))
+        Some(Box::new(possible_formats()))
     }
+}
+
+fn possible_formats() -> impl Iterator<Item = PossibleValue> {
+    let short = PossibleValue::new(SHORT).help("For editors and grep: one line a finding");
+    FindingsFormat::value_variants().iter().filter_map(FindingsFormat::to_possible_value).chain([short])
 }
 
 fn invalid_value(command: &Command, argument: Option<&Arg>, value: &str) -> Error {
@@ -147,7 +179,7 @@ fn invalid_value(command: &Command, argument: Option<&Arg>, value: &str) -> Erro
         error.insert(ContextKind::InvalidArg, ContextValue::String(argument.to_string()));
     }
     error.insert(ContextKind::InvalidValue, ContextValue::String(value.to_owned()));
-    let names = FindingsFormat::value_variants().iter().map(|format| name_format(*format)).collect();
+    let names = possible_formats().map(|format| format.get_name().to_owned()).collect();
     error.insert(ContextKind::ValidValue, ContextValue::Strings(names));
     error
 }

@@ -12,6 +12,7 @@ use super::manifests::{ManifestArgs, print_notes};
 use super::settings::{Settings, SettingsArgs};
 use super::text_file;
 use crate::cli::failure::Failure;
+use crate::cli::progress;
 use crate::manifests::{ChartValues, Project, RenderOptions, find_sources, folder_of, list_sources};
 
 /// Manifests, overlays and charts. Flatten it first, as [`SettingsArgs`] requires.
@@ -134,6 +135,7 @@ impl Input {
         let is_explained =
             project.has_sources || !project.plain.diagnostics.is_empty() || !project.plain.notes.is_empty();
         if project.objects() == 0 && !is_explained && self.options.changed.is_none() {
+            progress::finish();
             let _ = writeln!(io::stderr(), "plimsoll: no Kubernetes object was given");
         }
         Ok(project)

@@ -4,11 +4,13 @@
 mod object;
 mod probe;
 mod references;
+mod source_line;
 mod words;
 
 use serde::Serialize;
 use serde_json::Value;
 
+pub(crate) use self::source_line::{ELLIPSIS, find_harmless, find_last_key};
 pub use self::words::may_hold_secret;
 pub(crate) use self::words::{HIDDEN, is_secret_directive};
 

@@ -9,11 +9,12 @@ use super::place;
 use crate::engine::{ReportedFinding, group_findings};
 use crate::kubernetes::printable;
 use crate::policy::Action;
+use crate::report::excerpt::Excerpts;
 use crate::report::format::ToText;
-use crate::report::page::{BOLD, DIM, Page, counted};
+use crate::report::page::{BOLD, DIM, Page, counted, fill};
 use crate::report::saved::{describe_unread_redis, introduce_fix};
 use crate::report::{Headroom, LocatedFinding, Report, ReportedWorkload};
-use crate::rules::{Finding, Severity};
+use crate::rules::{Applicability, Finding, Severity};
 
 /// The indentation of what belongs to a finding: that of its rule id.
 const INDENT: usize = 10;
@@ -50,17 +51,20 @@ impl Report {
             if !shown.is_empty() {
                 page.title(&reported.workload.title(), reported.spot.as_ref())?;
                 for found in shown {
-                    page.finding(found)?;
+                    page.finding(found, &self.excerpts)?;
                 }
             }
         }
         for found in &self.exceptions {
             page.title(&found.judged.finding.at.object, None)?;
-            page.finding(found)?;
+            page.finding(found, &self.excerpts)?;
         }
         page.folded(&folded)?;
         page.quiet_section("Not determined", self, |found| found.counts() && found.is_unknown())?;
-        page.quiet_section("Suppressed", self, |found| !found.counts())?;
+        // A baseline may hold hundreds: the summary counts them.
+        page.quiet_section("Suppressed", self, |found| {
+            found.judged.suppressed_by.as_deref().is_some_and(|by| !(is_folded && by == "baseline"))
+        })?;
         page.repairs(&self.repairs)?;
         page.rollouts(self)?;
         page.deaths(self)?;
@@ -69,16 +73,23 @@ impl Report {
 }
 
 impl Page<'_> {
-    fn finding(&mut self, found: &LocatedFinding) -> io::Result<()> {
+    fn finding(&mut self, found: &LocatedFinding, excerpts: &Excerpts) -> io::Result<()> {
         let finding = &found.judged.finding;
         let style = color(finding.severity);
         let spot = found.spot.as_ref().map_or_else(|| place(&finding.at), |spot| printable(&spot.to_string()));
         let severity = finding.severity.name();
         let action = found.judged.action;
         let strong = if action == Action::Deny { BOLD } else { DIM };
-        write!(self.out, "  {style}{severity:<6}{style:#}  {BOLD}{}{BOLD:#}  {DIM}{spot}{DIM:#}", finding.rule)?;
-        writeln!(self.out, "  {strong}{}{strong:#}", describe_action(action))?;
+        let start = format!("  {style}{severity:<6}{style:#}  {BOLD}{}{BOLD:#}", finding.rule);
+        let end = format!("{strong}{}{strong:#}", describe_action(action));
+        let heading = format!("{start}  {DIM}{spot}{DIM:#}  {end}");
+        if self.fits(&heading) {
+            writeln!(self.out, "{heading}")?;
+        } else {
+            writeln!(self.out, "{start}  {end}\n{:INDENT$}{DIM}{spot}{DIM:#}", "")?;
+        }
         self.wrapped(&finding.message, INDENT)?;
+        self.excerpts(found, excerpts, style)?;
         if let Some(fix) = &finding.fix {
             let introduction = introduce_fix(fix.applicability, action);
             let effect = if found.restarts { " (restarts its Pods)" } else { "" };
@@ -128,7 +139,12 @@ impl Page<'_> {
     }
 
     /// A section for what is not at fault.
-    fn quiet_section(&mut self, title: &str, report: &Report, belongs: fn(&LocatedFinding) -> bool) -> io::Result<()> {
+    fn quiet_section(
+        &mut self,
+        title: &str,
+        report: &Report,
+        belongs: impl Fn(&LocatedFinding) -> bool,
+    ) -> io::Result<()> {
         let mut is_empty = true;
         for reported in &report.workloads {
             let mut found = reported.findings.iter().filter(|found| belongs(found)).peekable();
@@ -190,17 +206,42 @@ impl Page<'_> {
         let found = if parts.is_empty() { String::new() } else { format!(": {}", parts.join(", ")) };
         let objects = counted(report.objects, "object");
         let namespace = report.namespace.as_ref().map_or(String::new(), |name| format!(" of namespace {name}"));
-        writeln!(self.out, "{BOLD}{workloads}{BOLD:#} in {objects}{}{found}", printable(&namespace))?;
+        let summary = format!("{BOLD}{workloads}{BOLD:#} in {objects}{}{found}", printable(&namespace));
+        writeln!(self.out, "{}", self.width.map(|width| fill(&summary, width, "")).unwrap_or(summary))?;
         if let Some(why) = describe_unread_redis(report.unread_redis) {
             writeln!(self.out, "{0}Failed: {why}.{0:#}", color(Severity::High))?;
         }
         if report.workloads.is_empty() && report.namespace.is_some() {
             writeln!(self.out, "{DIM}`-n NAMESPACE` audits another namespace, `-A` all of them.{DIM:#}")?;
         }
+        self.fixable(report)?;
         if report.counted().any(|found| !found.is_unknown()) {
             writeln!(self.out, "{DIM}`plimsoll explain RULE` says why a rule matters and how to fix it.{DIM:#}")?;
         }
         Ok(())
+    }
+
+    /// Counts the findings that `plimsoll fix` repairs.
+    fn fixable(&mut self, report: &Report) -> io::Result<()> {
+        let (mut safe, mut unsafe_) = (0, 0);
+        let workloads = report.workloads.iter();
+        let written = workloads.filter(|one| one.spot.as_ref().is_some_and(|spot| !report.rendered.contains(spot)));
+        let findings = written.flat_map(|reported| &reported.findings);
+        for found in findings.filter(|found| found.counts() && !found.judged.patches.is_empty()) {
+            let fix = found.judged.finding.fix.as_ref().filter(|fix| fix.no_room.is_none());
+            match fix.map(|fix| fix.applicability) {
+                Some(Applicability::Safe) => safe += 1,
+                Some(Applicability::Unsafe) => unsafe_ += 1,
+                Some(Applicability::Display) | None => {}
+            }
+        }
+        let findings = counted(if safe == 0 { unsafe_ } else { safe }, "finding");
+        match (safe, unsafe_) {
+            (0, 0) => Ok(()),
+            (0, _) => writeln!(self.out, "`plimsoll fix --unsafe` can repair {findings}."),
+            (_, 0) => writeln!(self.out, "`plimsoll fix` can repair {findings}."),
+            _ => writeln!(self.out, "`plimsoll fix` can repair {findings}, and {unsafe_} more with `--unsafe`."),
+        }
     }
 }
 
@@ -229,7 +270,7 @@ fn quiet_line(found: &LocatedFinding) -> String {
     }
 }
 
-fn color(severity: Severity) -> Style {
+pub(super) fn color(severity: Severity) -> Style {
     match severity {
         Severity::High => AnsiColor::Red.on_default().bold(),
         Severity::Medium => AnsiColor::Yellow.on_default(),

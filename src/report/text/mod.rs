@@ -2,6 +2,7 @@
 
 mod cases;
 mod difference;
+mod excerpts;
 mod findings;
 mod impact;
 mod marks;
@@ -12,6 +13,7 @@ mod repairs;
 mod rollouts;
 mod rule_page;
 mod rules;
+mod short;
 mod storage;
 mod trial;
 mod wrapping;
@@ -22,6 +24,7 @@ use std::io;
 
 pub(crate) use self::findings::ReportText;
 pub use self::rule_page::{notice_page, page};
+pub(crate) use self::short::ShortText;
 
 use crate::kubernetes::{Place, Quantity, printable};
 use crate::report::format::ToText;

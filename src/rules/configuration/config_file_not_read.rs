@@ -38,7 +38,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix, since everything in the file takes effect at once: a password locks clients out, and
+    /// The fix is manual, since everything in the file takes effect at once: a password locks clients out, and
     /// `appendonly yes` over a snapshot starts the server empty.
     ///
     /// ## Sources

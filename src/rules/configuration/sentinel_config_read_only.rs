@@ -38,7 +38,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix where the copy goes. On a claim, and copied only once, it also keeps the Sentinel's identity.
+    /// Manual fix: choose where the copy goes. On a claim, and copied only once, it also keeps the Sentinel's identity.
     ///
     /// ## Sources
     /// Redis, "High availability with Redis Sentinel".

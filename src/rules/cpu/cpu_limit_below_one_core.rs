@@ -39,7 +39,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix between a higher limit and none: quotas may count limits, or demand one.
+    /// Manual fix: choose between a higher limit and none: quotas may count limits, or demand one.
     ///
     /// ## Sources
     /// The guide, statement 16. Linux, "CFS Bandwidth Control".

@@ -35,7 +35,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix between more cores and fewer threads.
+    /// Manual fix: choose between more cores and fewer threads.
     ///
     /// ## Sources
     /// The guide, statement 16. redis.conf, "THREADED I/O". Linux, "CFS Bandwidth Control".

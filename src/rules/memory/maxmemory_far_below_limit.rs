@@ -40,7 +40,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix between more data and a lower limit.
+    /// Manual fix: choose between more data and a lower limit.
     ///
     /// ## Sources
     /// The model of memory that `plimsoll size` uses, measured with redis-server 7.0.

@@ -17,7 +17,7 @@ use crate::workload::{Container, Persistence, Storage, Workload};
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default, deny_unknown_fields)]
 pub(crate) struct MemoryLimitMissing {
-    /// The limit to give a server that has neither limit nor request, such as `512Mi`. Unset: a human must choose.
+    /// The limit to give a server that has neither limit nor request, such as `512Mi`. Unset: the fix is manual.
     default: Option<QuantityParam>,
 }
 

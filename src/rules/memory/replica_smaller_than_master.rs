@@ -63,7 +63,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix between a higher limit, which costs memory for each replica, and a lower maxmemory on the
+    /// Manual fix: choose between a higher limit, which costs memory for each replica, and a lower maxmemory on the
     /// master.
     ///
     /// ## Sources

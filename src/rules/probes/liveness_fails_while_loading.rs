@@ -54,7 +54,7 @@ rule! {
     ///
     /// ## Fix safety
     /// Safe on CREATE: it adds a startupProbe with the liveness probe's own command and three times the load time, so it
-    /// fails nothing that passed. Unsafe on a running server. Manual fix if a startupProbe exists, or if the
+    /// fails nothing that passed. Unsafe on a running server. The fix is manual if a startupProbe exists, or if the
     /// command may hold a password.
     ///
     /// ## Sources

@@ -36,7 +36,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix between a volume on disk and no persistence.
+    /// Manual fix: choose between a volume on disk and no persistence.
     ///
     /// ## Sources
     /// Kubernetes, "Volumes", emptyDir; "Resource Management for Pods and Containers", memory-backed emptyDir volumes.

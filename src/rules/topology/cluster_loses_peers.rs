@@ -55,7 +55,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix between a script, a Service for each Pod and an operator.
+    /// Manual fix: choose between a script, a Service for each Pod and an operator.
     ///
     /// ## Sources
     /// "Redis cluster specification", cluster node attributes; redis.conf, `cluster-config-file`. Tried on Redis 7.0,

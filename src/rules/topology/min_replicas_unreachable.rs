@@ -39,7 +39,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix between more replicas and a weaker guarantee.
+    /// Manual fix: choose between more replicas and a weaker guarantee.
     ///
     /// ## Sources
     /// redis.conf, `min-replicas-to-write`. Tried on Redis 7.0, 8.8 and Valkey 9.1.

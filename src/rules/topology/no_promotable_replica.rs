@@ -55,7 +55,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix which replicas may become the master.
+    /// Manual fix: choose which replicas may become the master.
     ///
     /// ## Sources
     /// Redis, "High availability with Redis Sentinel", replica selection and priority. Tried on Redis 7.0, 8.8 and

@@ -4,6 +4,7 @@ mod audit;
 mod cases;
 mod check;
 mod difference;
+mod excerpts;
 mod explain;
 mod forecast;
 mod formats;

@@ -1,9 +1,11 @@
 //! Messages use the terms of Kubernetes and Redis, spell values as the user did, and suggest commands that are safe to paste.
 
+use std::fs;
+
 use regex::Regex;
 use serde_json::{Value, json};
 
-use crate::support::command::{piped, plimsoll};
+use crate::support::command::{piped, plimsoll, root};
 
 /// Folders of `tests/fixtures` that hold manifests.
 const FIXTURES: [&str; 9] =
@@ -57,9 +59,12 @@ fn help_has_no_jargon() {
 #[test]
 fn rule_pages_have_no_jargon() {
     assert_plain(&["rules"]);
+    assert_plain(&["explain", "unknown-fact"]);
+    // Another test holds these files against what `explain` prints.
     let rules = plimsoll::rules::all();
     for id in rules.iter().map(|rule| rule.id).chain(plimsoll::rules::NOTICES.iter().map(|notice| notice.id)) {
-        assert_plain(&["explain", id]);
+        let page = fs::read_to_string(root().join(format!("docs/rules/{id}.md"))).unwrap();
+        assert_eq!(jargon_in(&page), [""; 0], "{id}");
     }
 }
 

@@ -1,0 +1,56 @@
+//! Reads the source lines of findings. A location may be in a file that holds no manifest, such as a chart's values.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use crate::kubernetes::Place;
+use crate::manifests::{ManifestWorkload, STDIN, map_in_parallel, read_file};
+use crate::report::{Excerpts, WantedExcerpt, take_excerpts};
+use crate::yaml::{Location, decode};
+
+/// Collects locations by their files, so that each is read once.
+#[derive(Default)]
+pub(super) struct ExcerptReader<'a> {
+    files: BTreeMap<&'a str, SourceFile<'a>>,
+}
+
+struct SourceFile<'a> {
+    name: &'a str,
+    /// Any place in it, by which its text is found if it is not on disk.
+    place: (&'a ManifestWorkload<'a>, &'a Place),
+    wanted: Vec<WantedExcerpt<'a>>,
+}
+
+impl<'a> ExcerptReader<'a> {
+    /// Asks for the line of a workload's place.
+    pub(super) fn add(
+        &mut self,
+        place: (&'a ManifestWorkload<'a>, &'a Place),
+        location: &'a Location,
+        quoted: Option<&'a str>,
+    ) {
+        let name = &*location.file;
+        let file = self.files.entry(name).or_insert_with(|| SourceFile { name, place, wanted: Vec::new() });
+        file.wanted.push(WantedExcerpt { location, quoted });
+    }
+
+    /// Reads all files. One that can't be read again has no excerpts.
+    pub(super) fn read(self) -> Excerpts {
+        let files: Vec<SourceFile> = self.files.into_values().collect();
+        let excerpts = map_in_parallel(&files, |file| Some(take_excerpts(&file.text()?, &file.wanted)));
+        excerpts.into_iter().flatten().flatten().collect()
+    }
+}
+
+impl<'a> SourceFile<'a> {
+    fn text(&self) -> Option<Cow<'a, str>> {
+        let (workload, place) = self.place;
+        let path = Path::new(self.name);
+        if self.name != STDIN && path.is_file() {
+            return Some(decode(read_file(path).ok()?).ok()?.0.into());
+        }
+        // Standard input and pipes can be read only once.
+        workload.held_text(place).map(Cow::Borrowed)
+    }
+}

@@ -1,0 +1,264 @@
+//! The part of a line of YAML, JSON or redis.conf that an excerpt may show.
+//!
+//! A password has no shape of its own, and its name may be on another line. So a line is shown only up to the first word
+//! that is not known to be harmless: keys, the values of some fields, and directives without a password.
+
+use std::ops::Range;
+
+use super::words::{HIDDEN, is_secret_directive, names_secret};
+use crate::redis::versions::is_directive;
+
+/// Stands for the rest of a line that is not known to be harmless.
+pub(crate) const ELLIPSIS: &str = "…";
+
+/// Fields whose values are never passwords.
+const FIELDS: &str = "accessModes apiVersion app claimName clusterIP clusterSize component containerPort controlledResources \
+    cpu enabled expires failureThreshold fsGroup host hostNetwork hostPort image imagePullPolicy kind maxReplicas maxSurge \
+    maxUnavailable medium memory minAvailable minReplicas mountPath name namespace nodePort path persistenceEnabled \
+    podManagementPolicy port protocol publishNotReadyAddresses quorum readOnly readOnlyRootFilesystem registry replicaCount \
+    replicas repository resourcesPreset role runAsUser serviceName shards size sizeLimit storage storageClass storageClassName \
+    subPath tag targetPort topologyKey type updateMode";
+/// Programs and their words.
+const PROGRAMS: &str = "redis-server redis-sentinel redis-cli valkey-server valkey-sentinel valkey-cli keydb-server exec sh \
+    bash -c -ec echo ping";
+/// Words of YAML and shells that hold no data.
+const SIGNS: &str = "- --- | |- |+ > >- >> && ; \\";
+/// Directives that the table of versions does not list.
+const STATEMENTS: &str = "include loadmodule rename-command sentinel user";
+
+/// The harmless start of a text.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Harmless {
+    /// Its length in bytes.
+    pub(crate) length: usize,
+    /// The marker for the rest; `None` if nothing is left out.
+    pub(crate) rest: Option<&'static str>,
+}
+
+/// The meaning of the next word.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Next {
+    Anything,
+    /// The value of a variable, whose name may follow it.
+    Variable,
+    /// The value of one of [`FIELDS`].
+    Field,
+    /// So many more words of a directive; numbers may follow them.
+    Arguments(u8),
+    /// A password, unless it is a key: an earlier name or line tells of one.
+    MaybePassword,
+    Password,
+    Comment,
+}
+
+/// Returns the harmless start of `text`, which is part of one line. `before` is the text that precedes it in its file, and
+/// `quoted` a word that the finding's message shows anyway.
+pub(crate) fn find_harmless(before: &str, text: &str, quoted: Option<&str>) -> Harmless {
+    let mut next = after_last_word(before);
+    let mut length = text.len() - text.trim_start_matches([' ', '\t']).len();
+    for range in split_words(text) {
+        let word = &text[range.clone()];
+        let key = read_key(text, &range);
+        let after = match (&key, next) {
+            (_, Next::Password | Next::Comment) => None,
+            (Some((key, _)), _) => Some(after_key(key, next)),
+            (None, _) if quoted.is_some_and(|quoted| quoted.eq_ignore_ascii_case(word)) => Some(Next::Comment),
+            (None, _) => after_word(word, next),
+        };
+        let Some(after) = after else {
+            let is_password = matches!(next, Next::Password | Next::MaybePassword);
+            return Harmless { length, rest: Some(if is_password { HIDDEN } else { ELLIPSIS }) };
+        };
+        next = after;
+        length = key.map_or(range.end, |(_, end)| end);
+    }
+    // A password may consist of separators.
+    let has_rest = next == Next::Password && !text[length..].trim().is_empty();
+    if has_rest { Harmless { length, rest: Some(HIDDEN) } } else { Harmless { length: text.len(), rest: None } }
+}
+
+/// Returns where the key starts whose value follows `text`; `None` if `text` does not end in a key.
+pub(crate) fn find_last_key(text: &str) -> Option<usize> {
+    let range = split_words(text).pop()?;
+    read_key(text, &range)?;
+    Some(range.start - usize::from(text[..range.start].ends_with(['"', '\''])))
+}
+
+/// Reads the last word that holds data: `- --requirepass` tells what the next line is.
+fn after_last_word(text: &str) -> Next {
+    let words = split_words(text);
+    let Some(range) = words.iter().rfind(|range| !is_listed(SIGNS, &text[(*range).clone()])) else {
+        return Next::Anything;
+    };
+    let word = &text[range.clone()];
+    if tells_of_password(word) {
+        return Next::MaybePassword;
+    }
+    match word.strip_prefix("--").and_then(after_directive) {
+        Some(Next::Arguments(_)) => Next::Arguments(1),
+        _ => Next::Anything,
+    }
+}
+
+fn after_key(key: &str, next: Next) -> Next {
+    if tells_of_password(key) {
+        Next::Password
+    } else if is_listed(FIELDS, key) || key.ends_with("Seconds") || key.starts_with("app.kubernetes.io/") {
+        Next::Field
+    } else if key == "value" {
+        if next == Next::MaybePassword { Next::Password } else { Next::Variable }
+    } else {
+        after_directive(key).unwrap_or(Next::Anything)
+    }
+}
+
+/// Returns the meaning of the word after this one; `None` if this one may not be shown.
+fn after_word(word: &str, next: Next) -> Option<Next> {
+    if is_listed(SIGNS, word) {
+        return Some(next);
+    }
+    if word == "#" {
+        return Some(Next::Comment);
+    }
+    match next {
+        _ if word.contains("://") => None,
+        Next::Field if tells_of_password(word) => Some(Next::MaybePassword),
+        Next::Field => Some(Next::Anything),
+        Next::Arguments(left @ 1..) if !word.starts_with("--") && !word.contains('=') => {
+            Some(if tells_of_password(word) { Next::Password } else { Next::Arguments(left - 1) })
+        }
+        Next::Arguments(0) if word.bytes().all(|byte| byte.is_ascii_digit()) && word.len() <= 5 => Some(next),
+        Next::MaybePassword if !word.starts_with("--") => None,
+        Next::Variable if !word.starts_with("--") && !is_size(word) => None,
+        _ if is_size(word) || is_program(word) || matches!(word, "yes" | "no") => Some(Next::Anything),
+        _ => after_directive(word.strip_prefix("--").unwrap_or(word)),
+    }
+}
+
+/// Returns the meaning of the word after a directive's name; `None` if this is not one.
+fn after_directive(word: &str) -> Option<Next> {
+    let name = word.to_ascii_lowercase();
+    if !is_directive(&name) && !is_listed(STATEMENTS, &name) {
+        return None;
+    }
+    Some(match name.as_str() {
+        _ if tells_of_password(&name) => Next::Password,
+        "sentinel" => Next::Arguments(3),
+        _ => Next::Arguments(1),
+    })
+}
+
+fn tells_of_password(word: &str) -> bool {
+    let name = word.trim_start_matches('-').to_ascii_lowercase();
+    names_secret(word) || is_secret_directive(&name) || name.contains("pass") || matches!(name.as_str(), "a" | "auth")
+}
+
+/// Returns true for `768mb`. A bare number may be a password.
+fn is_size(word: &str) -> bool {
+    let unit = word.trim_start_matches(|letter: char| letter.is_ascii_digit());
+    unit.len() < word.len() && ["kb", "mb", "gb"].iter().any(|known| known.eq_ignore_ascii_case(unit))
+}
+
+/// Returns true for a program, or the path of a script or configuration file.
+fn is_program(word: &str) -> bool {
+    let name = word.rsplit('/').next().unwrap_or(word);
+    let is_file = matches!(name.rsplit_once('.'), Some((_, "conf" | "sh")));
+    word.bytes().all(is_of_name) && (is_file || is_listed(PROGRAMS, name))
+}
+
+fn is_listed(list: &str, word: &str) -> bool {
+    list.split(' ').any(|listed| listed == word)
+}
+
+fn is_of_name(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || b"._/-".contains(&byte)
+}
+
+/// Reads a word as `key:` or `"key":`. Returns the key and the end of its colon.
+fn read_key<'a>(text: &'a str, word: &Range<usize>) -> Option<(&'a str, usize)> {
+    let written = &text[word.clone()];
+    let (key, end) = if text[..word.start].ends_with(['"', '\'']) {
+        let rest = text[word.end..].strip_prefix(['"', '\''])?.trim_start_matches(' ').strip_prefix(':')?;
+        (written, text.len() - rest.len())
+    } else {
+        (written.strip_suffix(':')?, word.end)
+    };
+    (!key.is_empty() && key.bytes().all(is_of_name)).then_some((key, end))
+}
+
+/// Splits at spaces, the punctuation of flow style, the colon after a quoted key, and escapes such as `\n`.
+fn split_words(text: &str) -> Vec<Range<usize>> {
+    let bytes = text.as_bytes();
+    let (mut words, mut start, mut at) = (Vec::new(), 0, 0);
+    while at < bytes.len() {
+        let gap = match &bytes[at..] {
+            [b'\\', b'n' | b'r' | b't' | b'"', ..] | [b'"' | b'\'', b':', ..] => 2,
+            [b'"' | b'\'', b' ', b':', ..] => 3,
+            [byte, ..] if byte.is_ascii_whitespace() || b",[]{}\"'".contains(byte) => 1,
+            _ => {
+                at += 1;
+                continue;
+            }
+        };
+        if start < at {
+            words.push(start..at);
+        }
+        at += gap;
+        start = at;
+    }
+    if start < at {
+        words.push(start..at);
+    }
+    words
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn show(before: &str, text: &str) -> String {
+        let Harmless { length, rest } = find_harmless(before, text, None);
+        format!("{}{}", &text[..length], rest.map_or(String::new(), |rest| format!(" {rest}")))
+    }
+
+    #[test]
+    fn harmless_lines_are_shown_whole() {
+        for line in [
+            "  resources: {requests: {memory: 256Mi}, limits: {memory: \"1Gi\"}}",
+            "  - name: redis",
+            r#"{"image":"redis:7.4@sha256:ab","timeoutSeconds":2}"#,
+            "    MAXMEMORY 9GB",
+            "    save 900 1",
+            "    sentinel monitor cart cart-0.cart 6379 2",
+            r#"args: ["/conf/redis.conf", "--maxmemory", "9gb"]"#,
+            r#"redis.conf: "maxmemory 9gb\nappendonly yes\n""#,
+            "exec redis-server --maxmemory 9gb \\",
+        ] {
+            assert_eq!(show("", line), line);
+        }
+        assert_eq!(show("- --maxmemory\n", "- \"9000000000\""), "- \"9000000000\"");
+        assert_eq!(show("key: password\n", "resources: {}"), "resources: {}");
+    }
+
+    #[test]
+    fn a_line_ends_before_a_password() {
+        for (before, line, shown) in [
+            ("", "requirepass maxmemory", "requirepass (redacted)"),
+            ("", "requirepass \"{[,]}\"", "requirepass (redacted)"),
+            ("", "user default on >hunter2", "user (redacted)"),
+            ("", "sentinel auth-pass cart hunter2", "sentinel auth-pass (redacted)"),
+            ("", "rename-command CONFIG hunter2", "rename-command CONFIG …"),
+            ("", "args: [--requirepass, \"name: x\"]", "args: [--requirepass (redacted)"),
+            ("", "{name: REDIS_PASSWORD, value: sh}", "{name: REDIS_PASSWORD, value: (redacted)"),
+            ("", "{value: hunter2, name: REDIS_PASSWORD}", "{value: …"),
+            ("", "value: maxmemory hunter2", "value: …"),
+            ("", "command: [redis-cli, -a, hunter2]", "command: [redis-cli …"),
+            ("", "host: redis://:hunter2@cart", "host: …"),
+            ("", "maxmemory 1gb # name: hunter2", "maxmemory 1gb # …"),
+            ("- --requirepass\n", "- yes", "- (redacted)"),
+            ("- name: REDIS_PASSWORD\n", "  value: 12gb", "  value: (redacted)"),
+        ] {
+            assert_eq!(show(before, line), shown);
+        }
+    }
+}

@@ -1,0 +1,29 @@
+//! One line a finding, in the form that editors and `grep` read: `FILE:LINE:COLUMN: SEVERITY RULE: WORKLOAD: MESSAGE`.
+
+use std::io;
+
+use super::findings::color;
+use crate::kubernetes::printable;
+use crate::report::format::ToText;
+use crate::report::page::{BOLD, Page};
+use crate::report::saved::{SavedReport, describe_unread_redis};
+
+/// The findings of a report that count.
+pub(crate) struct ShortText<'a>(pub(crate) &'a SavedReport);
+
+impl ToText for ShortText<'_> {
+    fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
+        for finding in self.0.counted() {
+            if let (Some(file), Some(line)) = (&finding.file, finding.line) {
+                write!(page.out, "{}:{line}:{}: ", printable(file), finding.column.unwrap_or(1))?;
+            }
+            let (style, rule) = (color(finding.severity), printable(&finding.rule));
+            let text = printable(&format!("{}: {}", finding.workload, finding.message));
+            writeln!(page.out, "{style}{}{style:#} {BOLD}{rule}{BOLD:#}: {text}", finding.severity)?;
+        }
+        if let Some(why) = describe_unread_redis(self.0.unread_redis) {
+            writeln!(page.out, "Failed: {why}.")?;
+        }
+        Ok(())
+    }
+}
