@@ -39,6 +39,7 @@ mod cel;
 pub mod cli;
 pub mod cluster;
 pub mod engine;
+mod fix;
 mod impact;
 pub mod kubernetes;
 mod live;

@@ -10,6 +10,7 @@ mod exception;
 mod excerpts;
 mod explain;
 mod failure;
+mod fix;
 mod generate;
 mod inspect;
 mod judged;
@@ -72,6 +73,11 @@ enum Command {
     /// info, low, medium or high; 3 where nothing could be read; 2 for wrong arguments or policies, or where a path is not there; 1 where it could not run,
     /// where a manifest that may hold Redis could not be read or rendered, or where under `--strict` anything could not be read or determined.
     Check(Box<check::Check>),
+    /// Apply the safe fixes to manifests, in place or as a Helm post-renderer.
+    ///
+    /// Comments and layout are kept. The exit code is 1 if a file was refused or could not be read or, with `--diff`, if anything would change; 2 for
+    /// wrong arguments or policies, or a missing path; else 0, also if findings are left.
+    Fix(Box<fix::Fix>),
     /// Audit the Redis that runs in a cluster, read only.
     ///
     /// It also says what enforcing the policies would do to each workload. Its findings and exit codes are those of
@@ -132,6 +138,7 @@ pub fn run() -> ExitCode {
     }
     let result = match command {
         Command::Check(check) => check.run(),
+        Command::Fix(fix) => fix.run(),
         Command::Audit(audit) => audit.run(),
         Command::Report(report) => report.run(),
         Command::Inspect(inspect) => inspect.run(),

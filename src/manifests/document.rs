@@ -85,6 +85,11 @@ impl Document {
         self.value.take().unwrap_or_else(|| Arc::new(self.read_again()))
     }
 
+    /// Returns the first line of its piece of the file, and its path in that piece.
+    pub(crate) fn address(&self) -> (usize, &Path) {
+        (self.part.line, &self.path)
+    }
+
     fn read_again(&self) -> Value {
         let mut items = read_part(&self.file, &self.source.read(), self.part).items;
         let Some(mut item) = items.pop().filter(|item| items.is_empty() && item.path == self.path) else {

@@ -37,9 +37,9 @@ pub(crate) use self::misplaced::find_misplaced;
 pub(crate) use self::parallel::{count_parallel_work, map_in_parallel};
 pub(crate) use self::read::{Manifests, STDIN};
 pub(crate) use self::read_bounded::{read_file, read_stdin, set_max_file_size};
-pub(crate) use self::render::{ChartValues, Project, RenderOptions, find_sources, list_sources, normalize};
+pub(crate) use self::render::{ChartValues, Project, RenderOptions, Sources, find_sources, list_sources, normalize};
 pub(crate) use self::resource::has_resource;
-pub(crate) use self::set::ManifestSet;
+pub(crate) use self::set::{DocumentId, ManifestSet};
 pub(crate) use self::unjudged::name_unjudged;
 pub(crate) use self::unseen::Unseen;
 pub(crate) use self::workload::{

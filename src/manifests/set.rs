@@ -267,6 +267,47 @@ impl ManifestSet {
     }
 }
 
+/// The position of a document in its set.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct DocumentId(usize);
+
+/// Access for `fix`, which changes objects between two readings of the workloads.
+impl ManifestSet {
+    /// Reads a text that is in memory; `file` is its name in diagnostics.
+    pub(crate) fn of_text(file: &str, text: &str, namespace: Option<&str>) -> Self {
+        Self::new(Manifests::parse(file, text), namespace)
+    }
+
+    /// Returns the file and the name of the resource that an object of an overlay's rendering was made from.
+    pub(crate) fn find_base(&self, rendered: &ObjectRef) -> Option<(Arc<str>, &ObjectRef)> {
+        self.origin.as_ref()?.find_base(rendered)
+    }
+
+    pub(crate) fn document(&self, id: DocumentId) -> Option<&Document> {
+        self.documents.get(id.0)
+    }
+
+    pub(super) fn id_of(&self, document: &Document) -> Option<DocumentId> {
+        let offset = std::ptr::from_ref(document).addr().checked_sub(self.documents.as_ptr().addr())?;
+        Some(offset / size_of::<Document>()).filter(|index| *index < self.documents.len()).map(DocumentId)
+    }
+
+    pub(crate) fn ids_of_kind(&self, kind: &str) -> impl Iterator<Item = DocumentId> {
+        self.by_kind.get(kind).map_or(&[] as &[usize], Vec::as_slice).iter().copied().map(DocumentId)
+    }
+
+    /// Gives a document another object of the same name, and returns the one that it had.
+    pub(crate) fn replace(&mut self, id: DocumentId, object: Arc<Value>) -> Option<Arc<Value>> {
+        let document = self.documents.get_mut(id.0)?;
+        let old = Arc::clone(document.value());
+        document.value = OnceLock::from(object);
+        for kind in Kind::of(&document.name).into_iter().chain([&Kind::REDIS_CANDIDATES]) {
+            self.lists.insert(kind, OnceLock::new());
+        }
+        Some(old)
+    }
+}
+
 fn is_configuration(lookup: &Lookup) -> bool {
     matches!(lookup, Lookup::Object(_)) && lookup.kind().is_some_and(|kind| kind.role == KindRole::Configuration)
 }

@@ -12,8 +12,8 @@ use super::locate::{locate_places, locate_values};
 use super::nearest::NearestFirst;
 use super::parallel::map_in_parallel;
 use super::resource::{Part, has_resource, read_parts};
-use super::set::ManifestSet;
-use crate::engine::{self, IGNORE, IGNORE_REASON, Judged, ResourcePart, Standing, as_its_maker_leaves_it};
+use super::set::{DocumentId, ManifestSet};
+use crate::engine::{self, Fixable, IGNORE, IGNORE_REASON, Judged, ResourcePart, Standing, as_its_maker_leaves_it};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Place};
 use crate::operators::{Component, Note};
 use crate::policy::{Action, Policies, labels_of};
@@ -44,6 +44,11 @@ impl ManifestSet {
         let mut workloads: Vec<ManifestWorkload> = read.into_iter().flatten().collect();
         join_sentinels(&mut workloads);
         workloads
+    }
+
+    /// Finds the document that a workload of this set means by a name.
+    pub(crate) fn find_id(&self, workload: &ManifestWorkload, name: &ObjectRef) -> Option<DocumentId> {
+        self.id_of(workload.inventory.find(name)?)
     }
 }
 
@@ -251,6 +256,15 @@ impl<'a> ManifestWorkload<'a> {
             judged.unapplied = Some(format!("it is applied once the apiVersion is {}", self.document.name.api_version));
         }
         judged
+    }
+
+    /// Lists the findings that an edit would fix. The first component of a resource has those of all.
+    pub(crate) fn find_fixable(&self, policies: &Policies) -> Vec<Fixable> {
+        match &self.part {
+            None => engine::find_fixable(policies, &self.workload, self.object(), &self.inventory),
+            Some(part) if part.is_first => engine::find_fixable_in_resource(policies, self.resource(), &self.inventory),
+            Some(_) => Vec::new(),
+        }
     }
 
     /// The words in its annotation that are not rule ids.

@@ -41,6 +41,7 @@ pub use self::marks::{MarkedValue, MarkedWorkload, Marks};
 pub(crate) use self::objects::ObjectReport;
 pub use self::overview::Overview;
 pub use self::page::Page;
+pub(crate) use self::page::counted;
 pub use self::policy_check::PolicyCheck;
 pub use self::repair::Repair;
 pub use self::rollout::NextRollout;

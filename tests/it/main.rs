@@ -10,6 +10,7 @@ mod cluster;
 mod deliveries;
 mod dist;
 mod docs;
+mod fix;
 mod images;
 mod laws;
 mod live;

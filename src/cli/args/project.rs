@@ -13,7 +13,10 @@ use super::settings::{Settings, SettingsArgs};
 use super::text_file;
 use crate::cli::failure::Failure;
 use crate::cli::progress;
-use crate::manifests::{ChartValues, Project, RenderOptions, find_sources, folder_of, list_sources};
+use crate::fix::Bases;
+use crate::manifests::{
+    ChartValues, ManifestSet, Project, RenderOptions, Sources, find_sources, folder_of, list_sources,
+};
 
 /// Manifests, overlays and charts. Flatten it first, as [`SettingsArgs`] requires.
 #[derive(Debug, Args)]
@@ -117,7 +120,34 @@ impl Input {
     /// Reads and renders everything, and says on standard error what could not be.
     pub(crate) fn read(&self, settings: &Settings) -> Result<Project, Failure> {
         let find = if self.options.is_off { list_sources } else { find_sources };
-        let mut sources = find(&self.paths, &settings.excludes);
+        self.read_sources(find(&self.paths, &settings.excludes))
+    }
+
+    pub(crate) fn paths(&self) -> &[PathBuf] {
+        &self.paths
+    }
+
+    /// Reads as [`Self::read`] does, and the bases of overlays too. Patches and templates are never taken for manifests,
+    /// also if nothing is rendered.
+    pub(crate) fn read_to_edit(&self, settings: &Settings) -> Result<(Project, Option<Bases>), Failure> {
+        let mut sources = find_sources(&self.paths, &settings.excludes);
+        if self.options.is_off && !(sources.overlays.is_empty() && sources.charts.is_empty()) {
+            let _ = writeln!(io::stderr(), "plimsoll: overlays and charts are skipped, since rendering is off");
+            sources.overlays.clear();
+            sources.charts.clear();
+        }
+        let mut files = sources.bases();
+        let project = self.read_sources(sources)?;
+        if files.is_empty() || project.renderings.is_empty() {
+            return Ok((project, None));
+        }
+        let set = ManifestSet::read(&files, self.options.namespace.as_deref());
+        let named = canonicalize_all(&list_sources(&self.paths, &settings.excludes).files);
+        files.retain(|file| !fs::canonicalize(file).is_ok_and(|real| named.contains(&real)));
+        Ok((project, Some(Bases { set, foreign: files })))
+    }
+
+    fn read_sources(&self, mut sources: Sources) -> Result<Project, Failure> {
         let typed = &self.options.typed;
         if sources.charts.is_empty() && !sources.absent && !(typed.files.is_empty() && typed.set.is_empty()) {
             return Err(Failure::Usage(

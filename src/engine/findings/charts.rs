@@ -45,6 +45,14 @@ impl<'a> ChartWording<'a> {
         }
     }
 
+    /// Returns the values that do what the fix of a finding does; `None` if the chart is unknown or has none.
+    pub(crate) fn values_for(&self, finding: &Finding) -> Option<String> {
+        match self.advice(finding)? {
+            Advice::Set(values) => Some(values),
+            Advice::Note(_) => None,
+        }
+    }
+
     fn advice(&self, finding: &Finding) -> Option<Advice> {
         let fix = ChartFix::new(self.context, self.workload, self.release?, finding)?;
         rules::entry(&finding.rule)?.in_values(&fix)

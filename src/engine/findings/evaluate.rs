@@ -8,7 +8,7 @@ use super::delivery::adapt_fix_to_delivery;
 use crate::engine::message::describe_unseen;
 use crate::kubernetes::{Place, text};
 use crate::policy::{Action, Facts, Policy};
-use crate::rules::{Applicability, Door, Edit, Finding, Identity, Scene, Severity, UNKNOWN_FACT};
+use crate::rules::{Applicability, Door, Edit, Finding, Identity, RuleInfo, Scene, Severity, UNKNOWN_FACT};
 use crate::workload::{Needs, Workload};
 
 /// Everything wrong with a workload, and what could not be seen, most severe first.
@@ -38,11 +38,20 @@ fn custom_findings(policy: &Policy, workload: &Workload, object: &Value) -> Vec<
 
 /// Runs the built-in rules, the only ones whose findings have fixes.
 pub(crate) fn builtin_findings(policy: &Policy, scene: &Scene) -> Vec<Finding> {
+    run_rules(policy, scene, |_| true)
+}
+
+/// Runs only the rules whose fixes can be applied.
+pub(crate) fn findings_with_stage(policy: &Policy, scene: &Scene) -> Vec<Finding> {
+    run_rules(policy, scene, |rule| rule.stage.is_some())
+}
+
+fn run_rules(policy: &Policy, scene: &Scene, is_wanted: fn(&RuleInfo) -> bool) -> Vec<Finding> {
     let workload = scene.workload();
     let mut findings = mark_assumed(workload, |workload| {
         let scene = scene.with_model(workload).with_writes(policy.writes);
         let mut findings = Vec::new();
-        for setting in policy.active_at(scene.context().door) {
+        for setting in policy.active_at(scene.context().door).filter(|setting| is_wanted(setting.info)) {
             setting.check.check_scene(&scene, &mut findings);
         }
         findings

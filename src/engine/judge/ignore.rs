@@ -45,6 +45,11 @@ fn read_annotation<'a>(object: &'a Value, key: &str) -> &'a str {
     json::at(object, "/metadata/annotations").and_then(|annotations| annotations.get(key)?.as_str()).unwrap_or_default()
 }
 
+/// Returns true if the annotation of `object` suppresses the findings of a rule.
+pub(super) fn is_ignored(object: &Value, rule: &str) -> bool {
+    read_ignored_ids(object).any(|word| word == ALL || word == rule)
+}
+
 fn unused_word(word: &str, workload: &Workload) -> Finding {
     let at = Pointer::new("/metadata/annotations").key(IGNORE);
     let message = format!("annotation {IGNORE}: no finding of {word} to suppress; remove it");

@@ -2,6 +2,7 @@
 
 pub(super) mod creation;
 pub(super) mod exceptions;
+pub(super) mod fixable;
 pub(super) mod ignore;
 pub(super) mod resource;
 pub(super) mod unapplied;
@@ -11,6 +12,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use self::creation::Creation;
+use self::fixable::{Fixable, find_in_workload};
 use self::unapplied::why_unapplied;
 use super::capacity::Capacity;
 use super::capacity::running::Running;
@@ -72,6 +74,18 @@ pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory
         judged.push(Judged { patches, unapplied, ..Judged::new(finding, action, suppressed_by) });
     }
     judged
+}
+
+/// Lists the findings of [`judge`] that an edit of the manifests would fix.
+pub(crate) fn find_fixable(
+    policies: &Policies,
+    workload: &Workload,
+    object: &Value,
+    inventory: &dyn Inventory,
+) -> Vec<Fixable> {
+    let policy = policies.of(&Target::workload(workload, object));
+    let context = read_context(policy, workload, object, inventory);
+    find_in_workload((policies, policy), &context, (workload, object), inventory)
 }
 
 /// The context of a manifest or of a stored object.

@@ -67,7 +67,7 @@ fn find_action(creation: &Creation, one: &Found) -> Action {
 }
 
 /// Tells whether data may exist: the resource is stored, or the manifests include claims that it left behind.
-fn read_past(parts: &[Part], inventory: &dyn Inventory, is_stored: bool) -> Past {
+pub(super) fn read_past(parts: &[Part], inventory: &dyn Inventory, is_stored: bool) -> Past {
     let mut unstored = parts.iter().filter(|_| !is_stored);
     let leftover = unstored.find_map(|part| describe_old_claims((&part.model.object, part.object()), inventory, None));
     let lifecycle = if is_stored || leftover.is_some() { Lifecycle::MayHoldData } else { Lifecycle::Creating };

@@ -10,8 +10,10 @@
 //! | `carry`, `rollout`, `keep` | the patch: owned values stay, and components that restart anyway get fixes |
 //! | `mutate`, `validate` | the two verdicts |
 //! | `judge` | the same for manifests and stored resources |
+//! | `fixable` | the fixes for a manifest, without a mark |
 
 mod carry;
+pub(super) mod fixable;
 mod found;
 pub(super) mod judge;
 mod keep;

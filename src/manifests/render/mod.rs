@@ -23,4 +23,4 @@ pub(super) use self::origin::Origin;
 pub(crate) use self::paths::normalize;
 pub(crate) use self::project::{ChartValues, Project, RenderOptions};
 pub(super) use self::signs::describes_release;
-pub(crate) use self::sources::{find_sources, list_sources};
+pub(crate) use self::sources::{Sources, find_sources, list_sources};

@@ -53,6 +53,12 @@ impl Origin {
         found.unwrap_or_else(|| self.anchor.clone())
     }
 
+    /// Returns the file and the name of the resource that Kustomize made an object from.
+    pub(crate) fn find_base(&self, rendered: &ObjectRef) -> Option<(Arc<str>, &ObjectRef)> {
+        let base = self.sources_of(rendered).into_iter().find(|source| !source.is_patch)?;
+        Some((base.layer.locate(&[], None)?.file, &base.name))
+    }
+
     fn search(&self, document: &Document, keys: &[String], line: Option<Line>) -> Option<Location> {
         let object: &Value = document.value();
         let sources = self.sources_of(&document.name);

@@ -10,7 +10,7 @@ use std::path::Path;
 use self::source::{SourceFile, read_all};
 
 /// A room, and the rooms that it may import.
-const MAY_IMPORT: [(&str, &[&str]); 24] = [
+const MAY_IMPORT: [(&str, &[&str]); 25] = [
     ("trust", &[]),
     ("budget", &[]),
     ("redis", &[]),
@@ -36,6 +36,7 @@ const MAY_IMPORT: [(&str, &[&str]); 24] = [
     ("live", &["cluster", "rules", "workload", "redis", "kubernetes", "trust"]),
     ("sandbox", &["engine", "policy", "manifests", "kubernetes", "cel", "admission", "cluster"]),
     ("impact", &["operators", "engine", "policy", "manifests", "kubernetes", "cel"]),
+    ("fix", &["manifests", "report", "engine", "policy", "patch", "rules", "workload", "redis", "kubernetes", "yaml"]),
     ("sizing", &["rules", "workload", "kubernetes"]),
     (
         "cli",
@@ -57,6 +58,7 @@ const MAY_IMPORT: [(&str, &[&str]); 24] = [
             "live",
             "sandbox",
             "impact",
+            "fix",
             "sizing",
         ],
     ),

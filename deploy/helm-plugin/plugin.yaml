@@ -1,0 +1,10 @@
+# Makes `plimsoll fix` a post-renderer of Helm 4 (docs/fix.md). `plimsoll` has to be on the PATH.
+apiVersion: v1
+type: postrenderer/v1
+name: plimsoll
+version: 0.2.0
+runtime: subprocess
+runtimeConfig:
+  platformCommand:
+    - command: plimsoll
+      args: [fix, "-"]

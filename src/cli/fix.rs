@@ -1,0 +1,128 @@
+//! `plimsoll fix`: applies the fixes that `check` names to the manifests themselves.
+
+use std::io::{self, BufWriter, IsTerminal as _, Write as _};
+use std::process::ExitCode;
+
+use clap::Args;
+
+use super::args::diagnostics::print_diagnostics;
+use super::args::manifests::print_notes;
+use super::args::policies::PolicyArgs;
+use super::args::project::{Input, ProjectArgs};
+use super::args::settings::Settings;
+use super::failure::Failure;
+use super::output::{print, print_bytes};
+use crate::fix::{Outcome, Selection, Tense, fix_manifests, fix_project, write_diff, write_summary};
+use crate::manifests::{ManifestSet, STDIN, read_stdin};
+use crate::policy::Policies;
+use crate::report::Page;
+use crate::rules;
+use crate::yaml;
+
+#[derive(Debug, Args)]
+pub(crate) struct Fix {
+    #[command(flatten)]
+    input: ProjectArgs,
+    /// Print a diff and change nothing; exit with 1 if anything would change.
+    #[arg(long)]
+    diff: bool,
+    /// Also apply Unsafe fixes, which may evict keys, move Pods or cost money.
+    #[arg(long = "unsafe")]
+    allows_unsafe: bool,
+    /// Apply only the fixes of this rule; may be repeated, or separated by commas.
+    #[arg(long, value_name = "ID", value_delimiter = ',')]
+    rule: Vec<String>,
+    #[command(flatten)]
+    policies: PolicyArgs,
+}
+
+impl Fix {
+    pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
+        let rules = self.rule.iter().map(|id| resolve_rule(id)).collect::<Result<_, _>>()?;
+        let selection = Selection { rules, allows_unsafe: self.allows_unsafe, ..Selection::default() };
+        let settings = self.input.load_settings()?;
+        let policies = self.policies.with_settings(&settings).load()?;
+        let mut input = self.input.resolve(&settings)?;
+        input.leave_out(settings.file.baseline.as_ref());
+        let stdin = read_stream(&input)?;
+        let (mut outcome, has_unread) = match &stdin {
+            Some(bytes) => fix_stream(bytes, &input, policies, &selection)?,
+            None => fix_paths(&input, &settings, policies, &selection)?,
+        };
+        self.deliver(&mut outcome, stdin.as_deref())?;
+        let has_failed = has_unread || !outcome.refused.is_empty() || (self.diff && !outcome.files.is_empty());
+        Ok(ExitCode::from(u8::from(has_failed)))
+    }
+
+    /// Prints the diff or the stream, or writes the files. Then prints the summary.
+    fn deliver(&self, outcome: &mut Outcome, stdin: Option<&[u8]>) -> Result<(), Failure> {
+        if self.diff {
+            print(|page| outcome.files.iter().try_for_each(|file| write_diff(page, file)))?;
+        } else if let Some(stdin) = stdin {
+            print_bytes(outcome.files.first().map_or(stdin, |file| &file.new_bytes))?;
+        } else {
+            outcome.write_files();
+            print_diagnostics(&outcome.refused);
+            return print(|page| write_summary(page, outcome, Tense::Fixed));
+        }
+        print_diagnostics(&outcome.refused);
+        let width = io::stderr().is_terminal().then(textwrap::termwidth);
+        let mut stderr = BufWriter::new(anstream::stderr().lock());
+        let tense = if self.diff { Tense::WouldFix } else { Tense::Fixed };
+        let _ = write_summary(&mut Page::new(&mut stderr, width), outcome, tense).and_then(|()| stderr.flush());
+        Ok(())
+    }
+}
+
+/// Reads standard input; `None` if files are to be fixed.
+fn read_stream(input: &Input) -> Result<Option<Vec<u8>>, Failure> {
+    if !input.paths().iter().any(|path| path.as_os_str() == "-") {
+        return Ok(None);
+    }
+    if input.paths().len() > 1 {
+        return Err(Failure::Usage("`-` can't be combined with other paths".to_owned()));
+    }
+    read_stdin().map(Some).map_err(|error| Failure::Run(format!("{STDIN}: {error}")))
+}
+
+/// Returns the outcome, and whether a document that may hold Redis could not be read.
+fn fix_stream(
+    bytes: &[u8],
+    input: &Input,
+    policies: Policies,
+    selection: &Selection,
+) -> Result<(Outcome, bool), Failure> {
+    let (text, _) = yaml::decode(bytes.to_vec()).map_err(|error| Failure::Run(format!("{STDIN} {error}")))?;
+    let mut set = ManifestSet::of_text(STDIN, &text, input.options.namespace.as_deref());
+    print_notes(&set);
+    let policies = policies.with_namespaces(set.namespaces());
+    Ok((fix_manifests(&mut set, &policies, selection, bytes), set.unread_redis > 0))
+}
+
+/// Returns the outcome, and whether anything that may hold Redis could not be read or rendered.
+fn fix_paths(
+    input: &Input,
+    settings: &Settings,
+    policies: Policies,
+    selection: &Selection,
+) -> Result<(Outcome, bool), Failure> {
+    let (mut project, bases) = input.read_to_edit(settings)?;
+    if project.plain.absent {
+        return Err(Failure::Usage("nothing was fixed, since a path can't be read".to_owned()));
+    }
+    let policies = policies.with_namespaces(project.sets().flat_map(ManifestSet::namespaces).collect());
+    let has_unread = !project.gaps.errors.is_empty() || project.sets().any(|set| set.unread_redis > 0);
+    Ok((fix_project(&mut project, bases, &policies, selection), has_unread))
+}
+
+/// Returns the present id of a rule that has a fix.
+fn resolve_rule(id: &str) -> Result<String, Failure> {
+    let fixable: Vec<&str> =
+        rules::entries().filter(|entry| entry.info.stage.is_some()).map(|entry| entry.info.id).collect();
+    let problem = match rules::entry(rules::resolve_alias(id)) {
+        Some(entry) if fixable.contains(&entry.info.id) => return Ok(entry.info.id.to_owned()),
+        Some(_) => "has no automatic fix",
+        None => "is not a rule",
+    };
+    Err(Failure::Usage(format!("--rule: `{id}` {problem}; these have one: {}", fixable.join(", "))))
+}

@@ -1,0 +1,115 @@
+//! The changes to a file as a unified diff, without passwords.
+
+use std::io;
+use std::ops::Range;
+
+use anstyle::{AnsiColor, Style};
+use serde_json::Value;
+use similar::udiff::UnifiedHunkHeader;
+use similar::{Algorithm, ChangeTag, DiffOp, capture_diff_slices, group_diff_ops};
+
+use super::file::{EditedFile, split_json_values};
+use crate::kubernetes::printable;
+use crate::redis::{HIDDEN, Redacted};
+use crate::report::Page;
+use crate::yaml::{mask_document, split_parts};
+
+const FILE: Style = Style::new().bold();
+const HUNK: Style = AnsiColor::Cyan.on_default();
+const ADDED: Style = AnsiColor::Green.on_default();
+const REMOVED: Style = AnsiColor::Red.on_default();
+
+/// Lines of context around a change.
+const CONTEXT: usize = 3;
+
+/// Writes the diff of one file. The real lines are compared, and the redacted ones are printed.
+pub(crate) fn write_diff(page: &mut Page<'_>, file: &EditedFile) -> io::Result<()> {
+    let [old, new] = [&file.old_text, &file.new_text].map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
+    let hunks = group_diff_ops(capture_diff_slices(Algorithm::Myers, &old, &new), CONTEXT);
+    let operations = hunks.iter().flatten();
+    let old_shown = redact(&file.old_text, &operations.clone().map(DiffOp::old_range).collect::<Vec<_>>());
+    let added = operations.filter(|operation| !matches!(operation, DiffOp::Equal { .. }));
+    let new_shown = redact(&file.new_text, &added.map(DiffOp::new_range).collect::<Vec<_>>());
+    let [old_shown, new_shown] = [&old_shown, &new_shown].map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
+    let name = printable(&file.name);
+    writeln!(page.out, "{FILE}--- {name}{FILE:#}\n{FILE}+++ {name}{FILE:#}")?;
+    for hunk in &hunks {
+        writeln!(page.out, "{HUNK}{}{HUNK:#}", UnifiedHunkHeader::new(hunk))?;
+        for change in hunk.iter().flat_map(|operation| operation.iter_changes(&old, &new)) {
+            let line = match change.old_index() {
+                Some(index) => old_shown.get(index),
+                None => change.new_index().and_then(|index| new_shown.get(index)),
+            };
+            write_line(page, change.tag(), line.copied().unwrap_or(HIDDEN))?;
+        }
+    }
+    Ok(())
+}
+
+fn write_line(page: &mut Page<'_>, tag: ChangeTag, line: &str) -> io::Result<()> {
+    let (sign, style) = match tag {
+        ChangeTag::Equal => (' ', Style::new()),
+        ChangeTag::Delete => ('-', REMOVED),
+        ChangeTag::Insert => ('+', ADDED),
+    };
+    let text = redact_comment(line.strip_suffix('\n').unwrap_or(line));
+    // A pipe gets tabs and carriage returns, which `patch` needs.
+    let text = if page.width.is_some() { printable(&text.trim_end().replace('\t', "    ")) } else { text };
+    writeln!(page.out, "{style}{sign}{text}{style:#}")?;
+    if line.ends_with('\n') { Ok(()) } else { writeln!(page.out, "\\ No newline at end of file") }
+}
+
+/// Redacts the documents that have one of these lines, which count from 0 and ascend. All lines keep their numbers.
+fn redact(text: &str, shown: &[Range<usize>]) -> String {
+    let (mut redacted, mut copied) = (String::with_capacity(text.len()), 0);
+    for part in split_parts(text.as_bytes()) {
+        let written = text.get(part.start..part.end).unwrap_or_default();
+        let next = shown.get(shown.partition_point(|lines| lines.end < part.line));
+        if next.is_none_or(|lines| lines.start >= part.line + written.matches('\n').count()) {
+            continue;
+        }
+        for piece in split_json_values(text, part) {
+            let written = text.get(piece.start..piece.end).unwrap_or_default();
+            redacted.push_str(text.get(copied..piece.start).unwrap_or_default());
+            redacted.push_str(&mask_document(written, HIDDEN, hide_passwords).unwrap_or_else(|| hide_lines(written)));
+            copied = piece.end;
+        }
+    }
+    redacted + text.get(copied..).unwrap_or_default()
+}
+
+/// Hides what can't be parsed, except for separators and comments.
+fn hide_lines(text: &str) -> String {
+    let is_harmless = |line: &str| matches!(line.trim(), "" | "---") || line.trim_start().starts_with('#');
+    text.split('\n').map(|line| if is_harmless(line) { line } else { HIDDEN }).collect::<Vec<_>>().join("\n")
+}
+
+fn hide_passwords(document: &Value) -> Value {
+    let mut shown = Redacted::object(document).into_value();
+    hide_secret_data(&mut shown, false);
+    shown
+}
+
+/// Hides all data of Secrets, also in Lists.
+fn hide_secret_data(value: &mut Value, is_secret: bool) {
+    let is_secret = is_secret || value.get("kind").is_some_and(|kind| kind == "Secret" || kind == "SecretList");
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(|item| hide_secret_data(item, is_secret)),
+        Value::Object(map) => {
+            for (key, member) in map {
+                match key.as_str() {
+                    "items" => hide_secret_data(member, is_secret),
+                    "data" | "stringData" if is_secret => *member = Value::Null,
+                    _ => {}
+                }
+            }
+        }
+        _ => {}
+    }
+}
+
+/// Hides a password that was commented out.
+fn redact_comment(line: &str) -> String {
+    let Some((code, comment)) = line.split_once('#') else { return line.to_owned() };
+    format!("{code}#{}", Redacted::object(&Value::from(comment)).value().as_str().unwrap_or(HIDDEN))
+}

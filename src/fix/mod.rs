@@ -1,0 +1,28 @@
+//! `plimsoll fix`: from findings to edited files.
+//!
+//! | file | job |
+//! |---|---|
+//! | `plan`, `round` | applies fixes to the objects in memory, stage by stage, until none is left |
+//! | `directive`, `words` | chooses where a directive is written, and finds its present value in a text |
+//! | `file` | writes the changed objects into the text of their file, and parses the result again |
+//! | `run` | plans again without the files that are refused |
+//! | `project` | decides which bases of overlays are edited, and lists the fixes of renderings |
+//! | `replace` | replaces a file on disk |
+//! | `diff`, `summary` | the output |
+
+mod diff;
+mod directive;
+mod file;
+mod plan;
+mod project;
+mod replace;
+mod round;
+mod run;
+mod summary;
+mod words;
+
+pub(crate) use self::diff::write_diff;
+pub(crate) use self::plan::Selection;
+pub(crate) use self::project::{Bases, fix_project};
+pub(crate) use self::run::{Outcome, fix_manifests};
+pub(crate) use self::summary::{Tense, write_summary};

@@ -1,0 +1,285 @@
+//! Applies fixes to the objects of a set until none is left. No file is touched.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::directive::{Directive, write_directive};
+use super::round::{Due, Edited, Round};
+use crate::engine::{self, Fixable};
+use crate::kubernetes::{ObjectRef, Pointer};
+use crate::manifests::{DocumentId, ManifestSet, ManifestWorkload, map_in_parallel};
+use crate::patch;
+use crate::policy::Policies;
+use crate::rules::{self, Applicability, Edit, Finding, Stage};
+
+/// Fixes that are still due after so many rounds undo one another.
+const MAX_ROUNDS: usize = 16;
+
+/// The fixes that the user asks for.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Selection {
+    /// Rule ids; empty for all.
+    pub(crate) rules: Vec<String>,
+    pub(crate) allows_unsafe: bool,
+    /// The objects whose own findings are left alone.
+    pub(crate) skipped: BTreeSet<DocumentId>,
+    /// The files that are read, but not edited.
+    pub(crate) foreign: BTreeSet<Arc<str>>,
+}
+
+impl Selection {
+    pub(super) fn has_rule(&self, finding: &Finding) -> bool {
+        self.rules.is_empty() || self.rules.iter().any(|id| finding.rule == **id)
+    }
+
+    pub(super) fn trusts(&self, finding: &Finding) -> bool {
+        self.allows_unsafe || finding.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Safe)
+    }
+}
+
+/// A finding across rounds: the document of its workload, its rule and its subject.
+pub(super) type Key = (DocumentId, String, String);
+
+/// A fix that was applied.
+pub(crate) struct Applied {
+    /// The file of the workload.
+    pub(crate) file: Arc<str>,
+    /// The file that was changed.
+    pub(crate) changed_file: Arc<str>,
+    pub(crate) fixable: Fixable,
+    pub(crate) description: String,
+    /// A warning for whoever applies the manifest to a cluster.
+    pub(crate) note: Option<String>,
+}
+
+#[derive(Default)]
+pub(super) struct Plan {
+    /// The changed objects as they were read.
+    pub(super) originals: BTreeMap<DocumentId, Arc<Value>>,
+    pub(super) applied: BTreeMap<Key, Applied>,
+    /// The fixes that are not applied because they change nothing, or don't end their finding.
+    pub(super) useless: BTreeMap<Key, Fixable>,
+    /// The files that may not be changed.
+    pub(super) locked: BTreeSet<Arc<str>>,
+    /// The fixes that would change such a file.
+    blocked: BTreeSet<Key>,
+    /// The number of fixes that are left only because they are Unsafe.
+    pub(super) unsafe_left: usize,
+    /// The fixes that a quota has no room for, each as a sentence.
+    pub(super) over_quota: Vec<String>,
+}
+
+/// The end of a round.
+enum Step {
+    Changed(BTreeMap<DocumentId, Arc<Value>>),
+    /// An earlier fix turned out to be useless, and has to be taken back.
+    StartOver,
+    Done,
+}
+
+impl Plan {
+    /// Takes back all earlier fixes, and applies those that are selected.
+    pub(super) fn run(&mut self, set: &mut ManifestSet, policies: &Policies, selection: &Selection) {
+        self.take_back(set);
+        let mut rounds = 0;
+        loop {
+            rounds += 1;
+            match self.step(set, policies, selection, rounds >= MAX_ROUNDS) {
+                Step::Changed(drafts) => {
+                    for (document, object) in drafts {
+                        if let Some(original) = set.replace(document, object) {
+                            self.originals.entry(document).or_insert(original);
+                        }
+                    }
+                }
+                Step::StartOver => {
+                    self.take_back(set);
+                    rounds = 0;
+                }
+                Step::Done => return,
+            }
+        }
+    }
+
+    fn take_back(&mut self, set: &mut ManifestSet) {
+        for (document, original) in std::mem::take(&mut self.originals) {
+            set.replace(document, original);
+        }
+        self.applied.clear();
+    }
+
+    fn step(&mut self, set: &ManifestSet, policies: &Policies, selection: &Selection, is_last: bool) -> Step {
+        let workloads = set.workloads_under(Some(policies));
+        let mut due = self.find_due(set, policies, &workloads, selection);
+        let useless = self.useless.len();
+        for one in &due {
+            let key = key_of(one.owner, &one.fixable);
+            let earlier = self.applied.get(&key).and_then(|earlier| earlier.fixable.finding.fix.as_ref());
+            if is_last || earlier.is_some_and(|earlier| earlier.edits == one.edits()) {
+                self.useless.insert(key, one.fixable.clone());
+            }
+        }
+        if self.useless.len() > useless {
+            return Step::StartOver;
+        }
+        let Some(first) = due.iter().map(rank).min() else {
+            let drafts = self.fix_services(set, policies, &workloads, selection);
+            return if drafts.is_empty() { Step::Done } else { Step::Changed(drafts) };
+        };
+        due.retain(|one| rank(one) == first);
+        // Of two fixes for one directive, the second is derived again from the result of the first.
+        let mut directives = BTreeSet::new();
+        due.retain(|one| {
+            let directive = Directive::of(one).filter(|_| one.fixable.fields.is_empty());
+            directive.is_none_or(|it| directives.insert((one.owner, it.container.to_owned(), it.name.to_owned())))
+        });
+        let mut round = Round::new(set, policies, &workloads, &due);
+        for one in &due {
+            match apply(&round, one) {
+                Some(edited) => self.record(set, &mut round.drafts, (one.owner, &one.fixable), edited),
+                None => drop(self.useless.insert(key_of(one.owner, &one.fixable), one.fixable.clone())),
+            }
+        }
+        Step::Changed(round.drafts)
+    }
+
+    fn find_due<'a>(
+        &mut self,
+        set: &ManifestSet,
+        policies: &Policies,
+        workloads: &'a [ManifestWorkload<'a>],
+        selection: &Selection,
+    ) -> Vec<Due<'a>> {
+        let found = map_in_parallel(workloads, |workload| workload.find_fixable(policies));
+        let mut due = Vec::new();
+        self.unsafe_left = 0;
+        self.over_quota.clear();
+        for (workload, found) in workloads.iter().zip(found) {
+            let owner = set.find_id(workload, workload.name()).filter(|owner| !selection.skipped.contains(owner));
+            let Some(owner) = owner.filter(|owner| !self.is_locked(set, *owner)) else { continue };
+            for fixable in found.into_iter().filter(|fixable| selection.has_rule(&fixable.finding)) {
+                let key = key_of(owner, &fixable);
+                let finding = &fixable.finding;
+                let no_room = finding.fix.as_ref().and_then(|fix| fix.no_room.as_ref());
+                if !selection.trusts(finding) {
+                    self.unsafe_left += usize::from(no_room.is_none());
+                } else if let Some(why) = no_room {
+                    self.over_quota.push(format!("{}: {} is not fixed: {why}", finding.workload, finding.rule));
+                } else if !self.useless.contains_key(&key) && !self.blocked.contains(&key) {
+                    due.push(Due { workload, owner, fixable });
+                }
+            }
+        }
+        due
+    }
+
+    /// Fixes the Services that no workload names, as admission would.
+    fn fix_services(
+        &mut self,
+        set: &ManifestSet,
+        policies: &Policies,
+        workloads: &[ManifestWorkload],
+        selection: &Selection,
+    ) -> BTreeMap<DocumentId, Arc<Value>> {
+        let mut skipped = selection.skipped.clone();
+        for workload in workloads {
+            let service = workload.workload.governing.as_ref().and_then(|governing| governing.service.value());
+            skipped.extend(service.and_then(|service| set.find_id(workload, &service.object)));
+        }
+        let mut drafts = BTreeMap::new();
+        for document in set.ids_of_kind("Service").filter(|service| !skipped.contains(service)) {
+            let Some(service) = set.document(document).map(|document| document.value()) else { continue };
+            let fixable = engine::find_fixable_in_service(policies, service);
+            let Some(fixable) = fixable.filter(|one| selection.has_rule(&one.finding)) else { continue };
+            let mut object = Value::clone(service);
+            if patch::apply_fix(&mut object, None, &fixable.finding) == Ok(true) {
+                let edited = Edited { document, object: Arc::new(object), description: None };
+                self.record(set, &mut drafts, (document, &fixable), edited);
+            }
+        }
+        drafts
+    }
+
+    fn is_locked(&self, set: &ManifestSet, document: DocumentId) -> bool {
+        set.document(document).is_none_or(|document| self.locked.contains(&document.file))
+    }
+
+    fn record(
+        &mut self,
+        set: &ManifestSet,
+        drafts: &mut BTreeMap<DocumentId, Arc<Value>>,
+        (owner, fixable): (DocumentId, &Fixable),
+        edited: Edited,
+    ) {
+        let key = key_of(owner, fixable);
+        let documents = set.document(owner).zip(set.document(edited.document));
+        let Some((owner, changed)) = documents.filter(|_| !self.is_locked(set, edited.document)) else {
+            self.blocked.insert(key);
+            return;
+        };
+        let described = fixable.finding.fix.as_ref().map(|fix| fix.description.clone());
+        let applied = Applied {
+            file: Arc::clone(&owner.file),
+            changed_file: Arc::clone(&changed.file),
+            fixable: fixable.clone(),
+            note: warn_of_immutable(&changed.name, changed.value(), &edited.object),
+            description: edited.description.or(described).unwrap_or_default(),
+        };
+        self.applied.insert(key, applied);
+        drafts.insert(edited.document, edited.object);
+    }
+}
+
+fn key_of(owner: DocumentId, fixable: &Fixable) -> Key {
+    (owner, fixable.finding.rule.to_string(), fixable.finding.subject.clone())
+}
+
+pub(super) fn stage_of(finding: &Finding) -> Option<Stage> {
+    rules::entry(&finding.rule)?.info.stage
+}
+
+/// Orders the rounds. Requests and maxmemory depend on the limit, and a startupProbe on maxmemory and the other probes.
+fn rank(due: &Due) -> u8 {
+    match stage_of(&due.fixable.finding) {
+        Some(Stage::Limit) => 0,
+        Some(Stage::Request | Stage::Maxmemory | Stage::Probes) => 1,
+        Some(Stage::Network | Stage::Topology) | None => 2,
+    }
+}
+
+/// Returns the object that a fix changes, with the fix; `None` if it has no place for it.
+fn apply(round: &Round, due: &Due) -> Option<Edited> {
+    if !due.fixable.fields.is_empty() {
+        let object = Arc::new(due.fixable.write_fields(round.object(due.owner)?)?);
+        return Some(Edited { document: due.owner, object, description: None });
+    }
+    if let Some(directive) = Directive::of(due) {
+        return write_directive(round, due, directive);
+    }
+    let document = match due.edits().first()? {
+        Edit::Set { object: Some(other), .. } => round.set.find_id(due.workload, other)?,
+        _ => due.owner,
+    };
+    let mut object = Value::clone(round.object(document)?);
+    patch::apply_fix(&mut object, Some(&due.workload.workload), &due.fixable.finding).ok()?;
+    Some(Edited { document, object: Arc::new(object), description: None })
+}
+
+/// Says so if the API server refuses the change as an update.
+fn warn_of_immutable(name: &ObjectRef, old: &Value, new: &Value) -> Option<String> {
+    let is_changed = |at: &str| Pointer::new(at).find(old) != Pointer::new(at).find(new);
+    if is_changed("/spec/clusterIP") {
+        return Some(format!(
+            "clusterIP is immutable: if {name} exists with a cluster IP, delete it before you apply this. Clients that use \
+             that IP lose it"
+        ));
+    }
+    if is_changed("/spec/serviceName") {
+        return Some(format!(
+            "serviceName is immutable: if {name} exists, delete it with --cascade=orphan before you apply this"
+        ));
+    }
+    (old["immutable"] == true).then(|| format!("{name} is immutable: if it exists, delete it before you apply this"))
+}

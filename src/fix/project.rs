@@ -1,0 +1,134 @@
+//! Fixes a repository that has Kustomize overlays and Helm charts beside its plain manifests.
+//!
+//! A rendering is in no file, so its fixes are only listed. A base is edited if every overlay needs the same fixes: a
+//! maxmemory that fits the base's limit would be wrong under an overlay's.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::PathBuf;
+
+use serde_json::Value;
+
+use super::plan::{Plan, Selection};
+use super::run::{Outcome, fix_manifests};
+use crate::kubernetes::ObjectRef;
+use crate::manifests::{DocumentId, ManifestSet, ManifestWorkload, Project};
+use crate::policy::Policies;
+use crate::rules::{Applicability, Edit};
+
+/// The fields of a container that fixes are derived from, or written to.
+const FIELDS: [&str; 6] = ["command", "args", "resources", "livenessProbe", "readinessProbe", "startupProbe"];
+
+/// The files that kustomizations list as resources.
+pub(crate) struct Bases {
+    pub(crate) set: ManifestSet,
+    /// The names of those that are outside the paths to fix, or excluded.
+    pub(crate) foreign: Vec<PathBuf>,
+}
+
+/// Computes the fixed files of a project, and writes none.
+pub(crate) fn fix_project(
+    project: &mut Project,
+    bases: Option<Bases>,
+    policies: &Policies,
+    selection: &Selection,
+) -> Outcome {
+    let mut outcome = fix_manifests(&mut project.plain, policies, selection, &[]);
+    let mut covered = vec![BTreeSet::new(); project.renderings.len()];
+    // An overlay that was not built may need other values.
+    if let Some(Bases { mut set, foreign }) = bases.filter(|_| project.gaps.errors.is_empty()) {
+        let mut selection = selection.clone();
+        selection.foreign = foreign.iter().map(|file| file.display().to_string().into()).collect();
+        selection.skipped = compare_with_overlays(&set, &project.renderings, (policies, &selection), &mut covered);
+        // An overlay may give a Service another type.
+        selection.skipped.extend(set.ids_of_kind("Service"));
+        outcome.append(fix_manifests(&mut set, policies, &selection, &[]));
+    }
+    for (rendering, skipped) in project.renderings.iter_mut().zip(covered) {
+        let mut plan = Plan::default();
+        plan.run(rendering, policies, &Selection { skipped, ..selection.clone() });
+        outcome.by_hand.extend(plan.applied.into_values());
+    }
+    outcome
+}
+
+/// Returns the workloads of the bases that may not be fixed. Adds the renderings of the others to `covered`.
+fn compare_with_overlays(
+    bases: &ManifestSet,
+    renderings: &[ManifestSet],
+    (policies, selection): (&Policies, &Selection),
+    covered: &mut [BTreeSet<DocumentId>],
+) -> BTreeSet<DocumentId> {
+    let mut made_from: BTreeMap<_, Vec<(usize, ManifestWorkload)>> = BTreeMap::new();
+    for (index, rendering) in renderings.iter().enumerate() {
+        for workload in rendering.workloads_under(Some(policies)).into_iter().filter(ManifestWorkload::is_first) {
+            if let Some((file, name)) = rendering.find_base(workload.name()) {
+                made_from.entry(identify(&file, name)).or_default().push((index, workload));
+            }
+        }
+    }
+    let mut skipped = BTreeSet::new();
+    for base in bases.workloads_under(Some(policies)).iter().filter(|base| base.is_first()) {
+        let Some(id) = bases.find_id(base, base.name()) else { continue };
+        let file = bases.document(id).map(|document| &document.file).filter(|file| !selection.foreign.contains(*file));
+        let Some(rendered) = file.and_then(|file| made_from.get(&identify(file, base.name()))) else {
+            skipped.insert(id);
+            continue;
+        };
+        let wanted = Inputs::of(base, policies, selection);
+        if !rendered.iter().all(|(_, workload)| wanted.hold_in(&Inputs::of(workload, policies, selection))) {
+            skipped.insert(id);
+            continue;
+        }
+        for (index, workload) in rendered {
+            if let Some((covered, rendering)) = covered.get_mut(*index).zip(renderings.get(*index)) {
+                covered.extend(rendering.find_id(workload, workload.name()));
+            }
+        }
+    }
+    skipped
+}
+
+fn identify(file: &str, name: &ObjectRef) -> (Option<PathBuf>, String, String) {
+    (fs::canonicalize(file).ok(), name.kind.clone(), name.name.clone())
+}
+
+/// The facts about a workload that decide its fixes.
+struct Inputs {
+    fields: Vec<Option<Value>>,
+    /// The known maxmemory of each server.
+    maxmemory: Vec<Option<u64>>,
+    /// The rule, subject, trust and values of each fix that is due.
+    fixes: Vec<(String, String, Applicability, Vec<Value>)>,
+}
+
+impl Inputs {
+    fn of(workload: &ManifestWorkload, policies: &Policies, selection: &Selection) -> Self {
+        let mut fields = vec![workload.component().and_then(|_| workload.resource().get("spec").cloned())];
+        for container in workload.workload.redis_containers() {
+            fields.extend(FIELDS.map(|field| container.at.key(field).find(workload.object()).cloned()));
+        }
+        let configs = workload.workload.servers().map(|server| server.config.as_ref());
+        let maxmemory = configs.map(|config| Some(config?.maxmemory.value()?.value)).collect();
+        let mut fixes = Vec::new();
+        for finding in workload.find_fixable(policies).into_iter().map(|fixable| fixable.finding) {
+            let is_selected = selection.has_rule(&finding) && selection.trusts(&finding);
+            let Some(fix) = finding.fix.filter(|fix| is_selected && fix.no_room.is_none()) else { continue };
+            let values = fix.edits.into_iter().map(|edit| match edit {
+                Edit::Set { value, .. } => value,
+                Edit::Directive { value, .. } => Value::from(value),
+            });
+            // A component is named after its resource, to which an overlay may add a prefix.
+            let subject = if workload.component().is_some() { String::new() } else { finding.subject };
+            fixes.push((finding.rule.to_string(), subject, fix.applicability, values.collect()));
+        }
+        Self { fields, maxmemory, fixes }
+    }
+
+    /// Returns true if the fixes of a base are right for a rendering of it. That may know more, from a generated ConfigMap.
+    fn hold_in(&self, rendered: &Self) -> bool {
+        self.fields == rendered.fields
+            && self.maxmemory.iter().zip(&rendered.maxmemory).all(|(base, rendered)| base.is_none() || base == rendered)
+            && self.fixes.iter().all(|fix| rendered.fixes.contains(fix))
+    }
+}

@@ -1,0 +1,130 @@
+//! Plans fixes, and edits the texts of their files.
+//!
+//! A fix in one file may depend on one in another, as a maxmemory in a ConfigMap does on a new limit. So if a file is
+//! refused, all fixes are planned again without it.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use super::file::{Changed, EditedFile, edit_file, refuse};
+use super::plan::{Applied, Plan, Selection};
+use super::replace::replace_file;
+use crate::manifests::{ManifestSet, STDIN, map_in_parallel, read_file};
+use crate::policy::Policies;
+use crate::yaml::Diagnostic;
+
+/// The result of fixing a set of manifests.
+#[derive(Default)]
+pub(crate) struct Outcome {
+    /// The files that change, by name.
+    pub(crate) files: Vec<EditedFile>,
+    /// The fixes, in the order of their workloads.
+    pub(crate) applied: Vec<Applied>,
+    /// The fixes of rendered charts and overlays, which are in no file.
+    pub(crate) by_hand: Vec<Applied>,
+    /// The files and fixes that were refused.
+    pub(crate) refused: Vec<Diagnostic>,
+    /// The number of fixes that are left only because they are Unsafe.
+    pub(crate) unsafe_left: usize,
+    /// The fixes that a quota has no room for, each as a sentence.
+    pub(crate) over_quota: Vec<String>,
+}
+
+impl Outcome {
+    pub(super) fn append(&mut self, other: Self) {
+        self.files.extend(other.files);
+        self.applied.extend(other.applied);
+        self.by_hand.extend(other.by_hand);
+        self.refused.extend(other.refused);
+        self.unsafe_left += other.unsafe_left;
+        self.over_quota.extend(other.over_quota);
+    }
+
+    /// Replaces the files on disk. One that can't be replaced is refused, and its fixes are dropped.
+    pub(crate) fn write_files(&mut self) {
+        let results = map_in_parallel(&self.files, replace_file);
+        for (file, result) in std::mem::take(&mut self.files).into_iter().zip(results) {
+            match result {
+                Ok(()) => self.files.push(file),
+                Err(error) => {
+                    self.refused.push(refuse(&file.name, &error.to_string()));
+                    self.applied.retain(|applied| applied.changed_file != file.name);
+                }
+            }
+        }
+    }
+}
+
+/// Computes the fixed files, and writes none. `stdin` holds the bytes of standard input, if the set was read from there.
+pub(crate) fn fix_manifests(
+    set: &mut ManifestSet,
+    policies: &Policies,
+    selection: &Selection,
+    stdin: &[u8],
+) -> Outcome {
+    let (mut plan, mut refused) = (Plan::default(), Vec::new());
+    plan.locked.clone_from(&selection.foreign);
+    let files = loop {
+        plan.run(set, policies, selection);
+        let (files, errors) = edit_files(set, &plan, stdin);
+        if errors.is_empty() {
+            break files;
+        }
+        plan.locked.extend(errors.iter().filter_map(|error| error.file.clone()));
+        refused.extend(errors);
+    };
+    // A policy that wants a directive in a ConfigMap leaves it to the user if there is none.
+    for ((owner, rule, _), fixable) in plan.useless.iter().filter(|(_, fixable)| !fixable.needs_config_map) {
+        let why = format!("{}: the fix of {rule} has no effect here", fixable.finding.workload);
+        refused.extend(set.document(*owner).map(|document| refuse(&document.file, &why)));
+    }
+    let Plan { applied, unsafe_left, over_quota, .. } = plan;
+    Outcome { files, applied: applied.into_values().collect(), by_hand: Vec::new(), refused, unsafe_left, over_quota }
+}
+
+fn edit_files(set: &ManifestSet, plan: &Plan, stdin: &[u8]) -> (Vec<EditedFile>, Vec<Diagnostic>) {
+    let mut by_file: BTreeMap<&Arc<str>, Vec<Changed>> = BTreeMap::new();
+    for (id, old) in &plan.originals {
+        if let Some(document) = set.document(*id).filter(|document| document.value() != old) {
+            by_file.entry(&document.file).or_default().push(Changed { old, document });
+        }
+    }
+    let by_file: Vec<_> = by_file.into_iter().collect();
+    let edited = map_in_parallel(&by_file, |(name, changed)| {
+        let (real, bytes) = if ***name == *STDIN { (PathBuf::new(), stdin.to_vec()) } else { read_again(name)? };
+        Ok::<_, Diagnostic>((real, edit_file(name, bytes, changed)?))
+    });
+    let (mut files, mut errors) = (Vec::<EditedFile>::new(), Vec::new());
+    // Symbolic links give one file several names.
+    let mut by_real_path = BTreeMap::new();
+    for result in edited {
+        match result {
+            Err(error) => errors.push(error),
+            Ok((real, file)) => match files.get(*by_real_path.entry(real).or_insert(files.len())) {
+                None => files.push(file),
+                Some(same) if same.new_bytes == file.new_bytes => {}
+                Some(same) => {
+                    let why = format!("{} and {} are one file, but need different fixes", same.name, file.name);
+                    errors.extend([refuse(&same.name, &why), refuse(&file.name, &why)]);
+                }
+            },
+        }
+    }
+    (files, errors)
+}
+
+/// Returns the real path of a file, and its bytes.
+fn read_again(name: &str) -> Result<(PathBuf, Vec<u8>), Diagnostic> {
+    let path = Path::new(name);
+    if path.exists() && !path.is_file() {
+        return Err(refuse(name, "it is not a regular file; pipe it into `plimsoll fix -`"));
+    }
+    let read = fs::canonicalize(path).and_then(|real| Ok((real, read_file(path)?)));
+    let (real, bytes) = read.map_err(|error| refuse(name, &error.to_string()))?;
+    if real.ancestors().any(|folder| folder.ends_with("templates") && folder.with_file_name("Chart.yaml").is_file()) {
+        return Err(refuse(name, "it is a template of a Helm chart; use `plimsoll fix -` as a post-renderer"));
+    }
+    Ok((real, bytes))
+}

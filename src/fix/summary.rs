@@ -1,0 +1,80 @@
+//! Lists the fixes for people.
+
+use std::io;
+
+use anstyle::Style;
+
+use super::plan::{Applied, stage_of};
+use super::run::Outcome;
+use crate::kubernetes::printable;
+use crate::report::{Page, counted};
+use crate::rules::{Applicability, Stage};
+
+const BOLD: Style = Style::new().bold();
+
+/// Whether the fixes were written.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Tense {
+    Fixed,
+    WouldFix,
+}
+
+/// Writes each fix under its workload, then the totals.
+pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Result<()> {
+    let Outcome { files, applied, by_hand, refused, unsafe_left, over_quota } = outcome;
+    for fixes in applied.chunk_by(is_of_one_workload) {
+        write_workload(page, fixes, "")?;
+    }
+    for fixes in by_hand.chunk_by(is_of_one_workload) {
+        write_workload(page, fixes, "not fixed: rendered from ")?;
+    }
+    over_quota.iter().try_for_each(|sentence| page.wrapped(sentence, 0))?;
+    let verb = if tense == Tense::Fixed { "Fixed" } else { "Would fix" };
+    let total = match (applied.len(), refused.len() + over_quota.len() + by_hand.len()) {
+        (0, 0) => "Nothing to fix.".to_owned(),
+        (0, _) => "Nothing was fixed.".to_owned(),
+        (fixes, _) => format!("{verb} {} in {}.", counted(fixes, "finding"), counted(files.len(), "file")),
+    };
+    let more = match unsafe_left {
+        0 => String::new(),
+        left => format!(" --unsafe would fix {left} more."),
+    };
+    page.wrapped(&format!("{total}{more}"), 0)?;
+    if !by_hand.is_empty() {
+        let left = counted(by_hand.len(), "finding");
+        let advice = "change their values or patches, or pipe the rendering through `plimsoll fix -`";
+        page.wrapped(&format!("Charts and overlays have {left} left to fix: {advice}."), 0)?;
+    }
+    if applied.iter().any(|one| matches!(stage_of(&one.fixable.finding), Some(Stage::Limit | Stage::Maxmemory))) {
+        page.wrapped(
+            "If a server already runs, compare its used_memory with the new maxmemory and limit before you apply this.",
+            0,
+        )?;
+    }
+    Ok(())
+}
+
+fn is_of_one_workload(one: &Applied, other: &Applied) -> bool {
+    one.file == other.file && one.fixable.finding.workload == other.fixable.finding.workload
+}
+
+fn write_workload(page: &mut Page<'_>, fixes: &[Applied], label: &str) -> io::Result<()> {
+    let Some(first) = fixes.first() else { return Ok(()) };
+    let workload = printable(&first.fixable.finding.workload.to_string());
+    writeln!(page.out, "{BOLD}{workload}{BOLD:#}  {label}{}", printable(&first.file))?;
+    for Applied { fixable, description, note, file, changed_file } in fixes {
+        let finding = &fixable.finding;
+        let is_safe = finding.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Safe);
+        let trust = if is_safe { "" } else { ", unsafe" };
+        page.wrapped(&format!("{} ({}{trust})", finding.rule, finding.subject), 2)?;
+        let elsewhere = if changed_file == file { String::new() } else { format!(", in {changed_file}") };
+        page.wrapped(&format!("{description}{elsewhere}"), 4)?;
+        if let Some(values) = &fixable.values {
+            page.wrapped(&format!("or {values}"), 4)?;
+        }
+        if let Some(note) = note {
+            page.wrapped(&format!("note: {note}"), 4)?;
+        }
+    }
+    writeln!(page.out)
+}

@@ -1,0 +1,53 @@
+//! A directive in a text: a line of redis.conf, or an option in a script or a variable.
+
+use crate::rules::maxmemory::size;
+
+/// Characters between the name of a directive and its value.
+const SEPARATORS: [char; 6] = [' ', '\t', '"', '\'', '\\', '\n'];
+
+/// Returns true if two values mean the same, as `1gb` and `1024MB` do.
+pub(super) fn means_the_same(one: &str, other: &str) -> bool {
+    one.eq_ignore_ascii_case(other)
+        || size::of_directive(one).is_some_and(|bytes| size::of_directive(other) == Some(bytes))
+}
+
+/// Replaces the value `old` of a directive outside comments: everywhere, or only on one line, counted from 1. Returns
+/// `None` if the text has no such value.
+pub(super) fn replace_value(text: &str, line: Option<usize>, name: &str, (old, new): (&str, &str)) -> Option<String> {
+    let (mut edited, mut copied) = (String::new(), 0);
+    let mut start = 0;
+    for (index, written) in text.split_inclusive('\n').enumerate() {
+        let is_wanted = line.is_none_or(|line| line == index + 1) && !written.trim_start().starts_with('#');
+        for (at, _) in written.to_ascii_lowercase().match_indices(name).filter(|_| is_wanted) {
+            let before = written.get(..at)?;
+            let rest = text.get(start + at + name.len()..)?;
+            let value = rest.trim_start_matches(SEPARATORS);
+            let length = value.find(|letter| !is_of_word(letter)).unwrap_or(value.len());
+            let is_name = (before.ends_with("--") || !before.ends_with(is_of_word)) && value.len() < rest.len();
+            if is_name && means_the_same(value.get(..length)?, old) {
+                let value_start = text.len() - value.len();
+                edited.extend([text.get(copied..value_start)?, new]);
+                copied = value_start + length;
+            }
+        }
+        start += written.len();
+    }
+    (copied > 0).then(|| edited + text.get(copied..).unwrap_or_default())
+}
+
+fn is_of_word(letter: char) -> bool {
+    letter.is_alphanumeric() || matches!(letter, '-' | '_' | '.')
+}
+
+/// Adds a line after the last one that is not blank, with the line ending that the text has.
+pub(super) fn add_line(text: &str, line: &str) -> String {
+    let content = text.trim_ascii_end().len();
+    if content == 0 {
+        return format!("{line}\n");
+    }
+    let end =
+        text.get(content..).and_then(|rest| rest.find(['\r', '\n'])).map_or(text.len(), |length| content + length);
+    let (before, after) = text.split_at(end);
+    let newline = if text.contains("\r\n") { "\r\n" } else { "\n" };
+    format!("{before}{newline}{line}{after}")
+}

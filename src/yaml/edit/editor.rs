@@ -1,0 +1,248 @@
+//! Turns the difference between two trees into splices of the text.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Map, Value};
+use serde_saphyr::granit_parser::{ScalarStyle, StructureStyle};
+
+use super::error::EditError;
+use super::layout::{Layout, Lines, has_members, print_scalar};
+use super::lines::{Splice, after, apply_splices, before, indentation, line_before, line_end, newline_at, starts_line};
+use super::node::{Node, Outline, Shape};
+use super::string::splice_string;
+
+/// A new state of one object in a document. It may replace values and add members, but not remove any.
+pub(crate) struct Change<'a> {
+    /// The keys and indices from the root of the document to the object.
+    pub(crate) keys: Vec<String>,
+    pub(crate) old: &'a Value,
+    pub(crate) new: &'a Value,
+}
+
+/// Returns the text of a document with the changes.
+pub(crate) fn edit_document(text: &str, changes: &[Change]) -> Result<String, EditError> {
+    let Outline { root, aliased } = Outline::read(text).ok_or(EditError::Layout)?;
+    let mut editor = Editor { text, layout: Layout::of(text, &root), aliased, splices: Vec::new() };
+    for change in changes {
+        let mut slot = Slot { key: None, node: &root, is_in_flow: false };
+        for key in &change.keys {
+            editor.refuse_shared(slot)?;
+            slot = slot.child(key)?;
+        }
+        editor.edit(slot, change.old, change.new)?;
+    }
+    apply_splices(text, editor.splices).ok_or(EditError::Layout)
+}
+
+/// A value with its surroundings.
+#[derive(Clone, Copy)]
+struct Slot<'a> {
+    /// `None` for the root and for an item of a sequence.
+    key: Option<&'a Node<'a>>,
+    node: &'a Node<'a>,
+    is_in_flow: bool,
+}
+
+impl Slot<'_> {
+    fn child(self, name: &str) -> Result<Self, EditError> {
+        match &self.node.shape {
+            Shape::Mapping(entries, style) => {
+                // The last of duplicate keys counts. A key that is not written here comes from a merge.
+                let (key, node) =
+                    entries.iter().rfind(|(key, _)| key.text() == name).ok_or_else(|| self.shared(name))?;
+                Ok(Self { key: Some(key), node, is_in_flow: *style == StructureStyle::Flow })
+            }
+            Shape::Sequence(items, style) => {
+                let node = name.parse().ok().and_then(|index: usize| items.get(index)).ok_or(EditError::Layout)?;
+                Ok(Self { key: None, node, is_in_flow: *style == StructureStyle::Flow })
+            }
+            Shape::Alias(_) | Shape::Scalar(_) => Err(EditError::Layout),
+        }
+    }
+
+    fn shared(self, key: &str) -> EditError {
+        EditError::Shared { key: key.to_owned(), byte: self.key.unwrap_or(self.node).range.start }
+    }
+}
+
+struct Editor<'a> {
+    text: &'a str,
+    layout: Layout,
+    aliased: BTreeSet<usize>,
+    splices: Vec<Splice>,
+}
+
+impl<'a> Editor<'a> {
+    fn refuse_shared(&self, slot: Slot) -> Result<(), EditError> {
+        if matches!(slot.node.shape, Shape::Alias(_)) || self.aliased.contains(&slot.node.anchor) {
+            return Err(slot.shared(slot.key.map_or("-", Node::text)));
+        }
+        Ok(())
+    }
+
+    fn edit(&mut self, slot: Slot, old: &Value, new: &Value) -> Result<(), EditError> {
+        if old == new {
+            return Ok(());
+        }
+        self.refuse_shared(slot)?;
+        match (&slot.node.shape, old, new) {
+            (Shape::Mapping(entries, style), Value::Object(old), Value::Object(new)) if !entries.is_empty() => {
+                self.edit_mapping(slot, (entries, *style), old, new)
+            }
+            (Shape::Sequence(items, style), Value::Array(old), Value::Array(new)) if !items.is_empty() => {
+                for (index, (old, new)) in old.iter().zip(new).enumerate() {
+                    self.edit(slot.child(&index.to_string())?, old, new)?;
+                }
+                self.add_items(slot.node, (items, *style), new.get(old.len()..).ok_or(EditError::Layout)?);
+                Ok(())
+            }
+            (Shape::Scalar(scalar), Value::String(_), Value::String(text)) => {
+                match splice_string(self.text, slot.node, scalar, text) {
+                    Some(splices) => self.splices.extend(splices),
+                    None => self.replace(slot, new)?,
+                }
+                Ok(())
+            }
+            _ if has_members(old) => Err(EditError::Layout),
+            _ => self.replace(slot, new),
+        }
+    }
+
+    fn edit_mapping(
+        &mut self,
+        slot: Slot,
+        (entries, style): (&[(Node, Node)], StructureStyle),
+        old: &Map<String, Value>,
+        new: &Map<String, Value>,
+    ) -> Result<(), EditError> {
+        let mut added = Vec::new();
+        for (key, value) in new {
+            match old.get(key) {
+                Some(old) if old == value => {}
+                Some(old) => self.edit(slot.child(key)?, old, value)?,
+                None => added.push((key, value)),
+            }
+        }
+        let Some((last, _)) = entries.last().filter(|_| !added.is_empty()) else { return Ok(()) };
+        if style == StructureStyle::Flow {
+            let lines = self.own_lines(last.range.start);
+            let members = added.into_iter().map(|member| self.layout.flow_member(member, ScalarStyle::Plain, lines));
+            let end = entries.last().map_or(0, |(_, value)| self.end_of(value));
+            self.add_to_flow(slot.node, end, lines, &members.collect::<Vec<_>>());
+            return Ok(());
+        }
+        let indent = self.indent_to(slot.node.range.start);
+        let (at, lines) = self.lines_after(slot.node.range.end, &indent);
+        for (key, value) in added {
+            let entry = self.layout.block_entry(key, value, lines);
+            self.splices.push((at..at, format!("{}{indent}{entry}", lines.newline)));
+        }
+        Ok(())
+    }
+
+    fn add_items(&mut self, sequence: &Node, (items, style): (&[Node], StructureStyle), added: &[Value]) {
+        let Some(last) = items.last().filter(|_| !added.is_empty()) else { return };
+        let quotes = usual_quotes(items);
+        if style == StructureStyle::Flow {
+            let lines = self.own_lines(last.range.start);
+            let members: Vec<String> = added.iter().map(|item| self.layout.flow(item, quotes, lines)).collect();
+            return self.add_to_flow(sequence, last.range.end, lines, &members);
+        }
+        let start = sequence.range.start - line_before(self.text, sequence.range.start).len();
+        let first_line = self.text.get(start..line_end(self.text, start)).unwrap_or_default();
+        let indent = indentation(first_line, first_line.len());
+        let rest = after(first_line, indent.len() + 1).trim_start();
+        let dash = first_line.get(indent.len()..first_line.len() - rest.len());
+        let dash = dash.filter(|dash| dash.starts_with("- ") && !rest.is_empty() && !rest.starts_with('#'));
+        let (at, lines) = self.lines_after(sequence.range.end, indent);
+        for item in added {
+            let item = self.layout.block_item(dash.unwrap_or("- "), item, quotes, lines);
+            self.splices.push((at..at, format!("{}{indent}{item}", lines.newline)));
+        }
+    }
+
+    /// Adds members within brackets, after the one that ends at `end`. `lines` is given if that has a line of its own.
+    fn add_to_flow(&mut self, collection: &Node, end: usize, lines: Option<Lines>, members: &[String]) {
+        let separator =
+            lines.map_or(self.layout.comma().to_owned(), |lines| format!(",{}{}", lines.newline, lines.indent));
+        let members = members.join(&separator);
+        let rest = self.text.get(end..collection.range.end).unwrap_or_default();
+        let comment = before(rest, line_end(rest, 0)).find('#');
+        match (lines, comment) {
+            // The comment stays on the line of its value.
+            (Some(Lines { newline, indent, .. }), Some(_)) => {
+                let has_comma = rest.trim_start().starts_with(',');
+                let (first, last) = if has_comma { ("", ",") } else { (",", "") };
+                let at = line_end(self.text, end);
+                self.splices.push((end..end, first.to_owned()));
+                self.splices.push((at..at, format!("{newline}{indent}{members}{last}")));
+            }
+            _ => self.splices.push((end..end, format!("{separator}{members}"))),
+        }
+    }
+
+    /// Writes a value in place of a scalar or of an empty collection.
+    fn replace(&mut self, slot: Slot, new: &Value) -> Result<(), EditError> {
+        let Slot { key, node, is_in_flow } = slot;
+        let written = self.text.get(node.range.clone()).ok_or(EditError::Layout)?;
+        let style = node.scalar().map_or(ScalarStyle::Plain, |scalar| scalar.style);
+        if let Some(header) = node.scalar().and_then(|scalar| scalar.header.clone()) {
+            let content = line_end(self.text, header.end)..line_end(self.text, node.range.end);
+            self.splices.extend([(header, print_scalar(new, style)), (content, String::new())]);
+            return Ok(());
+        }
+        if node.scalar().is_none() && written.contains('#') {
+            return Err(EditError::Layout); // The comment between the brackets would be lost.
+        }
+        let range = if written.is_empty() { self.end_of(node)..self.end_of(node) } else { node.range.clone() };
+        if let Some(key) = key.filter(|_| !is_in_flow && has_members(new)) {
+            let indent = self.indent_to(key.range.start);
+            let (at, lines) = self.lines_after(range.end, &indent);
+            let start = before(self.text, range.start).trim_end_matches([' ', '\t']).len();
+            let block = self.layout.block_value(new, lines);
+            self.splices.extend([(start..range.end, String::new()), (at..at, block)]);
+            return Ok(());
+        }
+        let lines = key.filter(|_| is_in_flow).and_then(|key| self.own_lines(key.range.start));
+        let gap = if written.is_empty() { " " } else { "" };
+        self.splices.push((range, format!("{gap}{}", self.layout.flow(new, style, lines))));
+        Ok(())
+    }
+
+    /// Returns the end of a node. The parser puts a missing value before its colon.
+    fn end_of(&self, node: &Node) -> usize {
+        node.range.end + usize::from(node.range.is_empty() && after(self.text, node.range.end).starts_with(':'))
+    }
+
+    /// Returns spaces up to the column of an offset.
+    fn indent_to(&self, at: usize) -> String {
+        " ".repeat(line_before(self.text, at).chars().count())
+    }
+
+    /// Describes the line of a member within brackets; `None` if it shares its line with the one before.
+    fn own_lines(&self, at: usize) -> Option<Lines<'a>> {
+        let text = self.text;
+        starts_line(text, at).then(|| Lines {
+            newline: newline_at(text, at),
+            indent: indentation(text, at),
+            allows_block: false,
+        })
+    }
+
+    /// Returns the offset at which new lines follow a block that ends at `end`, and how they are printed.
+    fn lines_after<'i>(&self, end: usize, indent: &'i str) -> (usize, Lines<'i>) {
+        let at = line_end(self.text, end);
+        let next = after(self.text, at).lines().nth(1).unwrap_or_default().trim();
+        let allows_block = !next.is_empty() && !next.starts_with('#');
+        (at, Lines { newline: newline_at(self.text, at), indent, allows_block })
+    }
+}
+
+/// Returns the quotes of a list's strings. Some need theirs, so one plain word means that quotes are not the habit.
+fn usual_quotes(items: &[Node]) -> ScalarStyle {
+    let mut styles = items.iter().filter_map(Node::scalar).map(|scalar| scalar.style);
+    if styles.clone().any(|style| style == ScalarStyle::Plain) {
+        return ScalarStyle::Plain;
+    }
+    styles.next_back().unwrap_or(ScalarStyle::Plain)
+}

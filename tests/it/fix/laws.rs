@@ -1,0 +1,109 @@
+//! The law over all manifests: after `fix`, `check` has no Safe fix and admission no patch, no comment is lost, and a second
+//! run changes nothing.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::support::command::{plimsoll, root};
+use crate::support::left_out::{left_out, only_in_test_all};
+
+fn list_manifests(folder: &Path, found: &mut Vec<PathBuf>) {
+    for entry in fs::read_dir(folder).unwrap() {
+        let path = entry.unwrap().path();
+        // Bombs take their time wherever they go off.
+        if path.is_dir() && !path.ends_with("bombs") {
+            list_manifests(&path, found);
+        } else if path.extension().is_some_and(|ending| ending == "yaml" || ending == "json") {
+            found.push(path);
+        }
+    }
+}
+
+/// Lists what follows a `#` on each line.
+pub(super) fn list_comments(text: &str) -> Vec<&str> {
+    let mut comments = Vec::new();
+    for line in text.lines().map(str::trim_start) {
+        comments.extend(line.strip_prefix('#').or_else(|| Some(line.split_once(" # ")?.1)));
+    }
+    comments
+}
+
+/// Fixes a copy of a file. Returns whether that changed it, or the part of the law that is broken.
+fn fix_copy(original: &Path, options: &[&str]) -> Result<bool, String> {
+    let folder = tempfile::tempdir().unwrap();
+    let copy = folder.path().join("manifests").with_extension(original.extension().unwrap());
+    let before = fs::read(original).unwrap();
+    fs::write(&copy, &before).unwrap();
+    let name = copy.to_str().unwrap();
+    let answer = plimsoll(&[&["fix", name], options].concat());
+    let after = fs::read(&copy).unwrap();
+    if answer.err.contains("is shared through a YAML anchor") && after == before {
+        return Ok(false);
+    }
+    if answer.err.contains("not fixed") {
+        return Err(answer.err);
+    }
+    let [old, new] = [&before, &after].map(|bytes| String::from_utf8_lossy(bytes));
+    if list_comments(&old) != list_comments(&new) {
+        return Err("a comment is lost".to_owned());
+    }
+    if old.matches("plimsoll.dev/applied").count() != new.matches("plimsoll.dev/applied").count() {
+        return Err("a mark is written".to_owned());
+    }
+    let policy: Vec<&str> = options.iter().copied().filter(|option| *option != "--unsafe").collect();
+    let report = plimsoll(&[&["check", name, "-o", "json"], policy.as_slice()].concat()).json();
+    for finding in report["findings"].as_array().unwrap().iter().filter(|finding| finding["suppressedBy"].is_null()) {
+        let is_over_quota = answer.out.contains(&format!("{} is not fixed: ", finding["rule"].as_str().unwrap()));
+        if (finding["fix"]["applicability"] == "safe" && !is_over_quota) || finding["action"] == "mutate" {
+            return Err(format!("left: {finding}"));
+        }
+    }
+    if after != before && !plimsoll(&[&["fix", "--diff", name], options].concat()).out.is_empty() {
+        return Err("a second run changes it".to_owned());
+    }
+    Ok(after != before)
+}
+
+#[track_caller]
+fn holds_in(folder: &Path, options: &[&str]) {
+    let mut files = Vec::new();
+    list_manifests(folder, &mut files);
+    let (mut changed, mut broken) = (0, Vec::new());
+    for file in files {
+        match fix_copy(&file, options) {
+            Ok(is_changed) => changed += usize::from(is_changed),
+            Err(why) => broken.push(format!("{}: {why}", file.display())),
+        }
+    }
+    assert!(broken.is_empty(), "{}", broken.join("\n"));
+    assert!(changed > 0, "nothing was fixed in {}", folder.display());
+}
+
+#[test]
+fn the_law_holds_for_all_fixtures() {
+    if !only_in_test_all("the_law_holds_for_all_fixtures") {
+        holds_in(&root().join("tests/fixtures"), &[]);
+    }
+}
+
+#[test]
+fn the_law_holds_for_our_releases() {
+    holds_in(&root().join("tests/fixtures/releases"), &[]);
+    holds_in(&root().join("tests/fixtures/releases"), &["--unsafe", "--profile", "cache"]);
+}
+
+#[test]
+fn the_law_holds_for_public_charts_and_operators() {
+    const TEST: &str = "the_law_holds_for_public_charts_and_operators";
+    if only_in_test_all(TEST) {
+        return;
+    }
+    for name in ["corpus", "charts", "operators"] {
+        let folder = root().join("../shared").join(name);
+        if folder.is_dir() {
+            holds_in(&folder, &[]);
+        } else {
+            left_out(TEST, &format!("../shared/{name} is absent"));
+        }
+    }
+}

@@ -1,0 +1,68 @@
+//! `plimsoll fix`: the bytes that it writes, the files that it refuses, its laws, and Helm.
+
+mod command;
+mod files;
+mod helm;
+mod laws;
+mod layouts;
+mod repository;
+
+use std::fs;
+
+use crate::support::command::{piped, root};
+
+/// A Deployment whose request is below its limit, and that has no maxmemory.
+const CACHE: &str = "\
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: cache, namespace: shop}
+spec:
+  template:
+    spec:
+      containers:
+        - name: redis
+          image: redis:7.4.6
+          args: [--save, \"\"]
+          resources:
+            requests: {memory: 256Mi} # café
+            limits: {memory: 1Gi}
+";
+
+/// Returns a text in which [`CACHE`] is fixed.
+fn fixed(text: &str) -> String {
+    text.replace("256Mi", "1Gi").replace("\"\"]", "\"\", --maxmemory, 768mb]")
+}
+
+/// Returns the text before and after the edits that are marked in it as `«old¦new»`.
+fn split_marks(marked: &str) -> [String; 2] {
+    let mut pieces = marked.split('«');
+    let start = pieces.next().unwrap();
+    let [mut before, mut after] = [start.to_owned(), start.to_owned()];
+    for piece in pieces {
+        let (edit, rest) = piece.split_once('»').unwrap();
+        let (old, new) = edit.split_once('¦').unwrap();
+        before.extend([old, rest]);
+        after.extend([new, rest]);
+    }
+    [before, after]
+}
+
+/// Each file of `tests/fixtures/fix` begins with a line of options, and marks every byte that is to change.
+#[test]
+fn only_the_marked_bytes_change() {
+    let entries: Vec<_> = fs::read_dir(root().join("tests/fixtures/fix")).unwrap().collect();
+    assert!(entries.len() > 10);
+    for entry in entries {
+        let path = entry.unwrap().path();
+        let text = fs::read_to_string(&path).unwrap();
+        let (command, marked) = text.split_once('\n').unwrap();
+        let arguments: Vec<&str> = command.split(' ').chain(["-"]).collect();
+        for newline in ["\n", "\r\n"] {
+            let [before, after] = split_marks(&marked.replace('\n', newline));
+            for input in [&before, &after] {
+                let answer = piped(&arguments, input.as_str());
+                assert_eq!((answer.code, &answer.out), (0, &after), "{}: {}", path.display(), answer.err);
+            }
+        }
+    }
+}
