@@ -7,10 +7,7 @@ use jiff::Timestamp;
 
 use super::failure::Failure;
 use super::report::read_report;
-use crate::report::{DiffStatus, Difference, Report, SavedFinding, SavedReport};
-
-/// The value of `suppressedBy` for an accepted finding.
-const BASELINE: &str = "baseline";
+use crate::report::{BASELINE, DiffStatus, Difference, Report, SavedFinding, SavedReport};
 
 pub(super) struct Baseline(SavedReport);
 

@@ -46,6 +46,7 @@ pub use self::policy_check::PolicyCheck;
 pub use self::repair::Repair;
 pub use self::rollout::NextRollout;
 pub use self::rule_table::{RulePage, RuleTable};
+pub(crate) use self::saved::BASELINE;
 pub use self::saved::{
     BySeverity, Headroom, Inner, ReadError, SavedEdit, SavedFinding, SavedFix, SavedOrigin, SavedPeak, SavedRelated,
     SavedReport, SavedRollout, SavedServer, SavedSummary, SavedUnread, SavedWorkload, WorkloadFindings,

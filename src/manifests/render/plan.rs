@@ -70,7 +70,13 @@ impl Plan {
                 }
                 Values::InChart(path, _) => read_in_chart(self.local_chart().map(|chart| &chart.folder), path),
             };
-            sign = layers.iter().map(|layer| Sign::of_values(&layer.value)).fold(sign, Sign::max);
+            for layer in layers {
+                sign = sign.max(Sign::of_values(&layer.value));
+                // A generic chart may take its image under any key.
+                if self.local_chart().is_some() {
+                    sign = sign.max(Sign::of_text(&layer.value.to_string()).min(Sign::Mention));
+                }
+            }
         }
         sign
     }

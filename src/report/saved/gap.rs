@@ -6,6 +6,8 @@ use crate::report::Report;
 
 /// Six decimals survive being written as JSON and read again.
 const PRECISION: f64 = 1e6;
+/// The value of `suppressedBy` for a finding that a baseline accepts.
+pub(crate) const BASELINE: &str = "baseline";
 
 /// The gap of a finding. Findings that measure nothing have no entry.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -17,11 +19,13 @@ pub(crate) struct SavedGap {
     pub(crate) gap: f64,
 }
 
-/// Lists the gaps of the findings that count, in the order of the findings.
+/// Lists the gaps of the findings that count, in their order. Those in a baseline follow, since the report may be the next
+/// baseline.
 pub(super) fn list_gaps(report: &Report) -> Vec<SavedGap> {
     let mut gaps = Vec::new();
     for reported in &report.workloads {
-        for found in reported.findings.iter().filter(|found| found.counts()) {
+        let accepted = reported.findings.iter().filter(|found| found.judged.suppressed_by.as_deref() == Some(BASELINE));
+        for found in reported.findings.iter().filter(|found| found.counts()).chain(accepted) {
             let finding = &found.judged.finding;
             let gap = (finding.gap * PRECISION).round() / PRECISION;
             if gap > 0.0 && gap.is_finite() {

@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use self::finding::introduce_fix;
 pub use self::finding::{Inner, SavedEdit, SavedFinding, SavedFix, SavedRelated};
+pub(crate) use self::gap::BASELINE;
 pub use self::memory::{Headroom, SavedOrigin, SavedPeak, SavedServer};
 pub use self::read::ReadError;
 pub use self::rollout::SavedRollout;

@@ -124,6 +124,16 @@ fn a_chart_is_rendered_with_the_users_values_by_helm_3_and_4() {
 }
 
 #[test]
+fn a_generic_chart_is_rendered_if_only_its_values_name_redis() {
+    let Some(repository) = Repository::with_tools("render::generic", &[]) else { return };
+    let template =
+        "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec: {containers: [{name: a, image: {{ .Values.run }} }]}";
+    repository.write("app/Chart.yaml", "apiVersion: v2\nname: app\nversion: 1.0.0\n");
+    repository.write("app/templates/pod.yaml", template);
+    assert_eq!(repository.check("app --set run=redis:7.4.6 -o json").json()["summary"]["workloads"], 1);
+}
+
+#[test]
 fn a_dependency_on_disk_is_rendered_only_with_its_parent() {
     let Some(repository) = Repository::with_tools("render::dependency", &CHART) else { return };
     let dependency = "dependencies: [{name: redis, version: 1.0.0, repository: 'file://../chart'}]";

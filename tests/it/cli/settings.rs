@@ -70,6 +70,9 @@ fn a_baseline_accepts_only_what_it_holds() {
     for _ in 0..2 {
         assert_eq!(repository.check(". --baseline known.json -o json=known.json").code, 0);
     }
+    repository.write("a/cache.yaml", &REDIS.replace("192mb", "40gb"));
+    assert_eq!(repository.places(". --baseline known.json", TOO_HIGH), ["/cache a/cache.yaml:12"]);
+    repository.write("a/cache.yaml", &too_high());
     repository.write("b/cache.yaml", &too_high());
     repository.write("plimsoll.toml", "baseline = 'known.json'\n");
     assert_eq!(repository.places(".", TOO_HIGH), ["/cache b/cache.yaml:12"]);
