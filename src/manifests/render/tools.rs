@@ -214,7 +214,11 @@ fn read_back(mut file: File) -> io::Result<String> {
 
 /// Shortens a tool's error to one line. Both tools put the cause last.
 fn summarize(stderr: &str) -> String {
-    let stderr = format!("\n{stderr}");
+    // Some builds of kubectl log the error as a quoted field.
+    let stderr = match stderr.split_once("\"command failed\" err=") {
+        Some((_, field)) => field.trim().trim_matches(['"', '<', '>']).replace("\\n", "\n").replace("\\\"", "\""),
+        None => format!("\n{stderr}"),
+    };
     let error = stderr.split_once("\nError: ").or_else(|| stderr.split_once("\nerror: "));
     let error = error.map_or(stderr.as_str(), |(_, error)| error);
     let error = hide_quoted(error.split("Use --debug flag").next().unwrap_or_default());
