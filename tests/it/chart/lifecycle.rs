@@ -2,7 +2,7 @@
 
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::support::chart::{
     CHART, CONFIGURATIONS, ChartRelease, SYSTEM, await_nothing_installed, ca_bundles, delete_definitions, helms,
@@ -44,6 +44,13 @@ fn write_certificates(cluster: &ControlPlane) {
         }
         cluster.kubectl(&["replace", "-f", "-"], &configuration.to_string()).done();
     }
+}
+
+/// Returns every `caBundle` and the Secret's data. A webhook that is new has none until the first new Pod starts.
+fn certificates(cluster: &ControlPlane) -> (Vec<String>, Value) {
+    let mut bundles = ca_bundles(cluster, "plimsoll");
+    bundles.retain(|bundle| !bundle.is_empty());
+    (bundles, cluster.get("secret", SYSTEM, "plimsoll-tls")["data"].clone())
 }
 
 fn failure_policy(cluster: &ControlPlane) -> String {
@@ -123,18 +130,13 @@ fn the_chart_takes_over_an_installation_with_its_certificate() {
     let Some(cluster) = exclusive(TEST) else { return };
     for helm in helms(TEST) {
         install_before_the_chart(&cluster);
-        let certificates =
-            || (ca_bundles(&cluster, "plimsoll"), cluster.get("secret", SYSTEM, "plimsoll-tls")["data"].clone());
-        let (bundles, secret) = certificates();
+        let before = certificates(&cluster);
         let release = ChartRelease::usual(&cluster, helm);
         release.take_over();
         assert_eq!(failure_policy(&cluster), "Fail");
         // kubectl set these fields: a server-side apply would conflict with it.
         release.set("mode=warn,excludedNamespaces={legacy}");
-        let (mut bundles_now, secret_now) = certificates();
-        // A webhook that is new gets its `caBundle` from the first new Pod.
-        bundles_now.retain(|bundle| !bundle.is_empty());
-        assert!(bundles_now == bundles && secret_now == secret, "{helm} changed the certificates");
+        assert!(certificates(&cluster) == before, "{helm} changed the certificates");
         release.run("uninstall", &[]).done();
         await_nothing_installed(&cluster);
         delete_definitions(&cluster);
@@ -142,15 +144,20 @@ fn the_chart_takes_over_an_installation_with_its_certificate() {
 }
 
 #[test]
-fn removing_the_plain_webhook_leaves_the_audit() {
-    let Some(cluster) = exclusive("removing_the_plain_webhook_leaves_the_audit") else { return };
+fn plain_manifests_upgrade_and_their_webhook_goes_without_the_audit() {
+    let Some(cluster) = exclusive("plain_manifests_upgrade_and_their_webhook_goes_without_the_audit") else { return };
+    install_before_the_chart(&cluster);
+    let before = certificates(&cluster);
+    run_documented(&cluster, "kubectl", "deploy/README.md", "last-applied-configuration-", &[]);
     for arguments in [&["generate", "manifests", "--mode=enforce"][..], &["generate", "audit"]] {
         cluster.kubectl(&["apply", "-f", "-"], &plimsoll(arguments).out).done();
     }
+    assert!(certificates(&cluster) == before, "kubectl changed the certificates");
     for part in ["delete validatingwebhookconfiguration", "app.kubernetes.io/name=plimsoll "] {
         run_documented(&cluster, "kubectl", "deploy/README.md", part, &[]);
     }
     assert_only_the_audit_remains(&cluster);
     run_documented(&cluster, "kubectl", "deploy/README.md", "app.kubernetes.io/name=plimsoll-audit", &[]);
     await_nothing_installed(&cluster);
+    delete_definitions(&cluster);
 }

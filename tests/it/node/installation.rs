@@ -1,16 +1,20 @@
 //! The chart on a real node, from the image and behind its Service: installed, upgraded, disturbed and removed.
 
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::io::Write as _;
+use std::os::unix::net::UnixStream;
+use std::path::PathBuf;
 use std::sync::{OnceLock, PoisonError, RwLockWriteGuard};
+use std::time::Duration;
 
 use serde_json::{Value, json};
+use tempfile::TempDir;
 
 use super::{BUSY, Node, PATIENCE, start_once};
 use crate::support::chart::{
     CHART, ChartRelease, SYSTEM, await_nothing_installed, ca_bundles, delete_definitions, helms,
     install_before_the_chart,
 };
-use crate::support::control_plane::{ControlPlane, run, wait_until};
+use crate::support::control_plane::{ControlPlane, Server, run, wait_until};
 use crate::support::left_out::only_in_test_all;
 use crate::support::statefulset::statefulset;
 
@@ -98,35 +102,57 @@ impl<'a> Redis<'a> {
 /// The creates that did not end as a patched set.
 #[derive(Debug, Default)]
 struct Losses {
+    attempts: usize,
     refused: Vec<String>,
     unpatched: usize,
 }
 
-/// Creates sets one after the other, from before `disturb` starts until after it has returned.
+/// `kubectl proxy` on a Unix socket, which reaches into the node's network. A kubectl for each create would be too slow to meet
+/// a short gap.
+struct Proxy {
+    socket: PathBuf,
+    _server: Server,
+    _folder: TempDir,
+}
+
+impl Proxy {
+    fn start(cluster: &ControlPlane) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let socket = folder.path().join("api");
+        let command = cluster.command("kubectl", &["proxy", "--unix-socket", socket.to_str().unwrap()]);
+        let server = Server::start("kubectl-proxy", &command, folder.path()).unwrap();
+        wait_until("kubectl proxy", PATIENCE, || UnixStream::connect(&socket).map_err(|error| error.to_string()));
+        Self { socket, _server: server, _folder: folder }
+    }
+
+    /// Returns the whole answer, with its head.
+    fn post(&self, path: &str, object: &Value) -> String {
+        let body = object.to_string();
+        let head = format!("host: localhost\r\ncontent-type: application/json\r\ncontent-length: {}", body.len());
+        let mut stream = UnixStream::connect(&self.socket).unwrap();
+        write!(stream, "POST {path} HTTP/1.0\r\n{head}\r\n\r\n{body}").unwrap();
+        std::io::read_to_string(stream).unwrap()
+    }
+}
+
+/// Creates sets one after the other, until `disturb` has returned.
 fn create_during(cluster: &ControlPlane, namespace: &str, disturb: impl FnOnce() + Send) -> Losses {
-    let namespace = cluster.namespace(namespace);
-    let path = format!("/apis/apps/v1/namespaces/{namespace}/statefulsets");
-    let (created, is_over) = (AtomicUsize::new(0), AtomicBool::new(false));
+    let path = format!("/apis/apps/v1/namespaces/{}/statefulsets", cluster.namespace(namespace));
+    let proxy = Proxy::start(cluster);
     let mut losses = Losses::default();
     std::thread::scope(|scope| {
-        let disturbing = scope.spawn(|| {
-            wait_until("the first creates", PATIENCE, || {
-                if created.load(Ordering::Acquire) >= 10 { Ok(()) } else { Err("too few".to_owned()) }
-            });
-            disturb();
-            is_over.store(true, Ordering::Release);
-        });
-        while !disturbing.is_finished()
-            || (is_over.load(Ordering::Acquire) && created.load(Ordering::Acquire) < CREATES)
-        {
-            let name = format!("set-{}", created.fetch_add(1, Ordering::AcqRel));
-            let set = statefulset(&name).label("app", "redis").replicas(0).limit("128Mi").build();
-            let ran = cluster.kubectl(&["create", "--raw", &path, "-f", "-"], &set.to_string());
-            if !ran.ok {
-                losses.refused.push(ran.stderr);
-            } else if !ran.stdout.contains(r#""--maxmemory","96mb""#) {
+        let disturbing = scope.spawn(disturb);
+        while !disturbing.is_finished() || losses.attempts < CREATES {
+            losses.attempts += 1;
+            let set = statefulset(&format!("set-{}", losses.attempts)).label("app", "redis").replicas(0).limit("128Mi");
+            let answer = proxy.post(&path, &set.build());
+            if !answer.starts_with("HTTP/1.0 201") {
+                losses.refused.push(answer);
+            } else if !answer.contains(r#""--maxmemory","96mb""#) {
                 losses.unpatched += 1;
             }
+            // Leaves processor time to the Pods that start meanwhile.
+            std::thread::park_timeout(Duration::from_millis(50));
         }
     });
     cluster.kubectl(&["delete", "--raw", &path], "").done();
@@ -198,6 +224,8 @@ fn one_command_installs_it_and_no_disturbance_lets_a_redis_through() {
     assert!(renewal.refused.is_empty() && renewal.unpatched == 0, "renewal: {renewal:?}");
     let kill = create_during(&node.cluster, "kill", || kill_replica(node, &release));
     assert_eq!(kill.unpatched, 0, "kill: {kill:?}");
+    let creates = [upgrade.attempts, renewal.attempts, kill.attempts];
+    eprintln!("creates: {creates:?}; refused while a replica was dead: {}", kill.refused.len());
 
     release.run("rollback", &["1"]).done();
     assert_helm_test_proves(&release, "ok, mode observe");
