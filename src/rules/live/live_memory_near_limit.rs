@@ -94,7 +94,8 @@ fn check_server(context: &Context, workload: &Workload, server: &LiveServer) -> 
         _ if is_unbounded => format!("its maxmemory {} does not fit the limit", size::directive(maxmemory)),
         _ => format!("its maxmemory is {}", size::directive(maxmemory)),
     };
-    let enough = size::quantity(context.derivation.limit_for(in_use));
+    // With this limit the data take 80% of the derived maxmemory.
+    let enough = size::quantity(context.derivation.limit_for(in_use.saturating_add(in_use / 4)));
     Some(Wrong {
         severity: Severity::High,
         gap: share(in_use, limit),
@@ -132,7 +133,7 @@ mod tests {
     #[test]
     fn a_server_that_nothing_stops_is_reported_early() {
         finds::<LiveMemoryNearLimit>(&server([256, 0, 206, 214]), "uses 206Mi, 80% of the memory limit 256Mi");
-        advises::<LiveMemoryNearLimit>(&server([256, 0, 206, 214]), "at least 275Mi");
+        advises::<LiveMemoryNearLimit>(&server([256, 0, 206, 214]), "at least 344Mi");
         finds::<LiveMemoryNearLimit>(&server([256, 2048, 206, 214]), "maxmemory 2048mb does not fit");
         passes::<LiveMemoryNearLimit>(&server([256, 0, 150, 165]));
     }
