@@ -43,9 +43,10 @@ impl LiveFindings {
             self.tracked.retain(|tracked| !tracked.latest.finding.is_same(&suppressed.finding));
         }
         if self.round != round.number {
+            // After a restart the stored reports hold confirmed findings, which must not vanish for a round. A slow look may
+            // have missed round 1. A workload that is created later has no answers in its first round.
+            self.count(current, self.round == 0);
             self.round = round.number;
-            // After a restart the stored reports hold confirmed findings, which must not vanish for a round.
-            self.count(current, round.number == 1);
         }
         judged.extend(self.tracked.iter().filter_map(|tracked| tracked.reported.clone()));
         // A report that is too long loses its last findings.
@@ -129,12 +130,13 @@ mod tests {
 
     #[test]
     fn a_finding_comes_after_two_rounds_and_goes_after_three() {
-        assert_eq!(reported(5, "a-a-aa--a---a"), "-----aaaaaa--");
+        assert_eq!(reported(5, "-a-a-aa--a---a"), "------aaaaaa--");
     }
 
     #[test]
     fn the_first_round_counts_at_once() {
         assert_eq!(reported(1, "a---"), "aaa-");
+        assert_eq!(reported(3, "a---"), "aaa-", "a slow look has missed two rounds");
     }
 
     #[test]
