@@ -520,6 +520,9 @@ spec:
                   live-config-differs:
                     description: A running server has other directives than its configuration
                     x-kubernetes-preserve-unknown-fields: true
+                  live-memory-near-limit:
+                    description: A running server is close to its container's memory limit
+                    x-kubernetes-preserve-unknown-fields: true
                   live-memory-above-80:
                     description: A running server uses more than 80% of its maxmemory
                     x-kubernetes-preserve-unknown-fields: true
