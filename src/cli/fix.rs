@@ -12,6 +12,7 @@ use super::args::project::{Input, ProjectArgs};
 use super::args::settings::Settings;
 use super::failure::Failure;
 use super::output::{print, print_bytes};
+use super::progress::{self, Progress};
 use crate::fix::{Outcome, Selection, Tense, fix_manifests, fix_project, write_diff, write_summary};
 use crate::manifests::{ManifestSet, STDIN, read_stdin};
 use crate::policy::Policies;
@@ -106,12 +107,15 @@ fn fix_paths(
     policies: Policies,
     selection: &Selection,
 ) -> Result<(Outcome, bool), Failure> {
+    let _progress = Progress::start();
+    progress::stage("Reading manifests");
     let (mut project, bases) = input.read_to_edit(settings)?;
     if project.plain.absent {
         return Err(Failure::Usage("nothing was fixed, since a path can't be read".to_owned()));
     }
     let policies = policies.with_namespaces(project.sets().flat_map(ManifestSet::namespaces).collect());
     let has_unread = !project.gaps.errors.is_empty() || project.sets().any(|set| set.unread_redis > 0);
+    progress::stage("Finding fixes");
     Ok((fix_project(&mut project, bases, &policies, selection), has_unread))
 }
 

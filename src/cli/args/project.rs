@@ -17,6 +17,7 @@ use crate::fix::Bases;
 use crate::manifests::{
     ChartValues, ManifestSet, Project, RenderOptions, Sources, find_sources, folder_of, list_sources,
 };
+use crate::yaml::Diagnostic;
 
 /// Manifests, overlays and charts. Flatten it first, as [`SettingsArgs`] requires.
 #[derive(Debug, Args)]
@@ -132,7 +133,8 @@ impl Input {
     pub(crate) fn read_to_edit(&self, settings: &Settings) -> Result<(Project, Option<Bases>), Failure> {
         let mut sources = find_sources(&self.paths, &settings.excludes);
         if self.options.is_off && !(sources.overlays.is_empty() && sources.charts.is_empty()) {
-            let _ = writeln!(io::stderr(), "plimsoll: overlays and charts are skipped, since rendering is off");
+            let message = "overlays and charts are skipped, since rendering is off".to_owned();
+            print_diagnostics(&[Diagnostic { message, ..Diagnostic::default() }]);
             sources.overlays.clear();
             sources.charts.clear();
         }

@@ -15,7 +15,7 @@ pub(crate) fn mask_document(text: &str, hidden: &str, hide: fn(&Value) -> Value)
     let root = Outline::read(text)?.root;
     let shown = hide(&to_value(&root));
     let mut mask = Mask { text, hidden, secret_anchors: BTreeSet::new(), splices: Vec::new() };
-    // An anchor comes before the aliases that make it a secret.
+    // An anchor may be visited before the alias that makes it a secret.
     mask.visit(&root, &shown, false);
     if !mask.secret_anchors.is_empty() {
         mask.splices.clear();
@@ -47,8 +47,11 @@ impl Mask<'_> {
         let is_secret = is_secret || self.secret_anchors.contains(&node.anchor);
         match &node.shape {
             Shape::Mapping(entries, _) => {
-                for (key, value) in entries {
-                    self.visit(value, &shown[key.text()], is_secret);
+                // The tree has only the last of duplicate keys, so the others are not known to be harmless.
+                let mut later_keys = BTreeSet::new();
+                for (key, value) in entries.iter().rev() {
+                    let is_replaced = !later_keys.insert(key.text());
+                    self.visit(value, &shown[key.text()], is_secret || is_replaced);
                 }
             }
             Shape::Sequence(items, _) => {

@@ -105,6 +105,7 @@ fn no_password_is_printed() {
     for rest in [
         "    args:\n    - --requirepass\n    - hunter2\n",
         "    args: [--requirepass, hunter2]\n",
+        "    args: [--requirepass, hunter2]\n    args: [--hz, '5']\n",
         "    workingDir: &p hunter2\n    args: [--requirepass, *p]\n",
         "    args:\n    - --hz\n    - '5'\n    env:\n    - value: hunter2\n      name: REDIS_PASSWORD\n",
         "    args: [--hz, '5']\n    # args: [--requirepass, hunter2]\n",
