@@ -34,6 +34,7 @@ pub(crate) fn fix_project(
     selection: &Selection,
 ) -> Outcome {
     let mut outcome = fix_manifests(&mut project.plain, policies, selection, &[]);
+    outcome.is_partial |= !project.gaps.errors.is_empty() || project.gaps.passed_over > 0;
     let mut covered = vec![BTreeSet::new(); project.renderings.len()];
     // An overlay that was not built may need other values.
     if let Some(Bases { mut set, foreign }) = bases.filter(|_| project.gaps.errors.is_empty()) {

@@ -30,6 +30,8 @@ pub(crate) struct Outcome {
     pub(crate) unsafe_left: usize,
     /// The fixes that a quota has no room for, each as a sentence.
     pub(crate) over_quota: Vec<String>,
+    /// True if something that may hold Redis was not read or not judged.
+    pub(crate) is_partial: bool,
 }
 
 impl Outcome {
@@ -40,6 +42,7 @@ impl Outcome {
         self.refused.extend(other.refused);
         self.unsafe_left += other.unsafe_left;
         self.over_quota.extend(other.over_quota);
+        self.is_partial |= other.is_partial;
     }
 
     /// Replaces the files on disk. One that can't be replaced is refused, and its fixes are dropped.
@@ -81,7 +84,9 @@ pub(crate) fn fix_manifests(
         refused.extend(set.document(*owner).map(|document| refuse(&document.file, &why)));
     }
     let Plan { applied, unsafe_left, over_quota, .. } = plan;
-    Outcome { files, applied: applied.into_values().collect(), by_hand: Vec::new(), refused, unsafe_left, over_quota }
+    let is_partial = set.unread_redis > 0 || set.count_passed_over() > 0;
+    let applied = applied.into_values().collect();
+    Outcome { files, applied, by_hand: Vec::new(), refused, unsafe_left, over_quota, is_partial }
 }
 
 fn edit_files(set: &ManifestSet, plan: &Plan, stdin: &[u8]) -> (Vec<EditedFile>, Vec<Diagnostic>) {

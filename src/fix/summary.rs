@@ -21,7 +21,7 @@ pub(crate) enum Tense {
 
 /// Writes each fix under its workload, then the totals.
 pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Result<()> {
-    let Outcome { files, applied, by_hand, refused, unsafe_left, over_quota } = outcome;
+    let Outcome { files, applied, by_hand, refused, unsafe_left, over_quota, is_partial } = outcome;
     for fixes in applied.chunk_by(is_of_one_workload) {
         write_workload(page, fixes, "")?;
     }
@@ -31,7 +31,7 @@ pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense
     over_quota.iter().try_for_each(|sentence| page.wrapped(sentence, 0))?;
     let verb = if tense == Tense::Fixed { "Fixed" } else { "Would fix" };
     let total = match (applied.len(), refused.len() + over_quota.len() + by_hand.len()) {
-        (0, 0) => "Nothing to fix.".to_owned(),
+        (0, 0) if !is_partial => "Nothing to fix.".to_owned(),
         (0, _) => "Nothing was fixed.".to_owned(),
         (fixes, _) => format!("{verb} {} in {}.", counted(fixes, "finding"), counted(files.len(), "file")),
     };

@@ -26,6 +26,7 @@ fn a_stream_passes_unrelated_documents_byte_for_byte() {
 fn a_redis_that_cannot_be_read_fails_the_run() {
     let broken = CACHE.replace("1Gi}", "1Gi");
     let answer = piped(&["fix", "-"], broken.as_str());
+    assert!(answer.err.contains("Nothing was fixed."), "{}", answer.err);
     assert_eq!((answer.code, answer.out), (1, broken));
 }
 
