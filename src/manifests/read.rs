@@ -154,7 +154,8 @@ fn read_file(path: &Path, choose: Choice) -> Manifests {
     }
     let name = path.display().to_string();
     let error = match read_bounded::read_file(path) {
-        Ok(bytes) => return read_bytes(&name, Some(path), bytes, choose),
+        // A pipe, as in `check <(helm template …)`, can't be read again.
+        Ok(bytes) => return read_bytes(&name, Some(path).filter(|path| path.is_file()), bytes, choose),
         Err(error) => error,
     };
     let head = if error.kind() == io::ErrorKind::FileTooLarge { read_bounded::read_head(path) } else { None };

@@ -66,6 +66,13 @@ fn standard_input_has_a_caret_in_redis_conf_and_a_label_at_the_limit() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn a_pipe_that_is_named_like_a_file_has_its_lines() {
+    let out = check_only("maxmemory-above-ratio", &["/dev/stdin"], &format!("{CONFIG_MAP}---\n{SET}"));
+    assert!(out.contains("/dev/stdin:8:5") && out.contains("      8 |     maxmemory 9gb\n"), "{out}");
+}
+
+#[test]
 fn a_related_place_in_another_file_is_named() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("conf.yaml"), CONFIG_MAP).unwrap();
