@@ -15,7 +15,6 @@ use super::failure::Failure;
 use super::judged::{places, report_workloads, with_locations};
 use super::progress::{self, Progress};
 use crate::engine;
-use crate::impact::measure_creation;
 use crate::manifests::{
     ManifestSet, ManifestWorkload, Manifests, Project, RenderOptions, find_labels_to_give, find_misplaced,
     find_wrong_types, locate_places,
@@ -66,9 +65,7 @@ impl Check {
         let policies = policies.with_namespaces(project.sets().flat_map(ManifestSet::namespaces).collect());
         let workloads = find_workloads(&project, &policies, &input.options);
         let refused = print_mistakes(&workloads, &policies);
-        let added = outputs.shows_cost().then(|| measure_creation(&policies, &workloads, &project.plain));
         let mut report = report_workloads(project.objects(), workloads, &policies, outputs.detail());
-        report.namespaces = added.unwrap_or_default();
         report.find_excluded(&policies, &Reach::default());
         add_gaps(&mut report, &project);
         report.add_unread(&refused, 0);

@@ -8,6 +8,7 @@ use super::edits::find_edits;
 use super::excerpts::ExcerptReader;
 use super::progress;
 use crate::engine::{self, Judged};
+use crate::impact::measure_creation;
 use crate::kubernetes::{Place, Pointer, Snapshot};
 use crate::manifests::{ManifestWorkload, judge_workloads, locate_in_manifests};
 use crate::policy::{Policies, Target};
@@ -28,7 +29,7 @@ struct JudgedWorkload<'a> {
 pub(crate) enum Detail {
     /// Where findings are.
     Places,
-    /// What their fixes would write there too.
+    /// What their fixes would write there too, and the memory that they add.
     Edits,
     /// Their source lines too.
     Excerpts,
@@ -45,6 +46,11 @@ pub(crate) fn report_workloads(
 ) -> Report {
     progress::stage("Checking workloads");
     let judged = judge_workloads(policies, &workloads);
+    let namespaces = if matches!(detail, Detail::Edits | Detail::All) {
+        measure_creation(policies, &workloads, &judged)
+    } else {
+        Vec::new()
+    };
     let mut found = Vec::with_capacity(workloads.len());
     for (workload, judged) in workloads.into_iter().zip(judged) {
         let root = Place::new(workload.name().clone(), Pointer::root());
@@ -81,7 +87,7 @@ pub(crate) fn report_workloads(
         let workload = workload.into_model_to_show();
         reported.push(ReportedWorkload { workload, labels, spot, findings });
     }
-    Report { objects, workloads: reported, writes, excerpts, rendered, ..Report::default() }
+    Report { objects, workloads: reported, namespaces, writes, excerpts, rendered, ..Report::default() }
 }
 
 /// Judges a server of which no object is known.

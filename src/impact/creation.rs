@@ -3,19 +3,23 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use serde_json::Value;
+
 use super::change::Change;
 use super::memory::{Memory, NamespaceMemory, StoredWorkload};
-use crate::engine::ask;
-use crate::manifests::{ManifestSet, ManifestWorkload, map_in_parallel};
-use crate::policy::{Policies, Reach};
+use crate::engine::{Judged, ask};
+use crate::manifests::{ManifestWorkload, map_in_parallel};
+use crate::policy::{Action, Policies, Reach};
 
-/// Returns the namespaces whose requests change. Quotas are left out: the manifests may be those of several clusters.
+/// Returns the namespaces whose requests change; `judged` holds the findings of each workload. Quotas are left out: the
+/// manifests may be those of several clusters.
 pub(crate) fn measure_creation(
     policies: &Policies,
     workloads: &[ManifestWorkload],
-    manifests: &ManifestSet,
+    judged: &[Vec<Judged>],
 ) -> Vec<NamespaceMemory> {
-    let added = map_in_parallel(workloads, |workload| added_memory(policies, workload, manifests));
+    let pairs: Vec<_> = workloads.iter().zip(judged).collect();
+    let added = map_in_parallel(&pairs, |(workload, judged)| added_memory(policies, workload, judged));
     let mut sums: BTreeMap<&str, Memory> = BTreeMap::new();
     for (workload, added) in workloads.iter().zip(added) {
         if added != Memory::default() {
@@ -30,27 +34,37 @@ pub(crate) fn measure_creation(
     namespaces
 }
 
-fn added_memory(policies: &Policies, workload: &ManifestWorkload, manifests: &ManifestSet) -> Memory {
+fn added_memory(policies: &Policies, workload: &ManifestWorkload, judged: &[Judged]) -> Memory {
     let is_excluded = Reach::default().why_excluded(policies, &workload.name().namespace).is_some();
-    if is_excluded || !workload.is_first() || requests_its_limits(workload) {
+    if is_excluded || !workload.is_first() {
         return Memory::default();
     }
     let old = Arc::clone(workload.resource());
-    let new = ask(policies, &old, None, workload.manifests()).stored;
+    let new =
+        raise_requests(workload, judged).unwrap_or_else(|| ask(policies, &old, None, workload.manifests()).stored);
     let stored = StoredWorkload { object: workload.name().clone(), stored: Change { old, new } };
     let mut sum = Memory::default();
-    for made in stored.into_workloads(manifests) {
+    for made in stored.into_workloads(workload.manifests()) {
         sum = sum.plus(made.added_memory(workload.manifests()));
     }
     sum
 }
 
-/// Returns true if no fix can raise a request, which saves simulating admission.
-fn requests_its_limits(workload: &ManifestWorkload) -> bool {
-    let mut memories = workload.workload.redis_containers().map(|container| &container.memory);
-    workload.component().is_none()
-        && memories.all(|memory| {
-            let request = memory.request.as_ref().map(|request| request.bytes);
-            request.is_some() && request == memory.limit_bytes()
-        })
+/// Applies the fixes that set a memory request, which saves simulating admission again. `None` if that is not enough: a new
+/// limit may raise a request in turn, and an operator's resource has several workloads.
+fn raise_requests(workload: &ManifestWorkload, judged: &[Judged]) -> Option<Arc<Value>> {
+    if workload.component().is_some() {
+        return None;
+    }
+    let mut object = Arc::clone(workload.resource());
+    let fixed = judged.iter().filter(|judged| judged.action == Action::Mutate);
+    for operation in fixed.flat_map(|judged| &judged.patches).flat_map(|patch| &patch.patch) {
+        let path = operation.path().as_str();
+        if path.ends_with("/resources/requests/memory") {
+            json_patch::patch(Arc::make_mut(&mut object), std::slice::from_ref(operation)).ok()?;
+        } else if path.contains("/resources") {
+            return None;
+        }
+    }
+    Some(object)
 }

@@ -68,7 +68,7 @@ pub(crate) struct StoredWorkload {
 
 impl StoredWorkload {
     /// Replaces an operator's resource by the workloads that are made of it, each under the resource's name.
-    pub(crate) fn into_workloads(self, manifests: &ManifestSet) -> Vec<Self> {
+    pub(crate) fn into_workloads(self, manifests: &dyn Inventory) -> Vec<Self> {
         let Change { old: Some(old), new: Some(new) } = self.stored.map(|stored| expand_with_twins(stored, manifests))
         else {
             return vec![self];

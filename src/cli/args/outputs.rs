@@ -81,19 +81,16 @@ impl OutputArgs {
 impl Outputs {
     /// What has to be found out for these formats.
     pub(crate) fn detail(&self) -> Detail {
-        let shows_edits =
-            self.targets.iter().any(|output| matches!(output.format, FindingsFormat::Json | FindingsFormat::Sarif));
+        let shows_edits = self
+            .targets
+            .iter()
+            .any(|output| matches!(output.format, FindingsFormat::Json | FindingsFormat::Sarif | FindingsFormat::Html));
         match (shows_edits, self.targets.iter().any(Output::is_full_text)) {
             (false, false) => Detail::Places,
             (true, false) => Detail::Edits,
             (false, true) => Detail::Excerpts,
             (true, true) => Detail::All,
         }
-    }
-
-    /// Returns true if a format holds the memory that the fixes add.
-    pub(crate) fn shows_cost(&self) -> bool {
-        self.targets.iter().any(|output| matches!(output.format, FindingsFormat::Json | FindingsFormat::Html))
     }
 
     /// Writes what a command has found.

@@ -67,6 +67,30 @@ fn the_page_of_manifests_promises_no_rollout_and_counts_raised_requests() {
     assert!(page.contains("<strong>2 findings</strong>: fixed when the workload is created") && !page.contains(FIXED));
 }
 
+#[test]
+fn check_counts_the_memory_that_policy_impact_counts() {
+    let mut unlimited = statefulset("unlimited").namespace("shop").args(&["--maxmemory", "900mb"]).build();
+    unlimited["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({"requests": {"memory": "512Mi"}});
+    let mut objects = vec![unlimited];
+    for mut object in stored_fixtures() {
+        object["metadata"].as_object_mut().unwrap().remove("uid");
+        objects.push(object);
+    }
+    // Adopted, a workload gets at its rollout what it gets at its creation. A bare Pod is counted as it is created.
+    let objects = json!(objects.into_iter().map(adopted).collect::<Vec<_>>()).to_string();
+    let policy = file_with_only("baseline", &[REQUEST, "memory-request-missing", "memory-limit-missing"]);
+    let added = |arguments: &[&str]| -> Vec<Value> {
+        let report = piped(arguments, objects.clone()).json();
+        let namespaces = report["namespaces"].as_array().unwrap().iter().filter(|one| one["added_bytes"] != 0);
+        namespaces.map(|one| json!([one["namespace"], one["added_bytes"]])).collect()
+    };
+    let mut checked = added(&["check", "-", "--policy", &policy, "-o", "json"]);
+    // Only a new workload is given a limit, 1200Mi here, and its request follows.
+    assert_eq!(checked.pop(), Some(json!(["shop", 688 << 20])));
+    assert!(checked.len() > 5);
+    assert_eq!(checked, added(&["policy", "impact", &policy, "--old", "none", "-o", "json", "-"]));
+}
+
 /// Returns the namespaces whose next rollout is patched.
 fn patched_namespaces(report: &Value) -> Vec<&str> {
     let patched = report["rollouts"].as_array().unwrap().iter().filter(|rollout| rollout["outcome"] == "patched");
