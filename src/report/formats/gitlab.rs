@@ -31,7 +31,7 @@ struct Lines {
     begin: usize,
 }
 
-/// Without what is suppressed or could not be seen: GitLab has no word for either.
+/// Without suppressed findings and unknown facts: GitLab has no word for either.
 pub(super) fn issues<'a>(report: &'a SavedReport, forecast: &Forecast, checkout: &Checkout) -> Vec<Issue<'a>> {
     let known = report.counted().filter(|finding| !finding.is_unknown());
     let unread = report.split_unread().0.iter().map(|unread| build_unread_issue(unread, checkout));

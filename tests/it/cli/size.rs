@@ -161,6 +161,7 @@ fn the_page_and_the_rule_agree_on_the_guides_share() {
     let page = check_guides_share(&replica, "", "html").out;
     assert!(!page.contains("is killed") && !page.contains("nothing found"), "{page}");
     assert!(page.contains("holds its data and a snapshot") && page.contains("its peak may reach 1148Mi"), "{page}");
+    assert!(page.contains("Every server fits its memory limit, unless a replica falls far behind"), "{page}");
     let page = check_guides_share(&[], "", "html").out;
     assert!(page.contains("holds even its peak") && page.contains("nothing found"), "{page}");
 }

@@ -83,7 +83,7 @@ fn a_terminating_namespace_and_a_long_note_cost_no_event() {
     cluster.apply(&leaving, &held.to_string());
     cluster.kubectl(&["delete", "namespace", &leaving, "--wait=false"], "").done();
     cluster.apply(&staying, &Release::new("cart").manifest());
-    let message = "🔥".repeat(300);
+    let message = "🔥".repeat(256);
     let rule = format!(
         "customRules: [{{name: never, expression: 'false', severity: high, action: audit, message: {message}}}]"
     );

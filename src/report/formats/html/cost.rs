@@ -76,7 +76,7 @@ fn render_requests(report: &SavedReport) -> Markup {
         @if added != 0 {
             li {
                 strong { (amount(added.unsigned_abs())) } @if added > 0 { " more" } @else { " less" }
-                " memory is requested once the webhook has made these fixes."
+                " memory is requested " @if report.rollouts.is_some() { "after these rollouts." } @else { "after these fixes." }
             }
         }
     }

@@ -53,13 +53,15 @@ pub(super) fn explain(server: &SavedServer) -> String {
 }
 
 /// Returns true if only the buffer of a replica takes the peak above the limit.
-fn holds_snapshot(server: &SavedServer) -> bool {
+pub(super) fn holds_snapshot(server: &SavedServer) -> bool {
     server.missing_bytes().zip(server.peak).is_some_and(|(missing, peak)| missing <= peak.replica_buffer_bytes)
 }
 
 /// Returns the numbers of a bar, such as `peak 892 MiB, limit 1 GiB`.
 pub(super) fn figures(server: &SavedServer) -> String {
     let peak = match peak_bytes(server) {
+        // Rounded alike, the two would not show which is larger.
+        Some(bytes) if server.limit_bytes.map(amount) == Some(amount(bytes)) => format!("peak {} MiB", bytes >> 20),
         Some(bytes) => format!("peak {}", amount(bytes)),
         None if server.needs.is_some() => "peak unknown".to_owned(),
         None => "unbounded".to_owned(),

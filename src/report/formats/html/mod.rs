@@ -104,9 +104,10 @@ fn render_table(rows: &[Row], forecast: &Forecast) -> Markup {
             // Without scripts the browser's own search finds everything.
             div.search hidden {
                 input #search type="search" autocomplete="off" spellcheck="false" aria-label="Search"
-                    placeholder="Search by name, namespace, label or rule";
+                    placeholder="Search name, namespace, label, rule";
                 p #shown role="status" {}
             }
+            (memory::key())
             (render_headings(forecast))
             @for (index, row) in rows.iter().enumerate() {
                 @let is_repeated = namesakes.get(&(&row.workload.object, row.workload.component())) > Some(&1);
@@ -115,7 +116,6 @@ fn render_table(rows: &[Row], forecast: &Forecast) -> Markup {
                     (workload::render_details(row, forecast))
                 }
             }
-            (memory::key())
             button #more type="button" hidden { "Show all " (rows.len()) " workloads" }
         }
     }

@@ -13,15 +13,18 @@ pub(super) fn headline(report: &SavedReport, rows: &[Row]) -> String {
     }
     let of = counted(rows.len(), "workload");
     let (tight, unknown) = (count_rows(rows, is_tight), count_rows(rows, |headroom| headroom == Headroom::Unknown));
+    // The recommended maxmemory leaves no room for the whole buffer of a replica, so that is no cause for alarm.
+    let slow_replicas = rows.iter().filter(|row| row.lacks_only_replica_buffer()).count();
     match count_rows(rows, Headroom::is_deadly) {
         0 if rows.is_empty() && report.summary.unreadable > 0 => "No Redis workload was read".to_owned(),
         0 if rows.is_empty() => "No Redis workload was found".to_owned(),
-        0 if tight > 0 => format!("{tight} of {of} may run short of memory under load"),
+        0 if tight > slow_replicas => format!("{tight} of {of} may run short of memory under load"),
         0 if unknown > 0 => format!("The memory of {unknown} of {of} is unknown"),
         0 if rows.iter().all(|row| row.headroom.is_none()) => "No workload runs a Redis server".to_owned(),
         0 if report.summary.unreadable + report.summary.not_judged > 0 => {
             "Every server that was checked fits its memory limit".to_owned()
         }
+        0 if slow_replicas > 0 => "Every server fits its memory limit, unless a replica falls far behind".to_owned(),
         0 => "Every server fits its memory limit".to_owned(),
         1 => format!("1 of {of} will be killed as its data grows"),
         deadly => format!("{deadly} of {of} will be killed as their data grows"),
@@ -49,6 +52,7 @@ pub(super) fn overview(report: &SavedReport, rows: &[Row]) -> Markup {
     let tiles = usual.into_iter().chain(rare.into_iter().filter(|(_, number, _)| *number > 0));
     let summary = &report.summary;
     let counts = summary.by_severity;
+    let info = counts.info.saturating_sub(summary.unknown);
     html! {
         section aria-labelledby="overview" {
             h2 #overview { (headline(report, rows)) }
@@ -61,10 +65,11 @@ pub(super) fn overview(report: &SavedReport, rows: &[Row]) -> Markup {
             }
             p {
                 "Findings: " (counts.high) " high, " (counts.medium) " medium, " (counts.low) " low"
+                @if info > 0 { ", " (info) " info" }
                 @if summary.suppressed > 0 { ", " (summary.suppressed) " suppressed" }
-                @if summary.unknown > 0 { ", " (counted(summary.unknown, "unknown fact")) }
+                @if summary.unknown > 0 { ", " (summary.unknown) " undetermined" }
                 "."
-                @if counts.high + counts.medium + counts.low > 0 { " " a href="#cost" { "What it takes to fix them" } }
+                @if counts.high + counts.medium + counts.low + info > 0 { " " a href="#cost" { "What it takes to fix them" } }
             }
         }
     }

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use maud::{Markup, html};
 
-use super::memory::{bar, figures, load, verdict};
+use super::memory::{bar, figures, holds_snapshot, load, verdict};
 use crate::policy::Action;
 use crate::report::forecast::{Forecast, Outlook};
 use crate::report::saved::{
@@ -48,7 +48,7 @@ pub(super) fn render_headings(forecast: &Forecast) -> Markup {
         div.columns {
             span.name { "Workload" }
             span.memory { "Memory when full" }
-            span.state { "Risk" }
+            span.state { "Memory risk" }
             span.counts { "Findings" }
             span.next { @if forecast.is_of_cluster() { "Next rollout" } @else { "At creation" } }
         }
@@ -56,6 +56,11 @@ pub(super) fn render_headings(forecast: &Forecast) -> Markup {
 }
 
 impl Row<'_> {
+    /// Returns true if only the buffer of a replica takes its peak above the limit.
+    pub(super) fn lacks_only_replica_buffer(&self) -> bool {
+        self.headroom == Some(Headroom::Tight) && self.server.is_some_and(holds_snapshot)
+    }
+
     pub(super) fn render(&self, forecast: &Forecast, shows_file: bool) -> Markup {
         let object = &self.workload.object;
         html! {

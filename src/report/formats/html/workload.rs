@@ -103,11 +103,21 @@ fn render_finding(finding: &SavedFinding, forecast: &Forecast) -> Markup {
                 span.severity.(finding.severity.name()) { (finding.severity) } " " strong { (finding.rule) }
                 @if let Some(fate) = fate { " " small { (fate) } }
             }
-            p { bdi { (finding.message) } }
-            @if let Some(advice) = finding.advice() { p.advice { bdi { (advice) } } }
+            p { bdi { (render_text(&finding.message)) } }
+            @if let Some(advice) = finding.advice() { p.advice { bdi { (render_text(&advice)) } } }
             @if let Some(by) = &finding.suppressed_by { p { "Suppressed by " bdi { (by) } } }
             p.place { bdi { (finding.place()) } }
         }
+    }
+}
+
+/// Renders a message, with what is between backticks as code.
+fn render_text(text: &str) -> Markup {
+    if !text.matches('`').count().is_multiple_of(2) {
+        return html! { (text) };
+    }
+    html! {
+        @for (index, part) in text.split('`').enumerate() { @if index.is_multiple_of(2) { (part) } @else { code { (part) } } }
     }
 }
 

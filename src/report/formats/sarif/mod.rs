@@ -150,7 +150,7 @@ fn map_severity(severity: Severity) -> Level {
 fn build_result<'a>(finding: &'a SavedFinding, rule_index: usize, forecast: &Forecast) -> SarifResult<'a> {
     let advice = forecast.advice(finding).map_or(String::new(), |advice| format!("\n{advice}"));
     let text = format!("{}: {}{advice}", finding.workload, finding.message);
-    // What could not be seen is neither a pass nor a failure, and such a result has no level.
+    // An unknown fact is neither a pass nor a failure, and such a result has no level.
     let (kind, level) =
         if finding.is_unknown() { ("open", Level::None) } else { ("fail", map_severity(finding.severity)) };
     let related = finding.related.iter().enumerate().map(|(index, related)| related_location(index, related));
