@@ -153,10 +153,10 @@ fn tells_of_password(word: &str) -> bool {
     names_secret(word) || is_secret_directive(&name) || name.contains("pass") || matches!(name.as_str(), "a" | "auth")
 }
 
-/// Returns true for `768mb`. A bare number may be a password.
+/// Returns true for `768mb` or `1Gi`. A bare number may be a password.
 fn is_size(word: &str) -> bool {
     let unit = word.trim_start_matches(|letter: char| letter.is_ascii_digit());
-    unit.len() < word.len() && ["kb", "mb", "gb"].iter().any(|known| known.eq_ignore_ascii_case(unit))
+    unit.len() < word.len() && ["kb", "mb", "gb", "Ki", "Mi", "Gi"].iter().any(|known| known.eq_ignore_ascii_case(unit))
 }
 
 /// Returns true for a program, or the path of a script or configuration file.
@@ -226,6 +226,7 @@ mod tests {
         for line in [
             "  resources: {requests: {memory: 256Mi}, limits: {memory: \"1Gi\"}}",
             "  - name: redis",
+            "limit: 1Gi",
             r#"{"image":"redis:7.4@sha256:ab","timeoutSeconds":2}"#,
             "    MAXMEMORY 9GB",
             "    save 900 1",
