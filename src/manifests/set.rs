@@ -330,8 +330,7 @@ impl Inventory for ManifestSet {
 fn choose(name: &ObjectRef, object: &Value, mentions_redis: bool) -> Keep {
     let Some(kind) = Kind::of(name) else {
         return match (name.group(), name.kind.as_str()) {
-            (policy::GROUP, _) => Keep::Value,
-            ("admissionregistration.k8s.io", "MutatingWebhookConfiguration") => Keep::Value,
+            (policy::GROUP, _) | ("admissionregistration.k8s.io", "MutatingWebhookConfiguration") => Keep::Value,
             ("", "Node") => Keep::Name,
             _ if describes_release(name) => Keep::Value,
             _ => Keep::Nothing,

@@ -16,6 +16,7 @@ const UNSEEN: u8 = 1;
 
 /// How findings become an exit code.
 #[derive(Debug, Args)]
+#[expect(clippy::struct_excessive_bools, reason = "independent switches")]
 pub(crate) struct ThresholdArgs {
     #[command(flatten)]
     gate: GateArgs,

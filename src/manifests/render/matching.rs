@@ -96,7 +96,7 @@ impl<'a> Sought<'a> {
             Rarity::Rare => names_directive || shared > 0,
             Rarity::Common => names_directive || (names_field && shared >= fields.len().min(keys.len()).min(2)),
         };
-        let in_container = keys.iter().any(|key| *key == self.container);
+        let in_container = keys.contains(&self.container);
         let in_owner = keys.iter().filter(|key| key.len() >= MIN_WORD && self.owner.contains(key.as_str())).count();
         let field_score = shared + 2 * usize::from(names_directive) + usize::from(*last == self.directive);
         is_plausible.then_some((field_score, in_owner + 2 * usize::from(in_container)))

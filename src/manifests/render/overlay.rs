@@ -297,7 +297,9 @@ impl Overlay {
         for input in &self.inputs {
             match input.role {
                 Role::Kustomization => {
-                    Layer::of_file(&input.file).iter().for_each(|fields| add_fields(&mut origin, fields, input));
+                    for fields in Layer::of_file(&input.file) {
+                        add_fields(&mut origin, &fields, input);
+                    }
                 }
                 Role::Resource | Role::Patch => add_documents(&mut origin, Layer::of_file(&input.file), input),
                 Role::Values => origin.values.extend(Layer::of_file(&input.file)),
