@@ -33,7 +33,7 @@ pub(super) fn refuse(file: &str, why: &str) -> Diagnostic {
 }
 
 /// Edits the documents of a file that hold changed objects. All other bytes are copied.
-pub(super) fn edit_file(name: &Arc<str>, bytes: Vec<u8>, changed: &[Changed]) -> Result<EditedFile, Diagnostic> {
+pub(super) fn edit_file(name: &Arc<str>, bytes: Vec<u8>, changed: &[Changed]) -> Result<EditedFile, Box<Diagnostic>> {
     let (text, encoding) = yaml::decode(bytes.clone()).map_err(|_| refuse(name, CHANGED_MEANWHILE))?;
     let mut pending: Pending = BTreeMap::new();
     for one in changed {
@@ -51,7 +51,7 @@ pub(super) fn edit_file(name: &Arc<str>, bytes: Vec<u8>, changed: &[Changed]) ->
     }
     edited.push_str(text.get(copied..).unwrap_or_default());
     if pending.values().flat_map(BTreeMap::values).any(|left| !left.is_empty()) {
-        return Err(refuse(name, CHANGED_MEANWHILE));
+        return Err(refuse(name, CHANGED_MEANWHILE).into());
     }
     let new_bytes = yaml::encode(&edited, encoding);
     let new_bytes = new_bytes.ok_or_else(|| refuse(name, "its encoding can't be kept; save it as UTF-8"))?;
@@ -90,7 +90,7 @@ pub(super) fn split_json_values(text: &str, part: Part) -> Vec<Part> {
 }
 
 /// Returns the text of a document with those of `objects` that it holds, and takes them out of `objects`.
-fn edit_part(name: &Arc<str>, text: &str, part: Part, objects: &mut Objects) -> Result<String, Diagnostic> {
+fn edit_part(name: &Arc<str>, text: &str, part: Part, objects: &mut Objects) -> Result<String, Box<Diagnostic>> {
     let written = text.get(part.start..part.end).unwrap_or_default();
     let mut items = read_part(name, text.as_bytes(), part).items;
     let mut olds = Vec::new();
@@ -111,7 +111,7 @@ fn edit_part(name: &Arc<str>, text: &str, part: Part, objects: &mut Objects) -> 
     let parts = split_parts(edited.as_bytes()).into_iter();
     let read: Vec<_> = parts.flat_map(|part| read_part(name, edited.as_bytes(), part).items).collect();
     if read != items {
-        return Err(explain(name, text, part, &EditError::Layout));
+        return Err(explain(name, text, part, &EditError::Layout).into());
     }
     Ok(edited)
 }

@@ -9,7 +9,7 @@ use super::directive::{Directive, write_directive};
 use super::round::{Due, Edited, Round};
 use crate::engine::{self, Fixable};
 use crate::kubernetes::{ObjectRef, Pointer};
-use crate::manifests::{DocumentId, ManifestSet, ManifestWorkload, map_in_parallel};
+use crate::manifests::{Document, DocumentId, ManifestSet, ManifestWorkload, map_in_parallel};
 use crate::patch;
 use crate::policy::Policies;
 use crate::rules::{self, Applicability, Edit, Finding, Stage};
@@ -190,7 +190,7 @@ impl Plan {
         }
         let mut drafts = BTreeMap::new();
         for document in set.ids_of_kind("Service").filter(|service| !skipped.contains(service)) {
-            let Some(service) = set.document(document).map(|document| document.value()) else { continue };
+            let Some(service) = set.document(document).map(Document::value) else { continue };
             let fixable = engine::find_fixable_in_service(policies, service);
             let Some(fixable) = fixable.filter(|one| selection.has_rule(&one.finding)) else { continue };
             let mut object = Value::clone(service);

@@ -99,14 +99,14 @@ fn edit_files(set: &ManifestSet, plan: &Plan, stdin: &[u8]) -> (Vec<EditedFile>,
     let by_file: Vec<_> = by_file.into_iter().collect();
     let edited = map_in_parallel(&by_file, |(name, changed)| {
         let (real, bytes) = if ***name == *STDIN { (PathBuf::new(), stdin.to_vec()) } else { read_again(name)? };
-        Ok::<_, Diagnostic>((real, edit_file(name, bytes, changed)?))
+        Ok::<_, Box<Diagnostic>>((real, edit_file(name, bytes, changed)?))
     });
     let (mut files, mut errors) = (Vec::<EditedFile>::new(), Vec::new());
     // Symbolic links give one file several names.
     let mut by_real_path = BTreeMap::new();
     for result in edited {
         match result {
-            Err(error) => errors.push(error),
+            Err(error) => errors.push(*error),
             Ok((real, file)) => match files.get(*by_real_path.entry(real).or_insert(files.len())) {
                 None => files.push(file),
                 Some(same) if same.new_bytes == file.new_bytes => {}
@@ -121,15 +121,15 @@ fn edit_files(set: &ManifestSet, plan: &Plan, stdin: &[u8]) -> (Vec<EditedFile>,
 }
 
 /// Returns the real path of a file, and its bytes.
-fn read_again(name: &str) -> Result<(PathBuf, Vec<u8>), Diagnostic> {
+fn read_again(name: &str) -> Result<(PathBuf, Vec<u8>), Box<Diagnostic>> {
     let path = Path::new(name);
     if path.exists() && !path.is_file() {
-        return Err(refuse(name, "it is not a regular file; pipe it into `plimsoll fix -`"));
+        return Err(refuse(name, "it is not a regular file; pipe it into `plimsoll fix -`").into());
     }
     let read = fs::canonicalize(path).and_then(|real| Ok((real, read_file(path)?)));
     let (real, bytes) = read.map_err(|error| refuse(name, &error.to_string()))?;
     if real.ancestors().any(|folder| folder.ends_with("templates") && folder.with_file_name("Chart.yaml").is_file()) {
-        return Err(refuse(name, "it is a template of a Helm chart; use `plimsoll fix -` as a post-renderer"));
+        return Err(refuse(name, "it is a template of a Helm chart; use `plimsoll fix -` as a post-renderer").into());
     }
     Ok((real, bytes))
 }

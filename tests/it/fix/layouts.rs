@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 use super::laws::list_comments;
 use crate::support::command::{piped, root};
 use crate::support::left_out::is_test_all;
-use crate::support::releases::{documents, own_releases};
+use crate::support::releases::{Release, documents, own_releases};
 
 /// Writes YAML in a layout that is chosen anew for each value.
 struct Writer {
@@ -150,7 +150,7 @@ fn lay_out(objects: &[Value], seed: u64) -> String {
 fn the_layout_does_not_matter() {
     const FIX: [&str; 5] = ["fix", "-", "--unsafe", "--profile", "cache"];
     let first: u64 = std::env::var("PLIMSOLL_SEED").map_or(1, |seed| seed.parse().unwrap());
-    let mut releases: Vec<Vec<Value>> = own_releases().iter().map(|release| release.objects()).collect();
+    let mut releases: Vec<Vec<Value>> = own_releases().iter().map(Release::objects).collect();
     releases.push(documents(&fs::read_to_string(root().join("tests/fixtures/operators/to-fix.yaml")).unwrap()));
     let (mut seed, mut changed) = (first << 32, 0);
     for objects in releases {
