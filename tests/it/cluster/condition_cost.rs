@@ -29,14 +29,16 @@ fn no_stranger_is_refused_for_the_cost_of_a_condition() {
     let create = |object: &str| {
         cluster.kubectl(&["create", "--dry-run=server", "--validate=false", "-n", &namespace, "-f", "-"], object)
     };
-    // Beyond the bounds Plimsoll decides.
+    // Beyond the bounds the API server asks Plimsoll, which admits a stranger.
+    create(&stranger(1, (2001, "", 1), 0)).done();
+    webhook.kill();
     for object in
         [stranger(6, (100, NEAR_MISS, 1000), 0), stranger(64, (0, "", 0), 250), stranger(64, (100, "sentinel", 100), 0)]
     {
-        create(&object).done();
+        let ran = create(&object);
+        assert!(ran.stderr.contains("failed calling webhook"), "{}", ran.stderr);
     }
     // The most expensive objects within the bounds pass without Plimsoll.
-    webhook.kill();
     for object in [
         stranger(6, (100, "--url=redis://", 1000), 0),
         stranger(12, (100, "--url=redis://", 1000), 0),
