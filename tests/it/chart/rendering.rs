@@ -15,12 +15,18 @@ use crate::support::releases::documents;
 const EVERYTHING: &str = "audit.enabled=true,audit.live.enabled=true,audit.live.credentialsSecret=passwords,\
     networkPolicy.enabled=true,metrics.serviceMonitor.enabled=true,alerts.enabled=true,dashboard.enabled=true";
 
+/// A Helm that is built from source assumes Kubernetes 1.20, which the chart refuses.
+const OLDEST: &str = "--kube-version=1.30.0";
+
 /// Objects by `Kind/name`.
 type Objects = BTreeMap<String, Value>;
 
 fn template(helm: &str, release: &str, namespace: &str, more: &[&str]) -> Ran {
     let mut command = Command::new(tool(helm).unwrap());
-    run(command.args(["template", release, CHART, "-n", namespace]).args(more).env("KUBECONFIG", "/dev/null"), "")
+    run(
+        command.args(["template", release, CHART, OLDEST, "-n", namespace]).args(more).env("KUBECONFIG", "/dev/null"),
+        "",
+    )
 }
 
 #[track_caller]
@@ -108,7 +114,8 @@ fn it_renders_the_same_twice_and_with_either_helm() {
         let [first, second] = [1, 2].map(|_| template(helm, "plimsoll", "guard", &["--set", EVERYTHING]).done());
         assert_eq!(first, second);
         renderings.push(by_name(&first));
-        run(Command::new(tool(helm).unwrap()).args(["lint", "--strict", CHART, "--set", EVERYTHING]), "").done();
+        run(Command::new(tool(helm).unwrap()).args(["lint", "--strict", CHART, OLDEST, "--set", EVERYTHING]), "")
+            .done();
     }
     assert!(renderings.windows(2).all(|pair| pair[0] == pair[1]));
 }
