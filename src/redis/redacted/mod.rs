@@ -4,6 +4,7 @@
 mod object;
 mod probe;
 mod references;
+mod renames;
 mod source_line;
 mod words;
 

@@ -4,6 +4,7 @@ use serde_json::{Map, Value};
 
 use super::probe::redact_probe;
 use super::references::refers_to_secrets_only;
+use super::renames::{RENAME, Renames};
 use super::words::{HIDDEN, NAME_PARTS, OPTIONS_IN_LINE, names_secret, takes_secret};
 
 /// Holds the whole manifest, passwords included, on one line.
@@ -27,12 +28,26 @@ fn redact_members(map: &Map<String, Value>) -> Map<String, Value> {
         let is_secret = names_secret(key) || key == LAST_APPLIED || (has_telling_name && key == "value");
         let value = match value {
             value if is_secret && !holds_more(value) => HIDDEN.into(),
+            // A RedisFailover's `customCommandRenames`.
+            Value::String(name) if key == "to" && map.contains_key("from") && !name.is_empty() => HIDDEN.into(),
+            value if key == RENAME => redact_renames(value),
             Value::Object(_) if key.ends_with("Probe") => redact_probe(value),
             value => redact_value(value),
         };
         shown.insert(key.clone(), value);
     }
     shown
+}
+
+/// Redacts the arguments of a `rename-command` that is written as a key.
+fn redact_renames(value: &Value) -> Value {
+    match value {
+        Value::Array(items) => items.iter().map(redact_renames).collect(),
+        Value::String(words) => {
+            redact_line(&format!("{RENAME} {words}")).strip_prefix(RENAME).unwrap_or(HIDDEN).trim_start().into()
+        }
+        other => redact_value(other),
+    }
 }
 
 fn holds_more(value: &Value) -> bool {
@@ -43,14 +58,17 @@ fn holds_more(value: &Value) -> bool {
 /// up to the next option are hidden.
 fn redact_words(list: &[Value]) -> Value {
     let (mut hides_next, mut hides_rest) = (false, false);
-    let mut shown = Vec::new();
+    let (mut shown, mut renames) = (Vec::new(), Renames::default());
     for value in list {
         let Value::String(text) = value else {
             shown.push(redact_value(value));
             continue;
         };
         let is_option = text.starts_with('-');
-        if std::mem::take(&mut hides_next) || (hides_rest && !is_option) {
+        // A new name that follows its directive in one text is hidden there.
+        let has_new_name =
+            renames.find_new_name(text).is_some_and(|start| Renames::default().find_new_name(text) != Some(start));
+        if std::mem::take(&mut hides_next) || has_new_name || (hides_rest && !is_option) {
             shown.push(HIDDEN.into());
             continue;
         }
@@ -68,10 +86,9 @@ fn redact_line(text: &str) -> String {
     if lower.trim_start().starts_with(['{', '[']) && names_secret(text) {
         return HIDDEN.to_owned();
     }
-    if refers_to_secrets_only(text) {
-        return redact_url(text);
-    }
-    match start_of_secret(&lower).and_then(|start| text.split_at_checked(start)) {
+    let password = if refers_to_secrets_only(text) { None } else { start_of_secret(&lower) };
+    let start = password.into_iter().chain(Renames::default().find_new_name(text)).min();
+    match start.and_then(|start| text.split_at_checked(start)) {
         Some((shown, rest)) if !rest.trim().is_empty() => format!("{} {HIDDEN}", redact_url(shown.trim_end())),
         _ => redact_url(text),
     }

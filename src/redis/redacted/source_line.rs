@@ -5,6 +5,7 @@
 
 use std::ops::Range;
 
+use super::renames::RENAME;
 use super::words::{HIDDEN, is_secret_directive, names_secret};
 use crate::redis::versions::is_directive;
 
@@ -45,6 +46,8 @@ enum Next {
     Field,
     /// So many more words of a directive; numbers may follow them.
     Arguments(u8),
+    /// So many more words of `rename-command` before the new name, which acts as a password.
+    Rename(u8),
     /// A password, unless it is a key: an earlier name or line tells of one.
     MaybePassword,
     Password,
@@ -59,14 +62,17 @@ pub(crate) fn find_harmless(before: &str, text: &str, quoted: Option<&str>) -> H
     for range in split_words(text) {
         let word = &text[range.clone()];
         let key = read_key(text, &range);
+        if next == Next::Rename(0) && has_empty_word(text.get(length..range.start).unwrap_or_default()) {
+            next = Next::Anything;
+        }
         let after = match (&key, next) {
-            (_, Next::Password | Next::Comment) => None,
+            (_, Next::Password | Next::Comment | Next::Rename(0)) => None,
             (Some((key, _)), _) => Some(after_key(key, next)),
             (None, _) if quoted.is_some_and(|quoted| quoted.eq_ignore_ascii_case(word)) => Some(Next::Comment),
             (None, _) => after_word(word, next),
         };
         let Some(after) = after else {
-            let is_password = matches!(next, Next::Password | Next::MaybePassword);
+            let is_password = matches!(next, Next::Password | Next::MaybePassword | Next::Rename(0));
             return Harmless { length, rest: Some(if is_password { HIDDEN } else { ELLIPSIS }) };
         };
         next = after;
@@ -75,6 +81,11 @@ pub(crate) fn find_harmless(before: &str, text: &str, quoted: Option<&str>) -> H
     // A password may consist of separators.
     let has_rest = next == Next::Password && !text[length..].trim().is_empty();
     if has_rest { Harmless { length, rest: Some(HIDDEN) } } else { Harmless { length: text.len(), rest: None } }
+}
+
+/// Returns true if the separators between two words hold `""` or `''`.
+fn has_empty_word(gap: &str) -> bool {
+    ["\"\"", "''", "\\\"\\\""].iter().any(|empty| gap.contains(empty))
 }
 
 /// Returns where the key starts whose value follows `text`; `None` if `text` does not end in a key.
@@ -96,6 +107,7 @@ fn after_last_word(text: &str) -> Next {
     }
     match word.strip_prefix("--").and_then(after_directive) {
         Some(Next::Arguments(_)) => Next::Arguments(1),
+        Some(next @ Next::Rename(_)) => next,
         _ => Next::Anything,
     }
 }
@@ -124,6 +136,8 @@ fn after_word(word: &str, next: Next) -> Option<Next> {
         _ if word.contains("://") => None,
         Next::Field if tells_of_password(word) => Some(Next::MaybePassword),
         Next::Field => Some(Next::Anything),
+        Next::Arguments(3) if word.eq_ignore_ascii_case(RENAME) => Some(Next::Rename(2)),
+        Next::Rename(left) => left.checked_sub(1).map(Next::Rename),
         Next::Arguments(left @ 1..) if !word.starts_with("--") && !word.contains('=') => {
             Some(if tells_of_password(word) { Next::Password } else { Next::Arguments(left - 1) })
         }
@@ -144,6 +158,7 @@ fn after_directive(word: &str) -> Option<Next> {
     Some(match name.as_str() {
         _ if tells_of_password(&name) => Next::Password,
         "sentinel" => Next::Arguments(3),
+        RENAME => Next::Rename(1),
         _ => Next::Arguments(1),
     })
 }
@@ -248,7 +263,8 @@ mod tests {
             ("", "requirepass \"{[,]}\"", "requirepass (redacted)"),
             ("", "user default on >hunter2", "user (redacted)"),
             ("", "sentinel auth-pass cart hunter2", "sentinel auth-pass (redacted)"),
-            ("", "rename-command CONFIG hunter2", "rename-command CONFIG …"),
+            ("", "rename-command CONFIG 12345", "rename-command CONFIG (redacted)"),
+            ("", "rename-command CONFIG hunter2", "rename-command CONFIG (redacted)"),
             ("", "args: [--requirepass, \"name: x\"]", "args: [--requirepass (redacted)"),
             ("", "{name: REDIS_PASSWORD, value: sh}", "{name: REDIS_PASSWORD, value: (redacted)"),
             ("", "{value: hunter2, name: REDIS_PASSWORD}", "{value: …"),
