@@ -103,7 +103,7 @@ impl Audit {
         let namespaces = NamespaceMemory::measure(&stored, &set);
         drop(stored);
         let mut report = report_workloads(set.objects, workloads, &policies, Detail::Places);
-        report.passed_over = set.count_passed_over();
+        report.add_not_judged(&set.list_passed_over());
         let unread_redis = set.unread_redis;
         drop(set); // A report says all, and there may be thousands of workloads.
         report.objects += alone.len();

@@ -113,10 +113,10 @@ fn print_mistakes(workloads: &[ManifestWorkload], policies: &Policies) -> Vec<Di
 /// Adds to the report what was not read, not rendered or not judged.
 fn add_gaps(report: &mut Report, project: &Project) {
     report.add_unread(&project.gaps.errors, project.gaps.errors.len());
-    report.passed_over = project.gaps.passed_over;
+    report.add_not_judged(&project.gaps.passed_over);
     for set in project.sets() {
         report.add_unread(&set.diagnostics, set.unread_redis);
-        report.passed_over += set.count_passed_over();
+        report.add_not_judged(&set.list_passed_over());
     }
 }
 

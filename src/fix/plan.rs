@@ -44,6 +44,8 @@ pub(super) type Key = (DocumentId, String, String);
 
 /// A fix that was applied.
 pub(crate) struct Applied {
+    /// The document of the workload, in its own set.
+    pub(super) owner: DocumentId,
     /// The file of the workload.
     pub(crate) file: Arc<str>,
     /// The file that was changed.
@@ -101,6 +103,20 @@ impl Plan {
                 Step::Done => return,
             }
         }
+    }
+
+    /// Returns the fixes to make by hand: those that were applied, and those that found no place.
+    pub(super) fn into_needed(self, set: &ManifestSet) -> Vec<Applied> {
+        let mut needed = self.applied;
+        for (key, fixable) in self.useless {
+            let (Some(document), Some(fix)) = (set.document(key.0), &fixable.finding.fix) else { continue };
+            let (owner, file, description) = (key.0, Arc::clone(&document.file), fix.description.clone());
+            needed.insert(
+                key,
+                Applied { owner, changed_file: Arc::clone(&file), file, fixable, description, note: None },
+            );
+        }
+        needed.into_values().collect()
     }
 
     fn take_back(&mut self, set: &mut ManifestSet) {
@@ -221,6 +237,7 @@ impl Plan {
         };
         let described = fixable.finding.fix.as_ref().map(|fix| fix.description.clone());
         let applied = Applied {
+            owner: key.0,
             file: Arc::clone(&owner.file),
             changed_file: Arc::clone(&changed.file),
             fixable: fixable.clone(),

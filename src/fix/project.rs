@@ -1,7 +1,8 @@
 //! Fixes a repository that has Kustomize overlays and Helm charts beside its plain manifests.
 //!
 //! A rendering is in no file, so its fixes are only listed. A base is edited if every overlay needs the same fixes: a
-//! maxmemory that fits the base's limit would be wrong under an overlay's.
+//! maxmemory that fits the base's limit would be wrong under an overlay's. For the same reason, an object that Flux or
+//! Argo CD may patch is not edited.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -9,9 +10,9 @@ use std::path::PathBuf;
 
 use serde_json::Value;
 
-use super::plan::{Plan, Selection};
+use super::plan::{Applied, Key, Plan, Selection};
 use super::run::{Outcome, fix_manifests};
-use crate::kubernetes::ObjectRef;
+use crate::kubernetes::{Kind, ObjectRef};
 use crate::manifests::{DocumentId, ManifestSet, ManifestWorkload, Project};
 use crate::policy::Policies;
 use crate::rules::{Applicability, Edit};
@@ -26,6 +27,9 @@ pub(crate) struct Bases {
     pub(crate) foreign: Vec<PathBuf>,
 }
 
+/// The workloads of a rendering whose base may be edited, each with that base.
+type Covered = BTreeMap<DocumentId, DocumentId>;
+
 /// Computes the fixed files of a project, and writes none.
 pub(crate) fn fix_project(
     project: &mut Project,
@@ -33,9 +37,11 @@ pub(crate) fn fix_project(
     policies: &Policies,
     selection: &Selection,
 ) -> Outcome {
-    let mut outcome = fix_manifests(&mut project.plain, policies, selection, &[]);
-    outcome.is_partial |= !project.gaps.errors.is_empty() || project.gaps.passed_over > 0;
-    let mut covered = vec![BTreeSet::new(); project.renderings.len()];
+    let mut outcome = fix_plain(project, policies, selection);
+    outcome.is_partial |= !project.gaps.errors.is_empty() || !project.gaps.passed_over.is_empty();
+    let patched: Vec<_> = project.renderings.iter().map(|set| project.patches.find_changed(set, policies)).collect();
+    let mut covered = vec![Covered::new(); project.renderings.len()];
+    let mut in_bases = BTreeSet::new();
     // An overlay that was not built may need other values.
     if let Some(Bases { mut set, foreign }) = bases.filter(|_| project.gaps.errors.is_empty()) {
         let mut selection = selection.clone();
@@ -43,14 +49,55 @@ pub(crate) fn fix_project(
         selection.skipped = compare_with_overlays(&set, &project.renderings, (policies, &selection), &mut covered);
         // An overlay may give a Service another type.
         selection.skipped.extend(set.ids_of_kind("Service"));
-        outcome.append(fix_manifests(&mut set, policies, &selection, &[]));
+        selection.skipped.extend(project.patches.find_changed(&set, policies));
+        for (covered, patched) in covered.iter().zip(&patched) {
+            selection.skipped.extend(patched.iter().filter_map(|id| covered.get(id).copied()));
+        }
+        let fixed = fix_manifests(&mut set, policies, &selection, &[]);
+        in_bases.extend(fixed.applied.iter().map(|applied| identify_fix(&set, applied.owner, applied)));
+        outcome.append(fixed);
     }
-    for (rendering, skipped) in project.renderings.iter_mut().zip(covered) {
+    for ((rendering, covered), patched) in project.renderings.iter_mut().zip(covered).zip(patched) {
+        outcome.is_partial |= rendering.unread_redis > 0 || !rendering.list_passed_over().is_empty();
         let mut plan = Plan::default();
-        plan.run(rendering, policies, &Selection { skipped, ..selection.clone() });
-        outcome.by_hand.extend(plan.applied.into_values());
+        plan.run(rendering, policies, selection);
+        for sentence in std::mem::take(&mut plan.over_quota) {
+            if !outcome.over_quota.contains(&sentence) {
+                outcome.over_quota.push(sentence);
+            }
+        }
+        for needed in plan.into_needed(rendering) {
+            let base = covered.get(&needed.owner);
+            if patched.contains(&needed.owner) {
+                outcome.patched.push(needed);
+            } else if !base.is_some_and(|base| in_bases.contains(&identify_fix(rendering, *base, &needed))) {
+                outcome.by_hand.push(needed);
+            }
+        }
     }
     outcome
+}
+
+/// Fixes the plain manifests, and lists the fixes of those that Flux or Argo CD may patch.
+fn fix_plain(project: &mut Project, policies: &Policies, selection: &Selection) -> Outcome {
+    let unpatched = Selection { skipped: project.patches.find_changed(&project.plain, policies), ..selection.clone() };
+    let mut outcome = fix_manifests(&mut project.plain, policies, &unpatched, &[]);
+    if !unpatched.skipped.is_empty() {
+        let mut plan = Plan::default();
+        plan.run(&mut project.plain, policies, selection);
+        outcome.patched = plan.into_needed(&project.plain);
+        outcome.patched.retain(|needed| unpatched.skipped.contains(&needed.owner));
+    }
+    outcome
+}
+
+/// Names a fix of `set` alike in a base and in its renderings.
+fn identify_fix(set: &ManifestSet, base: DocumentId, applied: &Applied) -> Key {
+    let finding = &applied.fixable.finding;
+    // A component is named after its resource, to which an overlay may add a prefix.
+    let kind = set.document(applied.owner).and_then(|document| Kind::of(&document.name));
+    let is_resource = kind.is_some_and(Kind::is_operator_resource);
+    (base, finding.rule.to_string(), if is_resource { String::new() } else { finding.subject.clone() })
 }
 
 /// Returns the workloads of the bases that may not be fixed. Adds the renderings of the others to `covered`.
@@ -58,7 +105,7 @@ fn compare_with_overlays(
     bases: &ManifestSet,
     renderings: &[ManifestSet],
     (policies, selection): (&Policies, &Selection),
-    covered: &mut [BTreeSet<DocumentId>],
+    covered: &mut [Covered],
 ) -> BTreeSet<DocumentId> {
     let mut made_from: BTreeMap<_, Vec<(usize, ManifestWorkload)>> = BTreeMap::new();
     for (index, rendering) in renderings.iter().enumerate() {
@@ -83,7 +130,7 @@ fn compare_with_overlays(
         }
         for (index, workload) in rendered {
             if let Some((covered, rendering)) = covered.get_mut(*index).zip(renderings.get(*index)) {
-                covered.extend(rendering.find_id(workload, workload.name()));
+                covered.extend(rendering.find_id(workload, workload.name()).map(|rendered| (rendered, id)));
             }
         }
     }

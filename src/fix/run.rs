@@ -24,6 +24,8 @@ pub(crate) struct Outcome {
     pub(crate) applied: Vec<Applied>,
     /// The fixes of rendered charts and overlays, which are in no file.
     pub(crate) by_hand: Vec<Applied>,
+    /// The fixes of objects that Flux or Argo CD may patch. Their values ignore those patches.
+    pub(crate) patched: Vec<Applied>,
     /// The files and fixes that were refused.
     pub(crate) refused: Vec<Diagnostic>,
     /// The number of fixes that are left only because they are Unsafe.
@@ -39,6 +41,7 @@ impl Outcome {
         self.files.extend(other.files);
         self.applied.extend(other.applied);
         self.by_hand.extend(other.by_hand);
+        self.patched.extend(other.patched);
         self.refused.extend(other.refused);
         self.unsafe_left += other.unsafe_left;
         self.over_quota.extend(other.over_quota);
@@ -84,9 +87,9 @@ pub(crate) fn fix_manifests(
         refused.extend(set.document(*owner).map(|document| refuse(&document.file, &why)));
     }
     let Plan { applied, unsafe_left, over_quota, .. } = plan;
-    let is_partial = set.unread_redis > 0 || set.count_passed_over() > 0;
+    let is_partial = set.unread_redis > 0 || !set.list_passed_over().is_empty();
     let applied = applied.into_values().collect();
-    Outcome { files, applied, by_hand: Vec::new(), refused, unsafe_left, over_quota, is_partial }
+    Outcome { files, applied, by_hand: Vec::new(), patched: Vec::new(), refused, unsafe_left, over_quota, is_partial }
 }
 
 fn edit_files(set: &ManifestSet, plan: &Plan, stdin: &[u8]) -> (Vec<EditedFile>, Vec<Diagnostic>) {

@@ -21,16 +21,19 @@ pub(crate) enum Tense {
 
 /// Writes each fix under its workload, then the totals.
 pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Result<()> {
-    let Outcome { files, applied, by_hand, refused, unsafe_left, over_quota, is_partial } = outcome;
+    let Outcome { files, applied, by_hand, patched, refused, unsafe_left, over_quota, is_partial } = outcome;
     for fixes in applied.chunk_by(is_of_one_workload) {
         write_workload(page, fixes, "")?;
     }
     for fixes in by_hand.chunk_by(is_of_one_workload) {
         write_workload(page, fixes, "not fixed: rendered from ")?;
     }
+    for fixes in patched.chunk_by(is_of_one_workload) {
+        write_workload(page, fixes, "not fixed: patched at deployment, from ")?;
+    }
     over_quota.iter().try_for_each(|sentence| page.wrapped(sentence, 0))?;
     let verb = if tense == Tense::Fixed { "Fixed" } else { "Would fix" };
-    let total = match (applied.len(), refused.len() + over_quota.len() + by_hand.len()) {
+    let total = match (applied.len(), refused.len() + over_quota.len() + by_hand.len() + patched.len()) {
         (0, 0) if !is_partial => "Nothing to fix.".to_owned(),
         (0, _) => "Nothing was fixed.".to_owned(),
         (fixes, _) => format!("{verb} {} in {}.", counted(fixes, "finding"), counted(files.len(), "file")),
@@ -44,6 +47,11 @@ pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense
         let left = counted(by_hand.len(), "finding");
         let advice = "change their values or patches, or pipe the rendering through `plimsoll fix -`";
         page.wrapped(&format!("Charts and overlays have {left} left to fix: {advice}."), 0)?;
+    }
+    if !patched.is_empty() {
+        let left = counted(patched.len(), "finding");
+        let advice = "the values above ignore those patches, so adjust them first";
+        page.wrapped(&format!("Objects that Flux or Argo CD may patch have {left} left to fix by hand: {advice}."), 0)?;
     }
     if applied.iter().any(|one| matches!(stage_of(&one.fixable.finding), Some(Stage::Limit | Stage::Maxmemory))) {
         page.wrapped(
@@ -62,7 +70,7 @@ fn write_workload(page: &mut Page<'_>, fixes: &[Applied], label: &str) -> io::Re
     let Some(first) = fixes.first() else { return Ok(()) };
     let workload = printable(&first.fixable.finding.workload.to_string());
     writeln!(page.out, "{BOLD}{workload}{BOLD:#}  {label}{}", printable(&first.file))?;
-    for Applied { fixable, description, note, file, changed_file } in fixes {
+    for Applied { fixable, description, note, file, changed_file, .. } in fixes {
         let finding = &fixable.finding;
         let is_safe = finding.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Safe);
         let trust = if is_safe { "" } else { ", unsafe" };

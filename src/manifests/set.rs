@@ -12,7 +12,7 @@ use super::labels::namespace_labels;
 use super::name_index::{NameIndex, NamesakeIndex};
 use super::read::{Keep, Manifests};
 use super::render::{Origin, describes_release};
-use super::unjudged::Unjudged;
+use super::unjudged::{Unjudged, name_unjudged};
 use super::unseen::Unseen;
 use crate::kubernetes::{ClientIndex, Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, index_clients};
 use crate::policy::{self, Labels};
@@ -162,9 +162,10 @@ impl ManifestSet {
         Self { unseen: Some(Unseen { kinds, namespace: None }), ..self }
     }
 
-    /// How many objects may run Redis and are not judged.
-    pub(crate) fn count_passed_over(&self) -> usize {
-        self.unjudged.iter().filter(|unjudged| unjudged.is_passed_over()).count()
+    /// Names each object that may run Redis and is not judged.
+    pub(crate) fn list_passed_over(&self) -> Vec<Diagnostic> {
+        let passed_over = self.unjudged.iter().filter(|unjudged| unjudged.is_passed_over());
+        passed_over.flat_map(|one| name_unjudged(std::slice::from_ref(one))).collect()
     }
 
     /// Whether its objects are those of a cluster, and not of files that somebody edits.

@@ -6,10 +6,14 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use crate::kubernetes::{Kind, ObjectRef, Snapshot, json, list};
+use crate::kubernetes::{Kind, ObjectRef, Snapshot, json, list, text};
 use crate::operators::resource_of;
-use crate::workload::{Reading, is_operators};
+use crate::workload::{Reading, is_operators, is_to_be_filled_in};
 use crate::yaml::{Diagnostic, Position, Span};
+
+const SERVERS: [&str; 3] = ["redis", "valkey", "keydb"];
+/// Words in the names of programs that only work with a server.
+const COMPANIONS: [&str; 8] = ["exporter", "metrics", "client", "cli", "proxy", "operator", "insight", "commander"];
 
 /// An object that is not judged as it is.
 #[derive(Debug, Clone)]
@@ -33,6 +37,8 @@ pub(crate) enum Reason {
     Operator,
     /// Kustomize makes objects of it and of the files beside it.
     Kustomization,
+    /// The image of a container that is named like a server is a placeholder.
+    Placeholder,
     /// No API server serves its version any more: it is judged as an object of this one.
     Former(&'static str),
 }
@@ -42,6 +48,12 @@ impl Reason {
     pub(super) fn of(name: &ObjectRef, object: &Value) -> Option<Self> {
         if let Some(version) = Kind::successor(&name.api_version, &name.kind) {
             return runs_redis(object).then_some(Self::Former(version));
+        }
+        if let Some(template) = Kind::of(name).and_then(|kind| kind.template) {
+            let containers = json::at(object, template).map_or(&[] as &[Value], |pod| list(pod, "/spec/containers"));
+            let is_hidden = containers.iter().any(may_hide_server)
+                && matches!(Reading::of_object(object, &Snapshot::new()), Reading::NotRedis);
+            return is_hidden.then_some(Self::Placeholder);
         }
         // A ValkeyNode stands between a resource and a workload, which are both judged.
         if Kind::of(name).is_some() || resource_of(object).is_some() {
@@ -63,6 +75,22 @@ impl Reason {
         let is_unknown = runs_redis(object) || list(object, "/objects").iter().any(runs_redis);
         is_unknown.then_some(Self::UnknownKind)
     }
+}
+
+/// Returns true if the name of a container's image is a placeholder, and it or the container's name suggests a server.
+fn may_hide_server(container: &Value) -> bool {
+    let image = text(container, "/image");
+    // A placeholder for the registry or the tag hides no program.
+    let name = image.rsplit('/').next().and_then(|last| last.split(':').next()).unwrap_or_default();
+    if !is_to_be_filled_in(name) && !name.ends_with(['}', '>']) {
+        return false;
+    }
+    let names = format!("{} {image}", text(container, "/name")).to_ascii_lowercase().replace("image", " ");
+    let words: Vec<&str> = names.split(|letter: char| !letter.is_ascii_alphabetic()).collect();
+    let runs_client = ["/command/0", "/args/0"].iter().any(|first| text(container, first).ends_with("-cli"));
+    words.iter().any(|word| SERVERS.contains(word))
+        && !words.iter().any(|word| COMPANIONS.contains(word))
+        && !runs_client
 }
 
 /// Whether the Pods of a template run Redis, or may, whatever the kind of the object that holds it.
@@ -107,6 +135,10 @@ pub(crate) fn name_unjudged(unjudged: &[Unjudged]) -> Vec<Diagnostic> {
             Reason::Operator => {
                 format!("{name}{more}: not judged: its Redis operator ({}) is not supported", name.group())
             }
+            Reason::Placeholder => format!(
+                "{name}{more}: may run Redis and is not judged: its image is a placeholder; fill it in, and pipe the result \
+                 to `plimsoll check -`"
+            ),
             Reason::Former(now) => format!("{name}{more}: no API server serves {version} any more; judged as {now}"),
         };
         let start = Position { line: first.line, ..Position::START };

@@ -79,6 +79,8 @@ pub struct Report {
     pub(crate) unread_redis: usize,
     /// How many objects may run Redis and are not judged, such as the resources of operators.
     pub passed_over: usize,
+    /// Those objects, each with the reason.
+    pub(crate) not_judged: Vec<Diagnostic>,
     /// The one namespace of a cluster that was audited; nothing where there is no such bound.
     pub namespace: Option<String>,
     /// The Redis workloads among them.
@@ -165,6 +167,12 @@ impl Report {
         self.unreadable.splice(self.unread_redis..self.unread_redis, first.iter().cloned());
         self.unreadable.extend_from_slice(others);
         self.unread_redis += first.len();
+    }
+
+    /// Adds objects that may run Redis and are not judged.
+    pub(crate) fn add_not_judged(&mut self, diagnostics: &[Diagnostic]) {
+        self.not_judged.extend_from_slice(diagnostics);
+        self.passed_over += diagnostics.len();
     }
 
     /// Returns the writes that a workload's peak is counted with: the same as in its findings.

@@ -70,6 +70,7 @@ pub use self::network::{GoverningService, Service};
 pub(crate) use self::operators::CustomOwner;
 pub use self::operators::is_operators;
 pub use self::overlay::{OVERLAY_ANNOTATION, OVERLAY_FOLDER, is_overlay_volume, overlay_volume_name};
+pub(crate) use self::placeholder::is_to_be_filled_in;
 pub use self::pod_memory::declared_limit;
 pub use self::probe_timeout::InnerTimeout;
 pub use self::probes::{Probe, Probes};

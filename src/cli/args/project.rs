@@ -162,6 +162,7 @@ impl Input {
             project.plain.keep_notes(|file| self.options.is_changed(file.as_ref()));
         }
         project.sets().for_each(print_notes);
+        print_diagnostics(&project.patches.describe(project.sets()));
         print_diagnostics(&project.gaps.notes);
         print_diagnostics(&project.gaps.errors);
         let is_explained =

@@ -10,6 +10,7 @@ mod layer;
 mod matching;
 mod origin;
 mod overlay;
+mod patches;
 mod paths;
 mod plan;
 mod project;

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use super::chart::Chart;
 use super::origin::layer_of;
 use super::overlay::Overlay;
+use super::patches::Patches;
 use super::paths::Named;
 use super::plan::{ChartSource, Plan, Values};
 use super::release::{Installer, Release};
@@ -64,6 +65,7 @@ pub(crate) struct Project {
     pub(crate) plain: ManifestSet,
     pub(crate) renderings: Vec<ManifestSet>,
     pub(crate) gaps: Gaps,
+    pub(crate) patches: Patches,
     /// True if there were overlays or charts, rendered or not.
     pub(crate) has_sources: bool,
 }
@@ -97,9 +99,10 @@ impl Project {
             let first = std::mem::replace(&mut next, run.renderings.len() + 1);
             run.render_releases(first);
         }
+        let patches = Patches::read(std::iter::once(&run.plain).chain(run.renderings.iter().map(|(set, _)| set)));
         let affected = run.renderings.into_iter().filter(|(_, is_affected)| *is_affected);
         let renderings = affected.map(|(set, _)| set).collect();
-        Self { plain: run.plain, renderings, gaps: Gaps::new(&run.unrendered), has_sources }
+        Self { plain: run.plain, renderings, gaps: Gaps::new(&run.unrendered), patches, has_sources }
     }
 
     /// Lists the plain set, then the renderings.

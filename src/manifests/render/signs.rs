@@ -100,10 +100,11 @@ fn names_program(line: &str) -> bool {
     line.split_once("image:").is_some_and(|(_, image)| image.trim_start().starts_with(['{', '"']) && is_server(image))
 }
 
-/// Returns true for the kinds that install a chart, or say where one is.
+/// Returns true for the kinds that install a chart, say where one is, or patch a folder.
 pub(crate) fn describes_release(name: &ObjectRef) -> bool {
     match name.group() {
         "helm.toolkit.fluxcd.io" | "source.toolkit.fluxcd.io" | "helm.fluxcd.io" | "helm.cattle.io" => true,
+        "kustomize.toolkit.fluxcd.io" => name.kind == "Kustomization",
         "argoproj.io" => matches!(name.kind.as_str(), "Application" | "ApplicationSet"),
         _ => false,
     }

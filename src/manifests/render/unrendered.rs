@@ -24,8 +24,8 @@ pub(crate) struct Gaps {
     pub(crate) errors: Vec<Diagnostic>,
     /// The others.
     pub(crate) notes: Vec<Diagnostic>,
-    /// The number of the others that fail the run under `--strict`.
-    pub(crate) passed_over: usize,
+    /// One for each of the others that fails the run under `--strict`.
+    pub(crate) passed_over: Vec<Diagnostic>,
 }
 
 impl Gaps {
@@ -34,7 +34,9 @@ impl Gaps {
         let mut by_tool: BTreeMap<&str, Vec<&Unrendered>> = BTreeMap::new();
         for one in unrendered {
             let is_related = one.sign >= Sign::Mention;
-            gaps.passed_over += usize::from(is_related && !one.is_error());
+            if is_related && !one.is_error() {
+                gaps.passed_over.push(one.describe(0));
+            }
             match &one.obstacle {
                 Obstacle::MissingTool(tool) if is_related => by_tool.entry(*tool).or_default().push(one),
                 Obstacle::MissingTool(_) => {}

@@ -9,11 +9,12 @@ use crate::rules::Severity;
 
 /// What is suppressed or could not be seen makes no annotation: GitHub shows ten of each kind for a step.
 pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Forecast) -> io::Result<()> {
-    for (index, unread) in report.unread.iter().enumerate() {
+    for (index, unread) in report.unread.iter().chain(&report.not_judged).enumerate() {
+        let title = if index < report.unread.len() { "could not be read" } else { "not judged" };
         let level = if index < report.unread_redis { "error" } else { "warning" };
         let file = unread.file.as_ref().map_or(String::new(), |file| format!("file={},", escape_property(file)));
         let line = unread.line.map_or(String::new(), |line| format!("line={line},"));
-        writeln!(out, "::{level} {file}{line}title=could not be read::{}", escape_data(&unread.why))?;
+        writeln!(out, "::{level} {file}{line}title={title}::{}", escape_data(&unread.why))?;
     }
     annotate(out, report.counted().filter(|finding| !finding.is_unknown()), forecast)
 }

@@ -51,14 +51,19 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Foreca
     let mut xml = Writer::new_with_indent(out, b' ', 2);
     xml.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
     let (of_redis, others) = report.split_unread();
-    let cases: usize = suites.iter().map(|suite| suite.findings.len().max(1)).sum::<usize>() + report.unread.len();
-    let skipped = outcomes.iter().filter(|outcome| **outcome == Outcome::Skipped).count() + others.len();
+    let cases: usize = suites.iter().map(|suite| suite.findings.len().max(1)).sum::<usize>()
+        + report.unread.len()
+        + report.not_judged.len();
+    let skipped = outcomes.iter().filter(|outcome| **outcome == Outcome::Skipped).count()
+        + others.len()
+        + report.not_judged.len();
     let failed = outcomes.iter().filter(|outcome| **outcome == Outcome::Failed).count() + of_redis.len();
     let element = xml.create_element("testsuites").with_attribute(("name", "plimsoll"));
     let element = element.with_attribute(("tests", cases.to_string().as_str()));
     let element = element.with_attribute(("failures", failed.to_string().as_str()));
     element.with_attribute(("skipped", skipped.to_string().as_str())).write_inner_content(|xml| {
-        write_unread(xml, &report.unread, of_redis.len())?;
+        write_unread(xml, "could not be read", &report.unread, of_redis.len())?;
+        write_unread(xml, "not judged", &report.not_judged, 0)?;
         for suite in &suites {
             write_suite(xml, suite, forecast, gate)?;
         }
@@ -87,7 +92,7 @@ fn build_suites(report: &SavedReport) -> Vec<Suite<'_>> {
         suites.push(Suite { name: "exceptions".to_owned(), file: None, findings: others });
     }
     // Jenkins fails a step whose report has no case.
-    if suites.is_empty() && report.unread.is_empty() {
+    if suites.is_empty() && report.unread.is_empty() && report.not_judged.is_empty() {
         suites.push(Suite { name: "plimsoll".to_owned(), file: None, findings: Vec::new() });
     }
     suites
@@ -130,13 +135,13 @@ fn write_suite(xml: &mut Xml, suite: &Suite, forecast: &Forecast, gate: Gate) ->
     Ok(())
 }
 
-/// What could not be read: the first `of_redis` fail, as they fail the run, and the others are skipped.
-fn write_unread(xml: &mut Xml, unread: &[SavedUnread], of_redis: usize) -> io::Result<()> {
+/// Writes a suite of input without findings: the first `of_redis` fail, as they fail the run, and the others are skipped.
+fn write_unread(xml: &mut Xml, suite: &str, unread: &[SavedUnread], of_redis: usize) -> io::Result<()> {
     if unread.is_empty() {
         return Ok(());
     }
     let count = unread.len().to_string();
-    let element = xml.create_element("testsuite").with_attribute(("name", "could not be read"));
+    let element = xml.create_element("testsuite").with_attribute(("name", suite));
     let element = element.with_attribute(("tests", count.as_str()));
     let element = element.with_attribute(("failures", of_redis.to_string().as_str()));
     let element = element.with_attribute(("skipped", (unread.len() - of_redis).to_string().as_str()));
@@ -145,7 +150,7 @@ fn write_unread(xml: &mut Xml, unread: &[SavedUnread], of_redis: usize) -> io::R
         for (index, unread) in unread.iter().enumerate() {
             let name = names.give(unread.file.as_deref().unwrap_or("cluster"));
             let case = xml.create_element("testcase").with_attribute(("name", name.as_str()));
-            let case = case.with_attribute(("classname", "could not be read"));
+            let case = case.with_attribute(("classname", suite));
             case.write_inner_content(|xml| {
                 let why = sanitize_text(&unread.text());
                 let outcome = if index < of_redis { "failure" } else { "skipped" };

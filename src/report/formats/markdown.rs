@@ -7,7 +7,7 @@ use crate::kubernetes::is_unprintable;
 use crate::report::difference::{DiffStatus, Difference};
 use crate::report::forecast::Forecast;
 use crate::report::page::counted;
-use crate::report::saved::{SavedFinding, SavedReport, describe_unread_redis};
+use crate::report::saved::{SavedFinding, SavedReport, SavedUnread, describe_unread_redis};
 use crate::rules::Severity;
 
 /// What joins two characters without a width: behind it neither a name nor a number is a mention or a link.
@@ -66,7 +66,8 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Foreca
         room.write(out, &format!("\n### {}\n\n{COLUMNS}", escape_markdown(&title)), rows)?;
     }
     room.finish(out, "html")?;
-    write_unread(out, report)?;
+    write_unread(out, "Could not be read", &report.unread)?;
+    write_unread(out, "Not judged", &report.not_judged)?;
     write_unseen(out, report)
 }
 
@@ -127,10 +128,10 @@ fn format_row(finding: &SavedFinding, forecast: &Forecast) -> String {
     format!("| {severity} | {rule} | {message}{advice} | {place} | {action} |")
 }
 
-fn write_unread(out: &mut dyn Write, report: &SavedReport) -> io::Result<()> {
+fn write_unread(out: &mut dyn Write, title: &str, unread: &[SavedUnread]) -> io::Result<()> {
     let mut room = Room::new(MAX_LIST_BYTES);
-    let lines = report.unread.iter().map(|unread| format!("- {}", escape_markdown(&unread.text())));
-    room.write(out, "\n### Could not be read\n\n", lines)?;
+    let lines = unread.iter().map(|unread| format!("- {}", escape_markdown(&unread.text())));
+    room.write(out, &format!("\n### {title}\n\n"), lines)?;
     room.finish(out, "html")
 }
 

@@ -161,12 +161,17 @@ impl Difference<'_> {
 
     /// The later report with only the findings that are new or worse.
     fn report_added(&self) -> SavedReport {
-        let SavedReport { summary, time, unread, .. } = self.new;
+        let SavedReport { summary, time, unread, not_judged, .. } = self.new;
         // Of the other workloads a format would say that nothing was found.
         let named: HashSet<_> = self.added().map(|finding| (&finding.workload, &finding.workload_file)).collect();
         let workloads =
             self.new.workloads.iter().filter(|saved| named.contains(&(&saved.object, &saved.file))).cloned().collect();
         let added = SavedReport::of_findings(self.added().cloned().collect(), workloads, summary.objects, *time);
-        SavedReport { unread: unread.clone(), unread_redis: self.new.unread_redis, ..added }
+        SavedReport {
+            unread: unread.clone(),
+            unread_redis: self.new.unread_redis,
+            not_judged: not_judged.clone(),
+            ..added
+        }
     }
 }

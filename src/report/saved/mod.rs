@@ -54,6 +54,9 @@ pub struct SavedReport {
     /// How many of the `unread`, from the first, may hold Redis: they fail the run.
     #[serde(default, rename = "unreadRedis", skip_serializing_if = "is_zero")]
     pub(crate) unread_redis: usize,
+    /// The objects that may run Redis and are not judged.
+    #[serde(default, rename = "notJudged", skip_serializing_if = "Vec::is_empty")]
+    pub(crate) not_judged: Vec<SavedUnread>,
     /// For a cluster, what enforcing the policies would do.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rollouts: Option<Vec<SavedRollout>>,
@@ -158,6 +161,7 @@ impl SavedReport {
                 .collect(),
             unread: report.unreadable.iter().map(SavedUnread::new).collect(),
             unread_redis: report.unread_redis,
+            not_judged: report.not_judged.iter().map(SavedUnread::new).collect(),
             rollouts: is_of_cluster.then(|| report.rollouts.iter().map(SavedRollout::new).collect()),
             repairs: report.repairs.clone(),
             namespaces: (is_of_cluster || !report.namespaces.is_empty())
@@ -191,6 +195,7 @@ impl SavedReport {
             workloads,
             unread: Vec::new(),
             unread_redis: 0,
+            not_judged: Vec::new(),
             rollouts: None,
             repairs: Vec::new(),
             namespaces: None,

@@ -14,6 +14,7 @@ mod impact;
 mod inspect;
 mod kinds;
 mod neighbours;
+mod not_judged;
 mod operator_commands;
 mod operators;
 mod page;

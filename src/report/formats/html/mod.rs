@@ -129,6 +129,12 @@ fn render_unread(report: &SavedReport) -> Markup {
                 ul { @for unread in &report.unread { li { bdi { (unread.text()) } } } }
             }
         }
+        @if !report.not_judged.is_empty() {
+            section aria-labelledby="unjudged" {
+                h2 #unjudged { "Not judged" }
+                ul { @for object in &report.not_judged { li { bdi { (object.text()) } } } }
+            }
+        }
     }
 }
 

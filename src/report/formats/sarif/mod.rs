@@ -33,7 +33,8 @@ type Entry<'a> = (&'a SavedFinding, Option<DiffStatus>);
 pub(super) fn log<'a>(report: &'a SavedReport, forecast: &Forecast, all: bool) -> Log<'a> {
     let findings = report.findings.iter().filter(|finding| all || finding.counts() && !finding.is_unknown());
     let mut entries: Vec<Entry> = findings.map(|finding| (finding, None)).collect();
-    let mut notifications: Vec<Notification> = report.unread.iter().map(build_notification).collect();
+    let mut notifications: Vec<Notification> =
+        report.unread.iter().chain(&report.not_judged).map(build_notification).collect();
     for notification in notifications.iter_mut().take(report.unread_redis) {
         notification.level = Level::Error;
     }
@@ -52,7 +53,7 @@ fn keep_most_severe(entries: &mut Vec<Entry>) -> Option<Notification> {
     Some(Notification { level: Level::Warning, message: Message::new(&text), locations: Vec::new() })
 }
 
-/// Unreadable input is a notification, not a result.
+/// Input that is unreadable or not judged is a notification, not a result.
 fn build_notification(unread: &SavedUnread) -> Notification {
     let region = unread.line.map(|line| Region {
         start: Position { start_line: line, start_column: None },
