@@ -125,7 +125,7 @@ mod tests {
     }
 
     fn verify(trusted: &CertificateDer<'static>, shown: &CertificateDer<'_>, name: &str) -> Result<(), Error> {
-        let name = ServerName::try_from(name).unwrap();
+        let name = ServerName::try_from(name).map_err(|error| Error::General(error.to_string()))?;
         verifier(vec![trusted.clone()])?.verify_server_cert(shown, &[], &name, &[], UnixTime::now()).map(drop)
     }
 

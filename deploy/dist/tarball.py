@@ -23,10 +23,11 @@ def output(binary: Path, *arguments: str) -> bytes:
 
 
 def contents(binary: Path) -> dict[str, Entry]:
-    """Returns the program with its completions, manual pages and licence."""
+    """Returns the program with its licence, Helm plugin, completions and manual pages."""
     entries = {"plimsoll": Entry(binary.read_bytes(), executable=True), "kubectl-plimsoll": Entry(link="plimsoll")}
     for name in ("LICENSE", "README.md", "CHANGELOG.md"):
         entries[name] = Entry((ROOT / name).read_bytes())
+    entries["helm-plugin/plugin.yaml"] = Entry((ROOT / "deploy/helm-plugin/plugin.yaml").read_bytes())
     for shell, name in COMPLETIONS.items():
         entries[f"completions/{name}"] = Entry(output(binary, "completions", shell))
     with tempfile.TemporaryDirectory() as folder:

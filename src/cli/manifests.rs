@@ -55,7 +55,7 @@ pub(crate) struct ManifestsCommand {
 #[derive(Debug, Args)]
 pub(crate) struct Installation {
     /// The image as your registry has it.
-    #[arg(long, value_name = "IMAGE", default_value = DEFAULT_IMAGE)]
+    #[arg(long, value_name = "IMAGE", default_value = DEFAULT_IMAGE, value_parser = clap::builder::NonEmptyStringValueParser::new())]
     image: String,
     /// The namespace to install into. The webhook never sees it.
     #[arg(short, long, value_name = "NAMESPACE", default_value = DEFAULT_NAMESPACE, value_parser = parse_namespace)]

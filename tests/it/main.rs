@@ -1,5 +1,5 @@
 //! The integration tests, in one binary: those against a real control plane and a real node share their servers.
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a helper of tests fails its test")]
+#![expect(clippy::unwrap_used, clippy::unwrap_in_result, clippy::panic, reason = "a helper of tests fails its test")]
 
 mod admission;
 mod architecture;

@@ -62,10 +62,14 @@ fn is_listed(server: &Uri, no_proxy: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn chosen(server: &str, proxy_url: Option<&str>, variables: &[(&str, &str)]) -> Result<Option<String>, String> {
+    fn chosen(
+        server: &'static str,
+        proxy_url: Option<&str>,
+        variables: &[(&str, &str)],
+    ) -> Result<Option<String>, String> {
         let variable =
             |name: &str| variables.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned());
-        let proxy = choose(&server.parse().unwrap(), proxy_url, &variable).map_err(|error| error.to_string())?;
+        let proxy = choose(&Uri::from_static(server), proxy_url, &variable).map_err(|error| error.to_string())?;
         Ok(proxy.map(|proxy| proxy.uri().to_string()))
     }
 

@@ -29,7 +29,6 @@ pub(super) fn list_comments(text: &str) -> Vec<&str> {
 }
 
 /// Fixes a copy of a file. Returns whether that changed it, or the part of the law that is broken.
-#[expect(clippy::unwrap_in_result, reason = "the error is for a broken law, not for a broken test")]
 fn fix_copy(original: &Path, options: &[&str]) -> Result<bool, String> {
     let folder = tempfile::tempdir().unwrap();
     let copy = folder.path().join("manifests").with_extension(original.extension().unwrap());

@@ -158,7 +158,6 @@ impl Phase {
 }
 
 /// Runs it in the network of the node, to its end or until it panics.
-#[expect(clippy::unwrap_in_result, reason = "the result is that of the thread")]
 fn in_network<T: Send>(node: &Node, what: impl Future<Output = T> + Send) -> std::thread::Result<T> {
     let network = File::open(format!("/proc/{}/ns/net", node.pid)).unwrap();
     std::thread::scope(|scope| {
