@@ -75,7 +75,8 @@ fn policy_for(rule: &RuleInfo) -> String {
 
 /// What `audit` prints of a server that says what the example does.
 fn said_of_running(rule: &RuleInfo, objects: &[Value], live: &Value) -> String {
-    let set = objects.first().map_or_else(|| whole(json!({})), Value::clone);
+    let container = live.get("limit").map_or(json!({}), |limit| json!({"resources": {"limits": {"memory": limit}}}));
+    let set = objects.first().cloned().unwrap_or_else(|| whole(container));
     let dump = policy_file(&format!("{}-dump", rule.id), &serde_saphyr::to_string(&set).unwrap());
     let address = said::serve(live.clone());
     let its = format!("shop/cache={address}");
