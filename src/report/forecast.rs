@@ -8,7 +8,7 @@ use crate::kubernetes::ObjectRef;
 use crate::policy::Action;
 use crate::rules::Applicability;
 
-/// What becomes of a finding if the policies are enforced and nobody edits the workload.
+/// The fate of a finding if the policies are enforced and nobody edits the workload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Outlook {
     /// The webhook fixes it when the workload is created.

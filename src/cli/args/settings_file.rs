@@ -44,7 +44,7 @@ pub(crate) enum Level {
 #[derive(Debug, Clone, Copy, ValueEnum, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum FailOn {
-    /// What is refused.
+    /// Findings that the webhook denies.
     Deny,
     /// Everything that is refused, patched or warned about.
     Warn,

@@ -19,8 +19,6 @@ use super::output::print_bytes;
 
 const REDIS: &str = include_str!("redis.yaml");
 const INVALID_EXCEPTION: &str = include_str!("exception.yaml");
-/// The rule that `REDIS` breaks.
-const RULE: &str = "maxmemory-missing";
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(30);
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -72,7 +70,7 @@ impl SelfTest {
         match self.mode {
             Some(expected) if expected.name() != mode.name() => Err(Failure::Run(format!(
                 "expected mode {}, but {evidence}; check that a rollout has finished, that namespace {namespace} is not \
-                 excluded, and that no RedisPolicy changes its mode or {RULE}",
+                 excluded, and that no RedisPolicy changes its mode or its rules on maxmemory",
                 expected.name()
             ))),
             _ => Ok(format!("ok, mode {}: {evidence}", mode.name())),
@@ -89,8 +87,8 @@ async fn find_mode(client: &Client, namespace: &str) -> Result<(Mode, String), F
     if let Some(maxmemory) = redis.maxmemory() {
         return Ok((Mode::Enforce, format!("a Redis with a limit of 1Gi was given --maxmemory {maxmemory}")));
     }
-    if redis.warnings.iter().any(|warning| warning.contains(RULE)) {
-        return Ok((Mode::Warn, format!("a Redis without maxmemory was left unchanged, with the warning {RULE}")));
+    if redis.warnings.iter().any(|warning| warning.contains("maxmemory")) {
+        return Ok((Mode::Warn, "a Redis without maxmemory was left unchanged, with a warning".to_owned()));
     }
     // `observe` looks the same as a webhook that is down, so ask something that it always answers.
     let path = format!("/apis/plimsoll.dev/v1alpha1/namespaces/{namespace}/redispolicyexceptions");

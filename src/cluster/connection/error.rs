@@ -15,7 +15,7 @@ pub enum ConnectionError {
     File {
         /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The cause.
         error: KubeconfigError,
     },
     /// The context can't be used.
@@ -23,10 +23,10 @@ pub enum ConnectionError {
     Context {
         /// Its name.
         context: String,
-        /// What is wrong with it.
+        /// The cause.
         error: KubeconfigError,
     },
-    /// What else was chosen of the kubeconfig can't be used.
+    /// The cluster or user of the kubeconfig can't be used.
     #[error("the kubeconfig: {}", describe_kubeconfig(.0))]
     Choice(KubeconfigError),
     /// No cluster is named anywhere.

@@ -22,7 +22,7 @@ use self::credentials::Source;
 pub use self::error::ConnectionError;
 use self::kubeconfig::Selection;
 
-/// What somebody chose; all else is as kubectl has it.
+/// The options that choose a cluster and a user. The defaults are kubectl's.
 #[derive(Debug, Clone, Default)]
 pub struct Connection {
     /// The kubeconfig file. Without it `$KUBECONFIG` and `~/.kube/config` are read, and else the service account of a Pod.
