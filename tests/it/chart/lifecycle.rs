@@ -153,7 +153,7 @@ fn plain_manifests_upgrade_and_their_webhook_goes_without_the_audit() {
         cluster.kubectl(&["apply", "-f", "-"], &plimsoll(arguments).out).done();
     }
     assert!(certificates(&cluster) == before, "kubectl changed the certificates");
-    for part in ["delete validatingwebhookconfiguration", "app.kubernetes.io/name=plimsoll "] {
+    for part in ["delete validatingwebhookconfiguration", "delete -l app.kubernetes.io/name=plimsoll "] {
         run_documented(&cluster, "kubectl", "deploy/README.md", part, &[]);
     }
     assert_only_the_audit_remains(&cluster);

@@ -322,7 +322,8 @@ fn run_section(cluster: &ControlPlane, title: &str) {
     let section = page.split_once(&format!("\n## {title}\n")).unwrap().1;
     let commands = section.split_once("```sh\n").unwrap().1.split_once("```").unwrap().0;
     let programs = tool("kubectl").unwrap().parent().unwrap().display().to_string();
-    let path = format!("{programs}:{}", std::env::var("PATH").unwrap());
+    let own = std::path::Path::new(env!("CARGO_BIN_EXE_plimsoll")).parent().unwrap().display();
+    let path = format!("{own}:{programs}:{}", std::env::var("PATH").unwrap());
     let mut shell = Command::new("sh");
     shell.args(["-e", "-c", commands]).current_dir(root()).env("PATH", path).env("KUBECONFIG", cluster.kubeconfig());
     run(&mut shell, "").done();
@@ -340,7 +341,7 @@ fn the_shipped_audit_reports_all_that_an_audit_finds_and_leaves_nothing_behind()
     let arguments = deployment["spec"]["template"]["spec"]["containers"][0]["args"].as_array().unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_plimsoll"));
     let port = free_port();
-    let here = |argument: &Value| argument.as_str().unwrap().replace("0.0.0.0:8080", &format!("127.0.0.1:{port}"));
+    let here = |argument: &Value| argument.as_str().unwrap().replace("[::]:8080", &format!("127.0.0.1:{port}"));
     command.args(arguments.iter().map(here));
     command.args(["--as", &format!("system:serviceaccount:{SYSTEM}:plimsoll-audit")]);
     command.env("KUBECONFIG", cluster.kubeconfig()).env("HOME", cluster.folder());

@@ -181,7 +181,7 @@ fn a_configuration_that_comes_after_its_workload_rolls_nothing_out() {
     let mut objects = without_namespace(OFFICIAL_CONF);
     objects.reverse();
     let told = apply(webhook, CLIENT_SIDE, &namespace, &objects);
-    assert!(told.contains("Warning: unknown-fact: maxmemory"), "{told}");
+    assert!(told.contains("Warning: unknown-fact: cannot determine maxmemory"), "{told}");
     assert!(told.contains("Warning: maxmemory-missing: Deployment sessions: "), "{told}");
     assert!(container(webhook, "deployment", &namespace, "sessions")["args"].is_null());
     apply(webhook, CLIENT_SIDE, &namespace, &objects);
