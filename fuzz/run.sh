@@ -11,18 +11,19 @@ mkdir -p "$out/findings"
 out=$(realpath "$out")
 host=$(rustc -vV | sed -n 's/^host: //p')
 
-cargo run --quiet --locked --package plimsoll-fuzz-seeds --target-dir "$out" -- "$out/corpus"
+cargo run --quiet --locked --package plimsoll-fuzz-seeds --example seeds --target-dir "$out" -- "$out/corpus"
 # What `cargo fuzz` passes, but for the address sanitizer, which the stable compiler does not have. With a target given
 # build scripts and macros go without.
 coverage="-Cpasses=sancov-module"
 for argument in level=4 inline-8bit-counters pc-table trace-compares; do
     coverage+=" -Cllvm-args=-sanitizer-coverage-$argument"
 done
-RUSTFLAGS="--cfg fuzzing $coverage" cargo build --quiet --locked --profile fuzz --package plimsoll-fuzz --target "$host" --target-dir "$out"
+RUSTFLAGS="--cfg fuzzing $coverage" cargo build --quiet --locked --profile fuzz --package plimsoll-fuzz --examples \
+    --target "$host" --target-dir "$out"
 for target in "${targets[@]}"; do
     echo "fuzzing $target for $seconds s" >&2
     # A review with coverage takes some five times as long as one without.
-    "$out/$host/fuzz/$target" "$out/corpus/$target" -max_total_time="$seconds" -timeout=5 -rss_limit_mb=1024 \
+    "$out/$host/fuzz/examples/$target" "$out/corpus/$target" -max_total_time="$seconds" -timeout=5 -rss_limit_mb=1024 \
         -max_len=20000 -seed=1 -artifact_prefix="$out/findings/$target-" \
         -print_final_stats=1 2>"$out/$target.log" ||
         { tail -n 40 "$out/$target.log" >&2; exit 1; }
