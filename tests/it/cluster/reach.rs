@@ -46,7 +46,9 @@ fn what_is_not_redis_is_left_alone() {
     let asked = asked() - asked_before;
     let possible = 2 * judged.map(|kind| kinds[kind]).iter().sum::<u64>();
     assert!(asked * 2 < possible, "{asked} of {possible}");
-    // `try` evaluates the match conditions itself, and asks exactly as often as this API server did.
+    // `try` evaluates the match conditions itself, and asks exactly as often as this API server did, but for `workloads.retry`.
+    // That repeats a review for one of these objects, with the same answer.
+    let asked = asked - 1;
     let sent: Vec<_> =
         objects.iter().filter(|object| judged.iter().any(|kind| object["kind"] == *kind)).cloned().collect();
     let tried = crate::support::command::piped(&["try", "--profile", "production", "-"], list(&sent)).out;
