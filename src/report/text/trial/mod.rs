@@ -106,7 +106,7 @@ fn write_end(page: &mut Page<'_>, tried: TrialInput, reviews: usize, took: Durat
     let hints = [
         ("plimsoll try --profile production", "with another profile; --policy FILE for your own"),
         ("plimsoll check PATH...", "every finding with its line, and an exit code for CI"),
-        ("deploy/README.md", "installs the webhook in a cluster"),
+        ("docs/install.md", "installs the webhook in a cluster"),
     ];
     for (what, purpose) in Some(own).filter(|_| tried == TrialInput::Release).into_iter().chain(hints) {
         writeln!(page.out, "  {BOLD}{what:<35}{BOLD:#} {purpose}")?;
