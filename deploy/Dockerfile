@@ -3,10 +3,11 @@ FROM rust:1.95-bookworm AS build
 RUN apt-get update && apt-get install -y --no-install-recommends musl-tools
 WORKDIR /source
 COPY . .
-RUN binary=$(deploy/dist/static.sh) && cp "$binary" /plimsoll
+RUN binary=$(deploy/dist/static.sh) && cp "$binary" /plimsoll && mkdir /links && ln -s /plimsoll /links/plimsoll
 
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /plimsoll /plimsoll
+COPY --from=build /links /usr/local/bin
 USER 65532:65532
 ENTRYPOINT ["/plimsoll"]

@@ -67,12 +67,15 @@ def image(binary: Path) -> tuple[str, bytes]:
     version = subprocess.run([binary, "--version"], capture_output=True, text=True, check=True).stdout.split()[-1]
 
     shared = libraries(binary)
-    files = tar({"plimsoll": Entry(program, executable=True), ROOTS: Entry(root_certificates()), **shared})
+    # The link lets a Pod say `command: [plimsoll]`.
+    programs = {"plimsoll": Entry(program, executable=True), "usr/local/bin/plimsoll": Entry(link="/plimsoll")}
+    files = tar({**programs, ROOTS: Entry(root_certificates()), **shared})
     # A debug build is large and is not shipped.
     layer = compress(files, level=0 if shared else 9)
     labels = {"title": "plimsoll", "version": version, "licenses": "Apache-2.0"}
     process = {
         "User": "65532:65532",
+        "Env": ["PATH=/usr/local/bin"],
         "Entrypoint": ["/plimsoll"],
         "Labels": {f"org.opencontainers.image.{name}": value for name, value in labels.items()},
     }

@@ -42,7 +42,9 @@ fn the_image_has_the_program_and_root_certificates_and_no_root_user() {
 
     let files = shell(folder.path(), &format!("tar -tzf '{}'", blob(&manifest["layers"][0]).display()));
     let files: Vec<&str> = files.lines().collect();
-    assert!(files.contains(&"plimsoll") && files.contains(&"etc/ssl/certs/ca-certificates.crt"), "{files:?}");
+    for file in ["plimsoll", "usr/local/bin/plimsoll", "etc/ssl/certs/ca-certificates.crt"] {
+        assert!(files.contains(&file), "{file}: {files:?}");
+    }
 }
 
 #[test]
