@@ -90,10 +90,12 @@ impl Source {
 fn identity(origin: &'static str, certificate: &[u8], key: &[u8]) -> Result<Arc<CertifiedKey>, Problem> {
     let chain: Vec<CertificateDer<'static>> = CertificateDer::pem_slice_iter(certificate).flatten().collect();
     let key = PrivateKeyDer::from_pem_slice(key).ok().and_then(|key| any_supported_type(&key).ok());
-    match key {
-        Some(key) if !chain.is_empty() => Ok(Arc::new(CertifiedKey::new(chain, key))),
-        _ => Err(Problem::Identity(origin)),
+    let Some(key) = key.filter(|_| !chain.is_empty()) else { return Err(Problem::Identity(origin)) };
+    let identity = CertifiedKey::new(chain, key);
+    if identity.keys_match() == Err(rustls::InconsistentKeys::KeyMismatch.into()) {
+        return Err(Problem::Identity(origin));
     }
+    Ok(Arc::new(identity))
 }
 
 /// The output of a credential plugin.

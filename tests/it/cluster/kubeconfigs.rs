@@ -251,3 +251,16 @@ fn a_client_certificate_that_openssl_makes_by_default_is_presented() {
     let status = json!({"status": {"clientCertificateData": read("user.crt"), "clientKeyData": read("user.key")}});
     machine.audit(&machine.with_plugin(&format!("printf %s '{status}'")), &[], &[]).done();
 }
+
+#[test]
+fn the_key_of_another_certificate_is_named() {
+    let Some(machine) = Machine::new("the_key_of_another_certificate_is_named") else { return };
+    let folder = machine.cluster.folder();
+    let user = json!({"client-certificate": folder.join("server.pem"), "client-key": folder.join("clients.key")});
+    let refused = machine.audit(&machine.config(&json!({}), user), &[], &[]);
+    assert!(
+        refused.code == 2 && refused.stderr.contains("not a certificate with its private key"),
+        "{}",
+        refused.stderr
+    );
+}
