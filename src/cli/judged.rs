@@ -29,7 +29,7 @@ struct JudgedWorkload<'a> {
 pub(crate) enum Detail {
     /// Where findings are.
     Places,
-    /// What their fixes would write there too, and the memory that they add.
+    /// Also the text that their fixes would write, and the memory that they add.
     Edits,
     /// Their source lines too.
     Excerpts,

@@ -10,7 +10,7 @@ use crate::policy::{Policies, Reach, Target};
 
 /// The next rollout of a workload.
 pub(crate) struct Rollout {
-    /// What admission does. Of the workload as it would be stored, only the fields are kept by which Pods are counted.
+    /// The outcome of admission. Of the workload as it would be stored, only the fields are kept by which Pods are counted.
     pub(crate) outcome: Outcome,
     /// The rules that it would fix too if the workload were annotated `plimsoll.dev/adopt`.
     pub(crate) adoptable: Vec<String>,

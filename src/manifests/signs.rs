@@ -1,4 +1,4 @@
-//! What a text is, told without a parser: for documents that don't parse, and for those that are too large to try.
+//! Classifies a text without a parser: for documents that don't parse, and for those that are too large to try.
 
 use crate::kubernetes::may_concern_redis;
 

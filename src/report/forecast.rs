@@ -1,4 +1,4 @@
-//! What the webhook will do about each finding. Every format takes that from here: for a cluster it follows from the simulated
+//! Predicts the webhook's action on each finding. Every format takes that from here: for a cluster it follows from the simulated
 //! rollouts, which the text output lists, and for manifests from the simulated creation.
 
 use std::collections::{HashMap, HashSet};

@@ -91,7 +91,7 @@ pub struct Report {
     pub rollouts: Vec<NextRollout>,
     /// What the API server says to the fixes, the safest first; empty where it was not asked.
     pub repairs: Vec<Repair>,
-    /// What the fixes add to the memory requests of namespaces: at the next rollouts, or when the manifests are created.
+    /// The amounts that fixes add to the memory requests of namespaces: at the next rollouts, or when the manifests are created.
     pub(crate) namespaces: Vec<NamespaceMemory>,
     /// For a cluster, the rules that the annotation `plimsoll.dev/adopt` would let the next rollout of a workload fix.
     pub(crate) adoptable: BTreeMap<ObjectRef, Vec<String>>,

@@ -63,7 +63,7 @@ pub struct SavedReport {
     /// What the API server says to the fixes, the safest first, where it was asked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub repairs: Vec<Repair>,
-    /// What the fixes add to the memory requests of namespaces: at the next rollouts, or when the manifests are created.
+    /// The amounts that fixes add to the memory requests of namespaces: at the next rollouts, or when the manifests are created.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) namespaces: Option<Vec<SavedNamespace>>,
     /// For a cluster, the memory of its nodes.
