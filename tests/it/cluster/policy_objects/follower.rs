@@ -14,7 +14,7 @@ use tokio::net::TcpListener;
 use tokio::task::{JoinHandle, JoinSet};
 
 use super::SOON;
-use crate::support::control_plane::{ControlPlane, wait_until};
+use crate::support::control_plane::{ControlPlane, free_port, wait_until};
 use crate::support::plain;
 use crate::support::serving::on_loopback;
 
@@ -116,7 +116,7 @@ impl Gate {
         let kubeconfig: Value = serde_json::from_str(&fs::read_to_string(cluster.kubeconfig()).unwrap()).unwrap();
         let url = kubeconfig["clusters"][0]["cluster"]["server"].as_str().unwrap();
         let behind = url.strip_prefix("https://").unwrap().trim_end_matches('/').parse().unwrap();
-        let mut gate = Self { listen: "127.0.0.1:0".parse().unwrap(), behind, running: None };
+        let mut gate = Self { listen: SocketAddr::from(([127, 0, 0, 1], free_port())), behind, running: None };
         gate.reopen().await;
         gate
     }
@@ -131,7 +131,6 @@ impl Gate {
 
     pub(super) async fn reopen(&mut self) {
         let listener = TcpListener::bind(self.listen).await.unwrap();
-        self.listen = listener.local_addr().unwrap();
         let behind = self.behind;
         self.running = Some(tokio::spawn(async move {
             let mut connections = JoinSet::new();

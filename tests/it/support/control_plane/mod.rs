@@ -4,12 +4,13 @@
 //! and passes. Every server is ended by its own process id, and with the test process, however that ends.
 
 mod identity;
+mod ports;
 pub(crate) mod programs;
 mod server;
 
 use std::ffi::OsStr;
 use std::fs;
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
@@ -19,6 +20,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 pub(crate) use self::identity::Identity;
+pub(crate) use self::ports::free_port;
 pub(crate) use self::programs::{Ran, has_controllers, run, tool};
 pub(crate) use self::server::Server;
 use super::left_out::left_out;
@@ -323,11 +325,6 @@ impl ControlPlane {
         self.kubectl(&["create", "namespace", name], "").done();
         name.to_owned()
     }
-}
-
-/// A port that was free a moment ago.
-pub(crate) fn free_port() -> u16 {
-    TcpListener::bind("127.0.0.1:0").and_then(|socket| socket.local_addr()).unwrap().port()
 }
 
 /// A folder of this run. Folders of runs that are over are removed on the way.
