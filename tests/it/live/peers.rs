@@ -1,12 +1,11 @@
 //! Servers that belong together: replicas, a trio of Sentinels, a Redis Cluster of six nodes.
 
 use std::path::Path;
-use std::process::Command;
 
 use super::{audit, installed, messages};
 use crate::servers::live::servers_at_hand;
 use crate::support::control_plane::{PATIENCE, run, wait_until};
-use crate::support::redis::Redis;
+use crate::support::redis::{Redis, redis_cli};
 
 fn addresses(servers: &[Redis]) -> Vec<String> {
     servers.iter().map(Redis::address).collect()
@@ -76,7 +75,7 @@ fn sentinels_without_a_majority_are_told() {
 fn cluster(program: &Path, more: &str) -> Vec<Redis> {
     let conf = format!("{CONF}\ncluster-enabled yes\ncluster-node-timeout 2000\n{more}");
     let nodes: Vec<Redis> = (0..6).map(|_| Redis::start(program, &conf)).collect();
-    let mut create = Command::new("redis-cli");
+    let mut create = redis_cli();
     create.args(["--cluster", "create"]).args(addresses(&nodes)).args(["--cluster-replicas", "1", "--cluster-yes"]);
     run(&mut create, "").done();
     for node in &nodes {

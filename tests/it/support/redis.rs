@@ -4,7 +4,14 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use super::control_plane::programs::pinned;
 use super::control_plane::{PATIENCE, Server, free_port, run, run_folder, wait_until};
+
+/// Returns the `redis-cli` of a pinned Redis, or else the machine's: either may be absent.
+pub(crate) fn redis_cli() -> Command {
+    let folder = pinned(&["redis-"]).into_iter().rev().find_map(|(_, folder)| folder);
+    Command::new(folder.unwrap_or_default().join("redis-cli"))
+}
 
 /// A running server or Sentinel.
 #[derive(Debug)]
@@ -34,7 +41,7 @@ impl Redis {
         let mut started = Self { port, folder, server };
         wait_until("redis-server", PATIENCE, || {
             started.server.check_alive()?;
-            let answer = run(Command::new("redis-cli").args(["-p", &port.to_string(), "ping"]), "").stdout;
+            let answer = run(redis_cli().args(["-p", &port.to_string(), "ping"]), "").stdout;
             // A password is an answer too.
             if answer.is_empty() { Err("no answer".to_owned()) } else { Ok(()) }
         });
@@ -47,7 +54,7 @@ impl Redis {
 
     /// What redis-cli prints.
     pub(crate) fn cli(&self, words: &[&str]) -> String {
-        run(Command::new("redis-cli").args(["-p", &self.port.to_string()]).args(words), "").stdout
+        run(redis_cli().args(["-p", &self.port.to_string()]).args(words), "").stdout
     }
 
     /// A field of `INFO`.
