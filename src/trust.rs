@@ -1,4 +1,4 @@
-//! Verification of servers' certificates against the user's own authorities, for API servers and Redis servers alike.
+//! Client-side TLS for API servers and Redis servers alike: the user's own authorities, and the client's certificate.
 
 use std::error::Error as StdError;
 use std::io;
@@ -7,9 +7,11 @@ use std::sync::Arc;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
 use rustls::crypto::aws_lc_rs;
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::pki_types::pem::PemObject as _;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+use rustls::sign::CertifiedKey;
+use rustls::{CertificateError, DigitallySignedStruct, Error, InconsistentKeys, RootCertStore, SignatureScheme};
 
 /// Returns a verifier that accepts certificates that one of the authorities issued, and the authorities themselves.
 ///
@@ -21,6 +23,29 @@ pub(crate) fn verifier(authorities: Vec<CertificateDer<'static>>) -> Result<Arc<
     let issued =
         builder.build().map_err(|_| Error::General("no certificate of an authority can be read".to_owned()))?;
     Ok(Arc::new(Verifier { issued, authorities }))
+}
+
+/// The part of a client's identity that can't be used.
+#[derive(Debug)]
+pub(crate) enum IdentityError {
+    Certificate,
+    Key,
+    Mismatch,
+}
+
+/// Pairs a client's certificate with its key, both in PEM. One that rustls can't parse, such as X.509 v1, is presented as it is.
+pub(crate) fn identity(certificate: &[u8], key: &[u8]) -> Result<Arc<CertifiedKey>, IdentityError> {
+    let chain: Vec<CertificateDer<'static>> = CertificateDer::pem_slice_iter(certificate).flatten().collect();
+    if chain.is_empty() {
+        return Err(IdentityError::Certificate);
+    }
+    let key = PrivateKeyDer::from_pem_slice(key).map_err(|_| IdentityError::Key)?;
+    let key = aws_lc_rs::sign::any_supported_type(&key).map_err(|_| IdentityError::Key)?;
+    let identity = CertifiedKey::new(chain, key);
+    match identity.keys_match() {
+        Err(Error::InconsistentKeys(InconsistentKeys::KeyMismatch)) => Err(IdentityError::Mismatch),
+        _ => Ok(Arc::new(identity)),
+    }
 }
 
 /// Says what to do about a server's certificate that other clients accept and rustls refuses.

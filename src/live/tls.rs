@@ -5,14 +5,12 @@ use std::sync::Arc;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
-use rustls::{
-    AlertDescription, CertificateError, ClientConfig, DigitallySignedStruct, Error, InconsistentKeys, SignatureScheme,
-};
+use rustls::{AlertDescription, CertificateError, ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
 
 use super::access::TlsAccess;
-use crate::trust;
+use crate::trust::{self, IdentityError};
 
 /// Why the given files can't be used for TLS.
 #[derive(Debug, thiserror::Error)]
@@ -38,7 +36,7 @@ impl TlsAccess {
         let authorities = CertificateDer::pem_slice_iter(authority).filter_map(Result::ok).collect();
         let named = trust::verifier(authorities).map_err(|_| TlsSetupError::Authority)?;
         let provider = Arc::new(aws_lc_rs::default_provider());
-        let client = client.map(|(certificate, key)| read_identity(&provider, certificate, key)).transpose()?;
+        let client = client.map(|(certificate, key)| read_identity(certificate, key)).transpose()?;
         let forwarded = Arc::new(AnyName(Arc::clone(&named)));
         Ok(Self {
             named: client_config(&provider, named, client.clone())?,
@@ -68,21 +66,12 @@ pub(super) fn describe_error(error: &Error) -> String {
     advice.to_owned()
 }
 
-/// Reads the client's certificate. One that rustls can't parse, such as X.509 v1, is presented as it is.
-fn read_identity(
-    provider: &CryptoProvider,
-    certificate: &[u8],
-    key: &[u8],
-) -> Result<Arc<CertifiedKey>, TlsSetupError> {
-    let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(certificate).collect();
-    let chain = chain.ok().filter(|chain| !chain.is_empty()).ok_or(TlsSetupError::Certificate)?;
-    let key = PrivateKeyDer::from_pem_slice(key).map_err(|_| TlsSetupError::Key)?;
-    let key = provider.key_provider.load_private_key(key).map_err(|_| TlsSetupError::Key)?;
-    let identity = CertifiedKey::new(chain, key);
-    match identity.keys_match() {
-        Err(Error::InconsistentKeys(InconsistentKeys::KeyMismatch)) => Err(TlsSetupError::Mismatch),
-        _ => Ok(Arc::new(identity)),
-    }
+fn read_identity(certificate: &[u8], key: &[u8]) -> Result<Arc<CertifiedKey>, TlsSetupError> {
+    trust::identity(certificate, key).map_err(|error| match error {
+        IdentityError::Certificate => TlsSetupError::Certificate,
+        IdentityError::Key => TlsSetupError::Key,
+        IdentityError::Mismatch => TlsSetupError::Mismatch,
+    })
 }
 
 fn client_config(

@@ -6,9 +6,6 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use kube::config::{AuthInfo, Cluster, ExecAuthCluster, ExecConfig, ExecInteractiveMode};
-use rustls::crypto::aws_lc_rs::sign::any_supported_type;
-use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
 use secrecy::ExposeSecret;
 use serde::Deserialize;
@@ -16,6 +13,7 @@ use serde_json::json;
 
 use super::error::Problem;
 use super::kubeconfig::data_or_file;
+use crate::trust;
 
 /// Time after which a token file is read again, as in client-go.
 const TOKEN_FILE_LIFETIME: SignedDuration = SignedDuration::from_mins(1);
@@ -86,16 +84,8 @@ impl Source {
     }
 }
 
-/// Pairs a certificate with its key. The certificate is not parsed: rustls can't read X.509 version 1, and API servers can.
 fn identity(origin: &'static str, certificate: &[u8], key: &[u8]) -> Result<Arc<CertifiedKey>, Problem> {
-    let chain: Vec<CertificateDer<'static>> = CertificateDer::pem_slice_iter(certificate).flatten().collect();
-    let key = PrivateKeyDer::from_pem_slice(key).ok().and_then(|key| any_supported_type(&key).ok());
-    let Some(key) = key.filter(|_| !chain.is_empty()) else { return Err(Problem::Identity(origin)) };
-    let identity = CertifiedKey::new(chain, key);
-    if identity.keys_match() == Err(rustls::InconsistentKeys::KeyMismatch.into()) {
-        return Err(Problem::Identity(origin));
-    }
-    Ok(Arc::new(identity))
+    trust::identity(certificate, key).map_err(|_| Problem::Identity(origin))
 }
 
 /// The output of a credential plugin.
