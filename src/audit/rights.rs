@@ -42,7 +42,7 @@ pub(crate) fn audit_role(live: bool) -> Value {
 /// The roles of the continuous audit: for what it reads and reports everywhere, and for the Lease in its own namespace.
 pub(crate) fn continuous_audit_roles(live: bool) -> [Value; 2] {
     let mut rules = Rules::new();
-    for kind in kinds_read() {
+    for kind in kinds_read().chain([&Kind::MUTATING_WEBHOOKS]) {
         let verbs: &[&str] = if kind.name == "ConfigMap" { &["get", "list", "watch"] } else { &["list", "watch"] };
         rules.entry((verbs, kind.group())).or_default().push(kind.plural);
     }

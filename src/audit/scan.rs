@@ -83,10 +83,13 @@ pub(crate) async fn scan(reader: &ClusterReader, scope: &AuditScope) -> Result<S
     Ok(Scan { objects: ManifestSet::of_cluster(kept, objects, unseen), unread, nodes })
 }
 
+/// The label selector of Plimsoll's webhook configurations.
+pub(super) const OWN_WEBHOOKS: &str = "app.kubernetes.io/name=plimsoll";
+
 /// Reads Plimsoll's webhook configurations. Without the right to list them, the shipped ones are assumed.
 async fn read_webhooks(reader: &ClusterReader) -> Vec<Arc<Value>> {
     const WEBHOOKS: &Kind = &Kind::MUTATING_WEBHOOKS;
-    let scope = ListScope { selector: "app.kubernetes.io/name=plimsoll".to_owned(), ..ListScope::default() };
+    let scope = ListScope { selector: OWN_WEBHOOKS.to_owned(), ..ListScope::default() };
     let listed = reader.list(WEBHOOKS, &scope, |item| parse_object(item).ok().filter(Value::is_object)).await;
     let mut configurations = Vec::new();
     for mut configuration in listed.unwrap_or_default() {

@@ -14,7 +14,7 @@ const LEFT_OUT: [&str; 2] = ["kube-system", "plimsoll-system"];
 const DOMAIN: &str = ".plimsoll.dev";
 
 /// The namespace selectors of the webhook. The default is those of the shipped manifests.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, PartialEq)]
 pub(crate) struct Reach {
     /// Those that a cluster has registered; empty if it has none, or they can't be read.
     selectors: Vec<Value>,

@@ -15,13 +15,15 @@ use super::report_object::report_name;
 use crate::kubernetes::{Kind, ObjectRef};
 use crate::live::WorkloadQuery;
 use crate::manifests::{ManifestSet, map_in_parallel};
-use crate::policy::Policies;
+use crate::policy::{Policies, Reach};
 use crate::workload::{Peer, Ties, find_ties};
 
 /// The workloads of a cluster as they were judged last.
 #[derive(Default)]
 pub(super) struct JudgedCluster {
     last: LastLook,
+    /// The namespaces that the webhook got at the last look.
+    reach: Reach,
     workloads: BTreeMap<ObjectRef, Judgement>,
     /// The workloads to which the Sentinels of others are something.
     ties: BTreeMap<ObjectRef, Vec<Ties>>,
@@ -56,7 +58,11 @@ impl JudgedCluster {
     /// What is wrong in a cluster now. Only what the changes since the last look concern is judged; at first, and after a change
     /// of policies, that takes all processors for a while.
     pub(super) fn look(&mut self, cluster: ObservedCluster, policies: &Policies) -> ClusterFindings {
-        let ObservedCluster { objects, unread, unseen } = cluster;
+        let ObservedCluster { objects, unread, unseen, reach } = cluster;
+        if reach != self.reach {
+            self.workloads.clear();
+            self.reach = reach;
+        }
         let mut changes = self.last.update(&objects, &unseen);
         let candidates = find_candidates(&objects);
         let count = objects.len();
@@ -88,7 +94,7 @@ impl JudgedCluster {
             let ties = self.ties.get(name).map_or(&[] as &[Ties], Vec::as_slice);
             let mut history = self.live.get(name).cloned().unwrap_or_default();
             let live = self.round.as_deref().map(|round| (round, &mut history));
-            let judgement = Judgement::new(object, ties, &scene.cluster, scene.policies, live);
+            let judgement = Judgement::new(object, ties, &scene.cluster, scene.policies, &self.reach, live);
             Some((judgement, history))
         });
         for (name, judged) in names.into_iter().zip(judged) {

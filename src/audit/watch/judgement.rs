@@ -62,6 +62,7 @@ impl Judgement {
         ties: &[Ties],
         cluster: &dyn Inventory,
         policies: &Policies,
+        reach: &Reach,
         live: Option<(&Round, &mut LiveFindings)>,
     ) -> Self {
         let round = live.as_ref().map(|(round, _)| *round);
@@ -74,7 +75,7 @@ impl Judgement {
             history.stabilise(round, &mut found.judged);
         }
         let name = ObjectRef::of(object);
-        if Reach::default().why_excluded(policies, &name.namespace).is_some() {
+        if reach.why_excluded(policies, &name.namespace).is_some() {
             for judged in &mut found.judged {
                 judged.action = judged.action.min(Action::Audit);
             }

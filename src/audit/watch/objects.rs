@@ -14,12 +14,13 @@ use tokio::time::timeout;
 use super::config_maps::WatchedConfigMaps;
 use crate::audit::choice::choose_watched;
 use crate::audit::rights::kinds_read;
-use crate::audit::scan::{AuditScope, named_config_maps};
+use crate::audit::scan::{AuditScope, OWN_WEBHOOKS, named_config_maps};
 use crate::cluster::{
     ClusterReader, Observed, ReadError, WatchedObject, observed_channel, resource_in_table, watch_kind,
 };
 use crate::kubernetes::{Kind, KindRole};
 use crate::manifests::Unseen;
+use crate::policy::Reach;
 
 /// How long a kind that can't be watched is waited for; then what hangs on it is unknown. An API server that restarts is back
 /// by then.
@@ -35,6 +36,8 @@ pub(super) struct WatchedObjects {
     scope: AuditScope,
     kinds: Vec<(&'static Kind, Objects)>,
     config_maps: Option<WatchedConfigMaps>,
+    /// Plimsoll's webhook configurations. Without the right to watch them, the shipped ones are assumed.
+    webhooks: Objects,
     uninstalled: Vec<&'static Kind>,
     /// Ended when dropped.
     _tasks: JoinSet<()>,
@@ -46,6 +49,7 @@ pub(super) struct ObservedCluster {
     /// The kinds that can't be read, and why.
     pub(super) unread: Vec<(&'static Kind, ReadError)>,
     pub(super) unseen: Unseen,
+    pub(super) reach: Reach,
 }
 
 impl WatchedObjects {
@@ -67,15 +71,20 @@ impl WatchedObjects {
             tasks.spawn(watch_kind(api, config, sender, |WatchedObject(object)| choose_watched(kind, object)));
             kinds.push((kind, objects));
         }
-        Self { reader, scope, kinds, config_maps, uninstalled: Vec::new(), _tasks: tasks }
+        let api: Api<WatchedObject> = Api::all_with(client.clone(), &resource_in_table(&Kind::MUTATING_WEBHOOKS));
+        let (sender, webhooks) = observed_channel();
+        let config = watcher::Config::default().labels(OWN_WEBHOOKS);
+        tasks.spawn(watch_kind(api, config, sender, |WatchedObject(object)| Some(Arc::new(object.data.clone()))));
+        Self { reader, scope, kinds, config_maps, webhooks, uninstalled: Vec::new(), _tasks: tasks }
     }
 
     /// Waits until something has changed that a rule may ask for.
     pub(super) async fn changed(&mut self) {
-        let Self { kinds, config_maps, .. } = self;
+        let Self { kinds, config_maps, webhooks, .. } = self;
         let kinds = select_all(kinds.iter_mut().map(|(_, objects)| Box::pin(objects.changed())));
         tokio::select! {
             _ = kinds => {}
+            Ok(()) = webhooks.changed() => {}
             () = wait_until_stale(config_maps.as_mut()) => {}
         }
     }
@@ -90,6 +99,7 @@ impl WatchedObjects {
             for (_, objects) in &mut self.kinds {
                 let _ = objects.wait_for(Observed::is_settled).await;
             }
+            let _ = self.webhooks.wait_for(Observed::is_settled).await;
             if let Some(config_maps) = &mut self.config_maps {
                 let _ = config_maps.versions.wait_for(Observed::is_settled).await;
             }
@@ -118,7 +128,9 @@ impl WatchedObjects {
             unread.extend(failure.map(|error| (config_maps.kind, error)));
         }
         let unseen = self.scope.unseen(&unread);
-        Ok(ObservedCluster { objects, unread, unseen })
+        let webhooks = self.webhooks.borrow_and_update();
+        let reach = Reach::read(webhooks.objects.iter().flat_map(|cached| cached.values()).map(Arc::as_ref));
+        Ok(ObservedCluster { objects, unread, unseen, reach })
     }
 
     /// Takes the forbidden kinds that are not installed out of `unread`. Discovery is not asked about those again.

@@ -135,6 +135,39 @@ fn a_report_follows_what_is_wrong() {
 }
 
 #[test]
+fn a_report_follows_the_namespaces_that_the_webhook_excludes() {
+    let Some((cluster, _turn)) = cluster("a_report_follows_the_namespaces_that_the_webhook_excludes") else { return };
+    install(cluster, "reports/policyreports.yaml");
+    let namespace = cluster.namespace("excluded");
+    cluster.apply(&namespace, &Release::new("cart").manifest());
+    let _audit = audit(cluster, "audit-excluded", &["--policy", &file_with_only("baseline", &[REQUEST])]);
+    let await_action = |action: &str| {
+        wait_until(action, PATIENCE, || {
+            let report = reported(cluster, POLICY_REPORTS, (&namespace, "cart"), &[REQUEST]);
+            if report["results"][0]["properties"]["action"] == action { Ok(()) } else { Err(report.to_string()) }
+        });
+    };
+    await_action("mutate");
+
+    // It has no rules, so the API server never calls it.
+    let configuration = json!({
+        "apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingWebhookConfiguration",
+        "metadata": {"name": "excluding", "labels": {"app.kubernetes.io/name": "plimsoll"}},
+        "webhooks": [{
+            "name": "workloads.plimsoll.dev", "admissionReviewVersions": ["v1"], "sideEffects": "None",
+            "clientConfig": {"url": "https://127.0.0.1/mutate"},
+            "namespaceSelector": {"matchExpressions": [
+                {"key": "kubernetes.io/metadata.name", "operator": "NotIn", "values": [namespace]},
+            ]},
+        }],
+    });
+    cluster.kubectl(&["create", "-f", "-"], &configuration.to_string()).done();
+    await_action("audit");
+    cluster.kubectl(&["delete", "mutatingwebhookconfiguration", "excluding"], "").done();
+    await_action("mutate");
+}
+
+#[test]
 fn a_restart_writes_nothing_and_a_workload_takes_its_report_along() {
     const TEST: &str = "a_restart_writes_nothing_and_a_workload_takes_its_report_along";
     let Some((cluster, _turn)) = cluster(TEST) else { return };

@@ -81,6 +81,10 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, list, watch]
+  # The namespaces that the webhook gets.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingwebhookconfigurations]
+    verbs: [list, watch]
   # The reports.
   - apiGroups: [openreports.io]
     resources: [reports]
