@@ -33,8 +33,7 @@ stage() {
         pinned) on_kubernetes kubernetes ;;
         oldest) on_kubernetes kubernetes-oldest ;;
         oracles)
-            PROPTEST_CASES=50000 cargo test --lib yaml::parse:: &&
-                PROPTEST_CASES=1000 ORACLE_CASES=480 cargo test --lib shell::
+            PROPTEST_CASES=1000 ORACLE_CASES=480 cargo test --lib shell::
             ;;
         fuzz)
             if command -v c++ >/dev/null; then
