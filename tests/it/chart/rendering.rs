@@ -139,6 +139,7 @@ fn mistakes_are_refused_with_the_name_of_the_value() {
             ("certificates.secret.name=a", "certificates.source=secret"),
             ("ports.metrics=9443", "ports.metrics"),
             ("extraArgs={--mode=enforce}", "extraArgs"),
+            ("audit.enabled=true,audit.extraArgs={--profile=production}", "audit.extraArgs"),
         ] {
             let ran = template(helm, "plimsoll", "guard", &["--set", values]);
             assert!(!ran.ok && ran.stderr.contains(named), "{helm} --set {values}: {}", ran.stderr);
