@@ -14,7 +14,7 @@ pub(crate) struct ServerAddress {
 /// Why an address belongs to no workload.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum AddressError {
-    #[error("no Redis workload is called {0}")]
+    #[error("no audited Redis workload is called {0}; check the name, and that -n or -A covers its namespace")]
     NoWorkload(String),
     #[error("several workloads are called {0}; write KIND/NAMESPACE/NAME=HOST:PORT")]
     Ambiguous(String),

@@ -11,7 +11,7 @@ use crate::kubernetes::{ObjectRef, Pointer};
 use crate::needs::Needs;
 
 /// The kind of a server that nobody knows more of than its address.
-const LONE_SERVER: &str = "Server";
+pub(crate) const LONE_SERVER: &str = "Server";
 
 impl Workload {
     /// A server of which no object is known, only what it says.

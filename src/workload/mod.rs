@@ -64,6 +64,7 @@ pub(crate) use self::image::{split_image, tag_numbers};
 pub(crate) use self::image_alias::ImageAliases;
 pub(crate) use self::inline_script::InlineScript;
 pub use self::live::{Answers, Fields, LiveServer, SLOTS};
+pub(crate) use self::live_workload::LONE_SERVER;
 pub use self::model::*;
 pub use self::model_cache::ModelCache;
 pub use self::network::{GoverningService, Service};

@@ -198,7 +198,7 @@ fn the_dump_of_the_audit_page_holds_every_kind_that_is_judged() {
     let page = fs::read_to_string(root().join("docs/audit.md")).unwrap();
     let command = page.lines().find(|line| line.ends_with("> dump.yaml")).unwrap();
     let named: Vec<&str> = command.split([' ', ',']).collect();
-    for kind in Kind::all().iter().filter(|kind| ![KindRole::Revision, KindRole::Policy].contains(&kind.role)) {
+    for kind in Kind::all().iter().filter(|kind| kind.role != KindRole::Revision) {
         let in_full = format!(" {}.{}", kind.plural, kind.group());
         let is_named = if kind.group().contains('.')
             && !["networking.k8s.io", "scheduling.k8s.io", "storage.k8s.io"].contains(&kind.group())
@@ -209,6 +209,7 @@ fn the_dump_of_the_audit_page_holds_every_kind_that_is_judged() {
         };
         assert!(is_named, "docs/audit.md: `{command}` lacks {}", kind.plural);
     }
+    assert!(page.contains(" mutatingwebhookconfigurations."), "the forecast depends on the webhook's selector");
 }
 
 /// The anchors that GitHub gives to the headings of a page.

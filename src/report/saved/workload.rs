@@ -8,6 +8,7 @@ use super::memory::{Headroom, SavedServer};
 use crate::kubernetes::ObjectRef;
 use crate::report::ReportedWorkload;
 use crate::rules::Writes;
+use crate::workload::LONE_SERVER;
 
 /// The label that names the workload which an operator makes. A report adds it; no object carries it.
 const COMPONENT: &str = "plimsoll.dev/component";
@@ -59,6 +60,9 @@ impl SavedWorkload {
 
     /// What its most endangered server is left; nothing where it runs none.
     pub(in crate::report) fn headroom(&self) -> Option<Headroom> {
+        if self.object.kind == LONE_SERVER {
+            return Some(Headroom::Unknown); // Only a manifest has the memory limit.
+        }
         self.servers.iter().map(SavedServer::headroom).min().filter(|_| self.replicas != Some(0))
     }
 

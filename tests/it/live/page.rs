@@ -11,6 +11,14 @@ const COMMAND: &str = "$ plimsoll audit --from-dump tests/fixtures/stored --live
 const SHOWN: &str = "localhost:6379";
 
 #[test]
+fn the_memory_of_a_server_without_a_workload_is_unknown() {
+    let Some(program) = installed("the_memory_of_a_server_without_a_workload_is_unknown") else { return };
+    let server = Redis::start(&program, "save \"\"");
+    let page = plimsoll(&["audit", "--live-address", &server.address(), "-o", "html"]).out;
+    assert!(page.contains("The memory of 1 of 1 workload is unknown") && !page.contains("Runs no server"), "{page}");
+}
+
+#[test]
 fn the_page_shows_what_is_said_of_a_real_server() {
     let Some(program) = installed("the_page_shows_what_is_said_of_a_real_server") else { return };
     let server = Redis::start(&program, "save \"\"\nmaxmemory 100mb");

@@ -79,7 +79,9 @@ impl Row<'_> {
     }
 
     fn render_state(&self) -> Markup {
-        let Some(server) = self.server else { return html! { span.headroom.unknown { "Runs no server" } } };
+        let Some(server) = self.server else {
+            return html! { span.headroom.unknown { @if self.headroom.is_some() { "Unknown" } @else { "Runs no server" } } };
+        };
         let class = match server.headroom() {
             Headroom::Unbounded | Headroom::Overfull => "deadly",
             Headroom::Tight | Headroom::NoLimit => "tight",
