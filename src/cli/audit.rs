@@ -101,6 +101,7 @@ impl Audit {
             find_too_large(&mut rollouts, &stored, nodes.largest, &set);
         }
         let namespaces = NamespaceMemory::measure(&stored, &set);
+        let lowered = stored.iter().filter(|one| one.is_lowered(&set)).map(|one| one.object.clone()).collect();
         drop(stored);
         let mut report = report_workloads(set.objects, workloads, &policies, Detail::Places);
         report.add_not_judged(&set.list_passed_over());
@@ -117,6 +118,7 @@ impl Audit {
         report.exceptions.retain(|found| self.is_in_shard(&found.judged.finding.workload));
         report.rollouts = rollouts;
         report.adoptable = adoptable;
+        report.lowered = lowered;
         report.find_excluded(&policies, &reach);
         report.lower_excluded_actions();
         if self.server_dry_run {

@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::request::maker::Maker;
 use crate::kubernetes::ObjectRef;
-use crate::rules::Finding;
+use crate::rules::{Applicability, Finding};
 use crate::workload::Workload;
 
 use crate::policy::Action;
@@ -92,6 +92,18 @@ impl Judged {
     /// A finding without patches.
     pub(crate) fn new(finding: Finding, action: Action, suppressed_by: Option<String>) -> Self {
         Self { finding, action, suppressed_by, patches: Vec::new(), unapplied: None }
+    }
+
+    /// Reports a fix that the namespace has no room for as unsafe, with the reason: applying it by hand loses Pods too.
+    pub(crate) fn warn_of_no_room(mut self) -> Self {
+        let Some(fix) = &mut self.finding.fix else { return self };
+        let Some(why) = &fix.no_room else { return self };
+        fix.description = format!("{}, if the namespace has room: {why}", fix.description);
+        if fix.applicability == Applicability::Safe {
+            fix.applicability = Applicability::Unsafe;
+        }
+        self.unapplied.take_if(|unapplied| unapplied == why);
+        self
     }
 }
 

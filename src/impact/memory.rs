@@ -85,6 +85,11 @@ impl StoredWorkload {
         sum_added_memory(&self.stored.map(|stored| Pods::read(stored, inventory)), &Scopes::default())
     }
 
+    /// Returns true if its Pods request less under the new policy: a raised request that does not fit is given back.
+    pub(crate) fn is_lowered(&self, inventory: &dyn Inventory) -> bool {
+        self.added_memory(inventory).bytes < 0
+    }
+
     /// What each of its Pods asks for under the new policy, where that is more than these bytes and was not under the old one.
     pub(crate) fn outgrown(&self, bytes: u64, manifests: &ManifestSet) -> Option<u64> {
         let requests = self.stored.map(|stored| Pods::read(stored, manifests).memory(Counted::Requests));

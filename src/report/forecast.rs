@@ -32,6 +32,7 @@ pub(super) struct Forecast<'a> {
     /// The workloads and rules that have a finding with a safe fix.
     safe: HashSet<(&'a ObjectRef, &'a str)>,
     adoptable: HashMap<&'a ObjectRef, &'a [String]>,
+    lowered: HashSet<&'a ObjectRef>,
     excluded: HashMap<&'a str, &'a str>,
 }
 
@@ -62,6 +63,7 @@ impl<'a> Forecast<'a> {
             rollouts,
             safe: safe.map(|finding| (&finding.workload, finding.rule.as_str())).collect(),
             adoptable: report.adoptable.iter().map(|one| (&one.workload, one.rules.as_slice())).collect(),
+            lowered: report.lowered_requests.iter().collect(),
             excluded: report.excluded_namespaces.iter().map(|one| (one.namespace.as_str(), one.why.as_str())).collect(),
         }
     }
@@ -74,6 +76,11 @@ impl<'a> Forecast<'a> {
     /// Returns the next rollout of a workload; `None` for a manifest or a bare Pod.
     pub(super) fn rollout(&self, workload: &ObjectRef) -> Option<&'a SavedRollout> {
         self.rollouts.as_ref()?.get(workload).copied()
+    }
+
+    /// Returns true if the next rollout of a workload gives back a raised memory request.
+    pub(super) fn is_lowered(&self, workload: &ObjectRef) -> bool {
+        self.lowered.contains(workload)
     }
 
     /// Returns why the webhook is never called for a workload; `None` if it is called.

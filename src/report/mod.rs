@@ -95,6 +95,8 @@ pub struct Report {
     pub(crate) namespaces: Vec<NamespaceMemory>,
     /// For a cluster, the rules that the annotation `plimsoll.dev/adopt` would let the next rollout of a workload fix.
     pub(crate) adoptable: BTreeMap<ObjectRef, Vec<String>>,
+    /// For a cluster, the workloads whose next rollout gives back a raised memory request.
+    pub(crate) lowered: BTreeSet<ObjectRef>,
     /// The namespaces of workloads for which the webhook is never called, each with the reason.
     pub(crate) excluded: BTreeMap<String, &'static str>,
     /// The memory of the nodes, where it is known.

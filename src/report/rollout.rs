@@ -2,6 +2,10 @@
 
 use crate::kubernetes::ObjectRef;
 
+/// The description of a rollout that gives back a raised memory request.
+pub(super) const LOWERED: &str =
+    "its memory request goes back to yours, as the raised one no longer fits the namespace";
+
 /// What becomes of the next rollout of a workload, if the policies are enforced and nobody fixes anything.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NextRollout {

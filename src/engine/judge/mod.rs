@@ -71,7 +71,7 @@ pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory
         }
         let patches = build_patches(&finding, workload, object, inventory);
         let suppressed_by = policies.excepted(policy, &finding).map(Exception::title);
-        judged.push(Judged { patches, unapplied, ..Judged::new(finding, action, suppressed_by) });
+        judged.push(Judged { patches, unapplied, ..Judged::new(finding, action, suppressed_by) }.warn_of_no_room());
     }
     judged
 }

@@ -52,7 +52,7 @@ pub(crate) fn judge_part(policies: &Policies, resource: &Value, part: &Part, inv
             why_unapplied(policies, one.policy, (&part.model, resource), &one.finding).filter(|_| is_explained);
         let patches = Vec::from_iter(build_patch(writer, resource, &one));
         let suppressed_by = policies.excepted(one.policy, &one.finding).map(Exception::title);
-        judged.push(Judged { patches, unapplied, ..Judged::new(one.finding, action, suppressed_by) });
+        judged.push(Judged { patches, unapplied, ..Judged::new(one.finding, action, suppressed_by) }.warn_of_no_room());
     }
     judged
 }

@@ -29,6 +29,7 @@ pub use self::workload::SavedWorkload;
 
 use self::gap::{SavedGap, list_gaps};
 use super::{Repair, Report};
+use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::rules::Severity;
 
@@ -72,6 +73,9 @@ pub struct SavedReport {
     /// For a cluster, what the annotation `plimsoll.dev/adopt` would let a rollout fix.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) adoptable: Vec<SavedAdoptable>,
+    /// For a cluster, the workloads whose next rollout gives back a raised memory request.
+    #[serde(default, rename = "loweredRequests", skip_serializing_if = "Vec::is_empty")]
+    pub(crate) lowered_requests: Vec<ObjectRef>,
     /// The namespaces for which the webhook is never called.
     #[serde(default, rename = "excludedNamespaces", skip_serializing_if = "Vec::is_empty")]
     pub(crate) excluded_namespaces: Vec<SavedExclusion>,
@@ -162,12 +166,13 @@ impl SavedReport {
             unread: report.unreadable.iter().map(SavedUnread::new).collect(),
             unread_redis: report.unread_redis,
             not_judged: report.not_judged.iter().map(SavedUnread::new).collect(),
-            rollouts: is_of_cluster.then(|| report.rollouts.iter().map(SavedRollout::new).collect()),
+            rollouts: is_of_cluster.then(|| SavedRollout::list(report)),
             repairs: report.repairs.clone(),
             namespaces: (is_of_cluster || !report.namespaces.is_empty())
                 .then(|| report.namespaces.iter().map(SavedNamespace::new).collect()),
             nodes: report.nodes,
             adoptable: report.adoptable.iter().map(|(workload, rules)| SavedAdoptable::new(workload, rules)).collect(),
+            lowered_requests: report.lowered.iter().cloned().collect(),
             excluded_namespaces: report.excluded.iter().map(|(name, why)| SavedExclusion::new(name, why)).collect(),
             gaps: Some(list_gaps(report)),
         }
@@ -201,6 +206,7 @@ impl SavedReport {
             namespaces: None,
             nodes: None,
             adoptable: Vec::new(),
+            lowered_requests: Vec::new(),
             excluded_namespaces: Vec::new(),
             gaps: None,
         }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::impact::{NamespaceMemory, Quota, Remaining};
 use crate::kubernetes::ObjectRef;
-use crate::report::NextRollout;
+use crate::report::Report;
 
 /// What becomes of the next rollout of a workload.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,14 +63,19 @@ pub(crate) struct SavedQuota {
 }
 
 impl SavedRollout {
-    pub(super) fn new(rollout: &NextRollout) -> Self {
-        Self {
-            workload: rollout.workload.clone(),
-            outcome: rollout.outcome().to_owned(),
-            denied: rollout.denied.clone(),
-            patched: rollout.patched.clone(),
-            exceeds_nodes_bytes: rollout.exceeds_nodes,
+    pub(super) fn list(report: &Report) -> Vec<Self> {
+        let mut saved = Vec::with_capacity(report.rollouts.len());
+        for rollout in &report.rollouts {
+            let outcome = if report.lowered.contains(&rollout.workload) { "patched" } else { rollout.outcome() };
+            saved.push(Self {
+                workload: rollout.workload.clone(),
+                outcome: outcome.to_owned(),
+                denied: rollout.denied.clone(),
+                patched: rollout.patched.clone(),
+                exceeds_nodes_bytes: rollout.exceeds_nodes,
+            });
         }
+        saved
     }
 }
 

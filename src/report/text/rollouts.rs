@@ -9,6 +9,7 @@ use crate::kubernetes::{ObjectRef, printable};
 use crate::policy::Action;
 use crate::report::Report;
 use crate::report::page::{BOLD, Page, counted};
+use crate::report::rollout::LOWERED;
 use crate::rules::maxmemory::size;
 
 /// The most workloads that one line names.
@@ -27,7 +28,8 @@ impl Page<'_> {
         for rollout in rollouts.iter().filter(|rollout| !report.excluded.contains_key(&rollout.workload.namespace)) {
             let name = printable(&rollout.workload.to_string());
             let rules = if rollout.denied.is_empty() { &rollout.patched } else { &rollout.denied };
-            if rules.is_empty() {
+            let is_lowered = report.lowered.contains(&rollout.workload);
+            if rules.is_empty() && !is_lowered {
                 match refused.get(&rollout.workload) {
                     Some(rules) => {
                         let rules = rules.join(", ");
@@ -37,7 +39,14 @@ impl Page<'_> {
                 }
                 continue;
             }
-            writeln!(self.out, "  {name}: {} by {}", rollout.outcome(), rules.join(", "))?;
+            if rules.is_empty() {
+                writeln!(self.out, "  {name}: patched")?;
+            } else {
+                writeln!(self.out, "  {name}: {} by {}", rollout.outcome(), rules.join(", "))?;
+            }
+            if is_lowered {
+                self.wrapped(LOWERED, 4)?;
+            }
             if let Some(bytes) = rollout.exceeds_nodes {
                 let bytes = size::rounded_up(bytes);
                 writeln!(self.out, "    its Pods will wait for a larger node: each asks for {bytes} then")?;

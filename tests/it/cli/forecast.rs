@@ -55,6 +55,45 @@ fn no_format_promises_a_fix_that_the_rollout_does_not_make() {
 }
 
 #[test]
+fn a_fix_that_the_quota_cannot_hold_is_unsafe_and_names_it() {
+    for (hard, fits) in [("4Gi", true), ("512Mi", false)] {
+        let bound = json!({"requests.memory": hard});
+        let quota = json!({
+            "apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "team", "namespace": "shop"},
+            "spec": {"hard": bound}, "status": {"hard": bound, "used": {"requests.memory": "256Mi"}},
+        });
+        let manifest = statefulset("cart").namespace("shop").request("256Mi").build();
+        let checked = piped(&["check", "-", "-o", "json"], json!([manifest, quota]).to_string());
+        for report in [audit(&json!([adopted(running("shop")), quota]), "json").json(), checked.json()] {
+            let fix = &report["findings"].as_array().unwrap().iter().find(|one| one["rule"] == REQUEST).unwrap()["fix"];
+            assert_eq!(fix["applicability"], if fits { "safe" } else { "unsafe" }, "{fix}");
+            assert_eq!(fix["description"].as_str().unwrap().contains("ResourceQuota team allows"), !fits, "{fix}");
+        }
+    }
+}
+
+#[test]
+fn a_request_that_is_given_back_is_a_change() {
+    const LOWERED: &str = "its memory request goes back to yours";
+    let stored = fs::read_to_string(root().join("tests/fixtures/stored/shop.yaml")).unwrap();
+    for (quota, is_lowered) in [("4Gi", false), ("1Gi", true)] {
+        let audit = |format| piped(&["audit", "--from-dump", "-", "-o", format], stored.replace("4Gi", quota));
+        let report = audit("json").json();
+        conforms(&report, "check.schema.json");
+        let cart = report["rollouts"].as_array().unwrap().iter().find(|one| one["workload"]["name"] == "cart").unwrap();
+        assert_eq!(cart["outcome"], if is_lowered { "patched" } else { "unchanged" });
+        assert_eq!(report["loweredRequests"][0] == cart["workload"], is_lowered);
+        assert_eq!(report["namespaces"][0]["added_bytes"].as_i64().unwrap() < 0, is_lowered);
+        let saved = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&saved, report.to_string()).unwrap();
+        let saved_page = plimsoll(&["report", saved.path().to_str().unwrap(), "-o", "html"]);
+        for answer in [audit("text"), audit("html"), saved_page] {
+            assert_eq!(answer.out.contains(LOWERED), is_lowered, "{}", answer.out);
+        }
+    }
+}
+
+#[test]
 fn the_page_of_manifests_promises_no_rollout_and_counts_raised_requests() {
     let set = |namespace| statefulset("cart").namespace(namespace).request("256Mi").replicas(3).build();
     let check = |format| piped(&["check", "-", "-o", format], json!([set("shop"), set("kube-system")]).to_string());

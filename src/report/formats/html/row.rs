@@ -126,7 +126,7 @@ impl Row<'_> {
             }
             _ if fixed > 0 => format!("fixes {fixed} of {}", outlooks.len()),
             None if forecast.is_of_cluster() => "no rollouts".to_owned(),
-            Some(rollout) if !rollout.patched.is_empty() => "patched".to_owned(),
+            Some(rollout) if rollout.outcome == "patched" => "patched".to_owned(),
             _ => "no change".to_owned(),
         }
     }

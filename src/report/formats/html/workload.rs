@@ -8,6 +8,7 @@ use super::row::Row;
 use crate::policy::Action;
 use crate::report::forecast::{Forecast, Outlook};
 use crate::report::page::counted;
+use crate::report::rollout::LOWERED;
 use crate::report::saved::{SavedFinding, SavedRollout, SavedServer, SavedWorkload};
 
 pub(super) fn render_details(row: &Row, forecast: &Forecast) -> Markup {
@@ -22,6 +23,7 @@ pub(super) fn render_details(row: &Row, forecast: &Forecast) -> Markup {
                 p.rollout { "The webhook is off for its namespace: " (why) "." }
             } @else if let Some(rollout) = forecast.rollout(&workload.object) {
                 (render_rollout(rollout))
+                @if forecast.is_lowered(&workload.object) { p.rollout { "Next rollout: " (LOWERED) "." } }
             }
             (render_findings(&row.findings, forecast))
         }
