@@ -107,6 +107,7 @@ impl Parser<'_> {
     pub(super) fn backquotes(&mut self, quoting: Quoting, parts: &mut Vec<Part>) -> Result<()> {
         let line = self.reader.line();
         self.reader.next();
+        let start = self.reader.at();
         let mut text = String::new();
         loop {
             match self.reader.next() {
@@ -115,6 +116,9 @@ impl Parser<'_> {
                 Some('\\') => self.backquoted_backslash(quoting, &mut text)?,
                 Some(next) => text.push(next),
             }
+        }
+        if quoting == Quoting::Double && has_quoted_brace_list(self.reader.since(start)) {
+            self.differs("a list in braces between quotes in quoted backquotes")?;
         }
         let list = self.read_apart(&text, line, |apart| {
             let mut list = apart.list()?;
@@ -155,6 +159,18 @@ impl Parser<'_> {
         }
         Ok(())
     }
+}
+
+/// Finds `"{a,b}"` in backquotes. Inside double quotes, bash takes its first quote for their end and expands the list.
+fn has_quoted_brace_list(written: &str) -> bool {
+    let plain = written.replace("\\\\", "").replace("\\\"", "").replace("\\$", "").replace("${", "");
+    for quoted in plain.split('"').skip(1).step_by(2) {
+        let braced = quoted.split_once('{').and_then(|(_, rest)| rest.rsplit_once('}'));
+        if braced.is_some_and(|(list, _)| list.contains(',') || list.contains("..")) {
+            return true;
+        }
+    }
+    false
 }
 
 /// Whether the character alone is a parameter.
