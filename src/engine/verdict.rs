@@ -102,7 +102,6 @@ impl Judged {
         if fix.applicability == Applicability::Safe {
             fix.applicability = Applicability::Unsafe;
         }
-        self.unapplied.take_if(|unapplied| unapplied == why);
         self
     }
 }

@@ -95,7 +95,9 @@ impl Page<'_> {
             let effect = if found.restarts { " (restarts its Pods)" } else { "" };
             self.wrapped(&format!("{introduction}: {}{effect}", fix.description), INDENT)?;
         }
-        if let Some(why) = &found.judged.unapplied {
+        // The fix's description has named a lack of room.
+        let no_room = finding.fix.as_ref().and_then(|fix| fix.no_room.as_ref());
+        if let Some(why) = found.judged.unapplied.as_ref().filter(|why| Some(*why) != no_room) {
             self.wrapped(&format!("not applied at admission: {why}"), INDENT)?;
         }
         writeln!(self.out)
