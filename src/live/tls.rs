@@ -67,6 +67,10 @@ pub(super) fn describe_error(error: &Error) -> String {
 }
 
 fn read_identity(certificate: &[u8], key: &[u8]) -> Result<Arc<CertifiedKey>, TlsSetupError> {
+    // Only a kubeconfig may hold a damaged block, which kubectl skips too.
+    if CertificateDer::pem_slice_iter(certificate).any(|block| block.is_err()) {
+        return Err(TlsSetupError::Certificate);
+    }
     trust::identity(certificate, key).map_err(|error| match error {
         IdentityError::Certificate => TlsSetupError::Certificate,
         IdentityError::Key => TlsSetupError::Key,

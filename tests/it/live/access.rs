@@ -95,6 +95,10 @@ fn tls_takes_the_users_authority_and_certificate() {
     assert_eq!((answer.code, messages(&answer).len()), (0, 0), "{}{}", answer.out, answer.err);
     let found = messages(&audit(&address, &own[..2]));
     assert!(found["unknown-fact"].contains("pass --live-cert and --live-key"), "{found:#?}");
+    let damaged = format!("{}-----BEGIN CERTIFICATE-----\n!\n-----END CERTIFICATE-----\n", identity.certificate);
+    let damaged = write("damaged.crt", &damaged);
+    let answer = audit(&address, &["--live-ca", &authority, "--live-cert", &damaged, "--live-key", &key]);
+    assert!(answer.code == 2 && answer.err.contains("--live-cert"), "{}", answer.err);
     let other = write("other.crt", &Identity::for_loopback().authority);
     let found = messages(&audit(&address, &["--live-ca", &other, "--live-cert", &certificate, "--live-key", &key]));
     assert!(found["unknown-fact"].contains("not issued by the CA of --live-ca"), "{found:#?}");
