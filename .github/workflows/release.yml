@@ -1,4 +1,4 @@
-# Publishes a tag such as v0.2.0: the tarballs, the image, the chart and the Krew manifest. CONTRIBUTING.md has the steps.
+# Publishes a tag such as v0.3.0: the tarballs, the image, the chart and the Krew manifest. CONTRIBUTING.md has the steps.
 name: release
 
 on:

@@ -11,7 +11,7 @@ impl Ruleset {
     /// The rules of the first release, which a policy without a ruleset enforces.
     pub(crate) const FIRST: Self = Self((0, 1));
     /// The rules of this version.
-    pub(crate) const CURRENT: Self = Self((0, 2));
+    pub(crate) const CURRENT: Self = Self((0, 3));
 }
 
 /// A ruleset that is not written as a version.
