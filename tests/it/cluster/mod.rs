@@ -32,6 +32,7 @@ mod quotas;
 mod ratchet;
 mod reach;
 mod receivers;
+mod released;
 mod releases;
 mod repairs;
 mod self_test;

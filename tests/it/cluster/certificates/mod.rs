@@ -1,6 +1,7 @@
 //! The managed certificate on a real API server: first start, renewal, repairs and the takeover of another certificate.
 
 mod installation;
+mod released;
 
 use std::fs;
 use std::process::Command;

@@ -1,0 +1,71 @@
+//! Saved findings open whole, and are compared with those of other releases.
+
+use serde_json::Value;
+
+use super::{RELEASE_0_2, RELEASES, file_of, read_json};
+use crate::support::command::{piped, plimsoll};
+
+#[test]
+fn saved_findings_open_whole_in_every_format() {
+    for release in RELEASES {
+        let file = file_of(release, "findings.json");
+        let saved = read_json(&file);
+        let shown = plimsoll(&["report", &file, "-o", "json"]).json();
+        assert_contains(&shown, &saved, release);
+        assert_eq!(shown["workloads"][0]["object"]["name"], "session-redis", "{release}");
+        for format in ["text", "html", "markdown", "sarif", "junit", "csv"] {
+            let answer = plimsoll(&["report", &file, "--by", "rule", "-o", format]);
+            assert_eq!((answer.code, answer.err.as_str()), (0, ""), "{release} {format}");
+            assert!(answer.out.contains("maxmemory-missing"), "{release} {format}: {}", answer.out);
+            assert!(!answer.out.contains("January 1970") && !answer.out.contains("1970-01-01 "), "{release} {format}");
+        }
+    }
+}
+
+#[test]
+fn a_baseline_opens_whole() {
+    let file = file_of(RELEASE_0_2, "repository/baseline.json");
+    assert_contains(&plimsoll(&["report", &file, "-o", "json"]).json(), &read_json(&file), "baseline.json");
+}
+
+/// Fails where `shown` lacks or changes anything of `saved`. It may have more fields.
+#[track_caller]
+fn assert_contains(shown: &Value, saved: &Value, at: &str) {
+    match (shown, saved) {
+        (Value::Object(_), Value::Object(members)) => {
+            members.iter().for_each(|(key, member)| assert_contains(&shown[key], member, &format!("{at}/{key}")));
+        }
+        (Value::Array(shown), Value::Array(saved)) => {
+            assert_eq!(shown.len(), saved.len(), "{at}");
+            shown.iter().zip(saved).for_each(|(shown, saved)| assert_contains(shown, saved, at));
+        }
+        _ => assert_eq!(shown, saved, "{at}"),
+    }
+}
+
+#[test]
+fn saved_findings_of_different_releases_are_compared() {
+    let [old, new, newest] = RELEASES.map(|release| file_of(release, "findings.json"));
+    let counts = |one: &str, other: &str| {
+        let summary = plimsoll(&["report", "diff", one, other, "-o", "json"]).json()["summary"].take();
+        ["new", "fixed", "gone", "unchanged"].map(|status| summary[status].as_u64().unwrap())
+    };
+    // The later release has one more rule that speaks: maxmemory-policy-missing.
+    assert_eq!(counts(&old, &new), [1, 0, 0, 7]);
+    assert_eq!(counts(&new, &old), [0, 1, 0, 7]);
+    assert_eq!(counts(&old, &old), [0, 0, 0, 7]);
+    assert_eq!(counts(&new, &new), [0, 0, 0, 8]);
+    assert_eq!(counts(&new, &newest), [4, 0, 0, 8]);
+    let trend = plimsoll(&["report", &new, &old]).out;
+    let rows: Vec<&str> = trend.lines().skip_while(|line| !line.contains("over time")).skip(1).collect();
+    assert!(rows[0].contains("undated") && rows[1].contains("2026-12-25"), "{trend}");
+}
+
+#[test]
+fn a_damaged_report_of_the_first_release_is_refused() {
+    for text in [r#"{"version": 1}"#, r#"{"version": 1, "findings": [7], "summary": 7}"#, "[1]"] {
+        let answer = piped(&["report", "/dev/stdin"], text);
+        assert_eq!(answer.code, 2, "{text}");
+        assert!(answer.err.contains("is not a report"), "{text}: {}", answer.err);
+    }
+}

@@ -1,0 +1,64 @@
+//! Options and stored data of earlier releases (`tests/fixtures/released`) keep working. The tests that need Helm or an API
+//! server are in `chart::released`, `cluster::released` and `cluster::certificates::released`, so the filter `released::`
+//! runs them all. `tests/api/check.py` does the same for the public Rust API.
+
+mod findings;
+mod settings;
+pub(crate) mod stored;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+
+use serde_json::Value;
+
+use crate::support::command::{plimsoll, root};
+
+/// The released commits, the oldest first.
+const RELEASES: [&str; 3] = ["df15a4f", "6d993d8", "544fe8d"];
+
+/// The release 0.2.0: the first with a chart, a managed certificate, `plimsoll.toml` and baselines.
+pub(crate) const RELEASE_0_2: &str = RELEASES[2];
+
+/// Returns the path of a release's file, from the folder of the project.
+pub(crate) fn file_of(release: &str, name: &str) -> String {
+    format!("tests/fixtures/released/{release}/{name}")
+}
+
+pub(crate) fn read(path: impl AsRef<Path>) -> String {
+    let path = root().join(path);
+    fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+pub(crate) fn read_json(path: impl AsRef<Path>) -> Value {
+    serde_json::from_str(&read(path)).unwrap()
+}
+
+/// Whether `--help` declares a flag or a variable. A mention in a description does not count.
+fn declares(help: &str, option: &str) -> bool {
+    if !option.starts_with("--") {
+        return help.contains(&format!("[env: {option}=")) || help.contains(&format!("[env: {option}]"));
+    }
+    let heads = help.lines().filter(|line| line.starts_with("  -") || line.starts_with("      --"));
+    heads.filter_map(|line| line.split([' ', '[', '=']).find(|word| word.starts_with("--"))).any(|flag| flag == option)
+}
+
+#[test]
+fn every_option_and_variable_still_exists() {
+    let mut helps: BTreeMap<String, String> = BTreeMap::new();
+    for release in RELEASES {
+        let options = read(file_of(release, "options.txt"));
+        assert!(options.lines().count() > 90, "{release}");
+        for line in options.lines() {
+            let (command, option) = line.rsplit_once(' ').unwrap_or(("", line));
+            let help = helps.entry(command.to_owned()).or_insert_with(|| {
+                let words: Vec<&str> = command.split_whitespace().chain(["--help"]).collect();
+                let answer = plimsoll(&words);
+                assert_eq!(answer.code, 0, "`plimsoll {command}` of {release} is gone: {}", answer.err);
+                answer.out
+            });
+            assert!(declares(help, option), "`plimsoll {command}` has lost {option} of {release}:\n{help}");
+        }
+    }
+    assert!(!declares(&helps["check"], "--pol") && !declares(&helps["check"], "PLIMSOLL_POL"));
+}

@@ -1,0 +1,238 @@
+//! Stored workloads and operators' resources keep their marks, and an upgrade restarts none of them.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, LazyLock};
+
+use plimsoll::kubernetes::ObjectRef;
+use plimsoll::patch::ownership::{Record, still_owned};
+use plimsoll::patch::{MARK_ANNOTATION, Mark};
+use plimsoll::policy::{PROFILE_NAMES, Policies};
+use serde_json::{Value, json};
+
+use super::{RELEASES, file_of, read, read_json};
+use crate::support::command::{piped, root};
+use crate::support::left_out::left_out;
+use crate::support::namespace::Namespace;
+use crate::support::releases::documents;
+
+const SHARED: &str = "../shared";
+
+/// A workload or an operator's resource as a release stored it.
+pub(crate) struct Stored {
+    /// The release and the file, for messages.
+    pub(crate) title: String,
+    /// The file with the user's manifest and the objects around it.
+    pub(crate) manifests: PathBuf,
+    pub(crate) object: Arc<Value>,
+}
+
+/// The objects that a user applies.
+pub(crate) struct Manifests {
+    pub(crate) workload: Value,
+    pub(crate) neighbours: Vec<Value>,
+}
+
+impl Stored {
+    fn read(release: &str, path: &Path) -> Self {
+        let name = path.file_name().unwrap().to_str().unwrap();
+        let manifests = find_manifests(release, name.split_once("--").unwrap().0);
+        Self { title: format!("{release}/{name}"), manifests, object: Arc::new(read_json(path)) }
+    }
+
+    /// Returns true if its manifest is in the project.
+    pub(crate) fn has_own_manifest(&self) -> bool {
+        !self.manifests.starts_with(SHARED)
+    }
+
+    pub(crate) fn read_manifests(&self) -> Manifests {
+        let mut objects = documents(&read(&self.manifests));
+        objects.retain(Value::is_object);
+        for object in &mut objects {
+            object["metadata"]["namespace"] = self.object["metadata"]["namespace"].clone();
+        }
+        let index = objects.iter().position(|object| ObjectRef::of(object) == ObjectRef::of(&self.object));
+        let workload = objects.remove(index.unwrap_or_else(|| panic!("{}: no manifest", self.title)));
+        Manifests { workload, neighbours: objects }
+    }
+}
+
+fn find_manifests(release: &str, case: &str) -> PathBuf {
+    let own = PathBuf::from(file_of(release, &format!("manifests/{case}.yaml")));
+    if root().join(&own).exists() {
+        return own;
+    }
+    Path::new(SHARED).join(match case.split_once('-') {
+        Some(("chart", name)) => format!("charts/{name}.yaml"),
+        Some((operator @ ("freshworks" | "opstree" | "spotahome" | "valkey"), name)) => {
+            format!("operators/{operator}/{name}/resource.yaml")
+        }
+        _ => format!("corpus/{case}/objects.yaml"),
+    })
+}
+
+fn files_in(folder: &str) -> Vec<PathBuf> {
+    let mut files: Vec<PathBuf> = fs::read_dir(root().join(folder)).unwrap().map(|file| file.unwrap().path()).collect();
+    files.sort();
+    files
+}
+
+/// Lists the stored objects that are in the project.
+pub(crate) fn own_objects() -> Vec<Stored> {
+    let mut all = Vec::new();
+    for release in RELEASES {
+        for path in files_in(&file_of(release, "stored")) {
+            all.push(Stored::read(release, &path));
+        }
+    }
+    assert_eq!(all.len(), 59);
+    all
+}
+
+/// Lists the stored objects of other people's charts, which are read in place; `None` if they are absent.
+fn shared_objects(test: &str) -> Option<Vec<Stored>> {
+    if !root().join(SHARED).join("released").is_dir() {
+        left_out(test, "../shared/released is absent");
+        return None;
+    }
+    let mut all = Vec::new();
+    for release in RELEASES {
+        let own = root().join(file_of(release, "stored"));
+        for path in files_in(&format!("{SHARED}/released/{release}/stored")) {
+            if !own.join(path.file_name().unwrap()).exists() {
+                all.push(Stored::read(release, &path));
+            }
+        }
+    }
+    assert!(all.len() >= 78, "only {} objects", all.len());
+    Some(all)
+}
+
+/// The policies that a cluster may have after an upgrade, by name: each profile, without a ruleset and with the newest.
+static POLICIES: LazyLock<Vec<(String, Policies)>> = LazyLock::new(|| {
+    let ruleset = concat!(env!("CARGO_PKG_VERSION_MAJOR"), ".", env!("CARGO_PKG_VERSION_MINOR"));
+    let mut all = Vec::new();
+    for profile in PROFILE_NAMES {
+        all.push((profile.to_owned(), Policies::profile(profile).unwrap()));
+        let policy = json!({
+            "apiVersion": "plimsoll.dev/v1alpha1", "kind": "RedisPolicy", "metadata": {"name": "newest"},
+            "spec": {"extends": profile, "ruleset": ruleset},
+        });
+        let policies = Policies::parse(&[("newest.json".to_owned(), policy.to_string())]).unwrap();
+        all.push((format!("{profile} with ruleset {ruleset}"), policies));
+    }
+    all
+});
+
+/// Applies `manifest` over a stored object under each policy: it is admitted, and its spec and mark stay.
+#[track_caller]
+fn assert_restarts_nothing(stored: &Stored, manifest: &Value, neighbours: &[Value]) {
+    let mut namespace = Namespace::with_all_rules("baseline");
+    for neighbour in neighbours {
+        namespace.snapshot.insert_object(Arc::new(neighbour.clone()));
+    }
+    for (name, policies) in POLICIES.iter() {
+        namespace.policies = policies.clone();
+        namespace.snapshot.insert_object(Arc::clone(&stored.object));
+        let (after, verdict) = namespace.apply(manifest, Some(&stored.object));
+        let title = format!("{} under {name}", stored.title);
+        assert!(verdict.denial.is_none(), "{title}: {:?}", verdict.denial);
+        assert_eq!(without_empty(&after["spec"]), without_empty(&stored.object["spec"]), "{title}");
+        assert_eq!(mark_of(&after), mark_of(&stored.object), "{title}");
+    }
+}
+
+/// A value without the null and empty members that an API server drops.
+fn without_empty(value: &Value) -> Value {
+    match value {
+        Value::Object(members) => {
+            let members = members.iter().map(|(key, member)| (key.clone(), without_empty(member)));
+            members.filter(|(_, member)| !member.is_null() && *member != json!({}) && *member != json!([])).collect()
+        }
+        Value::Array(items) => items.iter().map(without_empty).collect(),
+        other => other.clone(),
+    }
+}
+
+/// Parses an object's mark as plain JSON; null if it has none.
+pub(crate) fn mark_of(object: &Value) -> Value {
+    serde_json::from_str(object["metadata"]["annotations"][MARK_ANNOTATION].as_str().unwrap_or("null")).unwrap()
+}
+
+/// Asserts that nothing of a mark is lost in reading, and that each of its values is still found in the object.
+#[track_caller]
+fn assert_mark_opens_whole(Stored { title, object, .. }: &Stored) {
+    let (mark, written) = (Mark::of(object), mark_of(object));
+    let mut copy = json!({"metadata": {}});
+    mark.write(&mut copy);
+    if let Some(record) = Record::of(object) {
+        record.write(&mut copy);
+    }
+    assert_eq!(mark_of(&copy), written, "{title}");
+
+    if object["spec"]["template"].is_null() {
+        let why = piped(&["why", "-", "-o", "json"], object.to_string());
+        let owned = why.json()["workloads"][0]["owned"].take();
+        let held = owned.as_array().into_iter().flatten().filter(|value| value["holds"] == true);
+        assert_eq!(held.count(), mark.entries.len(), "{title}: {}", why.out);
+        return;
+    }
+    assert_eq!(still_owned(object), mark, "{title}");
+    if written["revisions"].is_object() {
+        // With other digests the record would count as that of another revision.
+        Record::of_rollout(object, &mark, Vec::new(), None).write(&mut copy);
+        for digest in ["/revisions/template", "/revisions/seen/0/pod"] {
+            assert_eq!(mark_of(&copy).pointer(digest), written.pointer(digest), "{title}: {digest}");
+        }
+    }
+}
+
+/// Applies a stored object over itself, with and without its mark, in an empty namespace.
+#[track_caller]
+fn assert_alone_restarts_nothing(stored: &Stored) {
+    assert_restarts_nothing(stored, &stored.object, &[]);
+    let mut without_mark = (*stored.object).clone();
+    Mark::remove(&mut without_mark);
+    assert_restarts_nothing(stored, &without_mark, &[]);
+}
+
+#[track_caller]
+fn assert_manifest_restarts_nothing(stored: &Stored) {
+    let Manifests { workload, neighbours } = stored.read_manifests();
+    assert_restarts_nothing(stored, &workload, &neighbours);
+    assert_restarts_nothing(stored, &stored.object, &neighbours);
+}
+
+#[test]
+fn a_stored_mark_opens_whole() {
+    own_objects().iter().for_each(assert_mark_opens_whole);
+}
+
+#[test]
+fn a_stored_object_applied_alone_restarts_nothing() {
+    own_objects().iter().for_each(assert_alone_restarts_nothing);
+}
+
+#[test]
+fn the_users_manifest_applied_again_restarts_nothing() {
+    own_objects().iter().filter(|stored| stored.has_own_manifest()).for_each(assert_manifest_restarts_nothing);
+}
+
+#[test]
+fn the_mark_of_a_public_chart_opens_whole() {
+    let Some(objects) = shared_objects("the_mark_of_a_public_chart_opens_whole") else { return };
+    objects.iter().for_each(assert_mark_opens_whole);
+}
+
+#[test]
+fn a_public_chart_applied_alone_restarts_nothing() {
+    let Some(objects) = shared_objects("a_public_chart_applied_alone_restarts_nothing") else { return };
+    objects.iter().for_each(assert_alone_restarts_nothing);
+}
+
+#[test]
+fn a_shared_manifest_applied_again_restarts_nothing() {
+    let Some(mut objects) = shared_objects("a_shared_manifest_applied_again_restarts_nothing") else { return };
+    objects.extend(own_objects().into_iter().filter(|stored| !stored.has_own_manifest()));
+    objects.iter().for_each(assert_manifest_restarts_nothing);
+}
