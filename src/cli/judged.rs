@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::edits::find_edits;
 use super::excerpts::ExcerptReader;
+use super::newer_ruleset::find_newer_actions;
 use super::progress;
 use crate::engine::{self, Judged};
 use crate::impact::measure_creation;
@@ -46,6 +47,7 @@ pub(crate) fn report_workloads(
 ) -> Report {
     progress::stage("Checking workloads");
     let judged = judge_workloads(policies, &workloads);
+    let newer = find_newer_actions(policies, &workloads, &judged);
     let namespaces = if matches!(detail, Detail::Edits | Detail::All) {
         measure_creation(policies, &workloads, &judged)
     } else {
@@ -87,7 +89,7 @@ pub(crate) fn report_workloads(
         let workload = workload.into_model_to_show();
         reported.push(ReportedWorkload { workload, labels, spot, findings });
     }
-    Report { objects, workloads: reported, namespaces, writes, excerpts, rendered, ..Report::default() }
+    Report { objects, workloads: reported, namespaces, writes, excerpts, rendered, newer, ..Report::default() }
 }
 
 /// Judges a server of which no object is known.

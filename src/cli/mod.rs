@@ -17,6 +17,7 @@ mod judged;
 mod man;
 mod manifests;
 mod monitoring;
+mod newer_ruleset;
 mod output;
 mod policy;
 mod progress;

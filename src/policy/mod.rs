@@ -24,5 +24,5 @@ pub use self::exception::Exception;
 pub(crate) use self::exception_state::exception_findings;
 pub use self::profiles::PROFILE_NAMES;
 pub(crate) use self::reach::Reach;
-pub(crate) use self::ruleset::Ruleset;
+pub(crate) use self::ruleset::{Ruleset, RulesetSource};
 pub use self::set::{InactiveError, Policies, Refused, Reviewed};

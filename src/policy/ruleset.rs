@@ -1,10 +1,13 @@
 //! The version of Plimsoll whose rules a policy was written for.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 
+use crate::rules;
+
 /// Major and minor of a version.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Ruleset(pub(crate) (u16, u16));
 
 impl Ruleset {
@@ -12,6 +15,24 @@ impl Ruleset {
     pub(crate) const FIRST: Self = Self((0, 1));
     /// The rules of this version.
     pub(crate) const CURRENT: Self = Self((0, 3));
+    /// The default of the Helm chart.
+    pub(crate) const CHART: Self = Self((0, 2));
+
+    /// Lists the rulesets that have to be named before their rules deny or patch, oldest first.
+    pub(crate) fn after_first() -> BTreeSet<Self> {
+        rules::entries().map(|entry| Self(entry.info.since)).filter(|ruleset| *ruleset > Self::FIRST).collect()
+    }
+}
+
+/// The place where the ruleset of a workload is named.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum RulesetSource {
+    /// `--ruleset`, since the workload gets the profile.
+    Flag,
+    /// `spec.ruleset` of the workload's policy.
+    Policy,
+    /// Nowhere: no policy of `--policy` matches the workload, and that option excludes `--ruleset`.
+    Unmatched,
 }
 
 /// A ruleset that is not written as a version.

@@ -12,7 +12,7 @@ use super::api::load::{self, Policy};
 use super::api::matching::{Labels, Target, labels_of};
 use super::api::schema::{EXCEPTION, OnBudget, OnError, POLICY};
 use super::exception::Exception;
-use super::ruleset::Ruleset;
+use super::ruleset::{Ruleset, RulesetSource};
 use crate::kubernetes::{Inventory, ObjectRef, text};
 use crate::rules::{self, Finding};
 use crate::workload::{ImageAliases, Surroundings, Workload};
@@ -25,6 +25,7 @@ pub struct Policies {
     ranked: Arc<[Policy]>,
     /// For workloads that none of them matches.
     fallback: Arc<Policy>,
+    fallback_source: RulesetSource,
     pub(crate) exceptions: Arc<[Exception]>,
     namespaces: Arc<BTreeMap<String, Labels>>,
     mode: Mode,
@@ -90,7 +91,8 @@ impl Policies {
     }
 
     pub(crate) fn of_files(policies: Vec<Policy>, exceptions: Vec<Exception>) -> Result<Self, Diagnostics> {
-        Ok(Self::over(load::profile("baseline", None)?).with(policies, exceptions))
+        let baseline = Self { fallback_source: RulesetSource::Unmatched, ..Self::profile("baseline")? };
+        Ok(baseline.with(policies, exceptions))
     }
 
     /// These policies' fallback and caps with other policies and exceptions: objects of a cluster. What can't be used
@@ -127,6 +129,7 @@ impl Policies {
         Self {
             ranked: Arc::default(),
             fallback: Arc::new(fallback),
+            fallback_source: RulesetSource::Flag,
             exceptions: Arc::default(),
             namespaces: Arc::default(),
             mode: Mode::Enforce,
@@ -140,6 +143,20 @@ impl Policies {
         self.ranked = policies.into();
         self.exceptions = exceptions.into();
         self
+    }
+
+    /// Returns these policies with the full actions of the rules up to a ruleset.
+    pub(crate) fn with_ruleset(&self, ruleset: Ruleset) -> Self {
+        Self {
+            ranked: self.ranked.iter().map(|policy| policy.with_ruleset(ruleset)).collect(),
+            fallback: Arc::new(self.fallback.with_ruleset(ruleset)),
+            ..self.clone()
+        }
+    }
+
+    /// Says where the ruleset is named for a policy that [`Self::of`] returned.
+    pub(crate) fn ruleset_source(&self, policy: &Policy) -> RulesetSource {
+        if std::ptr::eq(policy, Arc::as_ptr(&self.fallback)) { self.fallback_source } else { RulesetSource::Policy }
     }
 
     /// Caps all policies.

@@ -11,6 +11,7 @@ mod gate;
 mod groups;
 mod json;
 mod marks;
+mod newer_ruleset;
 mod objects;
 mod overview;
 mod page;
@@ -19,6 +20,7 @@ mod policy_check;
 mod repair;
 mod rollout;
 mod rule_table;
+mod ruleset_note;
 mod saved;
 mod text;
 mod trend;
@@ -38,6 +40,7 @@ pub use self::gate::Gate;
 pub use self::groups::{Group, GroupBy, group};
 pub use self::json::models_schema;
 pub use self::marks::{MarkedValue, MarkedWorkload, Marks};
+pub(crate) use self::newer_ruleset::{NewerAction, NewerActions};
 pub(crate) use self::objects::ObjectReport;
 pub use self::overview::Overview;
 pub use self::page::Page;
@@ -107,6 +110,8 @@ pub struct Report {
     pub(crate) excerpts: Excerpts,
     /// The locations of the workloads that charts and overlays make. `plimsoll fix` does not edit those.
     pub(crate) rendered: BTreeSet<Location>,
+    /// The stronger actions that findings would get under a newer ruleset.
+    pub(crate) newer: NewerActions,
 }
 
 /// A workload and what was found on it.
@@ -180,6 +185,15 @@ impl Report {
     /// Returns the writes that a workload's peak is counted with: the same as in its findings.
     fn writes_of(&self, reported: &ReportedWorkload) -> Writes {
         self.writes.get(&reported.workload.object).copied().unwrap_or_default()
+    }
+
+    /// Returns what a newer ruleset would do about a finding, if that is more than is done now.
+    fn newer_action(&self, found: &LocatedFinding) -> Option<NewerAction> {
+        let finding = &found.judged.finding;
+        if !found.counts() || self.excluded.contains_key(&finding.workload.namespace) {
+            return None;
+        }
+        self.newer.get(finding)
     }
 
     /// Finds the namespaces for which the webhook is never called.

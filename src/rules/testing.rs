@@ -5,6 +5,7 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 
 use super::context::{Context, Lifecycle};
+use super::example::expand_fragment;
 use super::finding::{Applicability, Finding};
 use super::info::Door;
 use super::maxmemory::derivation::Derivation;
@@ -30,7 +31,8 @@ impl Fixture {
         if documents.is_empty() {
             documents.push(json!({}));
         }
-        let objects: Vec<Arc<Value>> = documents.into_iter().map(|document| Arc::new(whole(document))).collect();
+        let objects: Vec<Arc<Value>> =
+            documents.into_iter().map(|document| Arc::new(expand_fragment(document))).collect();
         let mut inventory = Snapshot::complete(&objects);
         let running = objects.iter().filter(|object| Kind::of(&ObjectRef::of(object)).is_some_and(Kind::runs_pods));
         for (key, clients) in index_clients(running.map(|object| &**object), &inventory) {
@@ -154,30 +156,6 @@ fn read_live(said: &Value) -> LiveServer {
             masters: said["masters"].as_array().into_iter().flatten().map(fields).collect(),
         },
     }
-}
-
-fn whole(document: Value) -> Value {
-    if document.get("kind").is_some() {
-        return document;
-    }
-    let mut container = json!({"name": "redis", "image": "redis:7.4"});
-    container.as_object_mut().unwrap().extend(document.as_object().unwrap().clone());
-    // `pod` and `set` are merged into the specs of the Pod and of the StatefulSet.
-    let [pod, set] = ["pod", "set"].map(|key| container.as_object_mut().unwrap().shift_remove(key));
-    let mut object = json!({
-        "apiVersion": "apps/v1",
-        "kind": "StatefulSet",
-        "metadata": {"name": "cache", "namespace": "shop"},
-        "spec": {
-            "replicas": 1,
-            "serviceName": "cache",
-            "selector": {"matchLabels": {"app": "cache"}},
-            "template": {"metadata": {"labels": {"app": "cache"}}, "spec": {"containers": [container]}},
-        },
-    });
-    json_patch::merge(&mut object["spec"]["template"]["spec"], &pod.unwrap_or(json!({})));
-    json_patch::merge(&mut object["spec"], &set.unwrap_or(json!({})));
-    object
 }
 
 fn findings<R: Described>(fragment: &str) -> Vec<Finding> {

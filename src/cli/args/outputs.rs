@@ -1,8 +1,9 @@
 //! Where findings go, and in which formats, alike for every command that reports them.
 
 use std::ffi::OsStr;
+use std::fs;
+use std::io::{self, Write as _};
 use std::path::PathBuf;
-use std::{fs, io};
 
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
@@ -98,11 +99,16 @@ impl Outputs {
         // A threshold of info asks for them too.
         let text = ReportText { report, is_folded: !self.shows_all && gate != Gate::Severity(Severity::Info) };
         if self.targets.iter().all(Output::is_full_text) {
-            return self.write(|_, page| text.write_text(page));
+            self.write(|_, page| text.write_text(page))?;
+        } else {
+            let saved = SavedReport::new(report, Timestamp::now());
+            let findings = Findings { text: &text, saved: &saved, gate, trend: &[] };
+            self.write(|output, page| output.write(&findings, &self.options, page))?;
         }
-        let saved = SavedReport::new(report, Timestamp::now());
-        let findings = Findings { text: &text, saved: &saved, gate, trend: &[] };
-        self.write(|output, page| output.write(&findings, &self.options, page))
+        for note in report.explain_unnamed_ruleset(gate) {
+            let _ = writeln!(io::stderr(), "plimsoll: {note}");
+        }
+        Ok(())
     }
 
     /// Writes what was saved.

@@ -17,7 +17,7 @@ use crate::policy::action::{Action, Mode};
 use crate::policy::custom_rules::{self, CustomRule};
 use crate::policy::profiles::{PROFILE_NAMES, PROFILES};
 use crate::policy::ruleset::Ruleset;
-use crate::rules::{self, Check, Derivation, Door, RuleInfo, Severity, Writes};
+use crate::rules::{self, Check, Derivation, Door, Finding, RuleInfo, Severity, Writes};
 use crate::yaml::{self, Diagnostic, Diagnostics, Path, hint};
 
 /// One policy, ready to judge.
@@ -37,6 +37,10 @@ pub struct Policy {
     pub(crate) on_error: OnError,
     pub(crate) on_budget: OnBudget,
     pub(crate) rules: BTreeMap<&'static str, RuleSetting>,
+    /// The ruleset that it names.
+    pub(crate) ruleset: Option<Ruleset>,
+    /// The full settings of the rules that are capped because they are newer than that ruleset.
+    uncapped: BTreeMap<&'static str, RuleSetting>,
     pub(crate) custom: Vec<CustomRule>,
     pub(crate) images: Vec<ImageAlias>,
     pub(crate) exceptions: RawExceptions,
@@ -119,6 +123,7 @@ impl Policy {
 
     /// Caps the rules that the policy's author can't have known, so that an upgrade never starts to deny or patch.
     fn cap_new_rules(&mut self, ruleset: Option<Ruleset>, named: &[String]) {
+        self.ruleset = ruleset;
         for setting in self.rules.values_mut() {
             let cap = match ruleset {
                 Some(Ruleset(version)) if setting.info.since > version => Action::Audit,
@@ -127,11 +132,31 @@ impl Policy {
                 }
                 _ => continue,
             };
+            self.uncapped.insert(setting.info.id, setting.clone());
             for response in std::iter::once(&mut setting.response).chain(setting.severities.values_mut()) {
                 response.action = response.action.min(cap);
                 response.otherwise = response.otherwise.min(cap);
             }
         }
+    }
+
+    /// Returns the ruleset under which this policy has a stronger action for a finding.
+    pub(crate) fn ruleset_to_raise(&self, finding: &Finding) -> Option<Ruleset> {
+        let full = self.uncapped.get(finding.rule.as_str())?;
+        let is_capped = full.response(finding.severity) != self.rules.get(full.info.id)?.response(finding.severity);
+        is_capped.then_some(Ruleset(full.info.since))
+    }
+
+    /// Returns this policy with the full actions of the rules up to a ruleset.
+    pub(crate) fn with_ruleset(&self, ruleset: Ruleset) -> Self {
+        let mut raised = self.clone();
+        raised.ruleset = self.ruleset.max(Some(ruleset));
+        for (id, full) in &self.uncapped {
+            if full.info.since <= ruleset.0 {
+                raised.rules.insert(id, full.clone());
+            }
+        }
+        raised
     }
 
     fn empty(name: &str) -> Self {
@@ -147,6 +172,8 @@ impl Policy {
             on_error: OnError::Allow,
             on_budget: OnBudget::Warn,
             rules: BTreeMap::new(),
+            ruleset: None,
+            uncapped: BTreeMap::new(),
             custom: Vec::new(),
             images: Vec::new(),
             exceptions: RawExceptions::default(),
@@ -238,6 +265,8 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
         on_error: spec.on_error.unwrap_or(base.on_error),
         on_budget: spec.on_budget.unwrap_or(base.on_budget),
         rules: base.rules,
+        ruleset: None,
+        uncapped: BTreeMap::new(),
         custom: Vec::new(),
         images: spec.images,
         exceptions: spec.exceptions,

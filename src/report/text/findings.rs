@@ -8,12 +8,11 @@ use anstyle::{AnsiColor, Style};
 use super::place;
 use crate::engine::{ReportedFinding, group_findings};
 use crate::kubernetes::printable;
-use crate::policy::Action;
-use crate::report::excerpt::Excerpts;
+use crate::policy::{Action, RulesetSource};
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page, counted, fill};
 use crate::report::saved::{describe_unread_redis, introduce_fix};
-use crate::report::{Headroom, LocatedFinding, Report, ReportedWorkload};
+use crate::report::{Headroom, LocatedFinding, NewerAction, Report, ReportedWorkload};
 use crate::rules::{Applicability, Finding, Severity};
 
 /// The indentation of what belongs to a finding: that of its rule id.
@@ -51,13 +50,13 @@ impl Report {
             if !shown.is_empty() {
                 page.title(&reported.workload.title(), reported.spot.as_ref())?;
                 for found in shown {
-                    page.finding(found, &self.excerpts)?;
+                    page.finding(found, self)?;
                 }
             }
         }
         for found in &self.exceptions {
             page.title(&found.judged.finding.at.object, None)?;
-            page.finding(found, &self.excerpts)?;
+            page.finding(found, self)?;
         }
         page.folded(&folded)?;
         page.quiet_section("Not determined", self, |found| found.counts() && found.is_unknown())?;
@@ -73,7 +72,7 @@ impl Report {
 }
 
 impl Page<'_> {
-    fn finding(&mut self, found: &LocatedFinding, excerpts: &Excerpts) -> io::Result<()> {
+    fn finding(&mut self, found: &LocatedFinding, report: &Report) -> io::Result<()> {
         let finding = &found.judged.finding;
         let style = color(finding.severity);
         let spot = found.spot.as_ref().map_or_else(|| place(&finding.at), |spot| printable(&spot.to_string()));
@@ -81,15 +80,18 @@ impl Page<'_> {
         let action = found.judged.action;
         let strong = if action == Action::Deny { BOLD } else { DIM };
         let start = format!("  {style}{severity:<6}{style:#}  {BOLD}{}{BOLD:#}", finding.rule);
-        let end = format!("{strong}{}{strong:#}", describe_action(action));
+        let newer = report.newer_action(found).map(describe_newer_action).unwrap_or_default();
+        let end = format!("{strong}webhook: {}{newer}{strong:#}", describe_action(action));
         let heading = format!("{start}  {DIM}{spot}{DIM:#}  {end}");
         if self.fits(&heading) {
             writeln!(self.out, "{heading}")?;
-        } else {
+        } else if self.fits(&format!("{start}  {end}")) {
             writeln!(self.out, "{start}  {end}\n{:INDENT$}{DIM}{spot}{DIM:#}", "")?;
+        } else {
+            writeln!(self.out, "{start}\n{0:INDENT$}{end}\n{0:INDENT$}{DIM}{spot}{DIM:#}", "")?;
         }
         self.wrapped(&finding.message, INDENT)?;
-        self.excerpts(found, excerpts, style)?;
+        self.excerpts(found, &report.excerpts, style)?;
         if let Some(fix) = &finding.fix {
             let introduction = introduce_fix(fix.applicability, action);
             let effect = if found.restarts { " (restarts its Pods)" } else { "" };
@@ -250,11 +252,16 @@ impl Page<'_> {
 /// Says what the webhook does about a finding.
 fn describe_action(action: Action) -> &'static str {
     match action {
-        Action::Deny => "webhook: denies",
-        Action::Mutate => "webhook: fixes",
-        Action::Warn => "webhook: warns",
-        Action::Audit | Action::Off => "webhook: allows",
+        Action::Deny => "denies",
+        Action::Mutate => "fixes",
+        Action::Warn => "warns",
+        Action::Audit | Action::Off => "allows",
     }
+}
+
+fn describe_newer_action(NewerAction { action, ruleset, source, .. }: NewerAction) -> String {
+    let setting = if source == RulesetSource::Flag { "--ruleset" } else { "spec.ruleset" };
+    format!("; {} with {setting} {ruleset}", describe_action(action))
 }
 
 /// Returns true for a finding of low or info that its policy only audits.

@@ -2,6 +2,7 @@
 
 mod cases;
 mod difference;
+mod examples;
 mod excerpts;
 mod findings;
 mod impact;

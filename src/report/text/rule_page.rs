@@ -4,11 +4,13 @@ use std::io::{self, Write};
 
 use anstyle::{AnsiColor, Style};
 
-use crate::policy::{Policies, Target};
+use super::examples::expand_examples;
+use super::rules::describe_action;
+use crate::policy::{Action, Policies, Ruleset, Target};
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page};
 use crate::report::rule_table::RulePage;
-use crate::rules::{Doors, FixSafety, Notice, RuleInfo, Strongest};
+use crate::rules::{Doors, FixSafety, Notice, RuleInfo, Severity, Strongest};
 
 const HEADING: Style = Style::new().bold().underline();
 const CODE: Style = AnsiColor::Cyan.on_default();
@@ -35,9 +37,7 @@ pub fn page(
     profiles: &[(&str, Policies)],
     width: Option<usize>,
 ) -> io::Result<()> {
-    let actions = profiles.iter().map(|(name, policies)| {
-        format!("{name} {}", policies.of(&Target::namespace("")).action(rule.id, rule.severity).0.name())
-    });
+    let actions = profiles.iter().map(|(name, policies)| format!("{name} {}", describe_action(rule, policies)));
     let facts = format!(
         "severity {}; {}; checked {}; {}",
         rule.severity,
@@ -46,7 +46,25 @@ pub fn page(
         actions.collect::<Vec<_>>().join(", ")
     );
     write_head(out, &Head { id: rule.id, summary: rule.summary, facts: &facts }, width)?;
-    write_body(out, rule.page, width)
+    write_body(out, &(describe_ruleset(rule, profiles) + expand_examples(rule.page).trim_start()), width)
+}
+
+/// Returns a paragraph for a rule whose denials or patches wait for its ruleset; for any other rule, nothing.
+fn describe_ruleset(rule: &RuleInfo, profiles: &[(&str, Policies)]) -> String {
+    let ruleset = Ruleset(rule.since);
+    let mut strongest = Action::Off;
+    for (_, policies) in profiles {
+        for severity in Severity::ALL {
+            strongest = strongest.max(policies.of(&Target::namespace("")).action(rule.id, severity).0);
+        }
+    }
+    if ruleset == Ruleset::FIRST || strongest <= Action::Warn {
+        return String::new();
+    }
+    format!(
+        "This rule belongs to ruleset {ruleset}. It denies and patches only with `--ruleset {ruleset}` or later, the same \
+         `ruleset` in\nthe chart or a policy, or a policy that names the rule and no older ruleset. Until then it warns at most.\n\n"
+    )
 }
 
 /// Prints the page of a finding that no rule makes, alike.
@@ -57,7 +75,7 @@ pub fn notice_page(out: &mut dyn Write, notice: &Notice, width: Option<usize>) -
     let doors = describe_doors(notice.doors);
     let facts = format!("severity {}; checked {doors}; reported, whatever the policy", notice.severity);
     write_head(out, &Head { id: notice.id, summary: notice.summary, facts: &facts }, width)?;
-    write_body(out, notice.page, width)
+    write_body(out, &expand_examples(notice.page), width)
 }
 
 fn describe_fix(fix: FixSafety) -> &'static str {
@@ -96,10 +114,7 @@ fn write_head(out: &mut dyn Write, Head { id, summary, facts }: &Head, width: Op
 fn write_body(out: &mut dyn Write, page: &str, width: Option<usize>) -> io::Result<()> {
     let mut in_code = false;
     let mut paragraph: Vec<&str> = Vec::new();
-    // Doc comments carry one blank before each line.
-    for line in
-        page.trim_end().lines().map(|line| line.strip_prefix(' ').unwrap_or(line)).skip_while(|line| line.is_empty())
-    {
+    for line in page.trim().lines() {
         let Some(width) = width else {
             writeln!(out, "{line}")?;
             continue;
@@ -164,7 +179,7 @@ mod tests {
         for rule in crate::rules::all() {
             let mut page = Vec::new();
             super::page(&mut page, &rule, &profiles, Some(80)).unwrap();
-            assert_fits(&page, rule.page);
+            assert_fits(&page, &super::expand_examples(rule.page));
         }
         for notice in crate::rules::NOTICES {
             let mut page = Vec::new();

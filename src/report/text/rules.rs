@@ -2,15 +2,15 @@
 
 use std::io;
 
-use crate::policy::{Action, Policies, Target};
+use crate::policy::{Action, Policies, Ruleset, Target};
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page};
 use crate::report::rule_table::RuleTable;
 use crate::rules::{FixSafety, RuleInfo};
 
 const INDENT: usize = 4;
-const FOOTER: &str = "Rules of ruleset 0.2 warn at most until a policy names them or that ruleset (`--ruleset 0.2`). \
-                      `plimsoll explain RULE` says more about one rule.";
+const FOOTER: &str = "A rule that came after 0.1 warns at most until you name its ruleset, or a policy names the rule \
+                      (docs/rulesets.md). `plimsoll explain RULE` says more about one rule.";
 
 impl ToText for RuleTable {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
@@ -42,10 +42,20 @@ fn describe_fix(fix: FixSafety) -> &'static str {
 fn describe_actions(rule: &RuleInfo, profiles: &[(&str, Policies)]) -> String {
     let mut actions = Vec::new();
     for (name, policies) in profiles {
-        actions.push(match policies.of(&Target::namespace("")).action(rule.id, rule.severity) {
-            (Action::Mutate, otherwise) => format!("{name}: mutate or {}", otherwise.name()),
-            (action, _) => format!("{name}: {}", action.name()),
-        });
+        actions.push(format!("{name}: {}", describe_action(rule, policies)));
     }
     actions.join("; ")
+}
+
+/// Says what a profile does when no ruleset is named, and what more it does under the rule's own.
+pub(super) fn describe_action(rule: &RuleInfo, profile: &Policies) -> String {
+    let (action, otherwise) = profile.of(&Target::namespace("")).action(rule.id, rule.severity);
+    let full =
+        if action == Action::Mutate { format!("mutate or {}", otherwise.name()) } else { action.name().to_owned() };
+    let ruleset = Ruleset(rule.since);
+    if ruleset > Ruleset::FIRST && action > Action::Warn {
+        format!("warn ({full} with --ruleset {ruleset})")
+    } else {
+        full
+    }
 }

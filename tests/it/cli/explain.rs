@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::support::command::plimsoll;
+use crate::support::command::{piped, plimsoll};
 
 #[test]
 fn every_rule_has_its_page_and_its_line() {
@@ -13,7 +13,7 @@ fn every_rule_has_its_page_and_its_line() {
         let page = plimsoll(&["explain", rule.id]);
         assert_eq!((page.code, page.err.as_str()), (0, ""));
         assert!(page.out.starts_with(&format!("# {}\n", rule.id)), "{}", page.out);
-        assert!(page.out.contains("\n## Why it matters\n") && page.out.contains("```yaml\n"), "{}", page.out);
+        assert!(page.out.contains("\n## Why it matters\n") && page.out.contains("\n## Fails\n```"), "{}", page.out);
         let line = table.out.lines().skip_while(|line| line.split_whitespace().next() != Some(rule.id)).nth(1);
         assert!(line.is_some_and(|line| line.contains(rule.summary.trim())), "{}", rule.id);
     }
@@ -56,4 +56,26 @@ fn a_rule_that_is_none_is_a_diagnostic_with_a_guess() {
     let answer = plimsoll(&["explain", "zzz"]);
     assert_eq!(answer.code, 2);
     assert!(!answer.err.contains("did you mean") && answer.err.contains("`plimsoll rules`"), "{}", answer.err);
+}
+
+#[test]
+fn examples_are_manifests_that_check_judges_as_the_page_says() {
+    for rule in plimsoll::rules::all() {
+        let page = plimsoll(&["explain", rule.id]).out;
+        for key in ["set:", "pod:", "live:"] {
+            let mut words = page.split("```yaml\n").skip(1).flat_map(|rest| rest.split("```").take(1));
+            assert!(!words.any(|block| block.split([' ', '\n', '{']).any(|word| word == key)), "{}: {key}", rule.id);
+        }
+    }
+    // Each of these is written with `pod:` or `set:`.
+    for rule in ["data-on-memory-volume", "spread-missing", "termination-grace-short"] {
+        let page = plimsoll(&["explain", rule]).out;
+        for (heading, is_found) in [("Fails", true), ("Fixed", false)] {
+            let example = page.split_once(&format!("## {heading}\n```yaml\n")).unwrap().1.split("```").next().unwrap();
+            let report = piped(&["check", "-", "-o", "json"], example).json();
+            assert_eq!(report["summary"]["workloads"], 1, "{example}");
+            assert_eq!(report["summary"]["byRule"].get(rule).is_some(), is_found, "{example}");
+        }
+    }
+    assert!(plimsoll(&["explain", "live-paused"]).out.contains("cache-0> INFO\nlatest_fork_usec:1400000\n"));
 }

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::support::command::{Answer, piped, plimsoll};
+use crate::support::command::{Answer, piped, plimsoll, root};
 use crate::support::policy::{file_with_only, only, policy_file};
 
 const OPEN: &str = "{apiVersion: v1, kind: Pod, metadata: {name: a, namespace: shop, labels: {team: web}}, spec: {containers: \
@@ -78,4 +78,75 @@ fn rules_are_listed_by_group_in_words() {
     assert!(listed.contains("baseline: audit; production: warn; cache: audit"), "{listed}");
     assert!(!listed.contains("maxmemory-missing"), "{listed}");
     assert_eq!(plimsoll(&["rules", "--group", "cpus"]).code, 2);
+}
+
+/// A server that leaves its container at once. Only ruleset 0.2 denies that.
+const DAEMONIZED: &str = "tests/fixtures/rulesets/daemonized.yaml";
+
+#[test]
+fn a_gate_on_denials_says_how_to_agree_with_the_chart() {
+    let values = fs::read_to_string(root().join("deploy/chart/values.yaml")).unwrap();
+    let values: serde_json::Value = serde_saphyr::from_str(&values).unwrap();
+    let ruleset = values["ruleset"].as_str().unwrap();
+    for format in ["text", "json", "github"] {
+        let unnamed = plimsoll(&["check", DAEMONIZED, "--fail-on", "deny", "-o", format]);
+        assert_eq!(unnamed.code, 0);
+        let note = format!("ruleset {ruleset}, as the Helm chart installs it, would deny: server-leaves-container.");
+        assert!(unnamed.err.contains(&note), "{}", unnamed.err);
+        assert!(unnamed.err.contains(&format!("add `--ruleset {ruleset}`")), "{}", unnamed.err);
+    }
+    let named = plimsoll(&["check", DAEMONIZED, "--fail-on", "deny", "--ruleset", ruleset]);
+    assert_eq!((named.code, named.err.as_str()), (14, ""));
+    for options in [&["--fail-on", "deny", "--ruleset", "0.1"][..], &["--fail-on", "warn"], &[]] {
+        assert_eq!(plimsoll(&[&["check", DAEMONIZED], options].concat()).err, "", "{options:?}");
+    }
+}
+
+#[test]
+fn a_gate_with_policy_files_speaks_only_of_workloads_that_none_matches() {
+    for (namespace, is_told) in [("shop", false), ("other", true)] {
+        let policy = policy_for(namespace);
+        let answer = plimsoll(&["check", DAEMONIZED, "--fail-on", "deny", "--policy", &policy]);
+        assert_eq!((answer.code, answer.err.contains("add a RedisPolicy")), (0, is_told), "{}", answer.err);
+    }
+}
+
+fn policy_for(namespace: &str) -> String {
+    let text = format!(
+        "{{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {{name: p}}, \
+         spec: {{match: {{namespaces: [{namespace}]}}}}}}"
+    );
+    policy_file(&format!("no-ruleset-{namespace}"), &text)
+}
+
+#[test]
+fn a_finding_says_what_a_newer_ruleset_would_do() {
+    let policy = policy_for("shop");
+    for (options, action) in [
+        (&[][..], "warns; denies with --ruleset 0.2"),
+        (&["--ruleset", "0.1"], "allows; denies with --ruleset 0.2"),
+        (&["--ruleset", "0.2"], "denies"),
+        (&["--policy", &policy], "warns; denies with spec.ruleset 0.2"),
+        (&["--mode", "warn"], "warns"),
+    ] {
+        let text = plimsoll(&[&["check", DAEMONIZED], options].concat()).out;
+        let line = text.lines().find(|line| line.contains("  server-leaves-container  ")).unwrap();
+        assert!(line.ends_with(&format!("webhook: {action}")), "{options:?}: {line}");
+    }
+}
+
+#[test]
+fn the_list_and_the_pages_say_what_waits_for_a_ruleset() {
+    let listed = plimsoll(&["rules"]).out;
+    let full = plimsoll(&["rules", "-o", "json"]).json();
+    for rule in plimsoll::rules::all() {
+        let row = full["rules"].as_array().unwrap().iter().find(|row| row["id"] == rule.id).unwrap();
+        let acts = |profile: &serde_json::Value| profile["action"] == "deny" || profile["action"] == "mutate";
+        let waits = rule.since > (0, 1) && row["actions"].as_object().unwrap().values().any(acts);
+        let hint = format!(" with --ruleset {}.{})", rule.since.0, rule.since.1);
+        let line = listed.lines().skip_while(|line| line.split_whitespace().next() != Some(rule.id)).nth(2).unwrap();
+        assert_eq!(line.contains(&hint), waits, "{}: {line}", rule.id);
+        assert_eq!(plimsoll(&["explain", rule.id]).out.contains(&hint), waits, "{}", rule.id);
+    }
+    assert!(listed.contains("production: warn (deny with --ruleset 0.2)"), "{listed}");
 }

@@ -85,14 +85,14 @@ fn a_three_way_merge_shows_what_was_replaced() {
     assert_eq!(seen(&overlaid), ["memory: 1Gi", "name: config-plimsoll"], "an overlay takes the place of a mount");
 }
 
-/// What `replaces: deny` and `delivery: deny` are for: the manifest has to say it, and then a three-way merge shows nothing.
+/// Under the policy of docs/gitops.md the manifest has to hold every value, and then a three-way merge shows nothing.
 #[test]
 fn where_nothing_is_replaced_a_three_way_merge_shows_nothing() {
     let Some(cluster) = with_controllers("where_nothing_is_replaced_a_three_way_merge_shows_nothing") else { return };
     let policy = cluster.folder().join("replaces-nothing.yaml");
-    let spec = "{extends: baseline, replaces: deny, delivery: deny}";
-    let text = format!("{{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {{name: a}}, spec: {spec}}}");
-    std::fs::write(&policy, text).unwrap();
+    let page = include_str!("../../../docs/gitops.md");
+    let text = page.split("```yaml\n").find(|block| block.contains("kind: RedisPolicy")).unwrap();
+    std::fs::write(&policy, text.split("```").next().unwrap()).unwrap();
     let webhook = Webhook::start(cluster, "replaces-nothing", &["--policy", policy.to_str().unwrap()]);
     let namespace = cluster.namespace("replaces-nothing");
     webhook.label(&namespace);
@@ -102,6 +102,9 @@ fn where_nothing_is_replaced_a_three_way_merge_shows_nothing() {
         if ran.ok { Err(ran.stderr) } else { Ok(ran.stderr) }
     });
     assert!(denied.contains("memory-request-below-limit") && denied.contains("maxmemory-missing"), "{denied}");
+    let unbounded = Release { request: "1Gi", ..Release::new("cart") }.set();
+    let refused = cluster.kubectl(&["apply", "-n", &namespace, "-f", "-"], &unbounded.to_string());
+    assert!(!refused.ok && refused.stderr.contains("768mb"), "{}", refused.stderr);
     let args = json!(["--maxmemory", "768mb"]);
     let right = Release { request: "1Gi", args, ..Release::new("cart") }.set();
     cluster.apply(&namespace, &right.to_string());

@@ -64,11 +64,12 @@ fn the_schema_of_inspect_is_up_to_date() {
 
 /// The profiles with the full action of every rule.
 fn profiles() -> Vec<(&'static str, Policies)> {
+    let ruleset = concat!(env!("CARGO_PKG_VERSION_MAJOR"), ".", env!("CARGO_PKG_VERSION_MINOR"));
     let mut profiles = Vec::new();
     for name in PROFILE_NAMES {
         let policy = format!(
             "{{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {{name: {name}}}, \
-             spec: {{extends: {name}, ruleset: '0.2'}}}}"
+             spec: {{extends: {name}, ruleset: '{ruleset}'}}}}"
         );
         profiles.push((name, Policies::parse(&[(name.to_owned(), policy)]).unwrap()));
     }
@@ -90,9 +91,9 @@ fn notice_page(notice: &rules::Notice) -> String {
 
 fn index() -> String {
     let mut text = "# Rules\n\nWritten from the rules themselves; `plimsoll explain RULE` prints the same pages. \
-                    The action is that for findings of the severity named, under `ruleset: \"0.2\"`; without it, \
-                    [rules of 0.2 warn at most](../policies.md).\n\n\
-                    | rule | severity | baseline | production | cache | what is wrong |\n|---|---|---|---|---|---|\n"
+                    The action is that for findings of the severity named, once the rule's \
+                    [ruleset](../rulesets.md) is named. Until then, rules after 0.1 warn at most.\n\n\
+                    | rule | ruleset | severity | baseline | production | cache | what is wrong |\n|---|---|---|---|---|---|---|\n"
         .to_owned();
     let profiles = profiles();
     for rule in rules::all() {
@@ -106,7 +107,9 @@ fn index() -> String {
         };
         let actions: Vec<String> = profiles.iter().map(|(_, policies)| action(policies)).collect();
         let (id, severity, actions) = (rule.id, rule.severity, actions.join(" | "));
-        writeln!(text, "| [{id}]({id}.md) | {severity} | {actions} | {} |", rule.summary.trim()).unwrap();
+        let (major, minor) = rule.since;
+        writeln!(text, "| [{id}]({id}.md) | {major}.{minor} | {severity} | {actions} | {} |", rule.summary.trim())
+            .unwrap();
     }
     text.push_str("\nFindings that no rule makes are reported whatever the policy, and never deny:\n\n| id | severity | what it says |\n|---|---|---|\n");
     for rules::Notice { id, severity, summary, .. } in rules::NOTICES {

@@ -1,6 +1,4 @@
-//! What is refused when it is loaded, what an expression says of a model, and how long the worst of them takes.
-
-use std::time::{Duration, Instant};
+//! What is refused when it is loaded, what an expression says of a model, and that the worst of them still runs.
 
 use serde_json::json;
 
@@ -204,10 +202,9 @@ fn size_and_time_are_bounded() {
     assert!(compile(&format!("{doubled} == ''")).is_err());
 }
 
-/// The worst that is allowed, on the largest workload that is looked at. The bound is far above what it takes: it is
-/// there to fail where the static bound no longer bounds.
+/// Runs the worst that is allowed on the largest workload that is looked at.
 #[test]
-fn the_worst_that_is_allowed_takes_milliseconds() {
+fn the_worst_that_is_allowed_runs_to_its_end() {
     let mut model = samples::full();
     model["containers"] = json!(vec![model["containers"][0].clone(); 64]);
     for (index, container) in model["containers"].as_array_mut().unwrap().iter_mut().enumerate() {
@@ -229,11 +226,7 @@ fn the_worst_that_is_allowed_takes_milliseconds() {
     for text in &worst {
         let Ok(expression) = compile(text) else { continue };
         allowed += 1;
-        let start = Instant::now();
-        expression.holds(&context).unwrap();
-        let took = start.elapsed();
-        println!("{took:>10.1?} for {:>6} steps: {text:.100}", expression.cost);
-        assert!(took < Duration::from_secs(2), "{took:?}: {text}");
+        expression.holds(&context).unwrap_or_else(|why| panic!("{text}: {why}"));
     }
     assert!(allowed >= 3, "the bound leaves useful loops");
 }

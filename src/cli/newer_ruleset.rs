@@ -1,0 +1,35 @@
+//! Finds out what newer rulesets would do, by judging the workloads concerned again.
+
+use crate::engine::Judged;
+use crate::manifests::ManifestWorkload;
+use crate::policy::{Policies, Ruleset, Target};
+use crate::report::{NewerAction, NewerActions};
+
+/// Collects the findings whose action the ruleset of their rule would raise. `judged` holds the findings of each workload.
+///
+/// The policy's action alone does not tell: an assumed fact is never denied, and a fix may not apply.
+pub(crate) fn find_newer_actions(
+    policies: &Policies,
+    workloads: &[ManifestWorkload],
+    judged: &[Vec<Judged>],
+) -> NewerActions {
+    let mut actions = NewerActions::default();
+    for ruleset in Ruleset::after_first() {
+        let raised = policies.with_ruleset(ruleset);
+        for (workload, judged) in workloads.iter().zip(judged) {
+            let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
+            let mut held_back: Vec<&Judged> = judged.iter().collect();
+            held_back.retain(|now| policy.ruleset_to_raise(&now.finding) == Some(ruleset));
+            if held_back.is_empty() {
+                continue;
+            }
+            let (source, is_pinned) = (policies.ruleset_source(policy), policy.ruleset.is_some());
+            for Judged { finding, action, .. } in workload.judge(&raised) {
+                if let Some(now) = held_back.iter().find(|now| now.finding.is_same(&finding) && now.action < action) {
+                    actions.insert(&now.finding, NewerAction { action, ruleset, source, is_pinned });
+                }
+            }
+        }
+    }
+    actions
+}

@@ -1,0 +1,45 @@
+//! The note of a run that passes only because no ruleset is named.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Report;
+use super::gate::Gate;
+use super::page::counted;
+use crate::policy::{Action, Ruleset, RulesetSource};
+use crate::rules::Finding;
+
+impl Report {
+    /// Explains the findings that pass `--fail-on deny` only because no ruleset is named: one note for each ruleset.
+    pub(crate) fn explain_unnamed_ruleset(&self, gate: Gate) -> Vec<String> {
+        if gate != Gate::Action(Action::Deny) {
+            return Vec::new();
+        }
+        let mut passed: BTreeMap<(Ruleset, RulesetSource), Vec<&Finding>> = BTreeMap::new();
+        for found in self.counted() {
+            let Some(newer) = self.newer_action(found) else { continue };
+            let finding = &found.judged.finding;
+            // A RedisPolicy without a ruleset does the same in a cluster.
+            let may_differ = !newer.is_pinned && newer.source != RulesetSource::Policy;
+            if may_differ && newer.action == Action::Deny {
+                passed.entry((newer.ruleset, newer.source)).or_default().push(finding);
+            }
+        }
+        passed.iter().map(|((ruleset, source), findings)| write_note(*ruleset, *source, findings)).collect()
+    }
+}
+
+fn write_note(ruleset: Ruleset, source: RulesetSource, findings: &[&Finding]) -> String {
+    let rules: BTreeSet<&str> = findings.iter().map(|finding| finding.rule.as_str()).collect();
+    let rules = Vec::from_iter(rules).join(", ");
+    let chart = if ruleset <= Ruleset::CHART { ", as the Helm chart installs it," } else { "" };
+    let remedy = if source == RulesetSource::Flag {
+        format!("add `--ruleset {ruleset}`")
+    } else {
+        format!("add a RedisPolicy for the remaining workloads with `ruleset: \"{ruleset}\"`")
+    };
+    format!(
+        "no ruleset is named, so this run lets {} pass that a webhook with ruleset {ruleset}{chart} would deny: {rules}. \
+         To agree with it, {remedy} (docs/rulesets.md)",
+        counted(findings.len(), "finding")
+    )
+}

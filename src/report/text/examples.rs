@@ -1,0 +1,162 @@
+//! The examples of a rule's page as users meet them: whole manifests, and the answers of running servers.
+
+use std::fmt::Write as _;
+
+use serde_json::Value;
+
+use crate::kubernetes::plain;
+use crate::rules::expand_fragment;
+
+/// The longest line that holds a map or a list in flow style.
+const WIDTH: usize = 76;
+
+/// Returns the Markdown of a doc comment, with its examples written out.
+pub(super) fn expand_examples(page: &str) -> String {
+    // Doc comments carry one blank before each line.
+    let lines: Vec<&str> = page.lines().map(|line| line.strip_prefix(' ').unwrap_or(line)).collect();
+    let markdown = lines.join("\n");
+    let mut text = String::new();
+    let mut rest = markdown.as_str();
+    while let Some((before, block)) = rest.split_once("```yaml\n") {
+        let Some((example, after)) = block.split_once("\n```") else { break };
+        text.push_str(before);
+        if before.ends_with("## Fails\n") || before.ends_with("## Fixed\n") {
+            text.push_str(&expand_example(example));
+        } else {
+            let _ = write!(text, "```yaml\n{example}\n```");
+        }
+        rest = after;
+    }
+    text + rest
+}
+
+fn expand_example(example: &str) -> String {
+    let (mut manifests, mut blocks) = (Vec::new(), Vec::new());
+    for written in example.split("\n---\n") {
+        match serde_saphyr::from_str::<Value>(written) {
+            Ok(document) if document.get("live").is_some() => {
+                blocks.push(format!("```text\n{}```", describe_answers(&document)));
+            }
+            Ok(document) if document.get("kind").is_none() => {
+                let mut manifest = String::new();
+                for comment in written.lines().take_while(|line| line.starts_with('#')) {
+                    let _ = writeln!(manifest, "{comment}");
+                }
+                write_block(&mut manifest, &expand_fragment(document), 0);
+                manifests.push(manifest);
+            }
+            _ => manifests.push(format!("{written}\n")),
+        }
+    }
+    if !manifests.is_empty() {
+        blocks.insert(0, format!("```yaml\n{}```", manifests.join("---\n")));
+    }
+    blocks.join("\n")
+}
+
+/// Shows what a running server answers, as in a session of `redis-cli`.
+fn describe_answers(server: &Value) -> String {
+    let name = plain(&server["live"]);
+    let mut text = String::new();
+    if let Some(limit) = server["limit"].as_str() {
+        let _ = writeln!(text, "# {name} has a memory limit of {limit}");
+    }
+    for (key, command) in [("info", "INFO"), ("cluster", "CLUSTER INFO"), ("pauses", "LATENCY LATEST")] {
+        let Some(fields) = server[key].as_object() else { continue };
+        let _ = writeln!(text, "{name}> {command}");
+        for (field, value) in fields {
+            let _ = writeln!(text, "{field}:{}", plain(value));
+        }
+    }
+    for (directive, value) in server["config"].as_object().into_iter().flatten() {
+        let _ = writeln!(text, "{name}> CONFIG GET {directive}\n{}", plain(value));
+    }
+    if let Some(slots) = server["served"].as_array() {
+        let slots: Vec<String> = slots.iter().map(plain).collect();
+        let _ = writeln!(text, "# in CLUSTER SHARDS, the slots with a working master are {}", slots.join(" and "));
+    }
+    for master in server["masters"].as_array().into_iter().flatten() {
+        let _ = writeln!(text, "{name}> SENTINEL CKQUORUM {}\n{}", plain(&master["name"]), plain(&master["ckquorum"]));
+    }
+    text
+}
+
+/// Writes the entries of a map or a list, each on one line if it fits. A serializer's block style would triple their length.
+fn write_block(text: &mut String, value: &Value, indent: usize) {
+    for (key, value) in value.as_object().into_iter().flatten() {
+        write_entry(text, &format!("{:indent$}{}:", "", quote(key)), value, indent + 2);
+    }
+    for item in value.as_array().into_iter().flatten() {
+        let start = format!("{:indent$}-", "");
+        if item.is_object() && !fits(&start, item) {
+            let mut block = String::new();
+            write_block(&mut block, item, indent + 2);
+            let _ = write!(text, "{start} {}", block.trim_start());
+        } else {
+            write_entry(text, &start, item, indent + 2);
+        }
+    }
+}
+
+fn write_entry(text: &mut String, start: &str, value: &Value, indent: usize) {
+    match value {
+        Value::String(lines) if lines.contains('\n') => {
+            let _ = writeln!(text, "{start} |{}", if lines.ends_with('\n') { "" } else { "-" });
+            for line in lines.lines() {
+                let _ = writeln!(text, "{:indent$}{line}", "");
+            }
+        }
+        Value::Object(_) | Value::Array(_) if !fits(start, value) => {
+            let _ = writeln!(text, "{start}");
+            write_block(text, value, indent);
+        }
+        _ => {
+            let _ = writeln!(text, "{start} {}", to_flow(value));
+        }
+    }
+}
+
+fn fits(start: &str, value: &Value) -> bool {
+    let flow = to_flow(value);
+    start.len() + flow.len() < WIDTH && !flow.contains("\\n")
+}
+
+fn to_flow(value: &Value) -> String {
+    match value {
+        Value::Object(fields) => {
+            let fields: Vec<String> =
+                fields.iter().map(|(key, value)| format!("{}: {}", quote(key), to_flow(value))).collect();
+            format!("{{{}}}", fields.join(", "))
+        }
+        Value::Array(items) => format!("[{}]", items.iter().map(to_flow).collect::<Vec<_>>().join(", ")),
+        Value::String(text) => quote(text),
+        _ => value.to_string(),
+    }
+}
+
+/// Quotes a string unless it is a simple word that YAML reads as a string.
+fn quote(text: &str) -> String {
+    let is_word = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte));
+    let is_plain = is_word && serde_saphyr::to_string(&text).is_ok_and(|written| written.trim_end() == text);
+    if is_plain { text.to_owned() } else { Value::from(text).to_string() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read_examples(markdown: &str) -> Vec<Value> {
+        let blocks = markdown.split("```yaml\n").skip(1).map(|rest| rest.split("```").next().unwrap());
+        blocks.flat_map(|block| serde_saphyr::from_multiple::<Value>(block).unwrap()).collect()
+    }
+
+    #[test]
+    fn the_manifests_of_a_page_are_the_objects_that_its_rule_is_tested_on() {
+        for rule in crate::rules::all() {
+            let mut written = read_examples(&rule.page.replace("\n ", "\n"));
+            written.retain(|document| document.get("live").is_none());
+            let tested: Vec<Value> = written.into_iter().map(expand_fragment).collect();
+            assert_eq!(read_examples(&expand_examples(rule.page)), tested, "{}", rule.id);
+        }
+    }
+}
