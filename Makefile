@@ -26,7 +26,7 @@ bless:
 	PLIMSOLL_BLESS=1 INSTA_UPDATE=always cargo test --test it -- \
 		cli::check cli::formats cli::impact cli::inspect cli::policy cli::trial docs:: live::page rules::
 
-# The snapshots of what a real API server stores and kubectl prints; the table of docs/lifecycle.md from a real node.
+# The snapshots of what a real API server stores and kubectl prints; tests/fixtures/lives/operations.md from a real node.
 bless-cluster: control-plane debian-packages
 	KUBEBUILDER_ASSETS=$$(tests/programs/install.sh kubernetes-newest) \
 		PLIMSOLL_BLESS=1 INSTA_UPDATE=always cargo test --test it -- cluster:: node::lives::all

@@ -35,7 +35,7 @@ hostNetwork: false
 ports:
   webhook: 9443
   metrics: 8080
-# More options of `plimsoll serve` (docs/serve.md), such as --log-level=debug.
+# More options of `plimsoll serve` (docs/reference/serve.md), such as --log-level=debug.
 extraArgs: []
 
 certificates:

@@ -31,7 +31,7 @@ enum What {
     Values(Box<Values>),
     /// The manifests to install Plimsoll in a mode, or to go on to the next: observe, warn, enforce.
     ///
-    /// `deploy/README.md` says what comes before. The Helm chart (docs/install.md) installs the same objects.
+    /// docs/install.md says what comes before. The Helm chart installs the same objects.
     Manifests(ManifestsCommand),
     /// The manifests of the continuous audit (`audit --watch`), which needs no webhook: docs/continuous-audit.md.
     Audit(Installation),

@@ -39,7 +39,7 @@ pub(crate) struct ManifestsCommand {
     /// How far Plimsoll may go. Under `observe` and `warn` nothing is stopped, not even while Plimsoll is away.
     #[arg(long, value_name = "MODE", value_enum)]
     mode: Mode,
-    /// Use your own certificate, issued by the CAs in this PEM file (certs/README.md).
+    /// Use your own certificate, issued by the CAs in this PEM file (docs/install.md).
     ///
     /// Without this option or --cert-manager, Plimsoll issues and renews its certificate itself.
     #[arg(long, value_name = "FILE")]

@@ -1,5 +1,5 @@
 //! The fields of the model as `inspect -o json` prints it and as custom rules read it: their names, types and meanings.
-//! This is a contract. `docs/schemas/inspect.schema.json` and the meanings in `docs/custom-rules.md` are written from here.
+//! This is a contract. `docs/schemas/inspect.schema.json` and the meanings in `docs/reference/workload-fields.md` are written from here.
 
 use std::borrow::Cow;
 

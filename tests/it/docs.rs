@@ -14,6 +14,11 @@ use crate::support::renewal::is_blessing;
 /// Stands in a page for any lines of an output.
 const ELISION: &str = "...\n";
 
+/// The folders whose pages are tested.
+const FOLDERS: [&str; 4] = ["", "docs", "docs/reference", "docs/rules"];
+/// The most words that the manual may have, as `wc -w` counts them.
+const MAX_WORDS: usize = 30_000;
+
 /// One block between three backticks.
 struct Block {
     page: String,
@@ -33,8 +38,7 @@ fn markdown(folder: &Path) -> Vec<PathBuf> {
 }
 
 fn blocks() -> Vec<Block> {
-    let folders = ["", "deploy", "certs", "docs", "docs/rules"];
-    let pages = folders.iter().flat_map(|folder| markdown(&root().join(folder)));
+    let pages = FOLDERS.iter().flat_map(|folder| markdown(&root().join(folder)));
     pages.flat_map(|page| blocks_of(&page)).collect()
 }
 
@@ -228,7 +232,7 @@ fn anchors(page: &Path) -> Vec<String> {
 #[test]
 fn links_lead_somewhere() {
     let mut broken = Vec::new();
-    for page in ["", "deploy", "certs", "docs", "docs/rules"].iter().flat_map(|folder| markdown(&root().join(folder))) {
+    for page in FOLDERS.iter().flat_map(|folder| markdown(&root().join(folder))) {
         let text = fs::read_to_string(&page).unwrap();
         let links = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
         for link in links.filter(|link| !link.contains("://")) {
@@ -245,10 +249,40 @@ fn links_lead_somewhere() {
 #[test]
 fn the_readme_lists_all_pages() {
     let readme = fs::read_to_string(root().join("README.md")).unwrap();
-    for page in markdown(&root().join("docs")) {
-        let link = format!("]({}) |", page.strip_prefix(root()).unwrap().display());
-        assert!(readme.contains(&link), "the table of pages in README.md lacks {}", page.display());
+    let (_, pages) = readme.split_once("\n## Documentation\n").unwrap();
+    for page in ["docs", "docs/reference"].iter().flat_map(|folder| markdown(&root().join(folder))) {
+        let link = format!("]({})", page.strip_prefix(root()).unwrap().display());
+        assert!(pages.contains(&link), "the list of pages in README.md lacks {}", page.display());
     }
+}
+
+/// Rule pages, references and the changelog are for look-up, and don't count.
+#[test]
+fn the_manual_stays_short() {
+    let mut pages: Vec<PathBuf> =
+        ["", "docs", "deploy", "certs"].iter().flat_map(|folder| markdown(&root().join(folder))).collect();
+    pages.retain(|page| !page.ends_with("CHANGELOG.md"));
+    let words: usize = pages.iter().map(|page| fs::read_to_string(page).unwrap().split_whitespace().count()).sum();
+    assert!(words <= MAX_WORDS, "the manual has {words} words; shorten it to {MAX_WORDS}");
+}
+
+/// Messages, help texts and comments name pages by their path.
+#[test]
+fn the_pages_that_code_names_exist() {
+    let path = regex::Regex::new(r"(?:^|[\s(`\x22])((?:docs|deploy|certs)/[a-zA-Z/-]+\.md)").unwrap();
+    let mut due: Vec<PathBuf> = ["src", "deploy", "certs", "Makefile"].map(|name| root().join(name)).into();
+    let mut named = 0;
+    while let Some(file) = due.pop() {
+        if file.is_dir() {
+            due.extend(fs::read_dir(&file).unwrap().map(|entry| entry.unwrap().path()));
+            continue;
+        }
+        for found in path.captures_iter(&String::from_utf8_lossy(&fs::read(&file).unwrap())) {
+            assert!(root().join(&found[1]).exists(), "{} names {}", file.display(), &found[1]);
+            named += 1;
+        }
+    }
+    assert!(named >= 20, "{named}");
 }
 
 /// The value in a note of `--help`, such as `[default: 5]`.
@@ -265,7 +299,7 @@ fn the_serve_page_has_the_flags_variables_and_defaults_of_the_help() {
         let flag = option.split_whitespace().next().unwrap();
         options.push([flag, help_note(option, "[env: "), help_note(option, "[default: ")]);
     }
-    let page = fs::read_to_string(root().join("docs/serve.md")).unwrap();
+    let page = fs::read_to_string(root().join("docs/reference/serve.md")).unwrap();
     let mut rows = Vec::new();
     for row in page.lines().filter_map(|line| line.strip_prefix("| `--")) {
         if let [flag, variable, default, _meaning, ""] = row.split('|').collect::<Vec<_>>()[..] {

@@ -1,4 +1,4 @@
-//! The alerting rules. `docs/monitoring.md` lists them, and `tests/it/monitoring` makes each of them fire.
+//! The alerting rules. `docs/reference/alerts.md` lists them, and `tests/it/monitoring` makes each of them fire.
 
 use super::promql::{LAG_BYTES, LAG_SECONDS, MEMORY_RATIO};
 use super::thresholds::Thresholds;

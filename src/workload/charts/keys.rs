@@ -3,7 +3,7 @@
 /// A Helm chart, in the range of versions that share their keys.
 #[derive(Debug)]
 pub(crate) struct Chart {
-    /// Its row in `docs/charts.md`, with the versions whose keys were checked.
+    /// Its row in `docs/reference/helm-values.md`, with the versions whose keys were checked.
     pub(super) documented: (&'static str, &'static str),
     /// The name in the label `helm.sh/chart` or `chart`.
     pub(crate) name: &'static str,

@@ -1,5 +1,5 @@
 //! The charts whose values findings name. Check each key against a rendering of the chart: some keys have no effect in
-//! some architectures. A new chart is an entry here and a row in `docs/charts.md`.
+//! some architectures. A new chart is an entry here and a row in `docs/reference/helm-values.md`.
 
 use super::keys::{Chart, Directives, Section, Selector};
 

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::table::CHARTS;
 use super::{Chart, ChartRelease, Section};
 
-const PAGE: &str = include_str!("../../../docs/charts.md");
+const PAGE: &str = include_str!("../../../docs/reference/helm-values.md");
 
 fn workload(chart: &str, component: &str, image: &str) -> Value {
     json!({
@@ -54,13 +54,13 @@ fn cell(chart: &Chart, heading: &str) -> &'static str {
     let mut rows = PAGE.lines().skip_while(|line| !(line.starts_with('|') && cells(line).contains(&heading)));
     let column = cells(rows.next().unwrap()).iter().position(|cell| *cell == heading).unwrap();
     let row = rows.map(cells).find(|row| row[0] == title);
-    row.unwrap_or_else(|| panic!("docs/charts.md has no row for {title}"))[column]
+    row.unwrap_or_else(|| panic!("docs/reference/helm-values.md has no row for {title}"))[column]
 }
 
 fn assert_keys(chart: &Chart, heading: &str, key_of: fn(&Section) -> Option<String>) {
     let shown: BTreeSet<String> = cell(chart, heading).split('`').skip(1).step_by(2).map(str::to_owned).collect();
     let keys: BTreeSet<String> = chart.servers.iter().chain(&chart.sentinel).filter_map(key_of).collect();
-    assert_eq!(shown, keys, "docs/charts.md: {heading} of {}", chart.documented.0);
+    assert_eq!(shown, keys, "docs/reference/helm-values.md: {heading} of {}", chart.documented.0);
 }
 
 #[test]

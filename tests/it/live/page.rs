@@ -24,15 +24,11 @@ fn the_page_shows_what_is_said_of_a_real_server() {
     let server = Redis::start(&program, "save \"\"\nmaxmemory 100mb");
     let its = format!("shop/cart={}", server.address());
     let said = plimsoll(&["audit", "--from-dump", "tests/fixtures/stored", "--live-address", &its]).out;
-    // The other workload is none of this example, nor what stands behind the findings.
-    let cart = &said[said.find("StatefulSet shop/cart").unwrap()..];
-    let ends = ["\n\nStatefulSet shop/ledger", "\n\nNot determined", "\n\nIf the policies"];
-    let end = ends.iter().filter_map(|end| cart.find(end)).min().unwrap();
-    let cart = &cart[..end];
-    let cart = cart.replace(&server.address(), SHOWN);
+    let start = said.find("  medium  live-maxmemory-differs").unwrap();
+    let finding = said[start..].split("\n\n").next().unwrap().replace(&server.address(), SHOWN);
     let file = root().join("docs/audit.md");
     let page = fs::read_to_string(&file).unwrap();
     let (before, rest) = page.split_once(COMMAND).unwrap();
     let (_, after) = rest.split_once("```").unwrap();
-    assert_file_holds(&file, &format!("{before}{COMMAND}{cart}\n...\n```{after}"));
+    assert_file_holds(&file, &format!("{before}{COMMAND}...\n{finding}\n...\n```{after}"));
 }

@@ -52,7 +52,7 @@ fn a_wrong_option_is_named_with_advice() {
 
 #[test]
 fn the_page_lists_each_alert_with_its_wait_and_severity() {
-    let page = std::fs::read_to_string(root().join("docs/monitoring.md")).unwrap();
+    let page = std::fs::read_to_string(root().join("docs/reference/alerts.md")).unwrap();
     let rows: Vec<&str> = page.lines().filter(|line| line.starts_with("| `Redis")).collect();
     let rules = default_rules();
     assert_eq!(rows.len(), rules.len());

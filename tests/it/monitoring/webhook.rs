@@ -91,7 +91,7 @@ fn the_chart_and_the_page_hold_what_the_commands_print() {
     assert_file_holds(&files.join("dashboard.json"), &plimsoll(&["generate", "dashboard", "--webhook"]).out);
     let shipped: Value = serde_saphyr::from_str(&fs::read_to_string(files.join("alerts.yaml")).unwrap()).unwrap();
     assert_eq!(shipped, serde_saphyr::from_str::<Value>(&rule_file(&["--webhook"])).unwrap());
-    let (page, rules) = (page("monitoring.md"), rules());
+    let (page, rules) = (page("reference/alerts.md"), rules());
     let rows: Vec<&str> = page.lines().filter(|line| line.starts_with("| `Plimsoll")).collect();
     assert_eq!(rows.len(), rules.len());
     for (row, rule) in rows.iter().zip(&rules) {

@@ -19,7 +19,7 @@ pub(super) const SYSTEM: &str = "plimsoll-system";
 /// The other tests of the node must not meet this webhook: it is asked only about namespaces with this label.
 const LABEL: &str = "tests.plimsoll.dev/in-cluster";
 
-/// Installs it once, as deploy/README.md says, one step after the other. The folder of its certificate.
+/// Installs it once, as docs/install.md says, one step after the other. The folder of its certificate.
 pub(super) fn install(cluster: &ControlPlane) -> &'static Path {
     static MADE: OnceLock<PathBuf> = OnceLock::new();
     MADE.get_or_init(|| install_once(cluster))

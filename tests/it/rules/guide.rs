@@ -1,10 +1,10 @@
-//! `docs/guide.md` accounts for every statement of the guide.
+//! `docs/reference/guide.md` accounts for every statement of the guide.
 
 use regex::Regex;
 
 use crate::support::command::plimsoll;
 
-const PAGE: &str = include_str!("../../../docs/guide.md");
+const PAGE: &str = include_str!("../../../docs/reference/guide.md");
 
 #[test]
 fn every_statement_has_a_row() {

@@ -11,6 +11,7 @@ use crate::policy::custom_rules::workload::{LANGUAGE, WORKLOAD};
 use crate::policy::set::Policies;
 
 const PAGE: &str = include_str!("../../../../docs/custom-rules.md");
+const FIELDS: &str = include_str!("../../../../docs/reference/workload-fields.md");
 
 /// The blocks of a language, by what is behind the three backticks.
 fn blocks(language: &str) -> Vec<&'static str> {
@@ -46,10 +47,10 @@ fn policies_load() {
 
 #[test]
 fn fields_are_those_of_the_table() {
-    let start = PAGE.find("<!-- fields").unwrap();
-    let (_, found) = PAGE[start..].split_once("-->\n").unwrap();
+    let start = FIELDS.find("<!-- fields").unwrap();
+    let (_, found) = FIELDS[start..].split_once("-->\n").unwrap();
     let expected = tables();
-    assert!(found == expected, "docs/custom-rules.md ends in:\n{expected}");
+    assert!(found == expected, "docs/reference/workload-fields.md ends in:\n{expected}");
 }
 
 /// A table for each kind of object, where it is met first.
@@ -64,7 +65,7 @@ fn tables() -> String {
             continue;
         }
         seen.push(fields);
-        write!(text, "\n### `{way}`\n\n| field | type | meaning | example |\n|---|---|---|---|\n").unwrap();
+        write!(text, "\n## `{way}`\n\n| field | type | meaning | example |\n|---|---|---|---|\n").unwrap();
         for field in fields.iter().filter(|field| !matches!(field.kind, FieldType::Map(_))) {
             let null = if field.nullable { " or null" } else { "" };
             let example = field.example.replace('|', "\\|");

@@ -1,4 +1,4 @@
-//! The table "what survives what" of docs/lifecycle.md, written from what was seen on the node.
+//! The table "what survives what" of tests/fixtures/lives/operations.md, written from what was seen on the node.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -22,7 +22,7 @@ pub(super) struct Walked {
 /// Fails where the page shows another table.
 #[track_caller]
 pub(super) fn assert_page_shows(lives: &[&Walked]) {
-    let file = root().join("docs/lifecycle.md");
+    let file = root().join("tests/fixtures/lives/operations.md");
     let page = fs::read_to_string(&file).unwrap();
     let (before, rest) = page.split_once(START).unwrap();
     let (_, after) = rest.split_once(END).unwrap();
