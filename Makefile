@@ -1,4 +1,4 @@
-# `make test` is what a contributor runs; .ci/run adds the linters. `make test-all` adds the long tests.
+# `make test` is what a contributor runs; .ci/run adds the linters. `make test-all` adds the long tests, which are `#[ignore]`d.
 # `make bless` writes all that is generated or expected; read its diff as you would read a change of the code.
 # `make bench` measures; docs/performance.md says what the rows mean.
 # `make image` and `make dist` write the container image and the release tarball into target/dist.
@@ -7,8 +7,10 @@
 .PHONY: test test-all bless bless-cluster bench bench-hostile bench-cluster bench-audit bench-check fuzz
 .PHONY: programs control-plane debian-packages servers prometheus sarif-schema nothing-left-out
 
-# What this machine can't run: each test and script adds a line, `make test` prints them last.
-export PLIMSOLL_LEFT_OUT := $(abspath $(or $(CARGO_TARGET_DIR),target)/left-out.txt)
+# A test or script that this machine can't run adds a line to this file instead of failing; `make test` prints them last.
+# .ci/run names a file of its own.
+LEFT_OUT := $(abspath $(or $(CARGO_TARGET_DIR),target)/left-out.txt)
+export PLIMSOLL_LEFT_OUT ?= $(LEFT_OUT)
 
 # Many tests wait for a server, so even two processors have room for four.
 test: export RUST_TEST_THREADS ?= $(shell n=$$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN); echo $$((n < 4 ? 4 : n)))
@@ -29,7 +31,7 @@ bless:
 # The snapshots of what a real API server stores and kubectl prints; tests/fixtures/lives/operations.md from a real node.
 bless-cluster: control-plane debian-packages
 	KUBEBUILDER_ASSETS=$$(tests/programs/install.sh kubernetes-newest) \
-		PLIMSOLL_BLESS=1 INSTA_UPDATE=always cargo test --test it -- cluster:: node::lives::all
+		PLIMSOLL_BLESS=1 INSTA_UPDATE=always cargo test --test it -- --include-ignored cluster:: node::lives::all
 
 DIST := $(or $(CARGO_TARGET_DIR),target)/dist
 
@@ -76,4 +78,4 @@ sarif-schema:
 	@cd / && cargo info --quiet serde-sarif@0.8.0 > /dev/null || true
 
 nothing-left-out:
-	@mkdir -p "$$(dirname "$$PLIMSOLL_LEFT_OUT")" && : > "$$PLIMSOLL_LEFT_OUT"
+	@mkdir -p "$$(dirname "$(LEFT_OUT)")" && : > "$(LEFT_OUT)" && touch "$$PLIMSOLL_LEFT_OUT"

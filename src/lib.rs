@@ -42,6 +42,10 @@ pub mod engine;
 mod fix;
 mod impact;
 pub mod kubernetes;
+#[cfg(test)]
+#[expect(dead_code, reason = "the integration tests use all of it")]
+#[path = "../tests/it/support/left_out.rs"]
+mod left_out;
 mod live;
 mod manifests;
 mod needs;

@@ -14,7 +14,7 @@ on_kubernetes() {
     local folder
     folder=$(KUBEBUILDER_ASSETS='' tests/programs/install.sh "$1") || return
     [ -n "$folder" ] || return 0
-    KUBEBUILDER_ASSETS=$folder cargo test --test it -- cluster:: node::proof::through_plimsoll_a_full_redis
+    KUBEBUILDER_ASSETS=$folder cargo test --test it -- --include-ignored cluster:: node::proof::through_plimsoll_a_full_redis
 }
 
 stage() {
@@ -28,7 +28,8 @@ stage() {
                 PLIMSOLL_TEST_IMAGE=$(realpath "${CARGO_TARGET_DIR:-target}/dist/plimsoll-image.tar")
                 export PLIMSOLL_TEST_IMAGE
             fi
-            KUBEBUILDER_ASSETS=${folder:-${KUBEBUILDER_ASSETS:-}} PLIMSOLL_TEST_ALL=1 cargo test --no-fail-fast
+            KUBEBUILDER_ASSETS=${folder:-${KUBEBUILDER_ASSETS:-}} PLIMSOLL_TEST_ALL=1 \
+                cargo test --no-fail-fast -- --include-ignored
             ;;
         pinned) on_kubernetes kubernetes ;;
         oldest) on_kubernetes kubernetes-oldest ;;

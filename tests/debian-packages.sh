@@ -15,6 +15,9 @@ need ip iproute2
 need setpriv util-linux
 need openssl openssl
 need chromium chromium
+need groff groff-base
+need envsubst gettext-base
+need script bsdutils
 if command -v busybox >/dev/null && ldd "$(command -v busybox)" >/dev/null 2>&1; then missing+=(busybox-static); fi
 [ ${#missing[@]} -gt 0 ] || exit 0
 

@@ -1,14 +1,40 @@
 #!/usr/bin/env bash
-# Prints and counts what a run of the tests left out: the lines that they added to the file PLIMSOLL_LEFT_OUT names.
+# Shows what a run left out: the lines that tests and scripts added to the file that PLIMSOLL_LEFT_OUT names.
+# With --check, it fails on each whose reason is not in may-be-left-out.txt.
 set -euo pipefail
 
-echo >&2
-long=$(sort -u "$PLIMSOLL_LEFT_OUT" | grep -c '^ONLY IN TEST-ALL' || true)
-if [ "$long" -gt 0 ]; then
-    echo "$long long tests run only in make test-all; $PLIMSOLL_LEFT_OUT names them" >&2
+if [ $# -gt 0 ] && [ "$*" != --check ]; then
+    echo "usage: PLIMSOLL_LEFT_OUT=FILE $0 [--check]" >&2
+    exit 2
 fi
-if lines=$(sort -u "$PLIMSOLL_LEFT_OUT" | grep '^LEFT OUT'); then
-    printf '%s\n%s LEFT OUT\n' "$lines" "$(wc -l <<<"$lines")" >&2
-else
-    echo "nothing was left out for want of a program or an input" >&2
+lines=$(sort -u "${PLIMSOLL_LEFT_OUT:?must name the file that the run wrote}")
+
+if [ $# = 0 ]; then
+    if [ -z "$lines" ]; then
+        printf '\nnothing was left out for want of a program or an input\n' >&2
+    else
+        printf '\n%s\n%s LEFT OUT: these did not run, or only in part. An "ok" of theirs above is no pass.\n' \
+            "$lines" "$(grep -c . <<<"$lines")" >&2
+    fi
+    exit
+fi
+
+allowed=$(grep '^[^#]' "$(dirname "$0")/may-be-left-out.txt")
+is_allowed() {
+    local reason
+    while IFS= read -r reason; do
+        if [[ $1 == *": $reason" ]]; then return 0; fi
+    done <<<"$allowed"
+    return 1
+}
+refused=0
+while IFS= read -r line; do
+    if [ -n "$line" ] && ! is_allowed "$line"; then
+        echo "$line" >&2
+        refused=$((refused + 1))
+    fi
+done <<<"$lines"
+if [ $refused -gt 0 ]; then
+    echo "FAILED: $refused LEFT OUT for a reason that is not in tests/may-be-left-out.txt; install what is missing" >&2
+    exit 1
 fi

@@ -13,6 +13,7 @@ mod docs;
 mod fix;
 mod images;
 mod laws;
+mod left_out;
 mod live;
 mod monitoring;
 mod node;

@@ -18,7 +18,6 @@ use crate::support::attacks::attacks;
 use crate::support::client::{Client, post};
 use crate::support::floods::{floods, honest, review};
 use crate::support::growths::grown_pairs;
-use crate::support::left_out::only_in_test_all;
 use crate::support::serving::Serving;
 use crate::support::stalls::stalls;
 
@@ -45,10 +44,8 @@ fn serve(folder: &Path) -> (Serving, Arc<Client>) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long: `make test-all` runs it"]
 async fn no_tenant_takes_more_memory_than_there_is() {
-    if only_in_test_all("no_tenant_takes_more_memory_than_there_is") {
-        return;
-    }
     if !cfg!(target_os = "linux") {
         return crate::support::left_out::left_out("no_tenant_takes_more_memory_than_there_is", "needs /proc");
     }
@@ -89,10 +86,8 @@ async fn no_tenant_takes_more_memory_than_there_is() {
 }
 
 #[tokio::test]
+#[ignore = "long: `make test-all` runs it"]
 async fn connections_that_hang_keep_nobody_out() {
-    if only_in_test_all("connections_that_hang_keep_nobody_out") {
-        return;
-    }
     if !cfg!(target_os = "linux") {
         return crate::support::left_out::left_out("connections_that_hang_keep_nobody_out", "needs /proc");
     }
@@ -125,10 +120,8 @@ fn what_takes_too_much_to_read_is_soon_given_up() {
 }
 
 #[tokio::test]
+#[ignore = "long: `make test-all` runs it"]
 async fn no_two_things_that_grow_multiply() {
-    if only_in_test_all("no_two_things_that_grow_multiply") {
-        return;
-    }
     for (name, attack) in grown_pairs() {
         let lookups = MemoryLookups::new(attack.surroundings.into_iter().map(Arc::new).collect());
         let reviewer = Reviewer::new(Policies::profile("baseline").unwrap(), Arc::new(lookups));

@@ -1,6 +1,7 @@
 //! `check` builds overlays and charts with the real kubectl and Helm, and points at the user's files.
 
 use crate::support::control_plane::tool;
+use crate::support::left_out::left_out;
 use crate::support::repository::{REDIS, Repository};
 
 /// The rule for a maxmemory that is too high. It points at the maxmemory.
@@ -103,7 +104,7 @@ fn a_generated_config_map_is_traced_to_its_file_and_stays_in_its_overlay() {
 fn a_chart_is_rendered_with_the_users_values_by_helm_3_and_4() {
     let Some(mut repository) = Repository::with_tools("render::chart", &CHART) else { return };
     repository.write("prod.yaml", "roles: [master, replica]\nmaster:\n  maxmemory: 4gb\nreplica:\n  maxmemory: 4gb\n");
-    let helm_4 = tool("helm4").ok().map(|helm| {
+    let helm_4 = tool("helm4").inspect_err(|why| left_out("render::chart", why)).ok().map(|helm| {
         let folder = repository.root().join(".bin");
         std::fs::create_dir(&folder).unwrap();
         std::os::unix::fs::symlink(helm, folder.join("helm")).unwrap();

@@ -14,7 +14,7 @@ use crate::support::command::{conforms, root};
 use crate::support::control_plane::{
     ControlPlane, PATIENCE, Place, Server, free_port, has_controllers, run, tool, wait_until,
 };
-use crate::support::left_out::{left_out, only_in_test_all};
+use crate::support::left_out::left_out;
 use crate::support::plain;
 use crate::support::policy::{all_off_but, file_with_only};
 use crate::support::statefulset::config_map;
@@ -293,11 +293,9 @@ fn what_an_exception_let_through_is_reported_once_it_ends() {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn an_api_server_that_restarts_loses_no_report() {
     const TEST: &str = "an_api_server_that_restarts_loses_no_report";
-    if only_in_test_all(TEST) {
-        return;
-    }
     let mut cluster = match ControlPlane::start("restarted", &Place::here()) {
         Ok(cluster) => cluster,
         Err(why) => return left_out(TEST, &format!("no control plane ({why})")),
@@ -315,10 +313,8 @@ fn an_api_server_that_restarts_loses_no_report() {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn of_two_replicas_one_writes_until_the_other_takes_over() {
-    if only_in_test_all("of_two_replicas_one_writes_until_the_other_takes_over") {
-        return;
-    }
     let Some((cluster, _turn)) = cluster("of_two_replicas_one_writes_until_the_other_takes_over") else { return };
     install(cluster, "reports/openreports.yaml");
     let namespace = cluster.namespace("replicas");
@@ -408,6 +404,8 @@ fn the_shipped_audit_reports_all_that_an_audit_finds_and_leaves_nothing_behind()
             let pods = cluster.kubectl(&list, "").done();
             if pods.lines().count() == 2 { Ok(()) } else { Err(pods) }
         });
+    } else {
+        left_out("the Pods of the shipped audit", "kube-controller-manager is absent");
     }
     audit.terminate();
     run_section(cluster, "Taking it away");

@@ -8,15 +8,13 @@ use serde_json::json;
 use super::manifests::{Release, list, sentinels, without_namespace};
 use super::webhook::{Webhook, baseline, root, with_controllers};
 use crate::support::control_plane::{PATIENCE, wait_until};
-use crate::support::left_out::{left_out, only_in_test_all};
+use crate::support::left_out::left_out;
 
 /// Objects that mention Redis and are none: all of them are stored as they are. Few even reach us.
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn what_is_not_redis_is_left_alone() {
     const TEST: &str = "what_is_not_redis_is_left_alone";
-    if only_in_test_all(TEST) {
-        return;
-    }
     let Ok(files) = std::fs::read_dir(root().join("../shared/corpus/not-redis")) else {
         return left_out(TEST, "../shared/corpus is absent");
     };
@@ -164,10 +162,8 @@ fn an_api_server_that_shows_its_certificate_is_answered() {
 
 /// The API server refuses an object on which a match condition takes too long: sizes are asked first.
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn nobody_is_refused_for_the_size_of_an_object() {
-    if only_in_test_all("nobody_is_refused_for_the_size_of_an_object") {
-        return;
-    }
     let Some(cluster) = with_controllers("nobody_is_refused_for_the_size_of_an_object") else { return };
     let webhook = Webhook::start(cluster, "large", &["--profile", "baseline"]);
     let namespace = webhook.namespace("large");

@@ -12,7 +12,7 @@ use super::manifests::{list, without_namespace};
 use super::webhook::{baseline, root};
 use super::{rollouts, scrubbed};
 use crate::support::control_plane::ControlPlane;
-use crate::support::left_out::{left_out, only_in_test_all};
+use crate::support::left_out::left_out;
 
 /// Kinds of other people's that the control plane does not serve.
 const NOT_SERVED: [&str; 2] = ["ServiceMonitor", "PrometheusRule"];
@@ -86,10 +86,8 @@ fn applied(test: &str, case: &str, objects: &[Value]) -> Option<String> {
 macro_rules! releases_of_the_corpus {
     ($($test:ident: $case:literal,)*) => {$(
         #[test]
+        #[ignore = "long: `make test-all` runs it"]
         fn $test() {
-            if only_in_test_all(stringify!($test)) {
-                return;
-            }
             let path = root().join("../shared/corpus").join($case).join("objects.yaml");
             if !path.exists() {
                 return left_out(stringify!($test), "../shared/corpus is absent");

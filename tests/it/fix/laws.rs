@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use crate::support::command::{plimsoll, root};
-use crate::support::left_out::{left_out, only_in_test_all};
+use crate::support::left_out::left_out;
 
 fn list_manifests(folder: &Path, found: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(folder).unwrap() {
@@ -80,10 +80,9 @@ fn holds_in(folder: &Path, options: &[&str]) {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn the_law_holds_for_all_fixtures() {
-    if !only_in_test_all("the_law_holds_for_all_fixtures") {
-        holds_in(&root().join("tests/fixtures"), &[]);
-    }
+    holds_in(&root().join("tests/fixtures"), &[]);
 }
 
 #[test]
@@ -93,11 +92,9 @@ fn the_law_holds_for_our_releases() {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn the_law_holds_for_public_charts_and_operators() {
     const TEST: &str = "the_law_holds_for_public_charts_and_operators";
-    if only_in_test_all(TEST) {
-        return;
-    }
     for name in ["corpus", "charts", "operators"] {
         let folder = root().join("../shared").join(name);
         if folder.is_dir() {

@@ -16,7 +16,6 @@ use serde_json::json;
 use super::default_rules;
 use super::prometheus::{Prometheus, Targets};
 use crate::support::control_plane::{run, wait_until};
-use crate::support::left_out::only_in_test_all;
 use crate::support::redis::Redis;
 
 /// Every alert that must fire, after its job. The jobs `idle`, `idle-replica` and `cache` must have none.
@@ -104,11 +103,9 @@ fn fired(prometheus: &Prometheus) -> BTreeSet<String> {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn troubled_servers_fire_their_alerts_and_healthy_ones_none() {
     const TEST: &str = "troubled_servers_fire_their_alerts_and_healthy_ones_none";
-    if only_in_test_all(TEST) {
-        return;
-    }
     let Some(mut targets) = Targets::new(TEST) else { return };
     let idle = targets.start_redis("idle", "");
     let _idle_replica = targets.start_replica("idle-replica", &idle);

@@ -75,6 +75,7 @@ fn ask_server(node: &Node, namespace: &str) -> (Value, String) {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn a_server_that_patched_scripts_start_reports_the_derived_maxmemory() {
     const CASES: [&str; 7] = [
         "ha-3-address-from-a-lookup",
@@ -103,6 +104,7 @@ fn a_server_that_patched_scripts_start_reports_the_derived_maxmemory() {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn public_charts_get_their_maxmemory_and_keep_it_through_helm_upgrade() {
     const TEST: &str = "public_charts_get_their_maxmemory_and_keep_it_through_helm_upgrade";
     let Some(node) = shared(TEST) else { return };

@@ -180,6 +180,7 @@ fn peak(pod: &Value) -> u64 {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn a_pod_survives_what_is_sent_to_it() {
     let Some(node) = shared("a_pod_survives_what_is_sent_to_it") else { return };
     let _alone = BUSY.write().unwrap_or_else(PoisonError::into_inner);
@@ -212,6 +213,7 @@ fn a_pod_survives_what_is_sent_to_it() {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn the_memory_budget_is_half_of_the_limit() {
     let Some(node) = shared("the_memory_budget_is_half_of_the_limit") else { return };
     let _alone = BUSY.write().unwrap_or_else(PoisonError::into_inner);

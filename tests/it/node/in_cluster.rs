@@ -108,6 +108,7 @@ fn guarded(node: &Node) -> String {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn plimsoll_serves_from_inside_a_cluster_and_restarts_unnoticed() {
     let Some(node) = shared("plimsoll_serves_from_inside_a_cluster_and_restarts_unnoticed") else { return };
     // The shipped timeout of 3 s holds here, which a starved Pod misses.

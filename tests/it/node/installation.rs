@@ -15,7 +15,6 @@ use crate::support::chart::{
     install_before_the_chart,
 };
 use crate::support::control_plane::{ControlPlane, Server, run, wait_until};
-use crate::support::left_out::only_in_test_all;
 use crate::support::statefulset::statefulset;
 
 const REDIS: &str = include_str!("../../fixtures/node/bitnami-shaped.yaml");
@@ -29,9 +28,6 @@ const CREATES: usize = 300;
 /// A node for one of these tests at a time: an installation covers the whole cluster, and its timeouts are the shipped 3 s.
 fn exclusive(test: &str) -> Option<(&'static Node, RwLockWriteGuard<'static, ()>)> {
     static NODE: OnceLock<Result<Node, String>> = OnceLock::new();
-    if only_in_test_all(test) {
-        return None;
-    }
     let alone = BUSY.write().unwrap_or_else(PoisonError::into_inner);
     Some((start_once(&NODE, "installation", test)?, alone))
 }
@@ -204,6 +200,7 @@ fn uninstall(release: &ChartRelease) {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn one_command_installs_it_and_no_disturbance_lets_a_redis_through() {
     const TEST: &str = "one_command_installs_it_and_no_disturbance_lets_a_redis_through";
     let Some((node, _alone)) = exclusive(TEST) else { return };
@@ -237,6 +234,7 @@ fn one_command_installs_it_and_no_disturbance_lets_a_redis_through() {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn the_chart_takes_over_a_running_installation_unnoticed() {
     const TEST: &str = "the_chart_takes_over_a_running_installation_unnoticed";
     let Some((node, _alone)) = exclusive(TEST) else { return };
@@ -261,6 +259,7 @@ fn the_chart_takes_over_a_running_installation_unnoticed() {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn it_runs_on_the_host_network_as_any_user_and_its_reports_go_with_the_audit() {
     const TEST: &str = "it_runs_on_the_host_network_as_any_user_and_its_reports_go_with_the_audit";
     const VALUES: &str = "mode=enforce,profile=cache,replicas=1,hostNetwork=true,ports.webhook=10270,ports.metrics=10271,\

@@ -24,7 +24,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 use crate::support::control_plane::{ControlPlane, Place, Ran, Server, run_folder, tool, wait_until};
-use crate::support::left_out::{left_out, only_in_test_all};
+use crate::support::left_out::left_out;
 
 /// Bound for what a node does: a Pod that starts, is killed, starts again.
 pub(crate) const PATIENCE: Duration = Duration::from_mins(3);
@@ -33,13 +33,8 @@ pub(crate) const PATIENCE: Duration = Duration::from_mins(3);
 /// starved for a minute is taken for dead.
 static BUSY: RwLock<()> = RwLock::new(());
 
-/// The node for a test of `make test-all`, or `None` after having said that `test` is left out.
+/// The node that all tests share, or `None` after having said that `test` is left out.
 pub(crate) fn shared(test: &str) -> Option<&'static Node> {
-    if only_in_test_all(test) { None } else { shared_in_every_run(test) }
-}
-
-/// The node that all tests share, also in `make test`.
-fn shared_in_every_run(test: &str) -> Option<&'static Node> {
     static SHARED: OnceLock<Result<Node, String>> = OnceLock::new();
     start_once(&SHARED, "shared", test)
 }

@@ -10,7 +10,7 @@ use std::process::{Child, Stdio};
 use serde_json::Value;
 
 use super::guard::{EVICTING, guarded};
-use super::{Node, PATIENCE, shared, shared_in_every_run};
+use super::{Node, PATIENCE, shared};
 use crate::support::control_plane::{Ran, wait_until};
 
 const CACHE: &str = include_str!("../../fixtures/node/cache.yaml");
@@ -100,6 +100,7 @@ fn is_unharmed(node: &Node, namespace: &str) {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn without_plimsoll_a_full_redis_is_killed_and_comes_back_empty() {
     let Some(node) = shared("without_plimsoll_a_full_redis_is_killed_and_comes_back_empty") else { return };
     let namespace = node.cluster.namespace("proof-without");
@@ -118,7 +119,7 @@ fn without_plimsoll_a_full_redis_is_killed_and_comes_back_empty() {
 
 #[test]
 fn through_plimsoll_a_full_redis_refuses_writes_and_keeps_its_data() {
-    let Some(node) = shared_in_every_run("through_plimsoll_a_full_redis_refuses_writes_and_keeps_its_data") else {
+    let Some(node) = shared("through_plimsoll_a_full_redis_refuses_writes_and_keeps_its_data") else {
         return;
     };
     let namespace = guarded(node, "proof-noeviction");
@@ -137,6 +138,7 @@ fn through_plimsoll_a_full_redis_refuses_writes_and_keeps_its_data() {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn through_plimsoll_a_full_cache_evicts_and_takes_all_writes() {
     let Some(node) = shared("through_plimsoll_a_full_cache_evicts_and_takes_all_writes") else { return };
     let namespace = guarded(node, "proof-eviction");
@@ -172,6 +174,7 @@ fn generation(node: &Node, namespace: &str) -> Value {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn the_overlay_reaches_redis_and_follows_the_limit() {
     let Some(node) = shared("the_overlay_reaches_redis_and_follows_the_limit") else { return };
     let namespace = guarded(node, "proof-overlay");
@@ -194,6 +197,7 @@ fn the_overlay_reaches_redis_and_follows_the_limit() {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn a_policy_of_ours_reaches_redis_beside_maxmemory() {
     let Some(node) = shared("a_policy_of_ours_reaches_redis_beside_maxmemory") else { return };
     let namespace = guarded(node, "proof-policy");
@@ -210,6 +214,7 @@ fn a_policy_of_ours_reaches_redis_beside_maxmemory() {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn a_denied_configuration_is_one_that_redis_ends_at() {
     let Some(node) = shared("a_denied_configuration_is_one_that_redis_ends_at") else { return };
     let cluster = &node.cluster;

@@ -22,6 +22,7 @@ fn request(node: &Node, namespace: &str, pod: &str) -> Result<String, String> {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn raised_requests_cost_a_replica_under_a_tight_quota() {
     let Some(node) = shared("raised_requests_cost_a_replica_under_a_tight_quota") else { return };
     let namespace = start(node, "quota-without");
@@ -34,6 +35,7 @@ fn raised_requests_cost_a_replica_under_a_tight_quota() {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn a_rollout_through_plimsoll_keeps_its_replicas() {
     let Some(node) = shared("a_rollout_through_plimsoll_keeps_its_replicas") else { return };
     let namespace = start(node, "quota-through");

@@ -26,6 +26,7 @@ fn said(node: &Node, namespace: &str, more: &[&str]) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn running_pods_are_asked_and_their_limits_hold() {
     let Some(node) = shared("running_pods_are_asked_and_their_limits_hold") else { return };
     let namespace = node.cluster.namespace("running");
@@ -55,6 +56,7 @@ fn running_pods_are_asked_and_their_limits_hold() {
 
 /// The rights that `generate rbac --live` prints are enough, and without the flag it prints none to reach a Pod.
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn it_takes_a_right_of_its_own() {
     let Some(node) = shared("it_takes_a_right_of_its_own") else { return };
     let namespace = node.cluster.namespace("running-rights");
@@ -74,6 +76,7 @@ fn it_takes_a_right_of_its_own() {
 
 /// The node has no image of Bitnami's, so only the template names one: under `OnDelete` the Pod stays as it is.
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn a_port_comes_from_bitnamis_variable_and_a_closed_one_is_named() {
     let Some(node) = shared("a_port_comes_from_bitnamis_variable_and_a_closed_one_is_named") else { return };
     let namespace = node.cluster.namespace("running-ports");
@@ -96,6 +99,7 @@ fn a_port_comes_from_bitnamis_variable_and_a_closed_one_is_named() {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn a_watch_reports_the_pod_that_nears_its_limit() {
     let Some(node) = shared("a_watch_reports_the_pod_that_nears_its_limit") else { return };
     let namespace = node.cluster.namespace("running-watch");
@@ -133,6 +137,7 @@ fn a_watch_reports_the_pod_that_nears_its_limit() {
 
 /// Held against what the kubelet says itself.
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn an_audit_knows_the_memory_of_the_node() {
     let Some(node) = shared("an_audit_knows_the_memory_of_the_node") else { return };
     let ran = plimsoll(node, &["audit", "-A", "-o", "json", "--no-exit-codes"]);

@@ -1,14 +1,40 @@
-//! Tests that did not run: reported at once, and written to the file that `make test` prints and counts at its end.
+//! Tests that can't run on this machine. The unit tests use this file too.
+//!
+//! Such a test fails, unless its reason is in `tests/may-be-left-out.txt` or the caller collects what is left out, as
+//! `make test` does. `tests/left-out.sh` shows that collection.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Write as _;
+use std::sync::Mutex;
 
-/// Set by the Makefile: the file to which each test that leaves something out adds a line.
+/// Names the file to which each test that leaves something out adds a line.
 const FILE: &str = "PLIMSOLL_LEFT_OUT";
 
-/// Reports that a test cannot run on this machine.
+const ALLOWED: &str = include_str!("../../may-be-left-out.txt");
+
+/// Fails a test that can't run, or reports it if that is allowed. `why` says what is missing.
+#[track_caller]
 pub(crate) fn left_out(test: &str, why: &str) {
-    report(&format!("LEFT OUT: {test}: {why}\n"));
+    static REPORTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    let file = std::env::var_os(FILE).filter(|path| !path.is_empty());
+    assert!(
+        file.is_some() || ALLOWED.lines().any(|allowed| allowed == why),
+        "{test} can't run: {why}\n`make programs` installs what the tests need. `make test` leaves out what this machine \
+         can't run, and lists it; so does {FILE}=FILE."
+    );
+    // The runner names a test's thread after it.
+    let thread = std::thread::current();
+    let line = format!("LEFT OUT: {}: {why}\n", thread.name().filter(|name| name.contains("::")).unwrap_or(test));
+    if !REPORTED.lock().unwrap().insert(line.clone()) {
+        return;
+    }
+    // Not `eprintln!`: the runner hides that for a test that does not fail.
+    std::io::stderr().write_all(format!("\n{line}").as_bytes()).unwrap();
+    if let Some(path) = file {
+        // One write of a file opened for appending: tests that run at the same time do not mix their lines.
+        File::options().create(true).append(true).open(path).unwrap().write_all(line.as_bytes()).unwrap();
+    }
 }
 
 /// Returns true under `make test-all`, where a test with a short and a long form takes the long one.
@@ -19,38 +45,4 @@ pub(crate) fn is_test_all() -> bool {
 /// Yields all variants of a test under `make test-all`, else only the first.
 pub(crate) fn first_or_all<T>(variants: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
     variants.into_iter().take(if is_test_all() { usize::MAX } else { 1 })
-}
-
-/// Returns true, and reports it, if a long test is to return at once. It runs under `make test-all`, and when a filter
-/// chose it: `cargo test --test it node::lives`.
-pub(crate) fn only_in_test_all(test: &str) -> bool {
-    if is_test_all() || has_filter() {
-        return false;
-    }
-    report(&format!("ONLY IN TEST-ALL: {test}\n"));
-    true
-}
-
-/// Returns true if the command line of the test harness has a filter.
-fn has_filter() -> bool {
-    const WITH_VALUE: [&str; 6] = ["--skip", "--test-threads", "--color", "--format", "--logfile", "-Z"];
-    let mut arguments = std::env::args().skip(1);
-    while let Some(argument) = arguments.next() {
-        if WITH_VALUE.contains(&argument.as_str()) {
-            arguments.next();
-        } else if !argument.starts_with('-') {
-            return true;
-        }
-    }
-    false
-}
-
-/// Writes past the test harness, which hides the output of tests that pass.
-fn report(line: &str) {
-    std::io::stderr().write_all(format!("\n{line}").as_bytes()).unwrap();
-    if let Some(path) = std::env::var_os(FILE) {
-        // One write of a file opened for appending: tests that run at the same time do not mix their lines.
-        let mut file = File::options().create(true).append(true).open(path).unwrap();
-        file.write_all(line.as_bytes()).unwrap();
-    }
 }

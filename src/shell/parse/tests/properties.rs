@@ -3,7 +3,7 @@
 use super::super::{Parsed, parse};
 use super::generate::{Language, damaged, script, soup};
 use super::print::print;
-use super::shells::{BASH, SHELLS, accepts, output};
+use super::shells::{BASH, accepts, output, shells};
 use crate::shell::dialect::Dialect;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -19,7 +19,7 @@ pub(super) fn agrees_with_shells(text: &str) -> Result<(), TestCaseError> {
         Some(_) => {}
     }
     let posix = parse(text, Dialect::Posix);
-    for shell in SHELLS {
+    for shell in shells() {
         match &posix {
             Parsed { broken: None, bash_only: None, .. } => {
                 prop_assert!(accepts(shell, text), "whole, but {shell:?} refuses:\n{text}");
@@ -104,7 +104,7 @@ proptest! {
         let parsed = parse(&text, Dialect::Posix);
         if parsed.broken.is_none() && parsed.bash_only.is_none() {
             let expected = output(BASH, &text);
-            for shell in SHELLS {
+            for shell in shells() {
                 prop_assert_eq!(&output(shell, &text), &expected, "{:?}:\n{}", shell, text);
             }
         }

@@ -1,6 +1,7 @@
 //! Start scripts as charts and operators ship them.
 
 use super::super::parse;
+use crate::left_out::left_out;
 use crate::shell::dialect::Dialect;
 use std::path::{Path, PathBuf};
 
@@ -46,8 +47,7 @@ fn scripts(manifest: &str) -> Vec<String> {
 fn shipped_scripts_are_read_whole() {
     let corpus = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../shared/corpus"));
     if !corpus.is_dir() {
-        eprintln!("LEFT OUT: ../shared/corpus is absent");
-        return;
+        return left_out("shipped_scripts_are_read_whole", "../shared/corpus is absent");
     }
     let mut files = Vec::new();
     yaml_files(corpus, &mut files);

@@ -2,9 +2,24 @@
 
 use std::process::{Command, Output, Stdio};
 
-/// The shells that a `sh` may be.
-pub(super) const SHELLS: [&[&str]; 4] = [&["bash"], &["bash", "--posix"], &["dash"], &["busybox", "ash"]];
+use crate::left_out::left_out;
+
+const PATH: &str = "/usr/bin:/bin";
 pub(super) const BASH: &[&str] = &["bash"];
+
+/// Lists the installed shells that a `sh` may be.
+pub(super) fn shells() -> Vec<&'static [&'static str]> {
+    let path = std::env::split_paths(PATH).collect::<Vec<_>>();
+    let mut installed = Vec::new();
+    for shell in [BASH, &["bash", "--posix"], &["dash"], &["busybox", "ash"]] {
+        if path.iter().any(|folder| folder.join(shell[0]).is_file()) {
+            installed.push(shell);
+        } else {
+            left_out("the comparison with real shells", &format!("{} is not installed", shell[0]));
+        }
+    }
+    installed
+}
 
 /// Runs a script in an empty folder and environment.
 fn run(shell: &[&str], options: &[&str], script: &str) -> Output {
@@ -13,7 +28,7 @@ fn run(shell: &[&str], options: &[&str], script: &str) -> Output {
     std::fs::write(&file, script).unwrap();
     let mut command = Command::new(shell[0]);
     command.args(&shell[1..]).args(options).arg("script").current_dir(&folder);
-    command.env_clear().env("PATH", "/usr/bin:/bin").env("LC_ALL", "C.UTF-8").stdin(Stdio::null());
+    command.env_clear().env("PATH", PATH).env("LC_ALL", "C.UTF-8").stdin(Stdio::null());
     command.output().unwrap()
 }
 

@@ -15,6 +15,7 @@ use wait_timeout::ChildExt as _;
 use super::SmallWorld;
 use super::allowed::{allows_text, allows_words};
 use super::generate::script;
+use crate::left_out::left_out;
 use crate::shell::run::start::Start;
 use crate::shell::run::world::AtPath;
 
@@ -159,7 +160,7 @@ fn hold(is_bash: bool, shell: &str, shells: &'static [&[&str]]) {
     for shell in shells {
         match Command::new(shell[0]).arg("--help").stdin(Stdio::null()).output() {
             Ok(_) => present.push(*shell),
-            Err(_) => eprintln!("LEFT OUT: {} is absent", shell[0]),
+            Err(_) => left_out("generated scripts", &format!("{} is not installed", shell[0])),
         }
     }
     let tries = (script(is_bash), prop::sample::select(present), values(), values());

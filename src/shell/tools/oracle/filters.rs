@@ -2,6 +2,7 @@ use proptest::prelude::*;
 
 use super::sed::regex;
 use super::{Sample, draw, holds, known, reals, run, run_both, sample, status_holds, texts};
+use crate::left_out::left_out;
 use crate::shell::text::Text;
 use crate::shell::tools::filters;
 
@@ -284,8 +285,9 @@ fn envsubst_prints_what_it_does() {
         let filtered = filters::envsubst(&arguments, &input.text, &variables);
         let mut words = vec!["env", "PORT=6379", "envsubst"];
         words.extend(format.as_deref());
-        if let Some(real) = run(&words, &input.real).filter(|real| real.status != Some(127)) {
-            holds(&filtered.output, &real, &(&words, &input));
+        match run(&words, &input.real) {
+            Some(real) if real.status != Some(127) => holds(&filtered.output, &real, &(&words, &input)),
+            _ => left_out("the comparison with envsubst", "envsubst is not installed; it is part of gettext"),
         }
         input.is_known().then(|| filtered.output.known().is_some())
     });

@@ -22,6 +22,7 @@ use std::process::{Child, Command, Stdio};
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngSeed, TestRunner};
 
+use crate::left_out::left_out;
 use crate::shell::dialect::Dialect;
 use crate::shell::text::{Piece, Shape, Text, Unknown};
 
@@ -108,14 +109,20 @@ pub(super) struct Real {
     pub(super) status: Option<i32>,
 }
 
-/// Runs a tool in an empty environment; none where it is not installed.
+/// Runs a tool in an empty environment; `None` if it is not installed and may be left out.
 pub(super) fn run(words: &[&str], input: &str) -> Option<Real> {
     let (program, arguments) = words.split_first()?;
     let path = std::env::var("PATH").unwrap_or_default();
     let mut command = Command::new(program);
     command.args(arguments).env_clear().env("PATH", path);
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
-    command.spawn().ok().map(|child| wait(child, input))
+    match command.spawn() {
+        Ok(child) => Some(wait(child, input)),
+        Err(error) => {
+            left_out("the comparison with real tools", &format!("{program} does not start: {error}"));
+            None
+        }
+    }
 }
 
 fn wait(mut child: Child, input: &str) -> Real {

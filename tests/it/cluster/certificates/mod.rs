@@ -14,7 +14,6 @@ use time::{Duration, OffsetDateTime};
 
 use self::installation::{Installation, Replica, SECRET};
 use crate::support::control_plane::{Identity, PATIENCE, run, shared, wait_until};
-use crate::support::left_out::only_in_test_all;
 use crate::support::webhook::{decoded, root, with_controllers};
 
 fn request_renewal(installation: &Installation, value: &str) {
@@ -71,11 +70,9 @@ fn an_emptied_or_wrong_ca_bundle_is_repaired() {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn an_emptied_corrupt_or_deleted_secret_loses_no_request() {
     const TEST: &str = "an_emptied_corrupt_or_deleted_secret_loses_no_request";
-    if only_in_test_all(TEST) {
-        return;
-    }
     let Some(cluster) = shared(TEST) else { return };
     let installation = Installation::running(cluster, "damaged-secret");
     for patch in [r#"{"data": null}"#, r#"{"data": {"tls.key": "bm9uc2Vuc2U="}}"#] {
@@ -91,11 +88,9 @@ fn an_emptied_corrupt_or_deleted_secret_loses_no_request() {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn another_replica_completes_the_renewal_of_a_killed_leader() {
     const TEST: &str = "another_replica_completes_the_renewal_of_a_killed_leader";
-    if only_in_test_all(TEST) {
-        return;
-    }
     let Some(cluster) = shared(TEST) else { return };
     let mut installation = Installation::running(cluster, "killed-leader");
     let leader = installation.replicas.iter().position(|replica| replica.log().contains("this replica leads")).unwrap();
@@ -108,11 +103,9 @@ fn another_replica_completes_the_renewal_of_a_killed_leader() {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn a_certificate_of_the_script_is_taken_over_and_stays_trusted() {
     const TEST: &str = "a_certificate_of_the_script_is_taken_over_and_stays_trusted";
-    if only_in_test_all(TEST) {
-        return;
-    }
     let Some(cluster) = with_controllers(TEST) else { return };
     let mut installation = Installation::new(cluster, "taken-over");
     let made = installation.folder.join("made");
@@ -135,11 +128,9 @@ fn a_certificate_of_the_script_is_taken_over_and_stays_trusted() {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn missing_rights_and_a_missing_secret_are_named_until_they_are_there() {
     const TEST: &str = "missing_rights_and_a_missing_secret_are_named_until_they_are_there";
-    if only_in_test_all(TEST) {
-        return;
-    }
     let Some(cluster) = shared(TEST) else { return };
     let mut installation = Installation::new(cluster, "no-rights");
     installation.start(0);
@@ -178,11 +169,9 @@ fn aged_secret(namespace: &str, days: i64) -> serde_json::Value {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn time_alone_renews_a_certificate_and_drops_a_replaced_authority() {
     const TEST: &str = "time_alone_renews_a_certificate_and_drops_a_replaced_authority";
-    if only_in_test_all(TEST) {
-        return;
-    }
     let Some(cluster) = shared(TEST) else { return };
     for (name, days) in [("renewed-yesterday", 1), ("due-for-renewal", 250)] {
         let mut installation = Installation::new(cluster, name);

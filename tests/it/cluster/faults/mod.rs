@@ -14,7 +14,6 @@ use super::continuous::{
 };
 use super::manifests::Release;
 use crate::support::control_plane::{ControlPlane, PATIENCE, Ran, run, shared, wait_until};
-use crate::support::left_out::only_in_test_all;
 use crate::support::plain;
 use crate::support::policy::file_with_only;
 use crate::support::serving::Serving;
@@ -87,11 +86,9 @@ fn part_of_a_list_is_none() {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn watches_that_break_off_lose_no_report_and_write_none_twice() {
     const TEST: &str = "watches_that_break_off_lose_no_report_and_write_none_twice";
-    if only_in_test_all(TEST) {
-        return;
-    }
     let Some((cluster, _turn)) = cluster_of_reports(TEST) else { return };
     install(cluster, "reports/openreports.yaml");
     let namespace = cluster.namespace("faults-watching");

@@ -38,6 +38,7 @@ macro_rules! lives {
 
         mod walked {
             $(#[test]
+            #[ignore = "long: `make test-all` runs it"]
             fn $name() {
                 super::assert_right(stringify!($name));
             })*
@@ -127,6 +128,7 @@ fn assert_right(name: &str) {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn all_together_make_the_table_of_the_docs() {
     let Some(node) = shared("all_together_make_the_table_of_the_docs") else { return };
     let next = AtomicUsize::new(0);

@@ -1,7 +1,7 @@
 //! A real control plane for the tests: etcd and kube-apiserver, and the controllers where they are built.
 //!
-//! Nothing here knows Redis or the webhook. No mock counts: where the binaries are absent a test says so loudly
-//! and passes. Every server is ended by its own process id, and with the test process, however that ends.
+//! Nothing here knows Redis or the webhook. No mock counts: where the binaries are absent a test is left out
+//! (`left_out.rs`). Every server is ended by its own process id, and with the test process, however that ends.
 
 mod identity;
 mod ports;

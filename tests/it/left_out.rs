@@ -1,0 +1,60 @@
+//! A test that did not run fails by itself, is listed by `make test`, and fails `.ci/run`.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use crate::support::command::root;
+use crate::support::control_plane::{Ran, run, shared};
+
+const NEEDS_API_SERVER: &str = "left_out::the_api_server_is_ready";
+
+#[test]
+fn the_api_server_is_ready() {
+    let Some(cluster) = shared(NEEDS_API_SERVER) else { return };
+    assert_eq!(cluster.kubectl(&["get", "--raw", "/readyz"], "").done(), "ok");
+}
+
+/// Runs the test above as on a machine where nothing is installed. An empty `list` collects nothing.
+fn run_without_programs(list: &Path) -> Ran {
+    let empty = tempfile::tempdir().unwrap();
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command.args(["--exact", NEEDS_API_SERVER]).env_clear().env("XDG_CACHE_HOME", empty.path());
+    run(command.env("PLIMSOLL_LEFT_OUT", list), "")
+}
+
+fn summarize(list: &Path, options: &[&str]) -> Ran {
+    run(Command::new(root().join("tests/left-out.sh")).args(options).env("PLIMSOLL_LEFT_OUT", list), "")
+}
+
+#[test]
+fn a_test_without_its_program_fails_and_says_what_to_install() {
+    let ran = run_without_programs(Path::new(""));
+    assert!(!ran.ok && ran.stdout.contains("etcd is absent; run `make programs`"), "{}", ran.stdout);
+}
+
+#[test]
+fn a_run_without_an_api_server_is_listed_and_fails_the_check() {
+    let list = tempfile::NamedTempFile::new().unwrap();
+    run_without_programs(list.path()).done();
+    let shown = summarize(list.path(), &[]);
+    assert!(shown.ok && shown.stderr.contains("1 LEFT OUT") && shown.stderr.contains(NEEDS_API_SERVER), "{shown:?}");
+    let checked = summarize(list.path(), &["--check"]);
+    assert!(checked.code == 1 && checked.stderr.contains("no control plane"), "{checked:?}");
+}
+
+#[test]
+fn the_check_passes_only_what_is_on_the_list() {
+    let list = tempfile::NamedTempFile::new().unwrap();
+    let allowed = "LEFT OUT: a::b: ../shared/corpus is absent\nLEFT OUT: advisories: their database is out of reach\n";
+    for (lines, code) in [
+        (String::new(), 0),
+        (allowed.to_owned(), 0),
+        (format!("{allowed}LEFT OUT: a::c: no node (needs root)\n"), 1),
+        ("LEFT OUT: a::b: ../shared/corpus is absent, and so is etcd\n".to_owned(), 1),
+    ] {
+        fs::write(&list, &lines).unwrap();
+        assert_eq!(summarize(list.path(), &["--check"]).code, code, "{lines}");
+    }
+    assert!(!summarize(&list.path().with_extension("lost"), &["--check"]).ok);
+}
