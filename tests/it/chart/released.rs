@@ -78,8 +78,9 @@ fn every_text_and_number_reaches_an_object() {
         for name in VALUES {
             let values = read_values(&format!("values/{name}"));
             let rendered = render(helm, CHART, &values).unwrap();
-            let objects: Vec<Value> = documents(&rendered);
-            let objects = Value::from_iter(objects.into_iter().filter(|one| one["kind"] != "CustomResourceDefinition"));
+            let mut objects = documents(&rendered);
+            objects.retain(|object| object["kind"] != "CustomResourceDefinition");
+            let objects = Value::Array(objects);
             let leaves: Vec<&Value> = pointers(&objects).iter().filter_map(|at| objects.pointer(at)).collect();
             for pointer in pointers(&values) {
                 let is_there = match values.pointer(&pointer).unwrap() {
