@@ -2,7 +2,7 @@
 //! and without. Held after each step: nothing started again that would not have without Plimsoll, and the server has the
 //! maxmemory that is right, or the answer says why not.
 //!
-//! The sequences are data, in `tests/fixtures/lives`. `cargo test --test it node::lives::walked::recreated` walks one.
+//! The sequences are data, in `tests/fixtures/lives`. `cargo test --test it walked::recreated -- --ignored` walks one.
 
 mod judge;
 mod life;
