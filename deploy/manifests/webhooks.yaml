@@ -8,12 +8,16 @@
 # conditions of workloads first bound the totals over all containers, and send a larger object to Plimsoll: 2,000 arguments, ports
 # and variables at about 100 units each, and 2,000,000 characters of arguments. The longer these are, the coarser the search:
 # patterns (7 units a character) up to 32,768 characters, seven `contains` (0.1 each) up to 700,000, and then three.
+# Conditions can't choose a failure policy, so a webhook that fails closed has an `-open` one beside it. That one gets the requests
+# that must pass while Plimsoll is down: its `may-fail-open` is the negation of the other's last conditions.
 # DELETE is never intercepted.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
   name: plimsoll
   labels: {app.kubernetes.io/name: plimsoll}
+  # AKS would edit each namespaceSelector, and the next server-side apply would conflict with that.
+  annotations: {admissions.enforcer/disabled: "true"}
 webhooks:
   - name: workloads.mutate.plimsoll.dev
     clientConfig:
@@ -114,11 +118,39 @@ webhooks:
           c.?env.orValue([]).exists(e, size(e.name) < 30 &&
           (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) &&
           e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
+      # Argo CD takes a comparison that failed for one without differences. A dry run stores nothing.
+      - &not-argo-diff
+        name: not-argo-diff
+        expression: >-
+          !(request.?dryRun.orValue(false) && request.?options.?fieldManager.orValue('') == 'argocd-controller')
+      # A word in a label, or in a name such as redis-sync, is no reason to refuse a workload.
+      - &shows-a-server
+        name: shows-a-server
+        expression: >-
+          (oldObject != null && 'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
+          [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
+          size(object.spec.template.spec.containers) + size(init) > 64 ||
+          [object.spec.template.spec.containers + init.filter(c, c.?restartPolicy.orValue('') == 'Always')].exists(running,
+          running.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null), c.?env.orValue(null)].map(l,
+          l == null ? 0 : size(l)).sum()).sum() > 2000 ||
+          running.map(c, [c.?command.orValue(null), c.?args.orValue(null)].map(l,
+          l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() > 32768 ||
+          running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb', 'sentinel', 'redis-server', 'redis-master'] ||
+          [c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 || t.matches(
+          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) ||
+          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) ||
+          [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
+          string(a).matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)($|[^a-z])') ||
+          string(a).matches('^--(maxmemory|appendonly|replicaof)|/(start|run)([.]sh)?$') ||
+          (has(c.volumeMounts) && string(a).contains('.sh'))))) ||
+          (c.?env.orValue(null) != null && c.env.exists(e, size(e.name) < 30 &&
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
   # Workloads that only some clusters have. Their fields get no defaults and may be null, and a Rollout may have no template.
-  - name: custom-workloads.mutate.plimsoll.dev
+  # The open webhook comes first: after the other's patch an update may look unchanged, and would be sent twice.
+  - name: custom-workloads.mutate-open.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /mutate, port: 443}
-    rules:
+    rules: &custom-workloads
       - apiGroups: [argoproj.io]
         apiVersions: ["*"]
         resources: [rollouts]
@@ -134,6 +166,64 @@ webhooks:
         resources: [deploymentconfigs]
         operations: [CREATE, UPDATE]
         scope: Namespaced
+    failurePolicy: Ignore
+    timeoutSeconds: 3
+    sideEffects: None
+    admissionReviewVersions: [v1]
+    matchPolicy: Equivalent
+    reinvocationPolicy: IfNeeded
+    namespaceSelector:
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, plimsoll-system]}
+        - {key: plimsoll.dev/mode, operator: NotIn, values: ["off"]}
+    matchConditions:
+      - name: not-being-deleted
+        expression: "!has(object.metadata.deletionTimestamp)"
+      - name: has-containers
+        expression: "object.?spec.?template.?spec.?containers.orValue(null) != null"
+      - &may-be-redis
+        name: may-be-redis
+        expression: >-
+          size(object.spec.template.spec.containers) > 64 ||
+          object.spec.template.spec.containers.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null)].map(l,
+          l == null ? 0 : size(l)).sum()).sum() > 2000 ||
+          object.spec.template.spec.containers.map(c, [c.?command.orValue(null), c.?args.orValue(null)].map(l,
+          l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() > 400000 ||
+          object.spec.template.spec.containers.exists(c,
+          [c.?name.orValue(null), c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 ||
+          (t.matches('redis|valkey|keydb') && !t.matches('exporter|client|commander|insight|wait|-proxy|-operator')))) ||
+          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) ||
+          [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null &&
+          l.exists(a, a != null && string(a).contains('-se') &&
+          ['redis', 'valkey', 'keydb'].exists(n, a.contains(n + '-server') || a.contains(n + '-sentinel')))))
+      - name: may-fail-open
+        expression: >-
+          (request.?dryRun.orValue(false) && request.?options.?fieldManager.orValue('') == 'argocd-controller') ||
+          (oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
+          object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) ||
+          !((oldObject != null && 'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
+          [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
+          size(object.spec.template.spec.containers) + size(init) > 64 ||
+          [object.spec.template.spec.containers + init.filter(c, c.?restartPolicy.orValue('') == 'Always')].exists(running,
+          running.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null), c.?env.orValue(null)].map(l,
+          l == null ? 0 : size(l)).sum()).sum() > 2000 ||
+          running.map(c, [c.?command.orValue(null), c.?args.orValue(null)].map(l,
+          l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() > 32768 ||
+          running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb', 'sentinel', 'redis-server', 'redis-master'] ||
+          [c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 || t.matches(
+          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) ||
+          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) ||
+          [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
+          string(a).matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)($|[^a-z])') ||
+          string(a).matches('^--(maxmemory|appendonly|replicaof)|/(start|run)([.]sh)?$') ||
+          (has(c.volumeMounts) && string(a).contains('.sh'))))) ||
+          (c.?env.orValue(null) != null && c.env.exists(e, size(e.name) < 30 &&
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))))
+  - name: custom-workloads.mutate.plimsoll.dev
+    clientConfig:
+      service: {namespace: plimsoll-system, name: plimsoll, path: /mutate, port: 443}
+    rules: *custom-workloads
     failurePolicy: Fail
     timeoutSeconds: 3
     sideEffects: None
@@ -150,25 +240,21 @@ webhooks:
         expression: "!has(object.metadata.deletionTimestamp)"
       - name: has-containers
         expression: "object.?spec.?template.?spec.?containers.orValue(null) != null"
-      - name: may-be-redis
+      - *may-be-redis
+      - *not-argo-diff
+      # An update of owners, labels or finalizers starts no Pod.
+      - &changes-spec-or-mark
+        name: changes-spec-or-mark
         expression: >-
-          size(object.spec.template.spec.containers) > 64 ||
-          object.spec.template.spec.containers.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null)].map(l,
-          l == null ? 0 : size(l)).sum()).sum() > 2000 ||
-          object.spec.template.spec.containers.map(c, [c.?command.orValue(null), c.?args.orValue(null)].map(l,
-          l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() > 400000 ||
-          object.spec.template.spec.containers.exists(c,
-          [c.?name.orValue(null), c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 ||
-          (t.matches('redis|valkey|keydb') && !t.matches('exporter|client|commander|insight|wait|-proxy|-operator')))) ||
-          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) ||
-          [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null &&
-          l.exists(a, a != null && string(a).contains('-se') &&
-          ['redis', 'valkey', 'keydb'].exists(n, a.contains(n + '-server') || a.contains(n + '-sentinel')))))
+          !(oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
+          object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue(''))
+      - *shows-a-server
   # Operators' resources. A rule for a kind that is not installed matches nothing. `/status` carries a blanked spec.
-  - name: resources.mutate.plimsoll.dev
+  - name: resources.mutate-open.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /mutate, port: 443}
-    rules:
+    rules: &resources
       - apiGroups: [redis.redis.opstreelabs.in]
         apiVersions: [v1beta2]
         resources: [redis, redisreplications, redissentinels, redisclusters]
@@ -184,6 +270,29 @@ webhooks:
         resources: [valkeyclusters]
         operations: [CREATE, UPDATE]
         scope: Namespaced
+    failurePolicy: Ignore
+    timeoutSeconds: 3
+    sideEffects: None
+    admissionReviewVersions: [v1]
+    matchPolicy: Equivalent
+    reinvocationPolicy: IfNeeded
+    namespaceSelector:
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, plimsoll-system]}
+        - {key: plimsoll.dev/mode, operator: NotIn, values: ["off"]}
+    matchConditions:
+      - name: not-being-deleted
+        expression: "!has(object.metadata.deletionTimestamp)"
+      - name: may-fail-open
+        expression: >-
+          (request.?dryRun.orValue(false) && request.?options.?fieldManager.orValue('') == 'argocd-controller') ||
+          (oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
+          object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue(''))
+  - name: resources.mutate.plimsoll.dev
+    clientConfig:
+      service: {namespace: plimsoll-system, name: plimsoll, path: /mutate, port: 443}
+    rules: *resources
     failurePolicy: Fail
     timeoutSeconds: 3
     sideEffects: None
@@ -198,6 +307,8 @@ webhooks:
       # Denying the removal of a finalizer would hang the deletion.
       - name: not-being-deleted
         expression: "!has(object.metadata.deletionTimestamp)"
+      - *not-argo-diff
+      - *changes-spec-or-mark
   - name: services.mutate.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /mutate, port: 443}
@@ -306,11 +417,13 @@ kind: ValidatingWebhookConfiguration
 metadata:
   name: plimsoll
   labels: {app.kubernetes.io/name: plimsoll}
+  # AKS would edit each namespaceSelector, and the next server-side apply would conflict with that.
+  annotations: {admissions.enforcer/disabled: "true"}
 webhooks:
   - name: workloads.validate.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
-    rules:
+    rules: &workloads
       - apiGroups: [apps]
         apiVersions: [v1]
         resources: [statefulsets, deployments, daemonsets]
@@ -330,7 +443,8 @@ webhooks:
       - name: not-being-deleted
         expression: "!has(object.metadata.deletionTimestamp)"
       # This webhook fails closed, so clients, exporters, proxies and scripts that wait for a Redis are left out.
-      - name: may-be-redis
+      - &may-be-redis
+        name: may-be-redis
         expression: >-
           size(object.metadata.?labels.orValue({})) > 500 ||
           size(object.spec.template.spec.containers) + size(object.spec.template.spec.?initContainers.orValue([])) > 64 ||
@@ -359,11 +473,87 @@ webhooks:
           c.?env.orValue([]).exists(e, size(e.name) < 30 &&
           (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) &&
           e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
+      # Argo CD takes a comparison that failed for one without differences. A dry run stores nothing.
+      - &not-argo-diff
+        name: not-argo-diff
+        expression: >-
+          !(request.?dryRun.orValue(false) && request.?options.?fieldManager.orValue('') == 'argocd-controller')
+      # An update of owners, labels or finalizers starts no Pod.
+      - &changes-spec-or-mark
+        name: changes-spec-or-mark
+        expression: >-
+          !(oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
+          object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue(''))
+      # A word in a label, or in a name such as redis-sync, is no reason to refuse a workload.
+      - &shows-a-server
+        name: shows-a-server
+        expression: >-
+          (oldObject != null && 'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
+          [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
+          size(object.spec.template.spec.containers) + size(init) > 64 ||
+          [object.spec.template.spec.containers + init.filter(c, c.?restartPolicy.orValue('') == 'Always')].exists(running,
+          running.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null), c.?env.orValue(null)].map(l,
+          l == null ? 0 : size(l)).sum()).sum() > 2000 ||
+          running.map(c, [c.?command.orValue(null), c.?args.orValue(null)].map(l,
+          l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() > 32768 ||
+          running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb', 'sentinel', 'redis-server', 'redis-master'] ||
+          [c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 || t.matches(
+          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) ||
+          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) ||
+          [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
+          string(a).matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)($|[^a-z])') ||
+          string(a).matches('^--(maxmemory|appendonly|replicaof)|/(start|run)([.]sh)?$') ||
+          (has(c.volumeMounts) && string(a).contains('.sh'))))) ||
+          (c.?env.orValue(null) != null && c.env.exists(e, size(e.name) < 30 &&
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
+  - name: workloads.validate-open.plimsoll.dev
+    clientConfig:
+      service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
+    rules: *workloads
+    failurePolicy: Ignore
+    timeoutSeconds: 3
+    sideEffects: None
+    admissionReviewVersions: [v1]
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, plimsoll-system]}
+        - {key: plimsoll.dev/mode, operator: NotIn, values: ["off"]}
+    matchConditions:
+      - name: not-being-deleted
+        expression: "!has(object.metadata.deletionTimestamp)"
+      - *may-be-redis
+      - *not-argo-diff
+      - &may-fail-open
+        name: may-fail-open
+        expression: >-
+          (oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
+          object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) ||
+          !((oldObject != null && 'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
+          [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
+          size(object.spec.template.spec.containers) + size(init) > 64 ||
+          [object.spec.template.spec.containers + init.filter(c, c.?restartPolicy.orValue('') == 'Always')].exists(running,
+          running.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null), c.?env.orValue(null)].map(l,
+          l == null ? 0 : size(l)).sum()).sum() > 2000 ||
+          running.map(c, [c.?command.orValue(null), c.?args.orValue(null)].map(l,
+          l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() > 32768 ||
+          running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb', 'sentinel', 'redis-server', 'redis-master'] ||
+          [c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 || t.matches(
+          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) ||
+          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) ||
+          [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
+          string(a).matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)($|[^a-z])') ||
+          string(a).matches('^--(maxmemory|appendonly|replicaof)|/(start|run)([.]sh)?$') ||
+          (has(c.volumeMounts) && string(a).contains('.sh'))))) ||
+          (c.?env.orValue(null) != null && c.env.exists(e, size(e.name) < 30 &&
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))))
   # Workloads that only some clusters have. Their fields get no defaults and may be null, and a Rollout may have no template.
   - name: custom-workloads.validate.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
-    rules:
+    rules: &custom-workloads
       - apiGroups: [argoproj.io]
         apiVersions: ["*"]
         resources: [rollouts]
@@ -394,7 +584,8 @@ webhooks:
         expression: "!has(object.metadata.deletionTimestamp)"
       - name: has-containers
         expression: "object.?spec.?template.?spec.?containers.orValue(null) != null"
-      - name: may-be-redis
+      - &custom-may-be-redis
+        name: may-be-redis
         expression: >-
           size(object.spec.template.spec.containers) > 64 ||
           object.spec.template.spec.containers.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null)].map(l,
@@ -408,11 +599,35 @@ webhooks:
           [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null &&
           l.exists(a, a != null && string(a).contains('-se') &&
           ['redis', 'valkey', 'keydb'].exists(n, a.contains(n + '-server') || a.contains(n + '-sentinel')))))
+      - *not-argo-diff
+      - *changes-spec-or-mark
+      - *shows-a-server
+  - name: custom-workloads.validate-open.plimsoll.dev
+    clientConfig:
+      service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
+    rules: *custom-workloads
+    failurePolicy: Ignore
+    timeoutSeconds: 3
+    sideEffects: None
+    admissionReviewVersions: [v1]
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, plimsoll-system]}
+        - {key: plimsoll.dev/mode, operator: NotIn, values: ["off"]}
+    matchConditions:
+      - name: not-being-deleted
+        expression: "!has(object.metadata.deletionTimestamp)"
+      - name: has-containers
+        expression: "object.?spec.?template.?spec.?containers.orValue(null) != null"
+      - *custom-may-be-redis
+      - *not-argo-diff
+      - *may-fail-open
   # A ReplicaSet or ReplicationController that somebody applies starts Pods as a Deployment does.
   - name: controllers.validate.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
-    rules:
+    rules: &controllers
       - apiGroups: [apps]
         apiVersions: [v1]
         resources: [replicasets]
@@ -437,45 +652,40 @@ webhooks:
       - name: not-being-deleted
         expression: "!has(object.metadata.deletionTimestamp)"
       # Behind most of them a Deployment, or a custom resource, says all. Any other owner excuses nothing.
-      - name: belongs-to-nobody
+      - &belongs-to-nobody
+        name: belongs-to-nobody
         expression: >-
           !object.metadata.?ownerReferences.orValue([]).exists(o, o.?controller.orValue(false) &&
           (o.kind == 'Deployment' || (o.apiVersion.contains('.') && !o.apiVersion.contains('.k8s.io/'))))
-      # This webhook fails closed, so clients, exporters, proxies and scripts that wait for a Redis are left out.
-      - name: may-be-redis
-        expression: >-
-          size(object.metadata.?labels.orValue({})) > 500 ||
-          size(object.spec.template.spec.containers) + size(object.spec.template.spec.?initContainers.orValue([])) > 64 ||
-          [(object.spec.template.spec.containers +
-          object.spec.template.spec.?initContainers.orValue([]).filter(c, c.?restartPolicy.orValue('') == 'Always')).filter(c,
-          !((c.?command.orValue([]) + c.?args.orValue([]) + [''])[0] in
-          ['redis-cli', 'valkey-cli', 'keydb-cli', 'redis-benchmark', 'valkey-benchmark', 'redis_exporter', '/redis_exporter', 'sleep']) &&
-          (size(c.?image.orValue('')) > 256 || !c.?image.orValue('').matches(
-          '(exporter[^/]*|redisinsight[^/]*|(-proxy|(^|/)(redis-(commander|operator|shake)|envoy|haproxy|twemproxy))([:@][^/]*)?)$')))
-          ].exists(others, others != [] && (
-          object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('redis|valkey|keydb') &&
-          !object.metadata.labels[k].matches('exporter|client|commander|insight')) ||
-          others.map(c, size(c.?command.orValue([])) + size(c.?args.orValue([])) +
-          size(c.?ports.orValue([])) + size(c.?env.orValue([]))).sum() > 2000 ||
-          [others.map(c, (c.?command.orValue([]) + c.?args.orValue([])).map(a, size(a)).sum()).sum()].exists(length,
-          length > 2000000 || others.exists(c, size(c.?image.orValue('')) > 256 ||
-          (c.name.matches('redis|valkey|keydb|sentinel') && !c.name.matches('exporter|client|wait')) ||
-          c.?image.orValue('').matches('redis|valkey|keydb') ||
-          c.?ports.orValue([]).exists(p, p.containerPort in [6379, 26379]) ||
-          (c.?command.orValue([]) + c.?args.orValue([])).exists(a,
-          (length > 700000 || a.contains('redis') || a.contains('valkey') || a.contains('keydb') || a.contains('sentinel')) && (
-          (a.contains('-se') && (length > 32768 || a.matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])'))) ||
-          (a.contains('.conf') && (length > 32768 || a.matches('(redis|valkey|keydb|sentinel)[^ ]*[.]conf($|[^a-z])'))) ||
-          (a.contains('.sh') && (length > 32768 || (a.matches('(redis|valkey|keydb|sentinel)[^ ]*[.]sh($|[^a-z])') &&
-          (!a.matches('(wait|check|ping|ready)[^ /]*[.]sh') || a.matches('(start|run)[-_](redis|valkey|keydb|sentinel)'))))))) ||
-          c.?env.orValue([]).exists(e, size(e.name) < 30 &&
-          (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) &&
-          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
+      - *may-be-redis
+      - *not-argo-diff
+      - *changes-spec-or-mark
+      - *shows-a-server
+  - name: controllers.validate-open.plimsoll.dev
+    clientConfig:
+      service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
+    rules: *controllers
+    failurePolicy: Ignore
+    timeoutSeconds: 3
+    sideEffects: None
+    admissionReviewVersions: [v1]
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, plimsoll-system]}
+        - {key: plimsoll.dev/mode, operator: NotIn, values: ["off"]}
+    matchConditions:
+      - name: not-being-deleted
+        expression: "!has(object.metadata.deletionTimestamp)"
+      - *belongs-to-nobody
+      - *may-be-redis
+      - *not-argo-diff
+      - *may-fail-open
   # Operators' resources. A rule for a kind that is not installed matches nothing. `/status` carries a blanked spec.
   - name: resources.validate.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
-    rules:
+    rules: &resources
       - apiGroups: [redis.redis.opstreelabs.in]
         apiVersions: [v1beta2]
         resources: [redis, redisreplications, redissentinels, redisclusters]
@@ -504,6 +714,30 @@ webhooks:
       # Denying the removal of a finalizer would hang the deletion.
       - name: not-being-deleted
         expression: "!has(object.metadata.deletionTimestamp)"
+      - *not-argo-diff
+      - *changes-spec-or-mark
+  - name: resources.validate-open.plimsoll.dev
+    clientConfig:
+      service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
+    rules: *resources
+    failurePolicy: Ignore
+    timeoutSeconds: 3
+    sideEffects: None
+    admissionReviewVersions: [v1]
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, plimsoll-system]}
+        - {key: plimsoll.dev/mode, operator: NotIn, values: ["off"]}
+    matchConditions:
+      - name: not-being-deleted
+        expression: "!has(object.metadata.deletionTimestamp)"
+      - *not-argo-diff
+      - name: may-fail-open
+        expression: >-
+          (oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
+          object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue(''))
   - name: scale.validate.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
@@ -545,6 +779,7 @@ webhooks:
       - name: starts-pods
         expression: >-
           object.spec.?replicas.orValue(0) > 0 && object.spec.?replicas.orValue(0) != oldObject.spec.?replicas.orValue(0)
+      - *not-argo-diff
   - name: configmaps.validate.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
@@ -576,6 +811,7 @@ webhooks:
           object.?data.orValue({}).exists(k, k.matches('redis|valkey|keydb|sentinel') ||
           (k.endsWith('.conf') && !object.data[k].contains('{')) ||
           object.data[k].contains('maxmemory') || object.data[k].contains('appendonly'))
+      - *not-argo-diff
   - name: services.validate.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
@@ -606,6 +842,7 @@ webhooks:
           size(object.spec.?selector.orValue({})) > 500 || size(object.spec.?ports.orValue([])) > 500 ||
           object.spec.?selector.orValue({}).exists(k, object.spec.selector[k].matches('redis|valkey|keydb')) ||
           object.spec.?ports.orValue([]).exists(p, p.port in [6379, 26379, 16379] || p.?targetPort.orValue(0) in [6379, 26379, 16379])
+      - *not-argo-diff
   - name: pods.validate.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
@@ -640,6 +877,7 @@ webhooks:
           c.?ports.orValue([]).exists(p, p.containerPort in [6379, 26379]) ||
           (c.?command.orValue([]) + c.?args.orValue([])).exists(a, (a.contains('-server') || a.contains('-sentinel')) &&
           ['redis', 'valkey', 'keydb'].exists(n, a.contains(n + '-server') || a.contains(n + '-sentinel'))))
+      - *not-argo-diff
   - name: resize.validate.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
@@ -674,6 +912,7 @@ webhooks:
           c.?ports.orValue([]).exists(p, p.containerPort in [6379, 26379]) ||
           (c.?command.orValue([]) + c.?args.orValue([])).exists(a, (a.contains('-server') || a.contains('-sentinel')) &&
           ['redis', 'valkey', 'keydb'].exists(n, a.contains(n + '-server') || a.contains(n + '-sentinel'))))
+      - *not-argo-diff
   # A claim that keeps its size can't get too small: binding it, or removing a finalizer, is nobody's business.
   - name: claims.validate.plimsoll.dev
     clientConfig:
@@ -705,6 +944,7 @@ webhooks:
       - name: changes-its-size
         expression: >-
           request.operation == 'CREATE' || object.spec.?resources.orValue({}) != oldObject.spec.?resources.orValue({})
+      - *not-argo-diff
   # Our own kinds: an error is told to who makes it. One that slips in is told by its status, and changes nothing.
   - name: policies.validate.plimsoll.dev
     clientConfig:
@@ -720,3 +960,5 @@ webhooks:
     sideEffects: None
     admissionReviewVersions: [v1]
     matchPolicy: Equivalent
+    matchConditions:
+      - *not-argo-diff

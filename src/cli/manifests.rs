@@ -101,8 +101,8 @@ impl ManifestsCommand {
     fn configure_webhooks(&self, configuration: &mut Value, bundle: Option<&str>) {
         let namespace = &self.installation.namespace;
         if self.cert_manager {
-            let annotations = json!({"cert-manager.io/inject-ca-from": format!("{namespace}/plimsoll-tls")});
-            configuration["metadata"]["annotations"] = annotations;
+            let certificate = json!(format!("{namespace}/plimsoll-tls"));
+            configuration["metadata"]["annotations"]["cert-manager.io/inject-ca-from"] = certificate;
         }
         let mut excluded = vec!["kube-system", namespace.as_str()];
         excluded.dedup();

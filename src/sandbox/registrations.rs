@@ -119,20 +119,24 @@ impl Hooks {
         rules.any(|rule| rule.names(object))
     }
 
-    /// Which webhook is called.
+    /// Returns the first webhook that is called, or why the first one for the kind is not.
     pub(crate) fn called(&self, stage: Stage, asking: &Asking) -> Called {
         let hooks = match stage {
             Stage::Mutate => &self.mutating,
             Stage::Validate => &self.validating,
         };
         let operation = if asking.old.is_some() { "UPDATE" } else { "CREATE" };
+        let mut kept_away = None;
         for hook in hooks {
             let mut rules = hook.registration.rules.iter();
             if rules.any(|rule| rule.names(asking.object) && lists(&rule.operations, operation)) {
-                return hook.called(asking, operation, &self.namespaces);
+                match hook.called(asking, operation, &self.namespaces) {
+                    called @ Called::Yes { .. } => return called,
+                    other => kept_away = kept_away.or(Some(other)),
+                }
             }
         }
-        Called::Never
+        kept_away.unwrap_or(Called::Never)
     }
 }
 
@@ -173,7 +177,7 @@ impl Hook {
             match condition.holds(&subject) {
                 Ok(true) => {}
                 Ok(false) => return Called::KeptAway(format!("the match condition {} does not hold", condition.name)),
-                Err(why) => note = Some(self.note(condition, &why)),
+                Err(why) => note = note.or_else(|| Some(self.note(condition, &why))),
             }
         }
         Called::Yes { webhook: self.registration.name.clone(), note }
@@ -269,9 +273,11 @@ mod tests {
         for kind in Kind::all().iter().filter(|kind| kind.is_operator_resource()) {
             let mut resource = object(kind.name, "a");
             resource["apiVersion"] = kind.api_version.into();
-            for is_update in [false, true] {
-                assert_eq!(called(Stage::Mutate, &resource, is_update, &[]), yes("resources.mutate.plimsoll.dev"));
-                assert_eq!(called(Stage::Validate, &resource, is_update, &[]), yes("resources.validate.plimsoll.dev"));
+            for (is_unchanged, open) in [(false, ""), (true, "-open")] {
+                for (stage, verb) in [(Stage::Mutate, "mutate"), (Stage::Validate, "validate")] {
+                    let webhook = format!("resources.{verb}{open}.plimsoll.dev");
+                    assert_eq!(called(stage, &resource, is_unchanged, &[]), yes(&webhook));
+                }
             }
         }
     }
@@ -349,11 +355,15 @@ mod tests {
         {
             let kind = match name.split('.').next().unwrap() {
                 "custom-workloads" => "custom-workloads",
-                _ if failure_policy == "Fail" => "those that fail closed",
+                "resources" => "resources",
+                _ if failure_policy == "Fail" || name.contains("-open.") => "those that fail closed",
                 "resize" => "pods",
                 kind => kind,
             };
             for MatchCondition { name, expression } in match_conditions {
+                if ["shows-a-server", "may-fail-open"].contains(&name.as_str()) {
+                    continue; // They have bounds of their own, and the next test compares them.
+                }
                 assert_eq!(conditions.entry((kind, name)).or_insert(expression), expression, "{kind} {name}");
                 for found in bound.captures_iter(expression) {
                     let (sized, most) = (found[1].replace("spec.template.spec", "spec"), &found[2]);
@@ -362,6 +372,28 @@ mod tests {
             }
         }
         assert_eq!(sizes.len(), 14, "{sizes:#?}");
+    }
+
+    /// Otherwise a request would be judged twice, or not at all.
+    #[test]
+    fn an_open_webhook_gets_exactly_what_the_closed_one_leaves() {
+        let hooks = Hooks::shipped(BTreeMap::new()).unwrap();
+        let all: Vec<_> = hooks.mutating.iter().chain(&hooks.validating).map(|hook| &hook.registration).collect();
+        let mut pairs = 0;
+        for open in all.iter().filter(|webhook| webhook.name.contains("-open.")) {
+            let closed = all.iter().find(|webhook| webhook.name == open.name.replace("-open.", ".")).unwrap();
+            let (rest, shared) = open.match_conditions.split_last().unwrap();
+            for (ours, theirs) in shared.iter().zip(&closed.match_conditions) {
+                assert_eq!(ours.expression, theirs.expression, "{}", open.name);
+            }
+            let mut negated = Vec::new();
+            for MatchCondition { expression, .. } in &closed.match_conditions[shared.len()..] {
+                negated.push(expression.strip_prefix('!').map_or_else(|| format!("!({expression})"), str::to_owned));
+            }
+            assert_eq!(rest.expression, negated.join(" || "), "{}", open.name);
+            pairs += 1;
+        }
+        assert_eq!(pairs, 6);
     }
 
     #[test]

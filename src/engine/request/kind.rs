@@ -34,6 +34,7 @@ impl RequestKind {
             (KindRole::Workload, _, None) if Maker::of(&request.object, &request.user).is_some() => Self::Child,
             (KindRole::Workload, _, None) => Self::Workload,
             (KindRole::Workload, _, Some("scale")) => Self::Scale,
+            (KindRole::Controller, _, None) if is_orphaning(request) => Self::Other,
             (KindRole::Controller, _, None) if !is_made_from_another(&request.object) => Self::Workload,
             (_, "ConfigMap", None) => Self::ConfigMap,
             (_, "Service", None) => Self::Service,
@@ -51,6 +52,12 @@ impl RequestKind {
     pub(crate) fn is_judged_by_workloads(self) -> bool {
         matches!(self, Self::ConfigMap | Self::Service | Self::Claim)
     }
+}
+
+/// Returns true if an update takes an object from its owner, as the garbage collector does, and leaves its spec alone.
+fn is_orphaning(request: &Request) -> bool {
+    let spec = request.object.get("spec");
+    request.old.as_deref().is_some_and(|old| is_made_from_another(old) && old.get("spec") == spec)
 }
 
 /// Returns true if a Redis operator sends an object that it makes of a resource. The resource is judged in its place.

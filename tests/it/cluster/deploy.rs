@@ -48,7 +48,7 @@ fn the_shipped_configurations_ask_for_little() {
             assert_eq!(hook["sideEffects"], "None", "{name}");
             let is_of_servers =
                 name.contains("workloads.") || name.starts_with("controllers.") || name.starts_with("resources.");
-            let must = is_of_servers && !name.starts_with("workloads.mutate.");
+            let must = is_of_servers && !name.starts_with("workloads.mutate.") && !name.contains("-open.");
             assert_eq!(hook["failurePolicy"], if must { "Fail" } else { "Ignore" }, "{name}");
             for rule in hook["rules"].as_array().unwrap() {
                 for operation in rule["operations"].as_array().unwrap() {

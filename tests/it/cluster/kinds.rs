@@ -11,20 +11,20 @@ use crate::support::statefulset::statefulset;
 const ABOVE: &str = "maxmemory-above-ratio";
 const CONTAINER: &str = "/spec/template/spec/containers/0";
 /// API version, kind and resource.
-const KINDS: [[&str; 3]; 4] = [
+pub(super) const KINDS: [[&str; 3]; 4] = [
     ["argoproj.io/v1alpha1", "Rollout", "rollouts.argoproj.io"],
     ["apps.kruise.io/v1beta1", "StatefulSet", "statefulsets.apps.kruise.io"],
     ["apps.kruise.io/v1alpha1", "CloneSet", "clonesets.apps.kruise.io"],
     ["apps.openshift.io/v1", "DeploymentConfig", "deploymentconfigs.apps.openshift.io"],
 ];
 
-fn install(cluster: &ControlPlane) {
+pub(super) fn install(cluster: &ControlPlane) {
     let file = root().join("tests/fixtures/workload-definitions.yaml");
     cluster.kubectl(&["apply", "--server-side", "-f", file.to_str().unwrap()], "").done();
     cluster.kubectl(&["wait", "--for=condition=Established", "-f", file.to_str().unwrap()], "").done();
 }
 
-fn workload([version, kind, _]: [&str; 3], name: &str, args: &[&str]) -> Value {
+pub(super) fn workload([version, kind, _]: [&str; 3], name: &str, args: &[&str]) -> Value {
     let mut object =
         statefulset(name).args(args).volume("data", "/data", json!({"hostPath": {"path": "/mnt"}})).build_as(kind);
     object["apiVersion"] = json!(version);

@@ -4,6 +4,7 @@
 {{- $excluded := concat (list "kube-system" .Release.Namespace) (default list .Values.excludedNamespaces) | uniq }}
 {{- range .Files.Get "files/manifests/webhooks.yaml" | splitList "\n---" }}
 {{- $configuration := fromYaml . }}
+{{- $stored := dig "webhooks" list (lookup $configuration.apiVersion $configuration.kind "" $name) }}
 {{- range $webhook := $configuration.webhooks }}
   {{- $_ := set $webhook.clientConfig.service "name" $name }}
   {{- $_ = set $webhook.clientConfig.service "namespace" $.Release.Namespace }}
@@ -19,14 +20,25 @@
   {{- range dig "namespaceSelector" "matchExpressions" list $webhook }}
     {{- if eq .key "kubernetes.io/metadata.name" }}{{ $_ = set . "values" $excluded }}{{ end }}
   {{- end }}
+  {{- /* What AKS has added stays: a server-side apply that removed it would conflict. */}}
+  {{- range $stored }}
+    {{- if and (eq .name $webhook.name) $webhook.namespaceSelector }}
+      {{- range dig "namespaceSelector" "matchExpressions" list . }}
+        {{- if has .key (list "control-plane" "kubernetes.azure.com/managedby") }}
+          {{- $_ = set $webhook.namespaceSelector "matchExpressions" (append $webhook.namespaceSelector.matchExpressions .) }}
+        {{- end }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
 {{- end }}
 ---
 apiVersion: {{ $configuration.apiVersion }}
 kind: {{ $configuration.kind }}
 metadata:
   {{- include "plimsoll.clusterMetadata" (list $ "plimsoll" "") | nindent 2 }}
-  {{- if eq $.Values.certificates.source "cert-manager" }}
   annotations:
+    {{- toYaml $configuration.metadata.annotations | nindent 4 }}
+  {{- if eq $.Values.certificates.source "cert-manager" }}
     cert-manager.io/inject-ca-from: {{ $.Release.Namespace }}/{{ $name }}-tls
   {{- end }}
 {{ pick $configuration "webhooks" | toYaml }}
