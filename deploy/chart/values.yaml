@@ -5,11 +5,14 @@
 mode: observe
 # The profile for workloads that no RedisPolicy matches: baseline, production or cache.
 profile: baseline
-# The version whose rules the profile enforces; newer rules only audit. Set it yourself to keep it across chart upgrades.
+# The version whose rules the profile enforces; newer rules only audit. The newest is "0.3", which suits a new installation.
 # With "", rules newer than 0.1 warn at most.
 ruleset: "0.2"
 # Namespaces that the webhook never sees, besides kube-system and the release's own.
 excludedNamespaces: []
+# RedisPolicy objects, as name: spec (docs/policies.md). They are deleted with the release.
+#   payments: {extends: production, priority: 100, match: {namespaces: [payments]}, rules: {too-few-sentinels: "off"}}
+policies: {}
 
 image:
   repository: plimsoll
@@ -29,6 +32,9 @@ replicas: 2
 resources:
   requests: {cpu: 50m, memory: 128Mi}
   limits: {memory: 128Mi}
+# Under enforce, a drain leaves one replica running. On a single node it would wait for ever: set false there.
+podDisruptionBudget:
+  enabled: true
 # For clusters whose API server can't reach Pod addresses. Needs free ports, a node for each replica, and a namespace at
 # Pod Security level privileged.
 hostNetwork: false
@@ -93,6 +99,13 @@ networkPolicy:
   # The API servers, such as [{ipBlock: {cidr: 192.0.2.10/32}}].
   webhookFrom: []
   metricsFrom: []
+  # Also restricts egress, or allows it where a default denies it. It covers the Pods of `helm test` and of the cleanup too.
+  egress:
+    enabled: false
+    # NetworkPolicy egress rules. The Pods need only the API server, and DNS where it is given by name.
+    rules:
+      - ports: [{port: 443, protocol: TCP}, {port: 6443, protocol: TCP}, {port: 8443, protocol: TCP}]
+      - ports: [{port: 53, protocol: UDP}, {port: 53, protocol: TCP}]
 
 metrics:
   service:

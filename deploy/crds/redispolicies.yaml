@@ -24,27 +24,21 @@ spec:
     - name: Mode
       type: string
       jsonPath: .status.mode
-      priority: 0
     - name: Extends
       type: string
       jsonPath: .spec.extends
-      priority: 0
     - name: Priority
       type: integer
       jsonPath: .spec.priority
-      priority: 0
     - name: Accepted
       type: string
       jsonPath: .status.conditions[?(@.type=="Accepted")].status
-      priority: 0
     - name: Active
       type: string
       jsonPath: .status.conditions[?(@.type=="Active")].status
-      priority: 0
     - name: Age
       type: date
       jsonPath: .metadata.creationTimestamp
-      priority: 0
     schema:
       openAPIV3Schema:
         type: object

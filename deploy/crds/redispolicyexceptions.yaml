@@ -28,23 +28,18 @@ spec:
     - name: Workload
       type: string
       jsonPath: .spec.workload.name
-      priority: 0
     - name: Rules
       type: string
       jsonPath: .spec.rules
-      priority: 0
     - name: Expires
       type: string
       jsonPath: .spec.expires
-      priority: 0
     - name: Active
       type: string
       jsonPath: .status.conditions[?(@.type=="Active")].status
-      priority: 0
     - name: Age
       type: date
       jsonPath: .metadata.creationTimestamp
-      priority: 0
     schema:
       openAPIV3Schema:
         type: object

@@ -18,6 +18,7 @@ metadata:
   labels: {app.kubernetes.io/name: plimsoll}
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {app.kubernetes.io/name: plimsoll}
 ---

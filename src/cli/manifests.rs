@@ -83,6 +83,9 @@ impl ManifestsCommand {
                 }
             } else if object["webhooks"].is_array() {
                 self.configure_webhooks(object, bundle.as_deref());
+            } else if object["kind"] == "PodDisruptionBudget" && !matches!(self.mode, Mode::Enforce) {
+                // Requests pass without Plimsoll, so no drain waits for it.
+                object["spec"]["maxUnavailable"] = json!("100%");
             }
         }
         Ok(objects)

@@ -100,6 +100,7 @@ impl Health for AuditStatus {
 
 /// Watches and writes as long as no other replica does.
 async fn lead(audit: &ContinuousAudit, lease: &mut Lease) {
+    lease.set_own_account_as_owner().await;
     loop {
         lease.acquire().await;
         tokio::select! {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use std::{fs, process};
 
 use jiff::Timestamp;
+use k8s_openapi::api::authentication::v1::SelfSubjectReview;
 use k8s_openapi::api::coordination::v1::{Lease as LeaseObject, LeaseSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{MicroTime, OwnerReference};
 use kube::api::{ObjectMeta, PostParams};
@@ -42,6 +43,25 @@ impl Lease {
     /// Names the object with which a Lease that we create is deleted.
     pub(crate) fn set_owner(&mut self, owner: OwnerReference) {
         self.owner = Some(owner);
+    }
+
+    /// Makes our own ServiceAccount that object, if we run as one of the Lease's namespace. Every user may ask who they are.
+    pub(crate) async fn set_own_account_as_owner(&mut self) {
+        let reviews = Api::<SelfSubjectReview>::all(self.api.clone().into_client());
+        let review = timeout(DEADLINE, reviews.create(&PostParams::default(), &SelfSubjectReview::default())).await;
+        let Ok(Ok(review)) = review else { return };
+        let user = review.status.and_then(|status| status.user_info).unwrap_or_default();
+        let prefix = format!("system:serviceaccount:{}:", self.api.namespace().unwrap_or_default());
+        let name = user.username.as_deref().and_then(|name| name.strip_prefix(&prefix));
+        if let (Some(name), Some(uid)) = (name, user.uid) {
+            self.set_owner(OwnerReference {
+                api_version: "v1".to_owned(),
+                kind: "ServiceAccount".to_owned(),
+                name: name.to_owned(),
+                uid,
+                ..OwnerReference::default()
+            });
+        }
     }
 
     /// Waits until we hold the lease.

@@ -108,7 +108,28 @@ securityContext:
 {{- define "plimsoll.hook" -}}
 helm.sh/hook: {{ first . }}
 helm.sh/hook-weight: {{ last . | quote }}
-helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded{{ if eq (first .) "test" }},hook-failed{{ end }}
+{{- end -}}
+
+{{/* Not empty if `lookup` sees a cluster. It sees none under `helm template`, with which Argo CD renders a chart. */}}
+{{- define "plimsoll.seesCluster" -}}
+{{- if lookup "v1" "Namespace" "" "kube-system" }}true{{ end -}}
+{{- end -}}
+
+{{/* Not empty if an object that was looked up belongs to this release. Takes (list $ OBJECT). */}}
+{{- define "plimsoll.owns" -}}
+{{- $release := (first .).Release -}}
+{{- $annotations := dig "metadata" "annotations" dict (last .) -}}
+{{- $owner := print (get $annotations "meta.helm.sh/release-namespace") "/" (get $annotations "meta.helm.sh/release-name") -}}
+{{- if eq $owner (print $release.Namespace "/" $release.Name) }}true{{ end -}}
+{{- end -}}
+
+{{/* The spec of a NetworkPolicy that lets a hook's Pod out. Takes (list $ APP). */}}
+{{- define "plimsoll.hookEgress" -}}
+podSelector:
+  matchLabels: {app.kubernetes.io/name: {{ last . }}}
+policyTypes: [Egress]
+egress: {{ toJson (first .).Values.networkPolicy.egress.rules }}
 {{- end -}}
 
 {{/* The apps of the release that serve metrics, with the suffixes of their objects. */}}

@@ -22,6 +22,9 @@
 {{- if and .Values.audit.live.credentialsSecret (not .Values.audit.live.enabled) -}}
   {{- fail "audit.live.credentialsSecret needs audit.live.enabled" -}}
 {{- end -}}
+{{- if and (dig "egress" "enabled" false .Values.networkPolicy) (not .Values.networkPolicy.enabled) -}}
+  {{- fail "networkPolicy.egress.enabled needs networkPolicy.enabled" -}}
+{{- end -}}
 {{- if eq (int .Values.ports.webhook) (int .Values.ports.metrics) -}}
   {{- fail "ports.webhook and ports.metrics must differ" -}}
 {{- end -}}

@@ -8,7 +8,12 @@ metadata:
 spec:
   podSelector:
     matchLabels: {app.kubernetes.io/name: {{ $app }}}
+  {{- if dig "egress" "enabled" false $.Values.networkPolicy }}
+  policyTypes: [Ingress, Egress]
+  egress: {{ toJson $.Values.networkPolicy.egress.rules }}
+  {{- else }}
   policyTypes: [Ingress]
+  {{- end }}
   ingress:
     {{- if eq $app "plimsoll" }}
     - ports: [{port: webhook, protocol: TCP}]

@@ -108,7 +108,12 @@ impl KindDefinition<'_> {
 }
 
 fn build_column(name: &str, kind: &str, path: &str, priority: u8) -> Value {
-    json!({"name": name, "type": kind, "jsonPath": path, "priority": priority})
+    let mut column = json!({"name": name, "type": kind, "jsonPath": path});
+    // The API server drops a priority of 0, and Argo CD would report that as drift.
+    if priority > 0 {
+        column["priority"] = json!(priority);
+    }
+    column
 }
 
 fn build_condition_column(name: &str) -> Value {

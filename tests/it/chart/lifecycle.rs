@@ -18,7 +18,7 @@ const POLICY: &str =
 const WRITTEN: &str = "d3JpdHRlbg==";
 
 /// A control plane for one of these tests at a time: an installation covers the whole cluster.
-fn exclusive(test: &str) -> Option<MutexGuard<'static, ControlPlane>> {
+pub(super) fn exclusive(test: &str) -> Option<MutexGuard<'static, ControlPlane>> {
     static CLUSTER: OnceLock<Result<Mutex<ControlPlane>, String>> = OnceLock::new();
     if !has_controllers() {
         left_out(test, "kube-controller-manager is absent");
@@ -53,7 +53,7 @@ fn certificates(cluster: &ControlPlane) -> (Vec<String>, Value) {
     (bundles, cluster.get("secret", SYSTEM, "plimsoll-tls")["data"].clone())
 }
 
-fn failure_policy(cluster: &ControlPlane) -> String {
+pub(super) fn failure_policy(cluster: &ControlPlane) -> String {
     cluster.get(CONFIGURATIONS[1], SYSTEM, "plimsoll")["webhooks"][0]["failurePolicy"].as_str().unwrap().to_owned()
 }
 

@@ -21,7 +21,7 @@ const OLDEST: &str = "--kube-version=1.30.0";
 /// Objects by `Kind/name`.
 type Objects = BTreeMap<String, Value>;
 
-fn template(helm: &str, release: &str, namespace: &str, more: &[&str]) -> Ran {
+pub(super) fn template(helm: &str, release: &str, namespace: &str, more: &[&str]) -> Ran {
     let mut command = Command::new(tool(helm).unwrap());
     run(
         command.args(["template", release, CHART, OLDEST, "-n", namespace]).args(more).env("KUBECONFIG", "/dev/null"),
@@ -34,7 +34,7 @@ fn render(helm: &str, values: &str) -> Objects {
     by_name(&template(helm, "plimsoll", "guard", &["--no-hooks", "--set", values]).done())
 }
 
-fn by_name(manifests: &str) -> Objects {
+pub(super) fn by_name(manifests: &str) -> Objects {
     let mut objects = Objects::new();
     for object in documents(manifests).into_iter().filter(Value::is_object) {
         let name = format!("{}/{}", object["kind"].as_str().unwrap(), object["metadata"]["name"].as_str().unwrap());
@@ -48,7 +48,7 @@ fn by_name(manifests: &str) -> Objects {
 fn assert_same(mut chart: Objects, plain: &str) {
     let mut plain = by_name(plain);
     plain.remove("Namespace/guard").unwrap();
-    chart.retain(|name, _| !name.starts_with("CustomResourceDefinition/") && !name.starts_with("Lease/"));
+    chart.retain(|name, _| !name.starts_with("CustomResourceDefinition/"));
     assert_eq!(chart.keys().collect::<Vec<_>>(), plain.keys().collect::<Vec<_>>());
     for (name, mut object) in chart {
         for pointer in ["/metadata/labels", "/spec/template/metadata/labels"] {
@@ -103,7 +103,9 @@ fn the_chart_has_the_version_ruleset_and_profiles_of_the_program() {
     let (chart, schema) = (read("Chart.yaml"), read("values.schema.json"));
     let version = env!("CARGO_PKG_VERSION");
     assert_eq!([&chart["version"], &chart["appVersion"]], [version, version]);
-    assert_eq!(read("values.yaml")["ruleset"], version.rsplit_once('.').unwrap().0);
+    assert_eq!(read("values.yaml")["ruleset"], "0.2", "a newer default would make an upgrade deny more");
+    let newest = schema["properties"]["ruleset"]["enum"].as_array().unwrap().last().unwrap();
+    assert_eq!(newest, version.rsplit_once('.').unwrap().0);
     assert_eq!(schema["properties"]["profile"]["enum"], json!(PROFILE_NAMES));
 }
 
@@ -137,6 +139,8 @@ fn mistakes_are_refused_with_the_name_of_the_value() {
             ("certificates.source=secret", "certificates.secret.name"),
             ("certificates.source=secret,certificates.secret.name=a", "certificates.secret.caBundle"),
             ("certificates.secret.name=a", "certificates.source=secret"),
+            ("networkPolicy.egress.enabled=true", "networkPolicy.enabled"),
+            ("policies.all=production", "policies"),
             ("ports.metrics=9443", "ports.metrics"),
             ("extraArgs={--mode=enforce}", "extraArgs"),
             ("audit.enabled=true,audit.extraArgs={--profile=production}", "audit.extraArgs"),
@@ -172,6 +176,28 @@ fn values_reach_the_objects() {
         );
         let live = objects["ClusterRole/plimsoll-continuous-audit"]["rules"].as_array().unwrap().last().unwrap();
         assert_eq!(live["resources"], json!(["pods/portforward"]));
+    }
+}
+
+#[test]
+fn egress_rules_cover_every_pod_for_as_long_as_it_runs() {
+    for helm in helms("egress_rules_cover_every_pod_for_as_long_as_it_runs") {
+        assert_eq!(render(helm, EVERYTHING)["NetworkPolicy/plimsoll"]["spec"]["policyTypes"], json!(["Ingress"]));
+        let more = ["--set", EVERYTHING, "--set=networkPolicy.egress.enabled=true"];
+        let objects = by_name(&template(helm, "plimsoll", "guard", &more).done());
+        let of_kind =
+            |kinds: &'static [&str]| objects.values().filter(|it| kinds.iter().any(|kind| it["kind"] == *kind));
+        let hook = |object: &Value| object["metadata"]["annotations"]["helm.sh/hook"].clone();
+        assert_eq!(of_kind(&["Deployment", "Job", "Pod"]).count(), 4);
+        for workload in of_kind(&["Deployment", "Job", "Pod"]) {
+            let pod = workload.pointer("/spec/template").unwrap_or(workload);
+            let selector = json!({"app.kubernetes.io/name": pod["metadata"]["labels"]["app.kubernetes.io/name"]});
+            let policy = of_kind(&["NetworkPolicy"]).find(|it| it["spec"]["podSelector"]["matchLabels"] == selector);
+            let policy = policy.unwrap_or_else(|| panic!("no policy selects {selector}"));
+            assert_eq!(hook(policy), hook(workload));
+            assert!(policy["spec"]["policyTypes"].as_array().unwrap().contains(&json!("Egress")));
+            assert_eq!(policy["spec"]["egress"][0]["ports"][0]["port"], 443);
+        }
     }
 }
 

@@ -260,6 +260,39 @@ fn the_chart_takes_over_a_running_installation_unnoticed() {
 
 #[test]
 #[ignore = "long: `make test-all` runs it"]
+fn a_rollback_an_orphaning_and_a_drain_all_end() {
+    const TEST: &str = "a_rollback_an_orphaning_and_a_drain_all_end";
+    const VALUES: &str =
+        "mode=enforce,profile=production,audit.enabled=true,audit.replicas=1,policies.all.extends=production";
+    let Some((node, _alone)) = exclusive(TEST) else { return };
+    let Some(helm) = helms(TEST).into_iter().next() else { return };
+    let (cluster, release) = (&node.cluster, ChartRelease::usual(&node.cluster, helm));
+    let namespace = cluster.namespace("orphaned");
+    cluster.apply(&namespace, &statefulset("old").build_as("Deployment").to_string());
+    release.run("install", &[CHART, "--create-namespace", "--set", VALUES]).done();
+    await_replicas(&release);
+    release.set("audit.enabled=false");
+    release.run("rollback", &[]).done();
+    cluster.get("deployment", SYSTEM, "plimsoll-audit");
+
+    await_replicas(&release);
+    cluster.kubectl(&["delete", "deployment/old", "-n", &namespace, "--cascade=orphan", "--timeout=90s"], "").done();
+    assert_eq!(cluster.kubectl(&["delete", "replicasets", "--all", "-n", &namespace], "").done().lines().count(), 1);
+
+    for values in ["podDisruptionBudget.enabled=false", "podDisruptionBudget.enabled=true,mode=observe"] {
+        release.set(values);
+        await_replicas(&release);
+        let drained = cluster.kubectl(&["drain", "node", "--pod-selector", WEBHOOK_PODS, "--timeout=120s"], "");
+        cluster.kubectl(&["uncordon", "node"], "").done();
+        drained.done();
+    }
+
+    uninstall(&release);
+    delete_definitions(cluster);
+}
+
+#[test]
+#[ignore = "long: `make test-all` runs it"]
 fn it_runs_on_the_host_network_as_any_user_and_its_reports_go_with_the_audit() {
     const TEST: &str = "it_runs_on_the_host_network_as_any_user_and_its_reports_go_with_the_audit";
     const VALUES: &str = "mode=enforce,profile=cache,replicas=1,hostNetwork=true,ports.webhook=10270,ports.metrics=10271,\

@@ -2,7 +2,14 @@
 {{- if not .Values.audit.enabled }}
   {{- /* Only an upgrade that removes the audit cleans up. `lookup` adds a hook, and changes none of the release's objects. */}}
   {{- $audit := lookup "apps/v1" "Deployment" .Release.Namespace (print (include "plimsoll.name" .) "-audit") }}
-  {{- $event = eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $audit) .Release.Name | ternary "post-upgrade" "" }}
+  {{- $mayHaveReports := include "plimsoll.owns" (list . $audit) }}
+  {{- if not (include "plimsoll.seesCluster" .) }}
+    {{- /* Argo CD tells only the cluster's kinds. It runs the hook after each sync. */}}
+    {{- $kinds := .Capabilities.APIVersions }}
+    {{- $hasOtherKind := and (not .Values.audit.installReportDefinition) ($kinds.Has "wgpolicyk8s.io/v1alpha2/PolicyReport") }}
+    {{- $mayHaveReports = or ($kinds.Has "openreports.io/v1alpha1/Report") $hasOtherKind }}
+  {{- end }}
+  {{- $event = empty $mayHaveReports | ternary "" "post-upgrade" }}
 {{- end }}
 {{- if $event }}
 # Deletes the reports once the audit is gone. It runs last, so its failure can't keep a webhook configuration in place.
@@ -34,6 +41,17 @@ metadata:
   annotations:
     {{- include "plimsoll.hook" (list $event 1) | nindent 4 }}
 {{ include "plimsoll.binding" (list . "ClusterRole" "-cleanup" "-cleanup") }}
+{{- if dig "egress" "enabled" false .Values.networkPolicy }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "plimsoll.metadata" (list . "plimsoll-cleanup" "-cleanup") | nindent 2 }}
+  annotations:
+    {{- include "plimsoll.hook" (list $event 0) | nindent 4 }}
+spec:
+  {{- include "plimsoll.hookEgress" (list . "plimsoll-cleanup") | nindent 2 }}
+{{- end }}
 ---
 apiVersion: batch/v1
 kind: Job

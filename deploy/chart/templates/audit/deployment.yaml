@@ -51,8 +51,10 @@ spec:
         - name: live
           secret: {secretName: {{ quote . }}}
       {{- end }}
+{{- /* Argo CD manages no Leases. There the audit creates it, and it is deleted with the audit's ServiceAccount. */}}
+{{- if include "plimsoll.seesCluster" . }}
 ---
-# The audit would create it itself, but then Helm would not delete it.
+# Helm 3 can't roll back to a revision with this Lease if the audit has created it since.
 apiVersion: coordination.k8s.io/v1
 kind: Lease
 metadata:
@@ -60,4 +62,5 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "plimsoll.labels" (list . "plimsoll-audit") | nindent 4 }}
+{{- end }}
 {{- end }}

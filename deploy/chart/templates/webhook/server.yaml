@@ -10,15 +10,19 @@ spec:
   selector: {app.kubernetes.io/name: plimsoll}
   ports:
     - {name: webhook, port: 443, targetPort: webhook}
+{{- if dig "enabled" true (default dict .Values.podDisruptionBudget) }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   {{- include "plimsoll.metadata" (list . "plimsoll" "") | nindent 2 }}
 spec:
-  maxUnavailable: 1
+  # Only under enforce does a request need a replica.
+  maxUnavailable: {{ eq .Values.mode "enforce" | ternary 1 "100%" }}
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {app.kubernetes.io/name: plimsoll}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: Deployment

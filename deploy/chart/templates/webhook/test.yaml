@@ -51,6 +51,20 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $test }}}
 subjects:
   - {kind: ServiceAccount, name: {{ $test }}, namespace: {{ .Release.Namespace | quote }}}
+{{- if dig "egress" "enabled" false .Values.networkPolicy }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $test }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- $labels | nindent 4 }}
+  annotations:
+    {{- include "plimsoll.hook" (list "test" 1) | nindent 4 }}
+spec:
+  {{- include "plimsoll.hookEgress" (list . "plimsoll-test") | nindent 2 }}
+{{- end }}
 ---
 apiVersion: v1
 kind: Pod
