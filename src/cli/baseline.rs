@@ -5,6 +5,7 @@ use std::path::Path;
 
 use jiff::Timestamp;
 
+use super::args::links::refuse_links_out;
 use super::failure::Failure;
 use super::report::read_report;
 use crate::report::{BASELINE, DiffStatus, Difference, Report, SavedFinding, SavedReport};
@@ -13,6 +14,7 @@ pub(super) struct Baseline(SavedReport);
 
 impl Baseline {
     pub(super) fn read(file: &Path) -> Result<Self, Failure> {
+        refuse_links_out([&file.to_owned()])?;
         if !file.exists() {
             let help = "create it with `plimsoll check PATH --no-baseline -o json=FILE`";
             return Err(Failure::Usage(format!("{}: the baseline does not exist; {help}", file.display())));

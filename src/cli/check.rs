@@ -51,10 +51,13 @@ impl Check {
         let _progress = Progress::start();
         progress::stage("Reading manifests");
         let settings = if self.changed { self.input.load_settings_here()? } else { self.input.load_settings()? };
-        let policy_args = self.policies.with_settings(&settings);
+        let policy_args = self.policies.with_settings(&settings)?;
         let policies = policy_args.load()?;
         let baseline_file = self.baseline.as_ref().or(settings.file.baseline.as_ref());
-        let baseline = baseline_file.filter(|_| !self.no_baseline).map(|file| Baseline::read(file)).transpose()?;
+        let baseline = match baseline_file {
+            Some(file) if !self.no_baseline => Some(Baseline::read(&settings.source_of(file))?),
+            _ => None,
+        };
         let mut input = if self.changed {
             self.input.resolve_changed(&settings, policy_args.files())?
         } else {

@@ -42,7 +42,7 @@ impl Fix {
         let rules = self.rule.iter().map(|id| resolve_rule(id)).collect::<Result<_, _>>()?;
         let selection = Selection { rules, allows_unsafe: self.allows_unsafe, ..Selection::default() };
         let settings = self.input.load_settings()?;
-        let policies = self.policies.with_settings(&settings).load()?;
+        let policies = self.policies.with_settings(&settings)?.load()?;
         let mut input = self.input.resolve(&settings)?;
         input.leave_out(settings.file.baseline.as_ref());
         let stdin = read_stream(&input)?;

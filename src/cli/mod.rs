@@ -37,8 +37,9 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory as _, Parser, Subcommand};
 
+use self::args::file_names::mark_files;
 use crate::kubernetes::{Quantity, printable_lines};
-use crate::manifests::set_max_file_size;
+use crate::manifests::{answer_as_helm, set_max_file_size};
 
 pub(crate) use self::failure::Failure;
 
@@ -133,11 +134,24 @@ enum Command {
 /// Runs the command that the arguments of this process name.
 #[must_use]
 pub fn run() -> ExitCode {
-    let Plimsoll { command, max_file_size } = Plimsoll::parse();
+    if let Some(code) = answer_as_helm() {
+        return code;
+    }
+    match run_command() {
+        Ok(code) => code,
+        Err(failure) => {
+            let _ = writeln!(std::io::stderr(), "plimsoll: {}", printable_lines(&failure.to_string()));
+            ExitCode::from(failure.code())
+        }
+    }
+}
+
+fn run_command() -> Result<ExitCode, Failure> {
+    let Plimsoll { command, max_file_size } = Plimsoll::parse_from(mark_files(std::env::args_os().collect())?);
     if let Some(bytes) = max_file_size {
         set_max_file_size(bytes);
     }
-    let result = match command {
+    match command {
         Command::Check(check) => check.run(),
         Command::Fix(fix) => fix.run(),
         Command::Audit(audit) => audit.run(),
@@ -155,13 +169,6 @@ pub fn run() -> ExitCode {
         Command::Why(why) => why.run(),
         Command::Completions(completions) => completions.run(Plimsoll::command()),
         Command::Man(man) => man.run(Plimsoll::command()),
-    };
-    match result {
-        Ok(code) => code,
-        Err(failure) => {
-            let _ = writeln!(std::io::stderr(), "plimsoll: {}", printable_lines(&failure.to_string()));
-            ExitCode::from(failure.code())
-        }
     }
 }
 

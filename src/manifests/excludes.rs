@@ -6,6 +6,9 @@ use std::path::{Path, PathBuf};
 use ignore::Match;
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
 
+use super::base_checkout::BaseCheckout;
+use super::boundary::find_repository;
+
 /// Patterns in the syntax of `.gitignore`. All paths given to its methods are canonical.
 #[derive(Debug, Default)]
 pub(crate) struct Excludes {
@@ -15,6 +18,8 @@ pub(crate) struct Excludes {
     paths: Vec<PathBuf>,
     /// From a file, with its folder.
     written: Option<(PathBuf, Gitignore)>,
+    /// The checkout whose `.gitignore` files count.
+    pub(super) base: Option<BaseCheckout>,
 }
 
 impl Excludes {
@@ -38,6 +43,12 @@ impl Excludes {
     pub(crate) fn set_written(&mut self, folder: &Path, patterns: &[String]) -> Result<(), String> {
         self.written = Some((fs::canonicalize(folder).unwrap_or_default(), compile(patterns)?));
         Ok(())
+    }
+
+    /// Takes the `.gitignore` files from another checkout, and leaves that out of the search.
+    pub(crate) fn set_base(&mut self, base: &BaseCheckout) {
+        self.paths.push(base.folder.clone());
+        self.base = Some(base.clone());
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -77,16 +88,19 @@ fn matches(patterns: &Gitignore, base: &Path, path: &Path, is_folder: bool) -> b
     path.strip_prefix(base).is_ok_and(|relative| patterns.matched(relative, is_folder).is_ignore())
 }
 
-/// The `.gitignore` files that apply in a folder, outermost first, each with its own folder.
-#[derive(Default)]
-pub(super) struct GitIgnores(Vec<(PathBuf, Gitignore)>);
+/// The `.gitignore` files that apply in a folder.
+pub(super) struct GitIgnores {
+    /// Outermost first, each with its own folder.
+    files: Vec<(PathBuf, Gitignore)>,
+    base: Option<BaseCheckout>,
+}
 
 impl GitIgnores {
     /// Reads the files between the top of the repository and `root`. Returns `None` if they ignore `root` or all of its
     /// contents: a user who names such a folder wants it read.
-    pub(super) fn above(root: &Path) -> Option<Self> {
-        let mut ignores = Self::default();
-        let Some(top) = root.ancestors().find(|folder| folder.join(".git").exists()) else { return Some(ignores) };
+    pub(super) fn above(root: &Path, excludes: &Excludes) -> Option<Self> {
+        let mut ignores = Self { files: Vec::new(), base: excludes.base.clone() };
+        let Some(top) = find_repository(root) else { return Some(ignores) };
         ignores.push(top, ".git/info/exclude");
         let folders: Vec<&Path> = root.ancestors().take_while(|folder| folder.starts_with(top)).collect();
         for folder in folders.into_iter().rev() {
@@ -105,19 +119,22 @@ impl GitIgnores {
     /// Adds a file of patterns. As in git, a missing file and a bad line count as empty.
     pub(super) fn push(&mut self, folder: &Path, file: &str) {
         let mut builder = GitignoreBuilder::new(".");
-        let file = folder.join(file);
+        let mut file = folder.join(file);
+        if let Some(base) = &self.base {
+            file = base.redirect(&file);
+        }
         if file.is_file() {
             let _ = builder.add(file);
         }
-        self.0.push((folder.to_owned(), builder.build().unwrap_or_else(|_| Gitignore::empty())));
+        self.files.push((folder.to_owned(), builder.build().unwrap_or_else(|_| Gitignore::empty())));
     }
 
     pub(super) fn pop(&mut self) {
-        self.0.pop();
+        self.files.pop();
     }
 
     pub(super) fn has_folder(&self, path: &Path) -> bool {
-        for (folder, patterns) in self.0.iter().rev() {
+        for (folder, patterns) in self.files.iter().rev() {
             let Ok(relative) = path.strip_prefix(folder) else { continue };
             match patterns.matched(relative, true) {
                 Match::None => {}

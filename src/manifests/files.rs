@@ -6,6 +6,7 @@ use std::fs::{self, DirEntry, FileType};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use super::boundary::Boundary;
 use super::excludes::{Excludes, GitIgnores};
 use crate::yaml::Diagnostic;
 
@@ -36,17 +37,17 @@ pub(crate) fn list_files(path: &Path) -> (Vec<PathBuf>, Vec<Diagnostic>) {
     (listing.files, listing.errors)
 }
 
-/// Searches like [`list_files`], but leaves out excluded and git-ignored entries. With `finds_sources`, charts and
-/// kustomizations are listed apart.
-pub(super) fn search(path: &Path, excludes: &Excludes, finds_sources: bool) -> Listing {
+/// Searches like [`list_files`], but leaves out excluded and git-ignored entries, and links out of the boundary. With
+/// `finds_sources`, charts and kustomizations are listed apart.
+pub(super) fn search(path: &Path, excludes: &Excludes, boundary: &Boundary, finds_sources: bool) -> Listing {
     let root = fs::canonicalize(path).unwrap_or_default();
     let is_folder = root.is_dir();
     if excludes.has_named(&root, is_folder) {
         return Listing::default();
     }
-    let ignores = if is_folder { GitIgnores::above(&root) } else { None };
+    let ignores = if is_folder { GitIgnores::above(&root, excludes) } else { None };
     let excludes = Some(excludes).filter(|excludes| !excludes.is_empty());
-    Walk { root, excludes, ignores, finds_sources, ..Walk::default() }.run(path)
+    Walk { root, excludes, boundary: Some(boundary), ignores, finds_sources, ..Walk::default() }.run(path)
 }
 
 #[derive(Default)]
@@ -56,6 +57,7 @@ struct Walk<'a> {
     entered: BTreeSet<PathBuf>,
     root: PathBuf,
     excludes: Option<&'a Excludes>,
+    boundary: Option<&'a Boundary>,
     ignores: Option<GitIgnores>,
     finds_sources: bool,
 }
@@ -84,7 +86,8 @@ impl Walk<'_> {
             return;
         }
         let mut found: Vec<DirEntry> = Vec::new();
-        let (mut has_ignores, mut is_chart) = (false, false);
+        let mut has_ignores = self.excludes.is_some_and(|excludes| excludes.base.is_some());
+        let mut is_chart = false;
         for entry in entries {
             match entry.map(|entry| (entry.file_name(), entry)) {
                 Ok((name, _)) if name.as_encoded_bytes().starts_with(b".") => has_ignores |= name == ".gitignore",
@@ -115,28 +118,29 @@ impl Walk<'_> {
     fn entry(&mut self, entry: &DirEntry, above: &Path) {
         let path = entry.path();
         let is_manifest = path.extension().and_then(OsStr::to_str).is_some_and(|ending| ENDINGS.contains(&ending));
-        let kind = match entry.file_type() {
-            Ok(kind) if kind.is_symlink() => fs::metadata(&path).map(|metadata| metadata.file_type()),
-            kind => kind,
-        };
-        if self.is_excluded(above, path.file_name().unwrap_or_default(), kind.as_ref().is_ok_and(FileType::is_dir)) {
+        let is_link = entry.file_type().is_ok_and(|kind| kind.is_symlink());
+        let kind = if is_link { fs::metadata(&path).map(|metadata| metadata.file_type()) } else { entry.file_type() };
+        let is_folder = kind.as_ref().is_ok_and(FileType::is_dir);
+        if self.is_excluded(above, path.file_name().unwrap_or_default(), is_folder) {
             return;
         }
+        let is_wanted = if is_folder {
+            !self.ignores.as_ref().is_some_and(|ignores| ignores.has_folder(&above.join(entry.file_name())))
+        } else {
+            is_manifest || self.is_kustomization(&path)
+        };
+        if !is_wanted {
+            return;
+        }
+        let target = if is_link { fs::canonicalize(&path).ok() } else { None };
+        if target.as_ref().zip(self.boundary).is_some_and(|(target, boundary)| !boundary.holds(target)) {
+            let link = Diagnostic::of_file(&path.display().to_string(), "this link leads out of the repository");
+            return self.listing.errors.push(link.with_help("name its target on the command line too, or exclude it"));
+        }
         match kind {
-            Ok(kind) if kind.is_dir() => {
-                let here = above.join(entry.file_name());
-                if self.ignores.as_ref().is_some_and(|ignores| ignores.has_folder(&here)) {
-                    return;
-                }
-                let is_link = entry.file_type().is_ok_and(|kind| kind.is_symlink());
-                let real = if is_link { fs::canonicalize(&path) } else { Ok(here) };
-                match real {
-                    Ok(real) => self.folder(&path, &real),
-                    Err(error) => self.listing.errors.push(diagnostic(&path, &error)),
-                }
-            }
+            Ok(_) if is_folder => self.folder(&path, &target.unwrap_or_else(|| above.join(entry.file_name()))),
             Ok(kind) if kind.is_file() && self.is_kustomization(&path) => self.listing.kustomizations.push(path),
-            Ok(kind) if kind.is_file() && is_manifest => self.listing.files.push(path),
+            Ok(kind) if kind.is_file() => self.listing.files.push(path),
             Err(error) if is_manifest => self.listing.errors.push(diagnostic(&path, &error)),
             Ok(_) | Err(_) => {}
         }

@@ -5,6 +5,8 @@
 //! document by document, so that a bad one takes no other with it. Neither texts nor spans are kept: [`locate_places`]
 //! reads those files again that a finding is in.
 
+mod base_checkout;
+mod boundary;
 mod document;
 mod excludes;
 mod files;
@@ -28,6 +30,8 @@ mod unseen;
 mod workload;
 mod wrong_types;
 
+pub(crate) use self::base_checkout::BaseCheckout;
+pub(crate) use self::boundary::{Boundary, find_link_out, find_repository};
 pub(crate) use self::document::Document;
 pub(crate) use self::excludes::Excludes;
 pub(crate) use self::files::folder_of;
@@ -37,7 +41,9 @@ pub(crate) use self::misplaced::find_misplaced;
 pub(crate) use self::parallel::{count_parallel_work, map_in_parallel};
 pub(crate) use self::read::{Manifests, STDIN};
 pub(crate) use self::read_bounded::{read_file, read_stdin, set_max_file_size};
-pub(crate) use self::render::{ChartValues, Project, RenderOptions, Sources, find_sources, list_sources, normalize};
+pub(crate) use self::render::{
+    ChartValues, Project, RenderOptions, Sources, answer_as_helm, find_sources, list_sources, normalize,
+};
 pub(crate) use self::resource::has_resource;
 pub(crate) use self::set::{DocumentId, ManifestSet};
 pub(crate) use self::unjudged::name_unjudged;

@@ -29,7 +29,7 @@ pub(crate) use self::locate::{Inside, Wanted, find_spans};
 pub(crate) use self::parse::read_part;
 #[cfg(test)]
 pub(crate) use self::part::SLICED;
-pub(crate) use self::part::{Part, find_helm_namespace, split_parts};
+pub(crate) use self::part::{Part, find_helm_namespace, says_nothing, split_parts};
 pub use self::path::Path;
 pub(crate) use self::path::Segment;
 pub use self::span::{Location, Position, Span};

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
+use crate::manifests::find_repository;
 use crate::report::{Checkout, FormatOptions};
 
 /// The arguments.
@@ -25,6 +26,6 @@ impl FormatArgs {
 fn find_checkout() -> Checkout {
     let current = env::current_dir().unwrap_or_default();
     let project = env::var_os("CI_PROJECT_DIR").map(PathBuf::from).filter(|root| current.starts_with(root));
-    let git = || current.ancestors().find(|folder| folder.join(".git").exists()).map(Path::to_path_buf);
+    let git = || find_repository(&current).map(Path::to_path_buf);
     Checkout { root: project.or_else(git).unwrap_or_else(|| current.clone()), current }
 }

@@ -2,8 +2,10 @@
 
 pub(crate) mod cluster;
 pub(crate) mod diagnostics;
+pub(super) mod file_names;
 pub(crate) mod formats;
 pub(crate) mod gate;
+pub(super) mod links;
 pub(crate) mod live;
 pub(crate) mod log;
 pub(crate) mod managed_certificate;

@@ -11,6 +11,7 @@ use clap::{Arg, Args, Command, Error, ValueEnum as _};
 use jiff::Timestamp;
 
 use super::formats::FormatArgs;
+use super::links::refuse_report_link;
 use crate::cli::failure::Failure;
 use crate::cli::judged::Detail;
 use crate::cli::output::print;
@@ -57,7 +58,7 @@ pub(crate) struct Outputs {
 }
 
 impl OutputArgs {
-    /// Refuses what would mix two formats, before any work is done.
+    /// Refuses what would mix two formats or write through a link, before any work is done.
     pub(crate) fn resolve(&self) -> Result<Outputs, Failure> {
         let printed: Vec<&Output> = self.output.iter().filter(|output| output.file.is_none()).collect();
         if let [_, second, ..] = printed.as_slice() {
@@ -75,6 +76,7 @@ impl OutputArgs {
             }
             None => {}
         }
+        outputs.iter().filter_map(|output| output.file.as_ref()).try_for_each(refuse_report_link)?;
         Ok(Outputs { targets: outputs, shows_all: self.all, options: self.formats.options() })
     }
 }

@@ -6,6 +6,7 @@ use clap::{Args, ValueEnum};
 use jiff::Timestamp;
 use serde::Serialize;
 
+use super::links::refuse_links_out;
 use super::settings::Settings;
 use super::text_file::{self, POLICIES};
 use crate::cli::failure::Failure;
@@ -66,19 +67,20 @@ impl From<Mode> for policy::Mode {
 
 impl PolicyArgs {
     /// Fills in the defaults of the settings. A flag that chooses a profile replaces their policy files, and the reverse.
-    pub(crate) fn with_settings(&self, settings: &Settings) -> Self {
+    pub(crate) fn with_settings(&self, settings: &Settings) -> Result<Self, Failure> {
         let mut merged = self.clone();
-        if settings.is_given(&["policy"]) {
-            return merged;
+        if !settings.is_given(&["policy"]) {
+            if !settings.is_given(&["profile", "ruleset"]) {
+                merged.policy.clone_from(&settings.file.policy);
+            }
+            if let Some(profile) = settings.file.profile.as_ref().filter(|_| !settings.is_given(&["profile"])) {
+                merged.profile.clone_from(profile);
+            }
+            merged.ruleset = self.ruleset.or(settings.file.ruleset);
         }
-        if !settings.is_given(&["profile", "ruleset"]) {
-            merged.policy.clone_from(&settings.file.policy);
-        }
-        if let Some(profile) = settings.file.profile.as_ref().filter(|_| !settings.is_given(&["profile"])) {
-            merged.profile.clone_from(profile);
-        }
-        merged.ruleset = self.ruleset.or(settings.file.ruleset);
-        merged
+        merged.policy = merged.policy.iter().map(|file| settings.source_of(file)).collect();
+        refuse_links_out(&merged.policy)?;
+        Ok(merged)
     }
 
     /// How to call them, such as `profile baseline`.

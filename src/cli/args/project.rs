@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use clap::Args;
 
 use super::diagnostics::print_diagnostics;
+use super::links::refuse_links_out;
 use super::manifests::{ManifestArgs, print_notes};
 use super::settings::{Settings, SettingsArgs};
 use super::text_file;
@@ -15,7 +16,7 @@ use crate::cli::failure::Failure;
 use crate::cli::progress;
 use crate::fix::Bases;
 use crate::manifests::{
-    ChartValues, ManifestSet, Project, RenderOptions, Sources, find_sources, folder_of, list_sources,
+    Boundary, ChartValues, ManifestSet, Project, RenderOptions, Sources, find_sources, folder_of, list_sources,
 };
 use crate::yaml::Diagnostic;
 
@@ -83,6 +84,7 @@ impl ProjectArgs {
     }
 
     fn with_paths(&self, paths: Vec<PathBuf>, settings: &Settings) -> Result<Input, Failure> {
+        refuse_links_out(&self.values)?;
         for file in &self.values {
             if !file.is_file() {
                 let why = text_file::why(&io::ErrorKind::NotFound.into(), file.is_dir(), "a file with Helm values");
@@ -94,8 +96,11 @@ impl ProjectArgs {
         }
         let namespace = self.manifests.namespace().map(str::to_owned);
         let wants_rendering = settings.is_given(&["values", "set", "release_name", "allow_download"]);
+        // The paths of the settings stand for the project around them.
+        let project = settings.path.as_deref().filter(|_| paths == settings.file.paths).map(folder_of);
         let options = RenderOptions {
             namespace: namespace.clone().or_else(|| settings.file.namespace.clone()),
+            boundary: Boundary::around(paths.iter().chain(&project)),
             allows_download: self.allow_download,
             is_off: self.no_render || (settings.file.no_render && !wants_rendering),
             typed: ChartValues {
@@ -121,7 +126,7 @@ impl Input {
     /// Reads and renders everything, and says on standard error what could not be.
     pub(crate) fn read(&self, settings: &Settings) -> Result<Project, Failure> {
         let find = if self.options.is_off { list_sources } else { find_sources };
-        self.read_sources(find(&self.paths, &settings.excludes))
+        self.read_sources(find(&self.paths, &settings.excludes, &self.options.boundary))
     }
 
     pub(crate) fn paths(&self) -> &[PathBuf] {
@@ -131,7 +136,7 @@ impl Input {
     /// Reads as [`Self::read`] does, and the bases of overlays too. Patches and templates are never taken for manifests,
     /// also if nothing is rendered.
     pub(crate) fn read_to_edit(&self, settings: &Settings) -> Result<(Project, Option<Bases>), Failure> {
-        let mut sources = find_sources(&self.paths, &settings.excludes);
+        let mut sources = find_sources(&self.paths, &settings.excludes, &self.options.boundary);
         if self.options.is_off && !(sources.overlays.is_empty() && sources.charts.is_empty()) {
             let message = "overlays and charts are skipped, since rendering is off".to_owned();
             print_diagnostics(&[Diagnostic { message, ..Diagnostic::default() }]);
@@ -144,7 +149,7 @@ impl Input {
             return Ok((project, None));
         }
         let set = ManifestSet::read(&files, self.options.namespace.as_deref());
-        let named = canonicalize_all(&list_sources(&self.paths, &settings.excludes).files);
+        let named = canonicalize_all(&list_sources(&self.paths, &settings.excludes, &self.options.boundary).files);
         files.retain(|file| !fs::canonicalize(file).is_ok_and(|real| named.contains(&real)));
         Ok((project, Some(Bases { set, foreign: files })))
     }

@@ -7,9 +7,11 @@ use std::path::{Path, PathBuf};
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 
-use super::settings_file::SettingsFile;
+use super::links::refuse_links_out;
+use super::settings_file::{Reach, SettingsFile};
+use super::text_file;
 use crate::cli::failure::Failure;
-use crate::manifests::{Excludes, folder_of, normalize};
+use crate::manifests::{BaseCheckout, Boundary, Excludes, folder_of, normalize};
 
 const FILE: &str = "plimsoll.toml";
 
@@ -27,6 +29,11 @@ pub(crate) struct SettingsArgs {
     /// Ignore plimsoll.toml.
     #[arg(long, conflicts_with = "config")]
     no_config: bool,
+    /// Read plimsoll.toml, policies, the baseline and .gitignore files from this checkout of the repository.
+    ///
+    /// Name a checkout of the base branch, so that a pull request can't loosen its own gate.
+    #[arg(long, value_name = "DIR")]
+    settings_from: Option<PathBuf>,
 }
 
 /// The defaults of a run. Paths are relative to the working directory.
@@ -37,23 +44,46 @@ pub(crate) struct Settings {
     pub(crate) file: SettingsFile,
     /// From the file and from `--exclude`.
     pub(crate) excludes: Excludes,
+    /// From `--settings-from`.
+    base: Option<BaseCheckout>,
     given: Given,
 }
 
 impl SettingsArgs {
     /// Reads the file that is nearest to the first of `paths`, or else to the working directory.
     pub(crate) fn load(&self, paths: &[PathBuf]) -> Result<Settings, Failure> {
+        refuse_links_out(paths)?;
         let mut settings = Settings { given: self.given.clone(), ..Settings::default() };
         let typed = settings.excludes.set_typed(&self.exclude);
         typed.map_err(|error| Failure::Usage(format!("--exclude: {error}")))?;
+        let named = paths.first().map(|path| if path.is_dir() { path.clone() } else { folder_of(path) });
+        if let Some(folder) = &self.settings_from {
+            refuse_links_out([folder])?;
+            let base = BaseCheckout::new(folder, named.as_deref().unwrap_or(Path::new("."))).map_err(|error| {
+                let why = text_file::why(&error, false, "a folder with a checkout of the repository");
+                Failure::Usage(format!("--settings-from: {}: {why}", folder.display()))
+            })?;
+            settings.excludes.set_base(&base);
+            settings.base = Some(base);
+        }
         if self.no_config {
             return Ok(settings);
         }
-        let named = paths.first().map(|path| if path.is_dir() { path.clone() } else { folder_of(path) });
-        settings.path = self.config.clone().or_else(|| find_file(&named?)).or_else(|| find_file(Path::new(".")));
-        if let Some(path) = &settings.path {
-            settings.file = SettingsFile::read(path, &mut settings.excludes)?;
+        let found = self.config.clone().or_else(|| settings.find_file(&named?));
+        let Some(path) = found.or_else(|| settings.find_file(Path::new("."))) else { return Ok(settings) };
+        let source = settings.source_of(&path);
+        refuse_links_out([&source])?;
+        let folder = folder_of(&path);
+        let reach =
+            Reach { boundary: Boundary::around(paths.iter().chain([&folder])), base: settings.base.as_ref(), folder };
+        if self.config.is_none() && !reach.boundary.holds_named(&source) && settings.base.is_none() {
+            return Err(Failure::Usage(format!(
+                "{}: this link leads out of its folder; name its target with --config",
+                path.display()
+            )));
         }
+        settings.file = SettingsFile::read(&source, &reach, &mut settings.excludes)?;
+        settings.path = Some(path);
         Ok(settings)
     }
 }
@@ -63,22 +93,30 @@ impl Settings {
     pub(crate) fn is_given(&self, ids: &[&str]) -> bool {
         ids.iter().any(|id| self.given.0.contains(*id))
     }
-}
 
-/// Searches a folder and those above it, up to the top of the repository.
-fn find_file(folder: &Path) -> Option<PathBuf> {
-    let mut named = folder.to_owned();
-    for real in fs::canonicalize(folder).ok()?.ancestors() {
-        if real.join(FILE).is_file() {
-            let is_same = fs::canonicalize(&named).is_ok_and(|resolved| resolved == real);
-            return Some(if is_same { named.join(FILE) } else { real.join(FILE) });
+    /// Returns the place from which a policy, a baseline or the settings are read.
+    pub(crate) fn source_of(&self, file: &Path) -> PathBuf {
+        match &self.base {
+            Some(base) if file.as_os_str() != "-" => base.redirect(file),
+            _ => file.to_owned(),
         }
-        if real.join(".git").exists() {
-            break;
-        }
-        named = normalize(&named.join(".."));
     }
-    None
+
+    /// Searches a folder and those above it, up to the top of the repository.
+    fn find_file(&self, folder: &Path) -> Option<PathBuf> {
+        let mut named = folder.to_owned();
+        for real in fs::canonicalize(folder).ok()?.ancestors() {
+            if self.source_of(&real.join(FILE)).is_file() {
+                let is_same = fs::canonicalize(&named).is_ok_and(|resolved| resolved == real);
+                return Some(if is_same { named.join(FILE) } else { real.join(FILE) });
+            }
+            if real.join(".git").exists() {
+                break;
+            }
+            named = normalize(&named.join(".."));
+        }
+        None
+    }
 }
 
 /// The ids of the arguments whose value is not a default.

@@ -1,4 +1,5 @@
-//! The format of `plimsoll.toml`. Anybody who can open a pull request can write it, so it can't allow downloads.
+//! The format of `plimsoll.toml`. Anybody who can open a pull request can write it, so it can't allow downloads, and
+//! its paths stay in the repository.
 
 use std::fs;
 use std::ops::Range;
@@ -10,7 +11,7 @@ use toml::Spanned;
 
 use super::text_file;
 use crate::cli::failure::Failure;
-use crate::manifests::{ChartValues, Excludes, folder_of, normalize};
+use crate::manifests::{BaseCheckout, Boundary, ChartValues, Excludes, normalize};
 use crate::policy::{Policies, Ruleset};
 use crate::yaml::Position;
 
@@ -63,7 +64,7 @@ struct Written {
     fail_on: Option<Spanned<FailOn>>,
     strict: bool,
     require_workloads: bool,
-    baseline: Option<String>,
+    baseline: Option<Spanned<String>>,
     render: Option<bool>,
     chart: Vec<WrittenChart>,
 }
@@ -83,18 +84,27 @@ struct WrittenChart {
 /// A message, and the bytes of the file that it is about.
 type Mistake = (Range<usize>, String);
 
+/// The places that the paths of a file may lead to.
+pub(super) struct Reach<'a> {
+    /// The folder at which they start.
+    pub(super) folder: PathBuf,
+    pub(super) boundary: Boundary,
+    /// The checkout that holds the policies and the baseline.
+    pub(super) base: Option<&'a BaseCheckout>,
+}
+
 impl SettingsFile {
     /// Reads a file, and adds its patterns to `excludes`.
-    pub(super) fn read(path: &Path, excludes: &mut Excludes) -> Result<Self, Failure> {
+    pub(super) fn read(path: &Path, reach: &Reach, excludes: &mut Excludes) -> Result<Self, Failure> {
         let (name, text) = text_file::read(path, "a TOML file with settings")?;
-        let checked = parse(&text).and_then(|written| Self::check(written, &folder_of(path), excludes));
+        let checked = parse(&text).and_then(|written| Self::check(written, reach, excludes));
         checked.map_err(|(span, message)| {
             let Position { line, column, .. } = Position::START.after(text.get(..span.start).unwrap_or_default());
             Failure::Usage(format!("{name}:{line}:{column}: {message}"))
         })
     }
 
-    fn check(written: Written, folder: &Path, excludes: &mut Excludes) -> Result<Self, Mistake> {
+    fn check(written: Written, reach: &Reach, excludes: &mut Excludes) -> Result<Self, Mistake> {
         if let Some(fail_on) = written.fail_on.as_ref().filter(|_| written.threshold.is_some()) {
             return Err((fail_on.span(), "set either `fail-on` or `threshold`".to_owned()));
         }
@@ -108,28 +118,28 @@ impl SettingsFile {
         let mut patterns = Vec::new();
         for pattern in &written.exclude {
             patterns.push(pattern.get_ref().clone());
-            excludes.set_written(folder, &patterns).map_err(|error| (pattern.span(), error))?;
+            excludes.set_written(&reach.folder, &patterns).map_err(|error| (pattern.span(), error))?;
         }
         let mut charts = Vec::new();
         for chart in written.chart {
-            let real = fs::canonicalize(folder.join(chart.path.get_ref())).ok();
+            let real = fs::canonicalize(reach.resolve(&chart.path)?).ok();
             let Some(real) = real.filter(|real| real.join("Chart.yaml").is_file()) else {
                 return Err((chart.path.span(), format!("{} is not a folder with a Chart.yaml", chart.path.get_ref())));
             };
-            let (files, release) = (resolve_all(folder, &chart.values)?, chart.release_name);
+            let (files, release) = (reach.resolve_all(&chart.values, None)?, chart.release_name);
             charts.push((real, ChartValues { files, set: chart.set, release, namespace: chart.namespace }));
         }
         Ok(Self {
-            paths: resolve_all(folder, &written.paths)?,
+            paths: reach.resolve_all(&written.paths, None)?,
             namespace: written.namespace,
             profile: written.profile.map(Spanned::into_inner),
-            policy: resolve_all(folder, &written.policy)?,
+            policy: reach.resolve_all(&written.policy, reach.base)?,
             ruleset: written.ruleset.as_ref().map(parse_ruleset).transpose()?,
             threshold: written.threshold,
             fail_on: written.fail_on.map(Spanned::into_inner),
             strict: written.strict,
             require_workloads: written.require_workloads,
-            baseline: written.baseline.map(|file| resolve(folder, &file)),
+            baseline: written.baseline.map(|file| reach.resolve(&file)).transpose()?,
             no_render: written.render == Some(false),
             charts,
         })
@@ -152,21 +162,28 @@ fn parse_ruleset(ruleset: &Spanned<String>) -> Result<Ruleset, Mistake> {
     ruleset.get_ref().parse::<Ruleset>().map_err(|error| (ruleset.span(), error.to_string()))
 }
 
-fn resolve(folder: &Path, path: &str) -> PathBuf {
-    let path = normalize(&folder.join(path));
-    // Never `-`, which is standard input.
-    let bare: PathBuf = path.components().filter(|part| *part != Component::CurDir).collect();
-    if bare.as_os_str().is_empty() || bare.as_os_str() == "-" { path } else { bare }
-}
-
-fn resolve_all(folder: &Path, paths: &[Spanned<String>]) -> Result<Vec<PathBuf>, Mistake> {
-    let mut resolved = Vec::with_capacity(paths.len());
-    for written in paths {
-        let path = resolve(folder, written.get_ref());
-        if !path.exists() {
-            return Err((written.span(), format!("{} does not exist", path.display())));
+impl Reach<'_> {
+    fn resolve(&self, written: &Spanned<String>) -> Result<PathBuf, Mistake> {
+        let path = normalize(&self.folder.join(written.get_ref()));
+        if !self.boundary.holds_named(&path) {
+            let why = format!("{} leads out of the repository; name it on the command line", path.display());
+            return Err((written.span(), why));
         }
-        resolved.push(path);
+        // Never `-`, which is standard input.
+        let bare: PathBuf = path.components().filter(|part| *part != Component::CurDir).collect();
+        Ok(if bare.as_os_str().is_empty() || bare.as_os_str() == "-" { path } else { bare })
     }
-    Ok(resolved)
+
+    /// Resolves paths that must exist: in `base` if there is one.
+    fn resolve_all(&self, paths: &[Spanned<String>], base: Option<&BaseCheckout>) -> Result<Vec<PathBuf>, Mistake> {
+        let mut resolved = Vec::with_capacity(paths.len());
+        for written in paths {
+            let path = self.resolve(written)?;
+            if !base.map_or_else(|| path.exists(), |base| base.redirect(&path).exists()) {
+                return Err((written.span(), format!("{} does not exist", path.display())));
+            }
+            resolved.push(path);
+        }
+        Ok(resolved)
+    }
 }

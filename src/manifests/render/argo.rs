@@ -2,11 +2,13 @@
 
 use serde_json::Value;
 
+use super::chart::ChartSource;
 use super::layer::{Layer, scalar};
-use super::plan::{ChartSource, Plan, Values};
+use super::obstacle::Obstacle;
+use super::plan::{Plan, Values};
 use super::release::{Installer, Release};
 use super::signs::Sign;
-use super::tools::{Obstacle, RemoteChart};
+use super::tools::RemoteChart;
 use crate::manifests::files::CHART;
 
 /// Returns a release for each source that is a chart, or is elsewhere and may be one.

@@ -1,19 +1,44 @@
-//! A Helm chart on disk. Missing dependencies are added to a temporary copy, never to the user's folder.
+//! A Helm chart on disk or in a repository. Helm renders a copy, to which missing dependencies are added.
 
 use std::fs;
-use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use super::layer::Layer;
-use super::paths::Named;
+use super::obstacle::Obstacle;
+use super::paths::{Named, NotFound};
 use super::signs::Sign;
-use super::tools::{Obstacle, RemoteChart, Tools};
+use super::tools::{RemoteChart, Tools};
+use super::vetted_copy::{ChartFile, ChartFiles, Copier};
 use crate::manifests::files::CHART;
 
-/// Bounds nested folders and chains of dependencies; links may form a cycle.
+/// Bounds a chain of dependencies.
 const MAX_DEPTH: usize = 12;
 /// The entries that decide what a chart renders.
-const INPUTS: [&str; 4] = ["values.yaml", "templates", "charts", "files"];
+const INPUTS: [&str; 5] = [CHART, "values.yaml", "templates", "charts", "files"];
+
+#[derive(Debug)]
+pub(super) enum ChartSource {
+    Local(Chart),
+    Remote(RemoteChart),
+}
+
+impl ChartSource {
+    /// Returns the chart's folder, after a download if it needs one.
+    pub(super) fn folder(&self, tools: &Tools) -> Result<Named, Obstacle> {
+        match self {
+            Self::Local(chart) => Ok(chart.folder.clone()),
+            Self::Remote(chart) => tools.pull(chart),
+        }
+    }
+
+    /// Copies the chart with all its dependencies.
+    pub(super) fn copy(&self, tools: &Tools, copier: &mut Copier, to: &Path) -> Result<(), Obstacle> {
+        match self {
+            Self::Local(chart) => chart.copy(tools, copier, to, MAX_DEPTH),
+            Self::Remote(chart) => copier.copy_chart(&tools.pull(chart)?, to),
+        }
+    }
+}
 
 #[derive(Debug, Clone)]
 pub(crate) struct Chart {
@@ -50,12 +75,13 @@ impl Chart {
 
     /// Returns the folders of the `file://` dependencies.
     pub(super) fn local_dependencies(&self) -> Vec<Named> {
-        self.dependencies.iter().filter_map(|dependency| self.find_local(dependency)).collect()
+        self.dependencies.iter().filter_map(|dependency| self.find_local(dependency).ok()).collect()
     }
 
-    fn find_local(&self, dependency: &RemoteChart) -> Option<Named> {
-        let folder = self.folder.join(dependency.repository.strip_prefix("file://")?)?;
-        folder.real.join(CHART).is_file().then_some(folder)
+    fn find_local(&self, dependency: &RemoteChart) -> Result<Named, NotFound> {
+        let folder = self.folder.find(dependency.repository.strip_prefix("file://").ok_or(NotFound::Absent)?)?;
+        folder.find(CHART)?;
+        Ok(folder)
     }
 
     /// Guesses whether the chart holds Redis.
@@ -69,59 +95,46 @@ impl Chart {
             sign = Sign::of_text(&self.file().read().unwrap_or_default());
         }
         for folder in self.local_dependencies().iter().chain([&self.folder]) {
-            for file in INPUTS.iter().flat_map(|input| list_all(&folder.real.join(input), 0)) {
-                sign = sign.max(sign_of_file(&file));
+            let listed = ChartFiles::list(folder, &INPUTS);
+            // A part that may not be read may hold anything.
+            if listed.refusal.is_some() {
+                return Sign::Server;
             }
+            sign = listed.files.iter().map(sign_of_file).fold(sign, Sign::max);
         }
         sign
     }
 
-    /// Returns true if validating the values would fetch a schema.
-    pub(super) fn has_remote_schema(&self) -> bool {
-        let schemas = list_all(&self.folder.real, 0).into_iter().filter(|file| file.ends_with("values.schema.json"));
-        let mut texts = schemas.filter_map(|file| Named::new(&file)?.read());
-        texts.any(|text| {
-            text.split("\"$ref\"").skip(1).any(|rest| rest.trim_start_matches([':', ' ']).starts_with("\"http"))
-        })
-    }
-
-    /// Returns a folder that holds the chart with all its dependencies.
-    pub(super) fn complete(&self, tools: &Tools) -> Result<PathBuf, Obstacle> {
-        self.complete_within(tools, MAX_DEPTH)
-    }
-
-    fn complete_within(&self, tools: &Tools, depth: usize) -> Result<PathBuf, Obstacle> {
-        let mut missing = Vec::new();
-        for dependency in self.dependencies.iter().filter(|dependency| !self.has_vendored(&dependency.name)) {
-            missing.push(match self.find_local(dependency) {
-                Some(_) if depth == 0 => return Err(Obstacle::Failed("its dependencies form a cycle".to_owned())),
-                Some(folder) => Self::read(folder).complete_within(tools, depth - 1)?,
-                None if dependency.repository.is_empty() || dependency.repository.starts_with("file://") => {
-                    return Err(Obstacle::Failed(format!("the dependency {} does not exist", dependency.name)));
+    fn copy(&self, tools: &Tools, copier: &mut Copier, to: &Path, depth: usize) -> Result<(), Obstacle> {
+        for (index, dependency) in self.dependencies.iter().enumerate() {
+            let RemoteChart { name, repository, .. } = dependency;
+            if self.has_vendored(name) {
+                continue;
+            }
+            let to = to.join(format!("charts/dependency-{index}"));
+            match self.find_local(dependency) {
+                Ok(_) if depth == 0 => return Err(Obstacle::Failed("its dependencies form a cycle".to_owned())),
+                Ok(folder) => Self::read(folder).copy(tools, copier, &to, depth - 1)?,
+                Err(NotFound::Outside) => return Err(Obstacle::Outside(format!("the dependency {name}"))),
+                Err(NotFound::Absent) if repository.is_empty() || repository.starts_with("file://") => {
+                    return Err(Obstacle::Failed(format!("the dependency {name} does not exist")));
                 }
-                None => tools.pull(dependency)?,
-            });
+                Err(NotFound::Absent) => copier.copy_chart(&tools.pull(dependency)?, &to)?,
+            }
         }
-        if missing.is_empty() {
-            return Ok(self.folder.real.clone());
-        }
-        let copy = tools.new_folder()?;
-        copy_all(&self.folder.real, &copy)?;
-        for (index, dependency) in missing.iter().enumerate() {
-            copy_all(dependency, &copy.join(format!("charts/dependency-{index}")))?;
-        }
-        Ok(copy)
+        copier.copy_chart(&self.folder, to)
     }
 
     /// Returns true if `charts/` holds a chart of this name, as a folder or an archive.
     fn has_vendored(&self, name: &str) -> bool {
-        for entry in fs::read_dir(self.folder.real.join("charts")).into_iter().flatten().flatten() {
+        let Some(charts) = self.folder.join("charts") else { return false };
+        for entry in fs::read_dir(&charts.real).into_iter().flatten().flatten() {
             let file = entry.file_name();
             let version = file.to_str().and_then(|file| file.strip_prefix(name)?.strip_suffix(".tgz"));
             let is_archive = version.is_some_and(|version| {
                 version.is_empty() || version.trim_start_matches(['-', 'v']).starts_with(|c: char| c.is_ascii_digit())
             });
-            if is_archive || Named::new(&entry.path()).is_some_and(|folder| Self::read(folder).name == name) {
+            if is_archive || charts.find_entry(&entry).is_ok_and(|folder| Self::read(folder).name == name) {
                 return true;
             }
         }
@@ -129,36 +142,11 @@ impl Chart {
     }
 }
 
-fn sign_of_file(file: &Path) -> Sign {
-    match file.extension().and_then(|ending| ending.to_str()) {
+fn sign_of_file(ChartFile { path, file }: &ChartFile) -> Sign {
+    match path.extension().and_then(|ending| ending.to_str()) {
         Some("md" | "txt") => Sign::Absent,
-        Some("tgz") => Sign::of_name(&file.file_name().unwrap_or_default().to_string_lossy()).max(Sign::Faint),
-        _ => Named::new(file).and_then(|file| file.read()).map_or(Sign::Absent, |text| Sign::of_text(&text)),
+        _ if path.as_os_str() == CHART => Sign::Absent,
+        Some("tgz") => Sign::of_name(&path.file_name().unwrap_or_default().to_string_lossy()).max(Sign::Faint),
+        _ => file.read().map_or(Sign::Absent, |text| Sign::of_text(&text)),
     }
-}
-
-/// Lists a file, or all files under a folder.
-fn list_all(path: &Path, depth: usize) -> Vec<PathBuf> {
-    if path.is_file() {
-        return vec![path.to_owned()];
-    }
-    let mut files = Vec::new();
-    for entry in fs::read_dir(path).into_iter().flatten().flatten() {
-        // A link to a folder above would repeat everything.
-        let leads_up = fs::canonicalize(entry.path()).is_ok_and(|real| path.starts_with(real));
-        if depth < MAX_DEPTH && !leads_up && entry.file_name() != ".git" {
-            files.extend(list_all(&entry.path(), depth + 1));
-        }
-    }
-    files
-}
-
-fn copy_all(from: &Path, to: &Path) -> io::Result<()> {
-    for file in list_all(from, 0) {
-        let Ok(relative) = file.strip_prefix(from) else { continue };
-        let copy = to.join(relative);
-        fs::create_dir_all(copy.parent().unwrap_or(to))?;
-        fs::copy(&file, copy)?;
-    }
-    Ok(())
 }

@@ -4,10 +4,12 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::chart::ChartSource;
 use super::layer::Layer;
-use super::plan::{ChartSource, Plan, Values};
+use super::obstacle::Obstacle;
+use super::plan::{Plan, Values};
 use super::release::{Installer, Release};
-use super::tools::{Obstacle, RemoteChart};
+use super::tools::RemoteChart;
 
 /// Stands for a value from a Secret. The rules take it for unknown.
 const PLACEHOLDER: &str = "${FROM_SECRET}";

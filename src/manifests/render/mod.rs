@@ -1,13 +1,18 @@
 //! Renders the Kustomize overlays, Helm charts and GitOps releases among the manifests with the user's own tools, and
 //! traces places in a rendering back to the user's files.
 //!
-//! `sources` finds what can be rendered, `project` renders it, `origin` traces. Only `tools` starts programs.
+//! `sources` finds what can be rendered, `project` renders it, `origin` traces. The files are not trusted: `paths` keeps
+//! to the boundary, `tools` run on a `vetted_copy` under `confine`, and Kustomize reaches Helm through `helm_guard`.
 
 mod argo;
 mod chart;
+mod confine;
 mod flux;
+mod helm_guard;
+mod kustomization;
 mod layer;
 mod matching;
+mod obstacle;
 mod origin;
 mod overlay;
 mod patches;
@@ -19,7 +24,9 @@ mod signs;
 mod sources;
 mod tools;
 mod unrendered;
+mod vetted_copy;
 
+pub(crate) use self::helm_guard::answer_as_helm;
 pub(super) use self::origin::Origin;
 pub(crate) use self::paths::normalize;
 pub(crate) use self::project::{ChartValues, Project, RenderOptions};

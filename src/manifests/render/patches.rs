@@ -11,6 +11,7 @@ use super::layer::Layer;
 use super::paths::Named;
 use super::sources::find_sources;
 use crate::kubernetes::{Lookup, ObjectRef};
+use crate::manifests::boundary::Boundary;
 use crate::manifests::document::Document;
 use crate::manifests::excludes::Excludes;
 use crate::manifests::files::folder_of;
@@ -44,11 +45,11 @@ struct Target {
 }
 
 impl Patches {
-    pub(super) fn read<'a>(sets: impl Iterator<Item = &'a ManifestSet>) -> Self {
+    pub(super) fn read<'a>(sets: impl Iterator<Item = &'a ManifestSet>, boundary: &Boundary) -> Self {
         let mut folders = Vec::new();
         for set in sets {
             for kind in ["Kustomization", "Application", "ApplicationSet"] {
-                folders.extend(set.documents_of_kind(kind).flat_map(read_folders));
+                folders.extend(set.documents_of_kind(kind).flat_map(|document| read_folders(document, boundary)));
             }
         }
         Self(folders)
@@ -102,19 +103,19 @@ impl Patches {
 }
 
 /// Reads the folders that an object patches; none if it is of another API group.
-fn read_folders(document: &Document) -> Vec<PatchedFolder> {
+fn read_folders(document: &Document, boundary: &Boundary) -> Vec<PatchedFolder> {
     let object = Layer::new(document.value().clone(), None);
     let mut folders = Vec::new();
     match document.name.group() {
         "kustomize.toolkit.fluxcd.io" => {
             let spec = object.below("spec");
-            folders.extend(spec.and_then(|spec| PatchedFolder::read(document, &spec.text("path"), &spec)));
+            folders.extend(spec.and_then(|spec| PatchedFolder::read(document, &spec.text("path"), &spec, boundary)));
         }
         "argoproj.io" => {
             let application = object.below("spec/template").unwrap_or(object);
             for source in application.items("spec/sources").into_iter().chain(application.below("spec/source")) {
                 let Some(fields) = source.below("kustomize") else { continue };
-                folders.extend(PatchedFolder::read(document, &source.text("path"), &fields));
+                folders.extend(PatchedFolder::read(document, &source.text("path"), &fields, boundary));
             }
         }
         _ => {}
@@ -124,7 +125,7 @@ fn read_folders(document: &Document) -> Vec<PatchedFolder> {
 
 impl PatchedFolder {
     /// Returns `None` if `fields` hold no patch or component, or the path is not in this repository.
-    fn read(owner: &Document, path: &str, fields: &Layer) -> Option<Self> {
+    fn read(owner: &Document, path: &str, fields: &Layer, boundary: &Boundary) -> Option<Self> {
         let components = fields.items("components");
         let mut targets: Vec<Target> = components.iter().map(|_| Target::default()).collect();
         for patch in PATCH_FIELDS.iter().flat_map(|field| fields.items(field)) {
@@ -138,11 +139,11 @@ impl PatchedFolder {
             Some((start, _)) => start.rsplit_once('/').map_or("", |(above, _)| above),
             None => path,
         };
-        let folder = Named::new(&folder_of(Path::new(&*owner.file)))?.find_in_repository(known)?;
+        let folder = Named::new(&folder_of(Path::new(&*owner.file)), boundary)?.find_in_repository(known)?;
         let components = components.iter().filter_map(|component| folder.join(component.value.as_str()?));
         let mut paths: Vec<PathBuf> = components.map(|component| component.real).collect();
         paths.push(folder.real);
-        let bases = find_sources(&paths, &Excludes::default()).bases();
+        let bases = find_sources(&paths, &Excludes::default(), boundary).bases();
         paths.extend(bases.iter().filter_map(|file| fs::canonicalize(file).ok()));
         Some(Self { owner: owner.clone(), paths: paths.into_iter().collect(), targets })
     }

@@ -6,21 +6,19 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
-use super::chart::Chart;
+use super::chart::{Chart, ChartSource};
+use super::helm_guard::name_values;
 use super::layer::{Layer, scalar};
+use super::obstacle::Obstacle;
 use super::origin::Origin;
 use super::paths::Named;
 use super::signs::Sign;
-use super::tools::{Obstacle, RemoteChart, Tools};
+use super::tools::{Access, Build, Tools};
+use super::vetted_copy::Copier;
 use crate::yaml::Location;
 
 /// Helm's limit.
 const MAX_RELEASE_NAME: usize = 53;
-
-pub(super) enum ChartSource {
-    Local(Chart),
-    Remote(RemoteChart),
-}
 
 /// One source of values.
 pub(super) enum Values {
@@ -101,12 +99,11 @@ impl Plan {
     }
 
     pub(super) fn render(&self, tools: &Tools) -> Result<String, Obstacle> {
-        let folder = match &self.chart {
-            ChartSource::Local(chart) => chart.complete(tools)?,
-            ChartSource::Remote(chart) => tools.pull(chart)?,
-        };
+        let temporary = tools.new_folder()?;
+        let (scratch, copy) = (temporary.path(), temporary.path().join("chart"));
+        self.chart.copy(tools, &mut Copier::default(), &copy)?;
+        let folder = self.chart.folder(tools)?;
         let mut arguments: Vec<OsString> = vec![format!("--namespace={}", self.namespace).into()];
-        let scratch = tools.new_folder()?;
         for (index, values) in self.values.iter().enumerate() {
             let text = match values {
                 Values::Set(assignment, is_string, _) => {
@@ -115,20 +112,18 @@ impl Plan {
                 }
                 Values::Inline(layer) => layer.value.as_str().map_or_else(|| layer.value.to_string(), str::to_owned),
                 Values::File(file) => file.read().ok_or_else(|| unreadable(&file.label()))?,
-                Values::InChart(path, is_optional) => {
-                    match Named::new(&folder).and_then(|chart| chart.join_inside(path)?.read()) {
-                        None if *is_optional => continue,
-                        text => text.ok_or_else(|| unreadable(path))?,
-                    }
-                }
+                Values::InChart(path, is_optional) => match folder.join_inside(path).and_then(|file| file.read()) {
+                    None if *is_optional => continue,
+                    text => text.ok_or_else(|| unreadable(path))?,
+                },
             };
-            // A copy, because Helm splits the name of a values file at commas.
             let file = scratch.join(format!("values-{index}.yaml"));
             fs::write(&file, text)?;
-            arguments.extend(["--values".into(), file.into()]);
+            arguments.push(name_values(&file));
         }
-        arguments.extend(["--".into(), self.release.as_str().into(), folder.into()]);
-        let mut text = tools.helm_template(&arguments).map_err(|obstacle| self.name_files(obstacle, &scratch))?;
+        arguments.extend(["--".into(), self.release.as_str().into(), copy.into()]);
+        let mut text =
+            tools.helm_template(&arguments).map_err(|obstacle| self.name_files(obstacle, scratch, &folder))?;
         for renderer in &self.post_renderers {
             let mut kustomization = json!({"resources": ["rendered.yaml"]});
             for field in ["patches", "images"] {
@@ -136,23 +131,27 @@ impl Plan {
             }
             fs::write(scratch.join("rendered.yaml"), &text)?;
             fs::write(scratch.join("kustomization.yaml"), kustomization.to_string())?;
-            text = tools.kustomize(&scratch, &[])?;
+            text = tools.kustomize(&Build {
+                folder: scratch,
+                access: Access::Offline,
+                uses_helm: false,
+                may_leave_folder: false,
+            })?;
         }
         Ok(text)
     }
 
     /// Replaces the names of temporary copies in an error.
-    fn name_files(&self, obstacle: Obstacle, scratch: &Path) -> Obstacle {
-        let Obstacle::Failed(mut message) = obstacle else { return obstacle };
+    fn name_files(&self, mut obstacle: Obstacle, scratch: &Path, chart: &Named) -> Obstacle {
         for (index, values) in self.values.iter().enumerate() {
             let name = match values {
                 Values::File(file) => file.label().to_string(),
                 Values::InChart(path, _) => path.clone(),
                 Values::Inline(_) | Values::Set(..) => "the inline values".to_owned(),
             };
-            message = message.replace(&*scratch.join(format!("values-{index}.yaml")).to_string_lossy(), &name);
+            obstacle = obstacle.rename(&scratch.join(format!("values-{index}.yaml")), &name);
         }
-        Obstacle::Failed(message)
+        obstacle.rename(&scratch.join("chart"), &chart.label())
     }
 
     /// Reads the inputs that findings may point at.

@@ -5,19 +5,21 @@ use std::collections::{BTreeSet, HashSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::chart::Chart;
+use super::chart::{Chart, ChartSource};
+use super::obstacle::Obstacle;
 use super::origin::layer_of;
 use super::overlay::Overlay;
 use super::patches::Patches;
 use super::paths::Named;
-use super::plan::{ChartSource, Plan, Values};
+use super::plan::{Plan, Values};
 use super::release::{Installer, Release};
 use super::signs::Sign;
 use super::sources::{Sources, list_resources};
-use super::tools::{Obstacle, Tools};
+use super::tools::Tools;
 use super::unrendered::{Gaps, Unrendered};
 use super::{argo, flux};
 use crate::kubernetes::ObjectRef;
+use crate::manifests::boundary::Boundary;
 use crate::manifests::document::Document;
 use crate::manifests::parallel::map_in_batches;
 use crate::manifests::set::ManifestSet;
@@ -41,6 +43,7 @@ pub(crate) struct ChartValues {
 pub(crate) struct RenderOptions {
     /// The namespace of objects that name none.
     pub(crate) namespace: Option<String>,
+    pub(crate) boundary: Boundary,
     pub(crate) allows_download: bool,
     /// True if no program may be started.
     pub(crate) is_off: bool,
@@ -99,7 +102,8 @@ impl Project {
             let first = std::mem::replace(&mut next, run.renderings.len() + 1);
             run.render_releases(first);
         }
-        let patches = Patches::read(std::iter::once(&run.plain).chain(run.renderings.iter().map(|(set, _)| set)));
+        let sets = std::iter::once(&run.plain).chain(run.renderings.iter().map(|(set, _)| set));
+        let patches = Patches::read(sets, &options.boundary);
         let affected = run.renderings.into_iter().filter(|(_, is_affected)| *is_affected);
         let renderings = affected.map(|(set, _)| set).collect();
         Self { plain: run.plain, renderings, gaps: Gaps::new(&run.unrendered), patches, has_sources }
@@ -143,7 +147,7 @@ impl Run<'_> {
             overlay.build(tools).map(|text| ManifestSet::of_rendering(&text, overlay.origin(), namespace))
         });
         for ((overlay, sign), result) in overlays.iter().zip(built) {
-            let mut inputs = overlay.inputs.iter().map(|input| &input.file).chain(&overlay.charts);
+            let mut inputs = overlay.scan.inputs.iter().map(|input| &input.file).chain(&overlay.scan.charts);
             let is_affected = inputs.any(|input| self.options.is_changed(&input.real));
             match result {
                 Ok(set) => self.renderings.push((set, is_affected)),
@@ -167,7 +171,7 @@ impl Run<'_> {
                 let nearest: Vec<&ManifestSet> =
                     std::iter::once(*set).chain(sets.iter().map(|(set, _)| *set)).collect();
                 names.push(document.name.clone());
-                for job in read_releases(document, set, &nearest) {
+                for job in read_releases(document, set, &nearest, &self.options.boundary) {
                     let chart = job.release.plan.as_ref().ok().and_then(Plan::local_chart);
                     self.installed.extend(chart.map(|chart| chart.folder.real.clone()));
                     if *is_affected || is_changed(self.options, &job) {
@@ -187,7 +191,8 @@ impl Run<'_> {
                 let release = values.release.as_ref().unwrap_or(&chart.name);
                 let namespace = values.namespace.as_deref().or(self.options.namespace.as_deref());
                 let mut plan = Plan::new(ChartSource::Local(chart.clone()), release, namespace.unwrap_or_default());
-                plan.values.extend(values.files.iter().filter_map(|file| Named::new(file)).map(Values::File));
+                let files = values.files.iter().filter_map(|file| Named::new(file, &self.options.boundary));
+                plan.values.extend(files.map(Values::File));
                 plan.values.extend(values.set.iter().map(|assignment| Values::of_flag(assignment)));
                 let release = Release::new("", &[], Ok(plan));
                 jobs.push(Job { title: "the chart".to_owned(), location: chart.file().start(), release });
@@ -249,12 +254,12 @@ fn is_changed(options: &RenderOptions, job: &Job) -> bool {
 }
 
 /// Reads the charts that an object installs; none if it is of another API group.
-fn read_releases(document: &Document, set: &ManifestSet, sets: &[&ManifestSet]) -> Vec<Job> {
+fn read_releases(document: &Document, set: &ManifestSet, sets: &[&ManifestSet], boundary: &Boundary) -> Vec<Job> {
     let object = layer_of(document, set.origin());
     let start = Position { line: document.line, ..Position::START };
     let traced = set.origin().and_then(|_| object.locate(&["kind".to_owned()], None));
     let location = traced.unwrap_or_else(|| Location { file: document.file.clone(), span: Span::at(start) });
-    let installer = Installer { name: &document.name, object, location, sets };
+    let installer = Installer { name: &document.name, object, location, sets, boundary };
     let releases = match (document.name.group(), document.name.kind.as_str()) {
         ("helm.toolkit.fluxcd.io" | "helm.fluxcd.io", "HelmRelease") => vec![flux::read_helm_release(&installer)],
         ("helm.cattle.io", "HelmChart") => vec![flux::read_k3s_chart(&installer)],

@@ -2,14 +2,15 @@
 
 use std::path::Path;
 
-use super::chart::Chart;
+use super::chart::{Chart, ChartSource};
 use super::layer::Layer;
+use super::obstacle::Obstacle;
 use super::origin::layer_of;
 use super::paths::Named;
-use super::plan::{ChartSource, Plan};
+use super::plan::Plan;
 use super::signs::Sign;
-use super::tools::Obstacle;
 use crate::kubernetes::ObjectRef;
+use crate::manifests::boundary::Boundary;
 use crate::manifests::files::{CHART, folder_of};
 use crate::manifests::set::ManifestSet;
 use crate::yaml::Location;
@@ -42,6 +43,7 @@ pub(super) struct Installer<'a> {
     pub(super) location: Location,
     /// The object's own set first.
     pub(super) sets: &'a [&'a ManifestSet],
+    pub(super) boundary: &'a Boundary,
 }
 
 impl Installer<'_> {
@@ -63,7 +65,7 @@ impl Installer<'_> {
 
     /// Resolves a path in the repository that holds the object.
     pub(super) fn find_path(&self, path: &str) -> Option<Named> {
-        Named::new(&folder_of(Path::new(&*self.location.file)))?.find_in_repository(path)
+        Named::new(&folder_of(Path::new(&*self.location.file)), self.boundary)?.find_in_repository(path)
     }
 
     /// Finds a chart that is named by its path in a git repository, if this repository has one there.

@@ -5,8 +5,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::chart::Chart;
-use super::overlay::{Overlay, Role};
+use super::kustomization::Role;
+use super::overlay::Overlay;
 use super::paths::Named;
+use crate::manifests::boundary::Boundary;
 use crate::manifests::excludes::Excludes;
 use crate::manifests::files::{KUSTOMIZATIONS, Listing, folder_of, search};
 use crate::yaml::Diagnostic;
@@ -26,28 +28,29 @@ pub(crate) struct Sources {
 }
 
 /// Searches paths for manifests, overlays and charts.
-pub(crate) fn find_sources(paths: &[PathBuf], excludes: &Excludes) -> Sources {
-    let (listing, absent) = search_all(paths, excludes, true);
+pub(crate) fn find_sources(paths: &[PathBuf], excludes: &Excludes, boundary: &Boundary) -> Sources {
+    let (listing, absent) = search_all(paths, excludes, boundary, true);
     let mut sources = Sources { files: listing.files, errors: listing.errors, absent, ..Sources::default() };
     let mut overlays = BTreeMap::new();
     for file in listing.kustomizations {
-        match Overlay::read(&file) {
+        match Overlay::read(&file, boundary) {
             Some(overlay) => drop(overlays.entry(overlay.file.real.clone()).or_insert(overlay)),
             None => sources.files.push(file),
         }
     }
-    for overlay in find_owners_of_patches(paths, &sources.files) {
+    for overlay in find_owners_of_patches(paths, &sources.files, boundary) {
         overlays.entry(overlay.file.real.clone()).or_insert(overlay);
     }
     let overlays: Vec<Overlay> = overlays.into_values().collect();
     let mut used = BTreeSet::new();
     for overlay in &overlays {
         // Only another kustomization can build a component. Without one, its resources are plain manifests.
-        let inputs = overlay.inputs.iter().filter(|input| !overlay.is_component || input.role != Role::Resource);
+        let inputs = overlay.scan.inputs.iter().filter(|input| !overlay.is_component || input.role != Role::Resource);
         used.extend(inputs.map(|input| input.file.real.clone()));
-        used.extend(overlay.charts.iter().map(|chart| chart.real.clone()));
+        used.extend(overlay.scan.charts.iter().map(|chart| chart.real.clone()));
     }
-    let charts: Vec<Chart> = listing.charts.iter().filter_map(|folder| Named::new(folder)).map(Chart::read).collect();
+    let charts: Vec<Chart> =
+        listing.charts.iter().filter_map(|folder| Named::new(folder, boundary)).map(Chart::read).collect();
     for chart in &charts {
         // Of two charts that depend on each other, one is rendered and reports the cycle.
         if !used.contains(&chart.folder.real) || chart.is_library {
@@ -62,8 +65,8 @@ pub(crate) fn find_sources(paths: &[PathBuf], excludes: &Excludes) -> Sources {
 }
 
 /// Searches paths for files alone: kustomizations, patches and templates are files like any other.
-pub(crate) fn list_sources(paths: &[PathBuf], excludes: &Excludes) -> Sources {
-    let (listing, absent) = search_all(paths, excludes, false);
+pub(crate) fn list_sources(paths: &[PathBuf], excludes: &Excludes, boundary: &Boundary) -> Sources {
+    let (listing, absent) = search_all(paths, excludes, boundary, false);
     Sources { files: listing.files, errors: listing.errors, absent, ..Sources::default() }
 }
 
@@ -90,19 +93,19 @@ impl Sources {
 /// Lists the resource files of overlays, each once.
 pub(super) fn list_resources<'a>(overlays: impl IntoIterator<Item = &'a Overlay>) -> Vec<PathBuf> {
     let mut listed = HashSet::new();
-    let inputs = overlays.into_iter().flat_map(|overlay| &overlay.inputs);
+    let inputs = overlays.into_iter().flat_map(|overlay| &overlay.scan.inputs);
     let resources = inputs.filter(|input| input.role == Role::Resource && listed.insert(input.file.real.clone()));
     resources.map(|input| input.file.name.clone()).collect()
 }
 
-fn search_all(paths: &[PathBuf], excludes: &Excludes, finds_sources: bool) -> (Listing, bool) {
+fn search_all(paths: &[PathBuf], excludes: &Excludes, boundary: &Boundary, finds_sources: bool) -> (Listing, bool) {
     let (mut all, mut absent) = (Listing::default(), false);
     let mut listed = HashSet::new();
     for path in paths {
         let found = if path.as_os_str() == "-" {
             Listing { files: vec![path.clone()], ..Listing::default() }
         } else {
-            search(path, excludes, finds_sources)
+            search(path, excludes, boundary, finds_sources)
         };
         absent |= !found.errors.is_empty() && !path.is_dir();
         // One path names no file twice.
@@ -116,19 +119,19 @@ fn search_all(paths: &[PathBuf], excludes: &Excludes, finds_sources: bool) -> (L
 
 /// Finds the overlays beside or just above named paths that have a patch among `files`. Alone, a patch would look like a
 /// workload without limits.
-fn find_owners_of_patches(paths: &[PathBuf], files: &[PathBuf]) -> Vec<Overlay> {
+fn find_owners_of_patches(paths: &[PathBuf], files: &[PathBuf], boundary: &Boundary) -> Vec<Overlay> {
     let mut folders = BTreeSet::new();
     for path in paths.iter().filter(|path| path.as_os_str() != "-") {
         let own = (!path.is_dir()).then(|| folder_of(path));
-        folders.insert(own.as_ref().unwrap_or(path).join(".."));
-        folders.extend(own);
+        folders.insert((own.as_ref().unwrap_or(path).clone(), ".."));
+        folders.extend(own.map(|own| (own, ".")));
     }
     let mut owners = Vec::new();
-    for folder in folders {
-        let file = KUSTOMIZATIONS.iter().map(|name| folder.join(name)).find(|file| file.is_file());
-        let named = file.and_then(|file| Named::new(Path::new("."))?.join(file));
-        let Some(overlay) = named.and_then(|file| Overlay::read(&file.name)) else { continue };
-        let patches = overlay.inputs.iter().filter(|input| input.role == Role::Patch);
+    for (folder, step) in folders {
+        let Some(folder) = Named::new(&Path::new(".").join(folder), boundary) else { continue };
+        let file = KUSTOMIZATIONS.iter().find_map(|name| folder.join(Path::new(step).join(name)));
+        let Some(overlay) = file.and_then(|file| Overlay::read(&file.name, boundary)) else { continue };
+        let patches = overlay.scan.inputs.iter().filter(|input| input.role == Role::Patch);
         let patches: BTreeSet<&PathBuf> = patches.map(|input| &input.file.real).collect();
         if files.iter().filter_map(|file| fs::canonicalize(file).ok()).any(|real| patches.contains(&real)) {
             owners.push(overlay);
@@ -143,7 +146,7 @@ fn keep_outermost(mut overlays: Vec<Overlay>) -> Vec<Overlay> {
     let mut used = BTreeSet::new();
     for overlay in &overlays {
         if !used.contains(&overlay.file.real) {
-            let others = overlay.inputs.iter().filter(|input| input.file.real != overlay.file.real);
+            let others = overlay.scan.inputs.iter().filter(|input| input.file.real != overlay.file.real);
             used.extend(others.map(|input| input.file.real.clone()));
         }
     }

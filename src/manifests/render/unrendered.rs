@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use super::obstacle::Obstacle;
 use super::signs::Sign;
-use super::tools::Obstacle;
 use crate::yaml::{Diagnostic, Location};
 
 /// One of them.
@@ -74,6 +74,9 @@ impl Unrendered {
             Obstacle::Download(what) => (format!("{what} must be downloaded"), Some("pass --allow-download")),
             Obstacle::MissingSource(source) => {
                 (format!("{source} is not among the files"), Some("name its file too, and pass --allow-download"))
+            }
+            Obstacle::Outside(what) => {
+                (format!("{what} leads out of the repository"), Some("name that folder on the command line too"))
             }
             Obstacle::Unsupported(why) => (why.clone(), Some("pipe its rendering to `plimsoll check -`")),
             Obstacle::Failed(why) => (why.clone(), None),

@@ -1,0 +1,45 @@
+//! File names that look like options. A hook or a shell's `*` puts them on the command line, and their author chose them.
+
+use std::ffi::OsString;
+use std::io::{self, Write as _};
+use std::path::Path;
+
+use crate::cli::failure::Failure;
+use crate::kubernetes::printable;
+
+/// The commands that are run on other people's files.
+const COMMANDS: [&str; 3] = ["check", "fix", "inspect"];
+
+/// Returns the arguments of the process with no file left that could be taken for an option. After `--changed`, such a
+/// name is a file. Elsewhere it is refused, since a file called `--strict` must not cancel that option either.
+pub(crate) fn mark_files(mut arguments: Vec<OsString>) -> Result<Vec<OsString>, Failure> {
+    // Only `--max-file-size SIZE` may come before the command.
+    let is_concerned = arguments.iter().take(4).any(|argument| COMMANDS.iter().any(|command| argument == command));
+    let is_separated = arguments.iter().any(|argument| argument == "--" && !is_file_like_option(argument));
+    if !is_concerned || is_separated {
+        return Ok(arguments);
+    }
+    let changed = arguments.iter().position(|argument| argument == "--changed");
+    let mut files = Vec::new();
+    // A hook appends each file once, so an earlier one of that name is the user's option.
+    for (index, argument) in arguments.iter_mut().enumerate().skip(1).rev() {
+        if !is_file_like_option(argument) || files.contains(argument) {
+            continue;
+        }
+        let name = printable(&argument.to_string_lossy());
+        if changed.is_none_or(|changed| index <= changed) {
+            let help = "rename the file, or put `--` between the options and the paths";
+            return Err(Failure::Usage(format!("`{name}` is a file here, and looks like an option; {help}")));
+        }
+        let _ = writeln!(io::stderr(), "plimsoll: `{name}` is taken for a changed file, not for an option");
+        files.push(argument.clone());
+        *argument = Path::new(".").join(&*argument).into();
+    }
+    Ok(arguments)
+}
+
+fn is_file_like_option(argument: &OsString) -> bool {
+    argument.len() > 1
+        && argument.as_encoded_bytes().starts_with(b"-")
+        && Path::new(argument).symlink_metadata().is_ok()
+}

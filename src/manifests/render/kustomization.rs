@@ -1,0 +1,368 @@
+//! Follows a kustomization to everything that it refers to, and plans the copy that Kustomize builds.
+//!
+//! Files that tell Kustomize what to load are written again from what was read here, so both programs see the same fields.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use serde_json::{Map, Value, json};
+
+use super::chart::{Chart, ChartSource};
+use super::layer::{Layer, scalar};
+use super::obstacle::{Obstacle, hide_quoted};
+use super::paths::{Named, NotFound};
+use super::tools::RemoteChart;
+use crate::manifests::boundary::join_by_text;
+use crate::manifests::files::KUSTOMIZATIONS;
+use crate::yaml::read_documents;
+
+/// The fields of a kustomization that name files, in lower case, the last to be applied first.
+const FIELDS: [(&str, Role); 16] = [
+    ("transformers", Role::Plugin),
+    ("patchesjson6902", Role::Patch),
+    ("patches", Role::Patch),
+    ("patchesstrategicmerge", Role::Patch),
+    ("components", Role::Resource),
+    ("configmapgenerator", Role::Text),
+    ("secretgenerator", Role::Other),
+    ("helmcharts", Role::Values),
+    ("generators", Role::Plugin),
+    ("validators", Role::Plugin),
+    ("replacements", Role::Other),
+    ("configurations", Role::Other),
+    ("crds", Role::Other),
+    ("openapi", Role::Other),
+    ("resources", Role::Resource),
+    ("bases", Role::Resource),
+];
+/// The keys that name files inside those fields, and in the configuration of built-in generators and transformers.
+const FILE_KEYS: [&str; 9] =
+    ["path", "paths", "files", "envs", "env", "valuesfile", "additionalvaluesfiles", "targetfilepath", "replacements"];
+/// The fields that leave a folder's generators and transformers as they are written.
+const PLAIN_FIELDS: [&str; 5] = ["apiversion", "kind", "metadata", "resources", "bases"];
+/// The folder of the copy that holds the charts of a kustomization.
+const CHART_HOME: &str = ".plimsoll-charts";
+/// Bounds a chain of kustomizations.
+const MAX_DEPTH: usize = 64;
+
+/// The use that a kustomization makes of a file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Role {
+    Kustomization,
+    Resource,
+    Patch,
+    /// The configuration of a generator, transformer or validator.
+    Plugin,
+    /// A file of a generated ConfigMap.
+    Text,
+    Values,
+    Other,
+}
+
+#[derive(Debug)]
+pub(super) struct Input {
+    pub(super) file: Named,
+    pub(super) role: Role,
+    /// The namespace that the outermost kustomization sets, or empty.
+    pub(super) namespace: String,
+}
+
+/// The contents of the copy, by the absolute paths at which Kustomize looks for them.
+#[derive(Debug, Default)]
+pub(super) struct CopyPlan {
+    pub(super) files: BTreeMap<PathBuf, Named>,
+    pub(super) charts: BTreeMap<PathBuf, ChartSource>,
+    /// Kustomizations and the configurations of plugins, as JSON.
+    pub(super) rewritten: BTreeMap<PathBuf, String>,
+}
+
+/// Everything that a kustomization refers to.
+#[derive(Debug, Default)]
+pub(super) struct Scan {
+    /// The one with the highest precedence first.
+    pub(super) inputs: Vec<Input>,
+    /// The charts of `helmCharts` that are on disk.
+    pub(super) charts: Vec<Named>,
+    /// The remote bases, files and charts.
+    pub(super) remote: Vec<String>,
+    /// The resources that don't exist.
+    pub(super) missing: Vec<String>,
+    /// The first reason not to run Kustomize at all.
+    pub(super) refusal: Option<Obstacle>,
+    /// True if objects may come from a place that was not read.
+    pub(super) is_blind: bool,
+    /// True if a file lies outside the folder of the kustomization that names it.
+    pub(super) has_outside_file: bool,
+    pub(super) copy: CopyPlan,
+    /// Each folder with its namespace and the user of its plugins.
+    entered: BTreeSet<(PathBuf, String, Option<PathBuf>)>,
+}
+
+/// The position of the scan.
+#[derive(Clone, Copy)]
+struct Scope<'a> {
+    folder: &'a Named,
+    namespace: &'a str,
+    /// Inside a folder whose resources configure plugins: the folder of the kustomization that uses them.
+    plugins_of: Option<&'a Named>,
+    depth: usize,
+}
+
+impl Scan {
+    pub(super) fn of_folder(folder: &Named) -> Self {
+        let mut scan = Self::default();
+        scan.add_folder(Scope { folder, namespace: "", plugins_of: None, depth: 0 });
+        scan
+    }
+
+    fn add_folder(&mut self, outer: Scope) {
+        let Some(file) = KUSTOMIZATIONS.iter().find_map(|name| outer.folder.join(name)) else {
+            return self.refuse(Obstacle::Failed(format!("{} has no kustomization.yaml", outer.folder.label())));
+        };
+        if outer.depth > MAX_DEPTH {
+            return self.refuse(Obstacle::Failed(format!("its bases are nested more than {MAX_DEPTH} deep")));
+        }
+        let user = outer.plugins_of.map(|folder| folder.real.clone());
+        if !self.entered.insert((outer.folder.real.clone(), outer.namespace.to_owned(), user)) {
+            return;
+        }
+        let first = Layer::of_file(&file).into_iter().next();
+        let own = first.as_ref().map(|first| first.text("namespace")).unwrap_or_default();
+        let namespace = if outer.namespace.is_empty() { own.as_str() } else { outer.namespace };
+        let scope = Scope { namespace, depth: outer.depth + 1, ..outer };
+        self.inputs.push(Input { file: file.clone(), role: Role::Kustomization, namespace: namespace.to_owned() });
+        let Some(mut fields) = first.and_then(|first| first.value.as_object().cloned()) else {
+            self.refuse(Obstacle::Failed(format!("{} is empty or is not valid YAML", file.label())));
+            // Its words still show which files it was meant to use.
+            for word in file.read().unwrap_or_default().split(|c: char| c.is_whitespace() || "[]{},\"'".contains(c)) {
+                self.add_guess(word, scope);
+            }
+            return;
+        };
+        self.add_fields(&mut fields, scope);
+        self.copy.rewritten.insert(scope.folder.real.join(KUSTOMIZATIONS[0]), Value::Object(fields).to_string());
+    }
+
+    fn add_fields(&mut self, fields: &mut Map<String, Value>, scope: Scope) {
+        self.check_keys(fields);
+        for (key, value) in &*fields {
+            let key = key.to_ascii_lowercase();
+            if key == "helmchartinflationgenerator" {
+                let why = "helmChartInflationGenerator is not supported; use helmCharts";
+                self.refuse(Obstacle::Unsupported(why.to_owned()));
+            } else if scope.plugins_of.is_some() && !PLAIN_FIELDS.contains(&key.as_str()) {
+                let folder = scope.folder.label();
+                self.refuse(Obstacle::Unsupported(format!("its generators or transformers are built by {folder}")));
+            }
+            // A misspelt field: Kustomize refuses it, and its files decide whether that matters.
+            if key != "buildmetadata" && !FIELDS.iter().any(|(own, _)| key == *own) {
+                for path in value.as_array().into_iter().flatten().filter_map(Value::as_str) {
+                    self.add_guess(path, scope);
+                }
+            }
+        }
+        let globals = take(fields, "helmglobals").and_then(|globals| globals.as_object().cloned());
+        let home = globals.and_then(|mut globals| take_text(&mut globals, "charthome"));
+        fields.insert("helmGlobals".to_owned(), json!({"chartHome": CHART_HOME}));
+        for (field, role) in FIELDS {
+            let role = if role == Role::Resource && scope.plugins_of.is_some() { Role::Plugin } else { role };
+            // Kustomize ignores the case of keys.
+            for (_, value) in fields.iter_mut().filter(|(key, _)| key.eq_ignore_ascii_case(field)) {
+                let entries = match value {
+                    Value::Array(entries) => entries.as_mut_slice(),
+                    other => std::slice::from_mut(other),
+                };
+                for entry in entries.iter_mut().rev() {
+                    if let (Role::Values, Value::Object(chart)) = (role, &mut *entry) {
+                        self.add_chart(chart, home.as_deref().unwrap_or("charts"), scope);
+                    }
+                    self.add_entry(entry, role, scope);
+                }
+            }
+        }
+    }
+
+    /// Refuses keys that are not ASCII: Go takes some letters, such as `ſ`, for others when it matches a field.
+    fn check_keys(&mut self, fields: &Map<String, Value>) {
+        if let Some(key) = fields.keys().find(|key| !key.is_ascii()) {
+            self.is_blind = true;
+            self.refuse(Obstacle::Unsupported(format!("the key {} is not ASCII", key.escape_default())));
+        }
+    }
+
+    fn add_entry(&mut self, entry: &mut Value, role: Role, scope: Scope) {
+        match entry {
+            Value::Array(items) => items.iter_mut().for_each(|item| self.add_entry(item, role, scope)),
+            Value::Object(fields) => {
+                self.check_keys(fields);
+                for (key, value) in fields {
+                    let key = key.to_ascii_lowercase();
+                    if let ("files", Value::Array(sources)) = (key.as_str(), &mut *value) {
+                        // Generators take `key=path`.
+                        for source in sources.iter().filter_map(scalar) {
+                            self.add_path(source.split_once('=').map_or(&source, |(_, path)| path), role, scope);
+                        }
+                    } else if FILE_KEYS.contains(&key.as_str()) {
+                        self.add_entry(value, role, scope);
+                    }
+                }
+            }
+            _ => {
+                let Some(text) = scalar(entry) else { return };
+                let is_inline = role == Role::Plugin && text.contains(':') && (text.contains(' ') || !is_remote(&text));
+                let path =
+                    if is_inline { self.add_inline_plugins(&text, scope) } else { self.add_path(&text, role, scope) };
+                *entry = Value::from(path);
+            }
+        }
+    }
+
+    /// Adds a word that may have been meant as a resource. Kustomize will not read it.
+    fn add_guess(&mut self, word: &str, scope: Scope) {
+        let refusal = self.refusal.clone();
+        if !word.starts_with('/') {
+            self.add_path(word, Role::Resource, scope);
+        }
+        self.refusal = refusal;
+    }
+
+    /// Adds a file or folder, and returns its path in the copy. The text may also be an inline patch.
+    fn add_path(&mut self, path: &str, role: Role, scope: Scope) -> String {
+        let is_built = matches!(role, Role::Resource | Role::Plugin);
+        let found =
+            if path.contains("://") && !path.contains('\n') { Err(NotFound::Absent) } else { scope.folder.find(path) };
+        match found {
+            _ if path.is_empty() => {}
+            Ok(file) if file.real.is_file() => self.add_file(file, path, role, scope),
+            Ok(folder) if is_built => {
+                let plugins_of = (role == Role::Plugin).then(|| scope.plugins_of.unwrap_or(scope.folder));
+                self.add_folder(Scope { folder: &folder, plugins_of, ..scope });
+                // The copy has no links, and Kustomize would clone a folder that is named like a repository.
+                return scope.folder.path_to(&folder);
+            }
+            Ok(_) => {}
+            Err(NotFound::Outside) => {
+                self.is_blind |= is_built;
+                self.refuse(Obstacle::Outside(hide_quoted(path.lines().next().unwrap_or_default())));
+            }
+            Err(NotFound::Absent) if !path.contains('\n') && is_remote(path) => self.remote.push(path.to_owned()),
+            Err(NotFound::Absent) if is_built => {
+                self.missing.push(path.to_owned());
+                self.refuse(Obstacle::Failed(format!("{} does not exist", scope.folder.name.join(path).display())));
+            }
+            Err(NotFound::Absent) => {}
+        }
+        path.to_owned()
+    }
+
+    fn add_file(&mut self, file: Named, path: &str, role: Role, scope: Scope) {
+        let Some(place) = join_by_text(&scope.folder.real, Path::new(path)) else { return };
+        self.has_outside_file |= !place.starts_with(&scope.folder.real);
+        if role == Role::Plugin {
+            self.add_plugins(&file.read().unwrap_or_default(), &file.label(), place, scope);
+        } else {
+            self.copy.files.insert(place, file.clone());
+        }
+        self.inputs.push(Input { file, role, namespace: scope.namespace.to_owned() });
+    }
+
+    /// Moves plugins that are written in a kustomization to a file of the copy, and returns its name.
+    fn add_inline_plugins(&mut self, text: &str, scope: Scope) -> String {
+        let name = format!(".plimsoll-plugins-{}.yaml", self.copy.rewritten.len());
+        self.add_plugins(text, "an inline generator or transformer", scope.folder.real.join(&name), scope);
+        name
+    }
+
+    fn add_plugins(&mut self, text: &str, title: &str, place: PathBuf, scope: Scope) {
+        let read = read_documents(title, text);
+        if !read.errors.is_empty() {
+            self.refuse(Obstacle::Failed(format!("{title} is not valid YAML")));
+        }
+        // A plugin's paths start at the kustomization that uses it.
+        let scope = Scope { folder: scope.plugins_of.unwrap_or(scope.folder), plugins_of: None, ..scope };
+        let mut documents = Vec::new();
+        for mut configuration in read.objects.into_iter().map(|document| document.value) {
+            let kind = configuration["kind"].as_str().unwrap_or_default().to_owned();
+            let is_plain = kind.ends_with("Transformer")
+                || matches!(&*kind, "ConfigMapGenerator" | "SecretGenerator" | "IAMPolicyGenerator");
+            if configuration["apiVersion"] != "builtin" || !is_plain {
+                self.refuse(Obstacle::Unsupported(format!("it uses the plugin {kind}, and plugins are never run")));
+                continue;
+            }
+            self.add_entry(
+                &mut configuration,
+                if kind.starts_with("Patch") { Role::Patch } else { Role::Other },
+                scope,
+            );
+            documents.push(configuration.to_string());
+        }
+        self.copy.rewritten.insert(place, documents.join("\n---\n"));
+    }
+
+    /// Gives a chart a folder of the copy. Kustomize makes paths of its name and version, and would download it.
+    fn add_chart(&mut self, chart: &mut Map<String, Value>, home: &str, scope: Scope) {
+        let [name, version, repository] =
+            ["name", "version", "repo"].map(|key| take_text(chart, key).unwrap_or_default());
+        let is_pinned = !version.is_empty() && !repository.is_empty();
+        let path = if is_pinned { format!("{home}/{name}-{version}/{name}") } else { format!("{home}/{name}") };
+        let own_name = format!("chart-{}", self.copy.charts.len());
+        let own_path = format!("{CHART_HOME}/{own_name}");
+        chart.insert("name".to_owned(), own_name.into());
+        // With this, Kustomize puts the whole rendering into its errors.
+        take(chart, "debug");
+        let source = match scope.folder.find(&path) {
+            Ok(folder) => {
+                self.charts.push(folder.clone());
+                ChartSource::Local(Chart::read(folder))
+            }
+            Err(NotFound::Outside) => {
+                self.is_blind = true;
+                return self.refuse(Obstacle::Outside(format!("the chart {path}")));
+            }
+            Err(NotFound::Absent) if repository.is_empty() => {
+                self.missing.push(name);
+                return self.refuse(Obstacle::Failed(format!("the chart {path} does not exist, and has no repo")));
+            }
+            Err(NotFound::Absent) => {
+                self.remote.push(format!("chart {name} {version}").trim().to_owned());
+                // The values may be a file of the download.
+                if let Some(file) = take_text(chart, "valuesfile") {
+                    chart.insert("valuesFile".to_owned(), file.replacen(&path, &own_path, 1).into());
+                }
+                let takes_prereleases = version.is_empty() && chart.get("devel") == Some(&Value::Bool(true));
+                let version = if takes_prereleases { ">0.0.0-0".to_owned() } else { version };
+                ChartSource::Remote(RemoteChart { repository, name, version, is_plain_http: false })
+            }
+        };
+        self.copy.charts.insert(scope.folder.real.join(own_path), source);
+    }
+
+    fn refuse(&mut self, obstacle: Obstacle) {
+        self.refusal.get_or_insert(obstacle);
+    }
+}
+
+/// Removes a field in every spelling of its name, and returns its last value.
+fn take(fields: &mut Map<String, Value>, name: &str) -> Option<Value> {
+    let mut taken = None;
+    fields.retain(|key, value| {
+        let is_match = key.eq_ignore_ascii_case(name);
+        if is_match {
+            taken = Some(value.take());
+        }
+        !is_match
+    });
+    taken
+}
+
+fn take_text(fields: &mut Map<String, Value>, name: &str) -> Option<String> {
+    take(fields, name).as_ref().and_then(scalar).filter(|text| !text.is_empty())
+}
+
+/// Returns true if Kustomize would take a missing path for a URL or a git repository.
+fn is_remote(path: &str) -> bool {
+    let path = path.to_ascii_lowercase();
+    ["://", "?ref=", ".git//"].iter().any(|mark| path.contains(mark))
+        || ["git::", "github.com/", "github.com:", "http:", "https:"].iter().any(|start| path.starts_with(start))
+        || path.split_once('@').is_some_and(|(user, _)| !user.contains(['/', ' ']))
+}

@@ -1,0 +1,132 @@
+//! The temporary copy that Helm or Kustomize renders. It has no links, and only files from inside the boundary, so a tool
+//! can neither read nor change anything else through it.
+
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use ignore::gitignore::{Gitignore, GitignoreBuilder};
+
+use super::obstacle::Obstacle;
+use super::paths::{Named, NotFound};
+
+/// Bounds one copy: a few links can repeat a folder without end.
+const MAX_ENTRIES: usize = 100_000;
+const MAX_BYTES: u64 = 1 << 30;
+
+/// The files of a chart, as Helm would load them.
+#[derive(Default)]
+pub(super) struct ChartFiles {
+    pub(super) files: Vec<ChartFile>,
+    /// The first reason why the list is not whole.
+    pub(super) refusal: Option<Obstacle>,
+    entries: usize,
+}
+
+pub(super) struct ChartFile {
+    /// The path in the chart.
+    pub(super) path: PathBuf,
+    pub(super) file: Named,
+}
+
+impl ChartFiles {
+    /// Lists the files under these entries of a chart's folder; all if none is given.
+    pub(super) fn list(chart: &Named, only: &[&str]) -> Self {
+        let mut listed = Self::default();
+        listed.add_folder(&mut vec![chart.clone()], Path::new(""), only, &read_helmignore(chart));
+        listed
+    }
+
+    /// Adds the last of `entered`, which are the folders from the chart's down to `path`.
+    fn add_folder(&mut self, entered: &mut Vec<Named>, path: &Path, only: &[&str], ignored: &Gitignore) {
+        let Some(folder) = entered.last().cloned() else { return };
+        for entry in fs::read_dir(&folder.real).into_iter().flatten().flatten() {
+            let (name, is_folder) = (entry.file_name(), entry.path().is_dir());
+            let path = path.join(&name);
+            let is_wanted = only.is_empty() || only.iter().any(|own| name == *own);
+            if !is_wanted || name == ".git" || ignored.matched(&path, is_folder).is_ignore() {
+                continue;
+            }
+            self.entries += 1;
+            if self.entries > MAX_ENTRIES {
+                self.refusal.get_or_insert_with(too_large);
+                return;
+            }
+            match folder.find_entry(&entry) {
+                Ok(file) if file.real.is_file() => self.files.push(ChartFile { path, file }),
+                // A link to a folder above would repeat everything.
+                Ok(below) if is_folder && !entered.iter().any(|above| above.real.starts_with(&below.real)) => {
+                    entered.push(below);
+                    self.add_folder(entered, &path, &[], ignored);
+                    entered.pop();
+                }
+                Err(NotFound::Outside) => {
+                    self.refusal.get_or_insert(Obstacle::Outside(format!("the link {}", path.display())));
+                }
+                Ok(_) | Err(NotFound::Absent) => {}
+            }
+        }
+    }
+}
+
+/// Reads `.helmignore`, so that the files which Helm skips are neither copied nor refused. Helm applies it to the copy.
+fn read_helmignore(chart: &Named) -> Gitignore {
+    let text = chart.join(".helmignore").and_then(|file| file.read()).unwrap_or_default();
+    // Helm's negation is not git's.
+    if text.lines().any(|line| line.trim().starts_with('!')) {
+        return Gitignore::empty();
+    }
+    let mut builder = GitignoreBuilder::new(".");
+    for line in text.lines() {
+        let _ = builder.add_line(None, line.trim());
+    }
+    builder.build().unwrap_or_else(|_| Gitignore::empty())
+}
+
+/// Writes the files of one rendering.
+#[derive(Default)]
+pub(super) struct Copier {
+    entries: usize,
+    bytes: u64,
+}
+
+impl Copier {
+    pub(super) fn copy_chart(&mut self, chart: &Named, to: &Path) -> Result<(), Obstacle> {
+        let listed = ChartFiles::list(chart, &[]);
+        if let Some(refusal) = listed.refusal {
+            return Err(refusal);
+        }
+        fs::create_dir_all(to)?;
+        for ChartFile { path, file } in &listed.files {
+            self.copy_file(file, &to.join(path))?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn copy_file(&mut self, file: &Named, to: &Path) -> Result<(), Obstacle> {
+        let opened = fs::File::open(&file.real);
+        let mut from = opened.map_err(|error| Obstacle::Failed(format!("{} can't be read: {error}", file.label())))?;
+        self.entries += 1;
+        self.bytes += from.metadata()?.len();
+        if self.entries > MAX_ENTRIES || self.bytes > MAX_BYTES {
+            return Err(too_large());
+        }
+        io::copy(&mut from, &mut create(to)?)?;
+        Ok(())
+    }
+}
+
+/// Creates a file with the folders above it.
+pub(super) fn create(file: &Path) -> io::Result<fs::File> {
+    match fs::File::create(file) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            fs::create_dir_all(file.parent().unwrap_or(file))?;
+            fs::File::create(file)
+        }
+        created => created,
+    }
+}
+
+fn too_large() -> Obstacle {
+    Obstacle::Unsupported(format!("it has more than {MAX_ENTRIES} files or {} GiB", MAX_BYTES >> 30))
+}
