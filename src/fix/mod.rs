@@ -5,6 +5,7 @@
 //! | `plan`, `round` | applies fixes to the objects in memory, stage by stage, until none is left |
 //! | `directive`, `words` | chooses where a directive is written, and finds its present value in a text |
 //! | `file` | writes the changed objects into the text of their file, and parses the result again |
+//! | `sealed` | refuses the files that another tool seals or generates |
 //! | `run` | plans again without the files that are refused |
 //! | `project` | decides which bases of overlays are edited, and lists the fixes of renderings |
 //! | `replace` | replaces a file on disk |
@@ -18,6 +19,7 @@ mod project;
 mod replace;
 mod round;
 mod run;
+mod sealed;
 mod summary;
 mod words;
 

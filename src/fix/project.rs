@@ -54,7 +54,9 @@ pub(crate) fn fix_project(
             selection.skipped.extend(patched.iter().filter_map(|id| covered.get(id).copied()));
         }
         let fixed = fix_manifests(&mut set, policies, &selection, &[]);
-        in_bases.extend(fixed.applied.iter().map(|applied| identify_fix(&set, applied.owner, applied)));
+        in_bases.extend(
+            fixed.applied.iter().chain(&fixed.in_refused).map(|applied| identify_fix(&set, applied.owner, applied)),
+        );
         outcome.append(fixed);
     }
     for ((rendering, covered), patched) in project.renderings.iter_mut().zip(covered).zip(patched) {

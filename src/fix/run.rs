@@ -11,6 +11,7 @@ use std::sync::Arc;
 use super::file::{Changed, EditedFile, edit_file, refuse};
 use super::plan::{Applied, Plan, Selection};
 use super::replace::replace_file;
+use super::sealed::find_owner;
 use crate::manifests::{ManifestSet, STDIN, map_in_parallel, read_file};
 use crate::policy::Policies;
 use crate::yaml::Diagnostic;
@@ -26,6 +27,8 @@ pub(crate) struct Outcome {
     pub(crate) by_hand: Vec<Applied>,
     /// The fixes of objects that Flux or Argo CD may patch. Their values ignore those patches.
     pub(crate) patched: Vec<Applied>,
+    /// The fixes that would have changed a refused file.
+    pub(crate) in_refused: Vec<Applied>,
     /// The files and fixes that were refused.
     pub(crate) refused: Vec<Diagnostic>,
     /// The number of fixes that are left only because they are Unsafe.
@@ -42,6 +45,7 @@ impl Outcome {
         self.applied.extend(other.applied);
         self.by_hand.extend(other.by_hand);
         self.patched.extend(other.patched);
+        self.in_refused.extend(other.in_refused);
         self.refused.extend(other.refused);
         self.unsafe_left += other.unsafe_left;
         self.over_quota.extend(other.over_quota);
@@ -70,7 +74,7 @@ pub(crate) fn fix_manifests(
     selection: &Selection,
     stdin: &[u8],
 ) -> Outcome {
-    let (mut plan, mut refused) = (Plan::default(), Vec::new());
+    let (mut plan, mut refused, mut in_refused) = (Plan::default(), Vec::new(), Vec::new());
     plan.locked.clone_from(&selection.foreign);
     let files = loop {
         plan.run(set, policies, selection);
@@ -80,6 +84,11 @@ pub(crate) fn fix_manifests(
         }
         plan.locked.extend(errors.iter().filter_map(|error| error.file.clone()));
         refused.extend(errors);
+        for applied in std::mem::take(&mut plan.applied).into_values() {
+            if plan.locked.contains(&applied.file) || plan.locked.contains(&applied.changed_file) {
+                in_refused.push(applied);
+            }
+        }
     };
     // A policy that wants a directive in a ConfigMap leaves it to the user if there is none.
     for ((owner, rule, _), fixable) in plan.useless.iter().filter(|(_, fixable)| !fixable.needs_config_map) {
@@ -89,7 +98,7 @@ pub(crate) fn fix_manifests(
     let Plan { applied, unsafe_left, over_quota, .. } = plan;
     let is_partial = set.unread_redis > 0 || !set.list_passed_over().is_empty();
     let applied = applied.into_values().collect();
-    Outcome { files, applied, by_hand: Vec::new(), patched: Vec::new(), refused, unsafe_left, over_quota, is_partial }
+    Outcome { files, applied, in_refused, refused, unsafe_left, over_quota, is_partial, ..Outcome::default() }
 }
 
 fn edit_files(set: &ManifestSet, plan: &Plan, stdin: &[u8]) -> (Vec<EditedFile>, Vec<Diagnostic>) {
@@ -102,7 +111,11 @@ fn edit_files(set: &ManifestSet, plan: &Plan, stdin: &[u8]) -> (Vec<EditedFile>,
     let by_file: Vec<_> = by_file.into_iter().collect();
     let edited = map_in_parallel(&by_file, |(name, changed)| {
         let (real, bytes) = if ***name == *STDIN { (PathBuf::new(), stdin.to_vec()) } else { read_again(name)? };
-        Ok::<_, Box<Diagnostic>>((real, edit_file(name, bytes, changed)?))
+        let file = edit_file(name, bytes, changed)?;
+        match find_owner(name, &real, &file.old_text) {
+            Some(refusal) => Err(Box::new(refusal)),
+            None => Ok((real, file)),
+        }
     });
     let (mut files, mut errors) = (Vec::<EditedFile>::new(), Vec::new());
     // Symbolic links give one file several names.

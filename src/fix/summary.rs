@@ -21,9 +21,13 @@ pub(crate) enum Tense {
 
 /// Writes each fix under its workload, then the totals.
 pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Result<()> {
-    let Outcome { files, applied, by_hand, patched, refused, unsafe_left, over_quota, is_partial } = outcome;
+    let Outcome { files, applied, by_hand, patched, in_refused, refused, unsafe_left, over_quota, is_partial } =
+        outcome;
     for fixes in applied.chunk_by(is_of_one_workload) {
         write_workload(page, fixes, "")?;
+    }
+    for fixes in in_refused.chunk_by(is_of_one_workload) {
+        write_workload(page, fixes, "not fixed: in ")?;
     }
     for fixes in by_hand.chunk_by(is_of_one_workload) {
         write_workload(page, fixes, "not fixed: rendered from ")?;
