@@ -14,6 +14,9 @@ pub(crate) struct Checkout {
 impl Checkout {
     /// Returns the path of a file from the root, without `.` and `..`. A file outside the repository keeps its own start.
     pub(super) fn path_of(&self, file: &str) -> String {
+        if file == "<stdin>" {
+            return file.to_owned();
+        }
         let whole = normalize(&self.current.join(file));
         let path = whole.strip_prefix(&self.root).map_or_else(|_| normalize(Path::new(file)), Path::to_path_buf);
         path.to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/")

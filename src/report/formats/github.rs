@@ -2,21 +2,27 @@
 
 use std::io::{self, Write};
 
+use super::checkout::Checkout;
 use crate::kubernetes::printable;
 use crate::report::forecast::Forecast;
 use crate::report::saved::{SavedFinding, SavedReport};
 use crate::rules::Severity;
 
 /// What is suppressed or could not be seen makes no annotation: GitHub shows ten of each kind for a step.
-pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Forecast) -> io::Result<()> {
+pub(super) fn write(
+    out: &mut dyn Write,
+    report: &SavedReport,
+    forecast: &Forecast,
+    checkout: &Checkout,
+) -> io::Result<()> {
     for (index, unread) in report.unread.iter().chain(&report.not_judged).enumerate() {
         let title = if index < report.unread.len() { "could not be read" } else { "not judged" };
         let level = if index < report.unread_redis { "error" } else { "warning" };
-        let file = unread.file.as_ref().map_or(String::new(), |file| format!("file={},", escape_property(file)));
+        let file = unread.file.as_ref().map_or(String::new(), |file| format!("{},", name_file(file, checkout)));
         let line = unread.line.map_or(String::new(), |line| format!("line={line},"));
         writeln!(out, "::{level} {file}{line}title={title}::{}", escape_data(&unread.why))?;
     }
-    annotate(out, report.counted().filter(|finding| !finding.is_unknown()), forecast)
+    annotate(out, report.counted().filter(|finding| !finding.is_unknown()), forecast, checkout)
 }
 
 /// An annotation for each of these findings.
@@ -24,13 +30,14 @@ pub(super) fn annotate<'a>(
     out: &mut dyn Write,
     findings: impl IntoIterator<Item = &'a SavedFinding>,
     forecast: &Forecast,
+    checkout: &Checkout,
 ) -> io::Result<()> {
     for finding in findings {
         writeln!(
             out,
             "::{} {}::{}",
             choose_command(finding.severity),
-            format_properties(finding),
+            format_properties(finding, checkout),
             escape_data(&format_message(finding, forecast))
         )?;
     }
@@ -45,10 +52,15 @@ fn choose_command(severity: Severity) -> &'static str {
     }
 }
 
-fn format_properties(finding: &SavedFinding) -> String {
+/// GitHub matches only a plain path from the top of the repository to the files of a pull request.
+fn name_file(file: &str, checkout: &Checkout) -> String {
+    format!("file={}", escape_property(&checkout.path_of(file)))
+}
+
+fn format_properties(finding: &SavedFinding, checkout: &Checkout) -> String {
     let mut properties = Vec::new();
     if let Some(file) = &finding.file {
-        properties.push(format!("file={}", escape_property(file)));
+        properties.push(name_file(file, checkout));
         for (name, number) in [("line", finding.line), ("endLine", finding.end_line)] {
             properties.extend(number.map(|number| format!("{name}={number}")));
         }

@@ -52,7 +52,7 @@ pub enum FindingsFormat {
 pub(crate) struct FormatOptions {
     /// Keep suppressed, fixed and unknown results in SARIF.
     pub(crate) sarif_all: bool,
-    /// The repository, to which GitLab's paths are relative.
+    /// The repository, at whose top the paths for GitHub and GitLab start.
     pub(crate) checkout: Checkout,
 }
 
@@ -88,12 +88,14 @@ impl Findings<'_> {
         match format {
             FindingsFormat::Text => self.text.write_text(page),
             FindingsFormat::Json => write_json(page.out, self.saved),
-            FindingsFormat::Sarif => write_json(page.out, &sarif::log(self.saved, forecast, options.sarif_all)),
+            FindingsFormat::Sarif => {
+                write_json(page.out, &sarif::log(self.saved, forecast, options.sarif_all, &options.checkout))
+            }
             FindingsFormat::Junit => junit::write(page.out, self.saved, forecast, self.gate),
             FindingsFormat::Markdown => markdown::write(page.out, self.saved, forecast),
             FindingsFormat::Csv => csv::write(page.out, self.saved, forecast),
             FindingsFormat::Html => html::write(page.out, self.saved, forecast, self.trend),
-            FindingsFormat::Github => github::write(page.out, self.saved, forecast),
+            FindingsFormat::Github => github::write(page.out, self.saved, forecast, &options.checkout),
             FindingsFormat::Gitlab => write_json(page.out, &gitlab::issues(self.saved, forecast, &options.checkout)),
         }
     }
@@ -145,9 +147,9 @@ impl Difference<'_> {
             DifferenceFormat::Json => write_json(page.out, &self.to_json()),
             DifferenceFormat::Markdown => markdown::write_difference(page.out, self),
             DifferenceFormat::Sarif => {
-                write_json(page.out, &sarif::log_of_difference(self, forecast, options.sarif_all))
+                write_json(page.out, &sarif::log_of_difference(self, forecast, options.sarif_all, &options.checkout))
             }
-            DifferenceFormat::Github => github::annotate(page.out, self.added(), forecast),
+            DifferenceFormat::Github => github::annotate(page.out, self.added(), forecast, &options.checkout),
             DifferenceFormat::Gitlab => {
                 write_json(page.out, &gitlab::issues(&self.report_added(), forecast, &options.checkout))
             }

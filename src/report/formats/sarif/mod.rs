@@ -11,6 +11,7 @@ use self::model::{
     Notification, PhysicalLocation, Position, Region, Replacement, Rule, RuleDefault, Run, SarifLocation, SarifResult,
     Suppression, Tool,
 };
+use super::checkout::Checkout;
 use crate::kubernetes::{ObjectRef, Pointer};
 use crate::report::difference::{DiffStatus, Difference};
 use crate::report::forecast::Forecast;
@@ -30,18 +31,18 @@ type Entry<'a> = (&'a SavedFinding, Option<DiffStatus>);
 
 /// Builds the log of a report. GitHub opens an alert for every result, whatever its `kind`, `suppressions` and `baselineState`
 /// say; so without `all` the log holds only the findings that count.
-pub(super) fn log<'a>(report: &'a SavedReport, forecast: &Forecast, all: bool) -> Log<'a> {
+pub(super) fn log<'a>(report: &'a SavedReport, forecast: &Forecast, all: bool, checkout: &Checkout) -> Log<'a> {
     let findings = report.findings.iter().filter(|finding| all || finding.counts() && !finding.is_unknown());
     let mut entries: Vec<Entry> = findings.map(|finding| (finding, None)).collect();
     let mut notifications: Vec<Notification> =
-        report.unread.iter().chain(&report.not_judged).map(build_notification).collect();
+        report.unread.iter().chain(&report.not_judged).map(|unread| build_notification(unread, checkout)).collect();
     for notification in notifications.iter_mut().take(report.unread_redis) {
         notification.level = Level::Error;
     }
     if !all {
         notifications.extend(keep_most_severe(&mut entries));
     }
-    log_of(entries, notifications, forecast)
+    log_of(entries, notifications, forecast, checkout)
 }
 
 /// Shortens a list that GitHub would refuse, and returns a notification if it did.
@@ -54,14 +55,16 @@ fn keep_most_severe(entries: &mut Vec<Entry>) -> Option<Notification> {
 }
 
 /// Input that is unreadable or not judged is a notification, not a result.
-fn build_notification(unread: &SavedUnread) -> Notification {
+fn build_notification(unread: &SavedUnread, checkout: &Checkout) -> Notification {
     let region = unread.line.map(|line| Region {
         start: Position { start_line: line, start_column: None },
         end_line: None,
         end_column: None,
     });
-    let physical = build_physical_location(unread.file.as_deref(), region)
-        .map(|physical_location| FileLocation { physical_location });
+    let physical = unread
+        .file
+        .as_ref()
+        .map(|file| FileLocation { physical_location: build_physical_location(&checkout.path_of(file), region) });
     Notification {
         level: Level::Warning,
         message: Message::new(&unread.why),
@@ -70,7 +73,12 @@ fn build_notification(unread: &SavedUnread) -> Notification {
 }
 
 /// Builds the log of a difference: the findings of the later report, and with `all` those of the earlier one too.
-pub(super) fn log_of_difference<'a>(difference: &Difference<'a>, forecast: &Forecast, all: bool) -> Log<'a> {
+pub(super) fn log_of_difference<'a>(
+    difference: &Difference<'a>,
+    forecast: &Forecast,
+    all: bool,
+    checkout: &Checkout,
+) -> Log<'a> {
     let mut entries: Vec<Entry> = Vec::with_capacity(difference.findings.len());
     for compared in &difference.findings {
         if all || matches!(compared.status, DiffStatus::New | DiffStatus::Worse | DiffStatus::Unchanged) {
@@ -78,7 +86,7 @@ pub(super) fn log_of_difference<'a>(difference: &Difference<'a>, forecast: &Fore
         }
     }
     let notification = if all { None } else { keep_most_severe(&mut entries) };
-    log_of(entries, notification.into_iter().collect(), forecast)
+    log_of(entries, notification.into_iter().collect(), forecast, checkout)
 }
 
 fn map_status(status: DiffStatus) -> &'static str {
@@ -91,7 +99,12 @@ fn map_status(status: DiffStatus) -> &'static str {
     }
 }
 
-fn log_of<'a>(findings: Vec<Entry<'a>>, notifications: Vec<Notification>, forecast: &Forecast) -> Log<'a> {
+fn log_of<'a>(
+    findings: Vec<Entry<'a>>,
+    notifications: Vec<Notification>,
+    forecast: &Forecast,
+    checkout: &Checkout,
+) -> Log<'a> {
     let mut indices = BTreeMap::new();
     for (finding, _) in &findings {
         let next = indices.len();
@@ -107,7 +120,7 @@ fn log_of<'a>(findings: Vec<Entry<'a>>, notifications: Vec<Notification>, foreca
     let mut results = Vec::with_capacity(findings.len());
     for (finding, status) in findings {
         let rule_index = indices.get(finding.rule.as_str()).copied().unwrap_or_default();
-        let mut result = build_result(finding, rule_index, forecast);
+        let mut result = build_result(finding, rule_index, forecast, checkout);
         result.baseline_state = status.map(map_status);
         if status == Some(DiffStatus::Suppressed) {
             result.suppressions.push(build_suppression("suppressed in the later report"));
@@ -148,13 +161,18 @@ fn map_severity(severity: Severity) -> Level {
     }
 }
 
-fn build_result<'a>(finding: &'a SavedFinding, rule_index: usize, forecast: &Forecast) -> SarifResult<'a> {
+fn build_result<'a>(
+    finding: &'a SavedFinding,
+    rule_index: usize,
+    forecast: &Forecast,
+    checkout: &Checkout,
+) -> SarifResult<'a> {
     let advice = forecast.advice(finding).map_or(String::new(), |advice| format!("\n{advice}"));
     let text = format!("{}: {}{advice}", finding.workload, finding.message);
     // An unknown fact is neither a pass nor a failure, and such a result has no level.
     let (kind, level) =
         if finding.is_unknown() { ("open", Level::None) } else { ("fail", map_severity(finding.severity)) };
-    let related = finding.related.iter().enumerate().map(|(index, related)| related_location(index, related));
+    let related = finding.related.iter().enumerate().map(|(index, related)| related_location(index, related, checkout));
     let mut partial_fingerprints = BTreeMap::from([(FINGERPRINT, finding.fingerprint.as_str())]);
     if finding.real_file().is_none() {
         partial_fingerprints.insert(LINE_HASH, &finding.fingerprint);
@@ -166,43 +184,45 @@ fn build_result<'a>(finding: &'a SavedFinding, rule_index: usize, forecast: &For
         level,
         baseline_state: None,
         message: Message::new(&text),
-        locations: [build_location(finding)],
+        locations: [build_location(finding, checkout)],
         related_locations: related.collect(),
         partial_fingerprints,
-        fixes: build_fix(finding).into_iter().collect(),
+        fixes: build_fix(finding, checkout).into_iter().collect(),
         suppressions: finding.suppressed_by.as_deref().map(build_suppression).into_iter().collect(),
     }
 }
 
-fn build_location(finding: &SavedFinding) -> SarifLocation {
+fn build_location(finding: &SavedFinding, checkout: &Checkout) -> SarifLocation {
     // GitHub refuses a whole log in which a result has neither a file nor a line.
     let region = Region {
         start: Position { start_line: finding.line.unwrap_or(1), start_column: finding.column },
         end_line: finding.end_line,
         end_column: finding.end_column,
     };
+    let path = finding.file.as_ref().map_or_else(|| finding.path(), |file| checkout.path_of(file));
     SarifLocation {
         id: None,
         message: None,
-        physical_location: build_physical_location(Some(&finding.path()), Some(region)),
+        physical_location: Some(build_physical_location(&path, Some(region))),
         logical_locations: [build_logical_location(&finding.object, &finding.at)],
     }
 }
 
-fn related_location(index: usize, related: &SavedRelated) -> SarifLocation {
+fn related_location(index: usize, related: &SavedRelated, checkout: &Checkout) -> SarifLocation {
     // GitHub demands a file and a line of these too.
     let start = Position { start_line: related.line.unwrap_or(1), start_column: related.column };
     let region = Region { start, end_line: None, end_column: None };
+    let path = related.file.as_ref().map_or_else(|| related.path(), |file| checkout.path_of(file));
     SarifLocation {
         id: Some(index + 1),
         message: Some(Message::new(&related.label)),
-        physical_location: build_physical_location(Some(&related.path()), Some(region)),
+        physical_location: Some(build_physical_location(&path, Some(region))),
         logical_locations: [build_logical_location(&related.object, &related.at)],
     }
 }
 
-fn build_physical_location(file: Option<&str>, region: Option<Region>) -> Option<PhysicalLocation> {
-    file.map(|file| PhysicalLocation { artifact_location: Artifact { uri: uri::of_file(file) }, region })
+fn build_physical_location(path: &str, region: Option<Region>) -> PhysicalLocation {
+    PhysicalLocation { artifact_location: Artifact { uri: uri::of_file(path) }, region }
 }
 
 fn build_logical_location(object: &ObjectRef, at: &Pointer) -> LogicalLocation {
@@ -210,7 +230,7 @@ fn build_logical_location(object: &ObjectRef, at: &Pointer) -> LogicalLocation {
 }
 
 /// The fix, if it only replaces existing text in files.
-fn build_fix(finding: &SavedFinding) -> Option<Fix> {
+fn build_fix(finding: &SavedFinding, checkout: &Checkout) -> Option<Fix> {
     let fix = finding.fix.as_ref().filter(|fix| !fix.edits.is_empty())?;
     let mut files: BTreeMap<&str, Vec<Replacement>> = BTreeMap::new();
     for edit in &fix.edits {
@@ -218,7 +238,10 @@ fn build_fix(finding: &SavedFinding) -> Option<Fix> {
     }
     let mut artifact_changes = Vec::with_capacity(files.len());
     for (file, replacements) in files {
-        artifact_changes.push(ArtifactChange { artifact_location: Artifact { uri: uri::of_file(file) }, replacements });
+        artifact_changes.push(ArtifactChange {
+            artifact_location: Artifact { uri: uri::of_file(&checkout.path_of(file)) },
+            replacements,
+        });
     }
     Some(Fix { description: Message::new(&fix.description), artifact_changes })
 }

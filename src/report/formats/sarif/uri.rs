@@ -7,7 +7,6 @@ const PATH: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'.')
 
 /// The URI of a file, relative where the file was named so.
 pub(super) fn of_file(file: &str) -> String {
-    let file = file.strip_prefix("./").unwrap_or(file);
     let path = utf8_percent_encode(file, PATH);
     // Two slashes at the start of a reference name a host.
     if file.starts_with('/') { format!("file://{path}") } else { path.to_string() }
@@ -21,7 +20,7 @@ mod tests {
     fn names_are_paths_and_nothing_else() {
         for (file, uri) in [
             ("deploy/redis.yaml", "deploy/redis.yaml"),
-            ("./redis 1.yaml", "redis%201.yaml"),
+            ("redis 1.yaml", "redis%201.yaml"),
             ("/srv/redis.yaml", "file:///srv/redis.yaml"),
             ("javascript:a?b#c", "javascript%3Aa%3Fb%23c"),
             ("<stdin>", "%3Cstdin%3E"),
