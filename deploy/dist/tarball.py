@@ -16,6 +16,11 @@ ROOT = Path(__file__).resolve().parents[2]
 COMPLETIONS = {"bash": "plimsoll.bash", "zsh": "_plimsoll", "fish": "plimsoll.fish"}
 # Go's names, which kubectl and Krew use.
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
+# Krew refuses a tarball that holds a link.
+KUBECTL_PLUGIN = b"""#!/bin/sh
+if [ -x "${0%/*}/plimsoll" ]; then exec "${0%/*}/plimsoll" "$@"; fi
+exec plimsoll "$@"
+"""
 
 
 def output(binary: Path, *arguments: str) -> bytes:
@@ -24,7 +29,7 @@ def output(binary: Path, *arguments: str) -> bytes:
 
 def contents(binary: Path) -> dict[str, Entry]:
     """Returns the program with its licence, Helm plugin, completions and manual pages."""
-    entries = {"plimsoll": Entry(binary.read_bytes(), executable=True), "kubectl-plimsoll": Entry(link="plimsoll")}
+    entries = {"plimsoll": Entry(binary.read_bytes(), executable=True), "kubectl-plimsoll": Entry(KUBECTL_PLUGIN, executable=True)}
     for name in ("LICENSE", "README.md", "CHANGELOG.md"):
         entries[name] = Entry((ROOT / name).read_bytes())
     entries["helm-plugin/plugin.yaml"] = Entry((ROOT / "deploy/helm-plugin/plugin.yaml").read_bytes())
