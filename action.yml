@@ -17,6 +17,11 @@ inputs:
   sarif-file:
     description: Also write the findings to this file as SARIF.
     default: ""
+  settings-from:
+    description: >-
+      In a pull request, where plimsoll.toml, policies, the baseline and .gitignore files come from:
+      base, the branch that it targets, or head, the pull request itself.
+    default: base
 
 outputs:
   exit-code:
@@ -32,7 +37,7 @@ runs:
       run: '"$GITHUB_ACTION_PATH/action/run.sh" find'
     - name: Restore the build
       if: steps.find.outputs.cache-key != ''
-      uses: actions/cache/restore@v4
+      uses: actions/cache/restore@v6
       with:
         path: ${{ runner.temp }}/plimsoll
         key: ${{ steps.find.outputs.cache-key }}
@@ -44,7 +49,7 @@ runs:
     # Saved before the check: a job that fails on findings would not save it afterwards.
     - name: Save the build
       if: steps.build.outputs.built == 'true'
-      uses: actions/cache/save@v4
+      uses: actions/cache/save@v6
       with:
         path: ${{ runner.temp }}/plimsoll
         key: ${{ steps.find.outputs.cache-key }}
@@ -56,4 +61,6 @@ runs:
         INPUT_ARGS: ${{ inputs.args }}
         INPUT_ALLOW_DOWNLOAD: ${{ inputs.allow-download }}
         INPUT_SARIF_FILE: ${{ inputs.sarif-file }}
+        INPUT_SETTINGS_FROM: ${{ inputs.settings-from }}
+        BASE_COMMIT: ${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
       run: '"$GITHUB_ACTION_PATH/action/run.sh" check'

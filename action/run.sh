@@ -32,15 +32,42 @@ add_words() {
     while IFS= read -r -d '' word; do arguments+=("$word"); done <"$RUNNER_TEMP/plimsoll-words"
 }
 
+# Writes the files of a revision into a new folder, without touching the checkout's index or files.
+export_revision() {
+    local commit
+    if ! commit=$(git rev-parse --quiet --verify "$1^{commit}" || git rev-parse --quiet --verify "origin/$1^{commit}"); then
+        if ! git fetch --quiet --no-tags --depth=1 origin "$1"; then
+            echo "::error::the base branch can't be fetched; give actions/checkout 'fetch-depth: 0', or set 'settings-from: head'"
+            exit 2
+        fi
+        commit=FETCH_HEAD
+    fi
+    GIT_INDEX_FILE=$2.index GIT_LFS_SKIP_SMUDGE=1 git --work-tree="$2" read-tree -u --reset --no-sparse-checkout "$commit"
+}
+
 check() {
     local annotations=$RUNNER_TEMP/plimsoll-annotations summary=$RUNNER_TEMP/plimsoll-summary.md code=0
     arguments=(-o text -o "github=$annotations" -o "markdown=$summary")
     if [ -n "${INPUT_SARIF_FILE:-}" ]; then arguments+=(-o "sarif=$INPUT_SARIF_FILE"); fi
     if [ "${INPUT_ALLOW_DOWNLOAD:-}" = true ]; then arguments+=(--allow-download); fi
+    local base=${BASE_COMMIT:-${GITHUB_BASE_REF:-}} settings=.
+    case ${INPUT_SETTINGS_FROM:-base} in
+        base) ;;
+        head) base= ;;
+        *)
+            echo "::error::settings-from is 'base' or 'head'"
+            exit 2
+            ;;
+    esac
+    if [ -n "$base" ]; then
+        settings=$(mktemp -d "$RUNNER_TEMP/plimsoll-base.XXXXXX")
+        export_revision "$base" "$settings"
+        arguments+=(--settings-from "$settings")
+    fi
     add_words "${INPUT_ARGS:-}"
     arguments+=(--)
     add_words "${INPUT_PATHS:-}"
-    if [ -z "${INPUT_PATHS:-}" ] && ! grep -Eqs '^[[:space:]]*paths[[:space:]]*=' plimsoll.toml; then arguments+=(.); fi
+    if [ -z "${INPUT_PATHS:-}" ] && ! grep -Eqs '^[[:space:]]*paths[[:space:]]*=' "$settings/plimsoll.toml"; then arguments+=(.); fi
     : >"$annotations"
     : >"$summary"
     # The text quotes the repository's files, and the runner must not take a line of them for a command.

@@ -20,7 +20,7 @@ jobs:
     permissions:
       contents: read
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Compare the tag with the version
@@ -36,7 +36,7 @@ jobs:
           make dist
           tar -xzf target/dist/plimsoll-*.tar.gz -C "$RUNNER_TEMP" --strip-components=1
           "$RUNNER_TEMP/plimsoll" try
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.runner }}
           path: |
@@ -53,10 +53,10 @@ jobs:
       GH_TOKEN: ${{ github.token }}
       REGISTRY: ghcr.io
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
           path: release
           merge-multiple: true
