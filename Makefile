@@ -5,7 +5,7 @@
 
 .PHONY: image dist
 .PHONY: test test-all bless bless-cluster bench bench-hostile bench-cluster bench-audit bench-check fuzz
-.PHONY: programs control-plane debian-packages servers prometheus sarif-schema nothing-left-out
+.PHONY: programs control-plane debian-packages servers clients prometheus sarif-schema nothing-left-out
 
 # A test or script that this machine can't run adds a line to this file instead of failing; `make test` prints them last.
 # .ci/run names a file of its own.
@@ -62,12 +62,12 @@ fuzz:
 	fuzz/run.sh $(or $(SECONDS),900)
 
 # All that the tests run, installed once into ~/.cache/plimsoll (or $XDG_CACHE_HOME/plimsoll). A plain `cargo test` finds it there.
-programs: control-plane servers debian-packages prometheus sarif-schema
+programs: control-plane servers clients debian-packages prometheus sarif-schema
 
 control-plane: | nothing-left-out
 	@tests/programs/install.sh kubernetes
 
-servers prometheus: | nothing-left-out
+servers clients prometheus: | nothing-left-out
 	@tests/programs/install.sh $@
 
 debian-packages: | nothing-left-out

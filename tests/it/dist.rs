@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use crate::support::command::root;
-use crate::support::control_plane::{run, tool};
+use crate::support::control_plane::{client, run, tool};
 use crate::support::left_out::left_out;
 
 const BINARY: &str = env!("CARGO_BIN_EXE_plimsoll");
@@ -75,6 +75,10 @@ fn the_tarball_runs_elsewhere_and_as_a_plugin_of_kubectl() {
         shell(folder.path(), "cat *.sha256").contains(&format!("{}  {tarball}", platform["sha256"].as_str().unwrap()))
     );
 
+    match client("kubectl-krew") {
+        Ok(program) => install_with_krew(&program, folder.path(), &krew, tarball),
+        Err(why) => left_out("the_tarball_runs_elsewhere_and_as_a_plugin_of_kubectl", &why),
+    }
     match tool("kubectl") {
         Ok(kubectl) => {
             let version = run(Command::new(kubectl).args(["plimsoll", "--version"]).env("PATH", &unpacked), "").done();
@@ -82,4 +86,17 @@ fn the_tarball_runs_elsewhere_and_as_a_plugin_of_kubectl() {
         }
         Err(why) => left_out("the_tarball_runs_elsewhere_and_as_a_plugin_of_kubectl", &why),
     }
+}
+
+fn install_with_krew(program: &Path, folder: &Path, manifest: &Value, tarball: &str) {
+    fs::write(folder.join("plimsoll.yaml"), manifest.to_string()).unwrap();
+    // Krew wants its index, though it does not read it here.
+    shell(folder, "git init -q krew/index/default");
+    let mut command = Command::new(program);
+    command.current_dir(folder).env("KREW_ROOT", folder.join("krew")).env("KREW_NO_UPGRADE_CHECK", "1");
+    run(command.args(["install", "--manifest=plimsoll.yaml", "--archive", tarball]), "").done();
+    assert_eq!(
+        shell(folder, "krew/bin/kubectl-plimsoll --version").trim(),
+        concat!("plimsoll ", env!("CARGO_PKG_VERSION"))
+    );
 }

@@ -5,10 +5,11 @@
 #   kubernetes-oldest   the same in the oldest supported version
 #   kubernetes-newest   the same in a version that conda-forge lacks: always built from Go modules
 #   servers             Redis and Valkey in other versions than Debian's
+#   clients             Kustomize and Krew
 #   prometheus          prometheus, promtool and redis_exporter out of Debian's packages
 #   linters             shellcheck, ruff, mypy, cargo-deny and actionlint
 #
-# Prints the folder of the programs, except for `servers`. Where this machine lacks the installer, it reports what is left
+# Prints the folder of the programs, except for `servers` and `clients`. Where this machine lacks the installer, it reports what is left
 # out and prints nothing. An installer that fails is an error.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -113,6 +114,7 @@ linters() {
 for what in "$@"; do
     case $what in
         kubernetes | servers | prometheus | linters) "$what" ;;
+        clients) from_conda clients || left_out "Kustomize and Krew: they need micromamba on Linux x86-64" ;;
         kubernetes-oldest) kubernetes_from_conda 2 || left_out "the oldest Kubernetes: it needs micromamba on Linux x86-64" ;;
         kubernetes-newest) kubernetes_from_go || left_out "the newest Kubernetes: it needs Go" ;;
         *)

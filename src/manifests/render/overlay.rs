@@ -10,7 +10,7 @@ use super::obstacle::{Obstacle, hide_quoted};
 use super::origin::{Origin, SourceObject};
 use super::paths::Named;
 use super::signs::Sign;
-use super::tools::{Access, Build, Tools};
+use super::tools::{Access, Build, Tools, find_kustomize};
 use super::vetted_copy::{Copier, create};
 use crate::kubernetes::{ObjectRef, text};
 use crate::manifests::boundary::Boundary;
@@ -60,6 +60,10 @@ impl Overlay {
     pub(super) fn build(&self, tools: &Tools) -> Result<String, Obstacle> {
         let Scan { refusal, remote, copy, has_outside_file, .. } = &self.scan;
         if let Some(refusal) = refusal {
+            // Without Kustomize, a broken overlay is one of many that are not built.
+            if !self.scan.missing.is_empty() {
+                find_kustomize()?;
+            }
             return Err(refusal.clone());
         }
         let access = match remote.first() {

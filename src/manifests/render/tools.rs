@@ -85,10 +85,7 @@ impl Tools {
 
     /// Builds a folder with `kustomize`, or else with `kubectl`.
     pub(super) fn kustomize(&self, build: &Build) -> Result<String, Obstacle> {
-        let (program, verb) = match find_program("kustomize") {
-            Some(kustomize) => (kustomize, "build"),
-            None => (find_program("kubectl").ok_or(Obstacle::MissingTool("kustomize or kubectl"))?, "kustomize"),
-        };
+        let (program, verb) = find_kustomize()?;
         let (mut command, mut others) = (Command::new(program), Vec::new());
         command.arg(verb).arg(build.folder).env("TMPDIR", self.scratch()?);
         if build.may_leave_folder {
@@ -152,6 +149,14 @@ impl Tools {
             }
             message => format!("{program}: {message}"),
         }))
+    }
+}
+
+/// Returns the program that builds kustomizations, and its command for that.
+pub(super) fn find_kustomize() -> Result<(PathBuf, &'static str), Obstacle> {
+    match find_program("kustomize") {
+        Some(kustomize) => Ok((kustomize, "build")),
+        None => Ok((find_program("kubectl").ok_or(Obstacle::MissingTool("kustomize or kubectl"))?, "kustomize")),
     }
 }
 

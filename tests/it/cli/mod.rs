@@ -32,5 +32,6 @@ mod size;
 mod suppressions;
 mod trial;
 mod unread;
+mod untrusted;
 mod wording;
 mod working_setups;

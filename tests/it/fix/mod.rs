@@ -6,6 +6,7 @@ mod helm;
 mod laws;
 mod layouts;
 mod repository;
+mod sealed;
 
 use std::fs;
 

@@ -58,6 +58,12 @@ pub(crate) fn tool(name: &str) -> Result<PathBuf, String> {
     found.ok_or_else(|| format!("{name} is absent; run `make programs`"))
 }
 
+/// Finds Kustomize or Krew. They are apart from the control plane, whose folder tests put on `PATH`.
+pub(crate) fn client(name: &str) -> Result<PathBuf, String> {
+    let folder = pinned(&["clients"]).pop().and_then(|(_, folder)| folder);
+    folder.map(|folder| folder.join(name)).ok_or_else(|| format!("{name} is absent; run `make programs`"))
+}
+
 /// Lists the names in tests/programs/pinned.txt with one of these prefixes, each with the folder of its programs if it is
 /// installed.
 pub(crate) fn pinned(prefixes: &[&str]) -> Vec<(&'static str, Option<PathBuf>)> {
