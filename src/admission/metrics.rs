@@ -18,6 +18,7 @@ use super::outcome::Outcome;
 use super::preview::Preview;
 use crate::cluster::PolicyCounts;
 use crate::engine::{Hook, Maker};
+use crate::kubernetes::Kind;
 
 /// The content type of [`Metrics::render`].
 pub(crate) const METRICS_CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -26,8 +27,8 @@ pub(crate) const METRICS_CONTENT_TYPE: &str = "application/openmetrics-text; ver
 const BUCKETS: [f64; 14] =
     [0.000_05, 0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.1, 0.5, 1.0, 3.0, 10.0];
 
-/// The kinds that are distinguished; the rest is `other`.
-const KINDS: [&str; 19] = [
+/// The kinds that are distinguished besides those of operators' resources; the rest is `other`.
+const KINDS: [&str; 13] = [
     "StatefulSet",
     "Deployment",
     "DaemonSet",
@@ -39,12 +40,6 @@ const KINDS: [&str; 19] = [
     "Service",
     "PersistentVolumeClaim",
     "Scale",
-    "Redis",
-    "RedisReplication",
-    "RedisSentinel",
-    "RedisCluster",
-    "RedisFailover",
-    "ValkeyCluster",
     "RedisPolicy",
     "RedisPolicyException",
 ];
@@ -203,7 +198,7 @@ impl Metrics {
         let hook = hook_name(review.hook);
         let labels = ReviewLabels {
             hook,
-            kind: known_or_other(&KINDS, review.kind),
+            kind: kind_label(review.kind),
             operation: known_or_other(&OPERATIONS, review.operation),
             result: review.outcome.name(),
         };
@@ -306,6 +301,11 @@ fn set_gauge(gauge: &Gauge, count: usize) {
 
 fn known_or_other(known: &[&'static str], word: &str) -> &'static str {
     known.iter().find(|known| **known == word).copied().unwrap_or("other")
+}
+
+fn kind_label(name: &str) -> &'static str {
+    let resource = Kind::all().iter().find(|kind| kind.is_operator_resource() && kind.name == name);
+    resource.map_or_else(|| known_or_other(&KINDS, name), |kind| kind.name)
 }
 
 pub(crate) fn hook_name(hook: Hook) -> &'static str {

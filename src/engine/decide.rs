@@ -13,7 +13,7 @@ impl Review<'_> {
         if self.passes || is_exempt(policies, &self) {
             return Verdict::default();
         }
-        let made_by = self.maker.filter(|_| self.new.is_some());
+        let made_by = if self.new.is_empty() || self.operator.is_some() { None } else { self.maker };
         let verdict = match self.hook {
             Hook::Mutate => mutate(policies, self),
             Hook::Validate => validate(policies, &self),

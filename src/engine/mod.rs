@@ -3,17 +3,20 @@
 //! | where | what |
 //! |---|---|
 //! | `verdict` | a request and its answer, as the doors know them |
+//! | `resource` | the input: an object with its components; a plain workload has one |
 //! | `request/` | what a request is about, all that it touches, and what has to be looked up for it |
-//! | `findings/` | what a policy finds wrong with a workload, and which of the fixes it wants |
+//! | `findings/` | what a policy finds wrong with a workload |
+//! | `assess/` | the findings on all components, with the fixes that are safe there; every door uses it |
 //! | `capacity/` | whether a namespace holds the memory that a fix or an update asks for |
 //! | `mutate/` | the patch |
 //! | `validate/` | denials and warnings: the caps of each door, the ratchet |
-//! | `operator/` | both for an operator's resource |
+//! | `operator/` | fixes as fields of an operator's resource |
 //! | `message/` | what a user reads of it |
 //! | `decide`, `resolve` | from a review to its verdict; and there in rounds of look-ups: [`Resolution`] |
 //! | `simulate` | both hooks asked about one object, as the API server asks |
 //! | `judge/` | the same findings for manifests and stored objects, which nobody is applying: [`judge()`] |
 
+mod assess;
 mod capacity;
 mod changes;
 mod children;
@@ -25,6 +28,7 @@ mod mutate;
 mod operator;
 mod request;
 mod resolve;
+mod resource;
 mod simulate;
 #[cfg(test)]
 pub(crate) mod testing;
@@ -34,15 +38,13 @@ mod verdict;
 pub(crate) use self::changes::changed_paths;
 pub(crate) use self::children::Standing;
 pub use self::judge::exceptions::exception_findings;
-pub(crate) use self::judge::find_fixable;
-pub(crate) use self::judge::fixable::{Fixable, find_fixable_in_service};
+pub(crate) use self::judge::fixable::{Fixable, find_fixable, find_fixable_in_service};
 pub(crate) use self::judge::ignore::IGNORE_REASON;
 pub use self::judge::ignore::{IGNORE, suppress, unknown_words};
-pub use self::judge::judge;
 pub(crate) use self::judge::resource::{ResourcePart, is_of_running_server, judge_component, merge_unused_ignores};
+pub use self::judge::workload::judge;
 pub(crate) use self::message::quotes::Quotes;
 pub use self::message::{ReportedFinding, group_findings};
-pub(crate) use self::operator::fixable::find_fixable_in_resource;
 pub(crate) use self::request::maker::as_its_maker_leaves_it;
 pub use self::request::maker::{Maker, usual_user};
 pub use self::resolve::{Resolution, Step, WorkloadCache};

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::operator::review::ResourceReview;
 use super::request::kind::RequestKind;
 use super::request::related;
 use super::request::review::{Earlier, Review};
@@ -116,15 +115,8 @@ impl Resolution {
     fn review(&mut self) -> Step {
         self.seek_candidates();
         let surroundings = Surroundings::new(&self.seen, &self.cache.0).with_aliases(self.policies.image_aliases());
-        if let Some(review) = ResourceReview::read(&self.policies, self.hook, &self.request, surroundings) {
-            let missing = self.rounds.begin(review.missing(), &self.seen);
-            if missing.is_empty() {
-                return Step::Done(Box::new(review.decide(self.is_dry_run)));
-            }
-            return Step::LookUp(missing);
-        }
-        let earlier =
-            Earlier { candidates: self.candidates.as_deref(), update: self.update.take(), now: self.policies.now };
+        let (candidates, update) = (self.candidates.as_deref(), self.update.take());
+        let earlier = Earlier { candidates, update, model: None, now: self.policies.now };
         let mut review = Review::read(self.hook, &self.request, surroundings, earlier);
         review.is_dry_run = self.is_dry_run;
         let missing = self.rounds.begin(review.missing(&self.policies), &self.seen);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::findings::fixes::{is_delivered_here, may_apply_fix};
+use super::assess::assessment::Assessment;
 use super::request::kind::why_never_patched;
 use super::request::maker::usual_user;
 use super::resolve::{Resolution, WorkloadCache};
@@ -57,8 +57,10 @@ impl Outcome {
             if let Some(fix) = &mut finding.fix {
                 fix.applicability = Applicability::Safe;
             }
-            if may_apply_fix(policies, policy, &finding) && is_delivered_here(policy, &owned, &finding) {
-                adoptable.insert(finding.rule.to_string());
+            let mut one = Assessment::new(policy, finding);
+            one.check_delivery(&owned);
+            if one.is_due(policies) {
+                adoptable.insert(one.finding.rule.to_string());
             }
         }
         if self.denied.is_subset(&adoptable) { adoptable.into_iter().collect() } else { Vec::new() }

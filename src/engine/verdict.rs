@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::request::maker::Maker;
 use crate::kubernetes::ObjectRef;
+use crate::operators::operator_of;
 use crate::rules::{Applicability, Finding};
 use crate::workload::Workload;
 
@@ -128,9 +129,6 @@ impl ObjectPatch {
 
 /// Returns true if a path leads into the Pod template, or to a field of an operator's resource that is copied there.
 fn is_of_template(workload: &Workload, path: &str) -> bool {
-    const WITHOUT_ROLLOUT: [&str; 5] = ["redisConfig", "customConfig", "config", "ignoreAnnotations", "pdb"];
-    if workload.component().is_none() {
-        return path.starts_with(workload.template.as_str());
-    }
-    path.starts_with("/spec/") && !path.split('/').any(|key| WITHOUT_ROLLOUT.contains(&key))
+    let Some(operator) = operator_of(&workload.object) else { return path.starts_with(workload.template.as_str()) };
+    path.starts_with("/spec/") && !path.split('/').any(|key| operator.keys_without_rollout().contains(&key))
 }

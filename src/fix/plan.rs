@@ -11,11 +11,9 @@ use crate::engine::{self, Fixable};
 use crate::kubernetes::{ObjectRef, Pointer};
 use crate::manifests::{Document, DocumentId, ManifestSet, ManifestWorkload, map_in_parallel};
 use crate::patch;
+use crate::patch::stages::{by_stage, settle, stage_of};
 use crate::policy::Policies;
-use crate::rules::{self, Applicability, Edit, Finding, Stage};
-
-/// Fixes that are still due after so many rounds undo one another.
-const MAX_ROUNDS: usize = 16;
+use crate::rules::{Applicability, Edit, Finding, Stage};
 
 /// The fixes that the user asks for.
 #[derive(Debug, Clone, Default)]
@@ -84,24 +82,20 @@ enum Step {
 impl Plan {
     /// Takes back all earlier fixes, and applies those that are selected.
     pub(super) fn run(&mut self, set: &mut ManifestSet, policies: &Policies, selection: &Selection) {
-        self.take_back(set);
-        let mut rounds = 0;
-        loop {
-            rounds += 1;
-            match self.step(set, policies, selection, rounds >= MAX_ROUNDS) {
-                Step::Changed(drafts) => {
-                    for (document, object) in drafts {
-                        if let Some(original) = set.replace(document, object) {
-                            self.originals.entry(document).or_insert(original);
-                        }
+        let mut starts_over = true;
+        while starts_over {
+            self.take_back(set);
+            settle(|is_last| {
+                let step = self.step(set, policies, selection, is_last);
+                starts_over = matches!(step, Step::StartOver);
+                let Step::Changed(drafts) = step else { return false };
+                for (document, object) in drafts {
+                    if let Some(original) = set.replace(document, object) {
+                        self.originals.entry(document).or_insert(original);
                     }
                 }
-                Step::StartOver => {
-                    self.take_back(set);
-                    rounds = 0;
-                }
-                Step::Done => return,
-            }
+                true
+            });
         }
     }
 
@@ -128,11 +122,12 @@ impl Plan {
 
     fn step(&mut self, set: &ManifestSet, policies: &Policies, selection: &Selection, is_last: bool) -> Step {
         let workloads = set.workloads_under(Some(policies));
-        let mut due = self.find_due(set, policies, &workloads, selection);
+        let due = self.find_due(set, policies, &workloads, selection);
         let useless = self.useless.len();
         for one in &due {
             let key = key_of(one.owner, &one.fixable);
             let earlier = self.applied.get(&key).and_then(|earlier| earlier.fixable.finding.fix.as_ref());
+            // Fixes that are still due in the last round undo one another.
             if is_last || earlier.is_some_and(|earlier| earlier.edits == one.edits()) {
                 self.useless.insert(key, one.fixable.clone());
             }
@@ -140,11 +135,10 @@ impl Plan {
         if self.useless.len() > useless {
             return Step::StartOver;
         }
-        let Some(first) = due.iter().map(rank).min() else {
+        let Some(mut due) = by_stage(due, |one| Some(shared_stage(one))).next() else {
             let drafts = self.fix_services(set, policies, &workloads, selection);
             return if drafts.is_empty() { Step::Done } else { Step::Changed(drafts) };
         };
-        due.retain(|one| rank(one) == first);
         // Of two fixes for one directive, the second is derived again from the result of the first.
         let mut directives = BTreeSet::new();
         due.retain(|one| {
@@ -253,16 +247,13 @@ fn key_of(owner: DocumentId, fixable: &Fixable) -> Key {
     (owner, fixable.finding.rule.to_string(), fixable.finding.subject.clone())
 }
 
-pub(super) fn stage_of(finding: &Finding) -> Option<Stage> {
-    rules::entry(&finding.rule)?.info.stage
-}
-
-/// Orders the rounds. Requests and maxmemory depend on the limit, and a startupProbe on maxmemory and the other probes.
-fn rank(due: &Due) -> u8 {
+/// Merges stages, since each round reads all files again. Requests and maxmemory depend on the limit, and a startupProbe on
+/// maxmemory and the other probes.
+fn shared_stage(due: &Due) -> Stage {
     match stage_of(&due.fixable.finding) {
-        Some(Stage::Limit) => 0,
-        Some(Stage::Request | Stage::Maxmemory | Stage::Probes) => 1,
-        Some(Stage::Network | Stage::Topology) | None => 2,
+        Some(Stage::Limit) => Stage::Limit,
+        Some(Stage::Request | Stage::Maxmemory | Stage::Probes) => Stage::Request,
+        Some(Stage::Network | Stage::Topology) | None => Stage::Network,
     }
 }
 

@@ -4,9 +4,10 @@ use std::io;
 
 use anstyle::Style;
 
-use super::plan::{Applied, stage_of};
+use super::plan::Applied;
 use super::run::Outcome;
 use crate::kubernetes::printable;
+use crate::patch::stages::stage_of;
 use crate::report::{Page, counted};
 use crate::rules::{Applicability, Stage};
 

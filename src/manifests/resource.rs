@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::nearest::NearestFirst;
 use crate::kubernetes::{Inventory, ObjectRef, Seen, controller};
-use crate::operators::{self, Component, Note, WithMade};
+use crate::operators::{self, Component, WithMade};
 use crate::workload::{Surroundings, Workload};
 
 /// The part of a resource that one workload stands for.
@@ -14,8 +14,6 @@ pub(super) struct Part<'a> {
     pub(super) component: Component,
     /// The manifests, and the objects that the operator makes with the component.
     pub(super) inventory: WithMade<NearestFirst<'a>>,
-    /// The notes of the expansion; empty in all parts but the first.
-    pub(super) notes: Vec<Note>,
     pub(super) is_first: bool,
     pub(super) is_served: bool,
 }
@@ -26,18 +24,11 @@ pub(super) fn read_parts<'a>(
     manifests: NearestFirst<'a>,
     surroundings: Surroundings,
 ) -> Option<Vec<(Workload, Part<'a>)>> {
-    let mut expansion = operators::expand_with_twins(object, &manifests)?;
-    let mut parts = Vec::with_capacity(expansion.components.len());
-    for component in expansion.components {
-        let Some(workload) = component.read(surroundings) else { continue };
-        let part = Part {
-            inventory: component.lay_over(manifests),
-            component,
-            notes: std::mem::take(&mut expansion.notes),
-            is_first: parts.is_empty(),
-            is_served: expansion.is_served,
-        };
-        parts.push((workload, part));
+    let expansion = operators::expand_with_twins(object, &manifests)?;
+    let (is_served, mut parts) = (expansion.is_served, Vec::new());
+    for (component, workload) in expansion.read(surroundings) {
+        let inventory = component.lay_over(manifests);
+        parts.push((workload, Part { component, inventory, is_first: parts.is_empty(), is_served }));
     }
     Some(parts)
 }

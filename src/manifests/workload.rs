@@ -162,7 +162,7 @@ impl<'a> ManifestWorkload<'a> {
 
     /// The fields of its resource that the operator does not follow; empty unless it [is first](Self::is_first).
     pub(crate) fn notes(&self) -> &[Note] {
-        self.part.as_ref().map_or(&[], |part| &part.notes)
+        self.part.as_ref().map_or(&[], |part| &part.component.notes)
     }
 
     /// Translates a place in [`Self::object`] to where it is written.
@@ -244,13 +244,9 @@ impl<'a> ManifestWorkload<'a> {
 
     /// Everything found on it, with what its annotation suppresses marked.
     pub(crate) fn judge(&self, policies: &Policies) -> Vec<Judged> {
-        if let Some(Part { component, notes, .. }) = self.part.as_deref() {
-            let part = ResourcePart { resource: self.resource(), component, workload: &self.workload, notes };
-            return engine::judge_component(policies, part, &self.inventory);
-        }
-        let mut judged = engine::judge(policies, &self.workload, self.object(), &self.inventory);
-        self.standing.keep_own_findings(&mut judged);
-        engine::suppress(&mut judged, &self.workload, self.object());
+        let (resource, component) = (self.resource(), self.component());
+        let part = ResourcePart { resource, component, workload: &self.workload, standing: self.standing };
+        let mut judged = engine::judge_component(policies, part, &self.inventory);
         for judged in judged.iter_mut().filter(|judged| !self.document.is_served && judged.action == Action::Mutate) {
             judged.action = Action::Warn;
             judged.unapplied = Some(format!("it is applied once the apiVersion is {}", self.document.name.api_version));
@@ -260,11 +256,10 @@ impl<'a> ManifestWorkload<'a> {
 
     /// Lists the findings that an edit would fix. The first component of a resource has those of all.
     pub(crate) fn find_fixable(&self, policies: &Policies) -> Vec<Fixable> {
-        match &self.part {
-            None => engine::find_fixable(policies, &self.workload, self.object(), &self.inventory),
-            Some(part) if part.is_first => engine::find_fixable_in_resource(policies, self.resource(), &self.inventory),
-            Some(_) => Vec::new(),
+        if !self.is_first() {
+            return Vec::new();
         }
+        engine::find_fixable(policies, &self.workload, self.resource(), &self.inventory)
     }
 
     /// The words in its annotation that are not rule ids.

@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::field_map::FieldMap;
 use super::made::{MadeInventory, WithMade};
+use super::note::Note;
 use super::switch::Switch;
 use crate::kubernetes::{Inventory, ObjectRef, Place, Pointer, text};
 use crate::workload::{Fact, FactName, Needs, Surroundings, Topology, Workload};
@@ -31,6 +32,8 @@ pub(crate) struct Component {
     pub(crate) directives: Option<Pointer>,
     /// The features that it lacks and that a field of the resource turns on.
     pub(crate) switches: Vec<Switch>,
+    /// The notes on its resource. Only the first component that was read has them.
+    pub(crate) notes: Vec<Note>,
     /// The ConfigMaps, Services, claims and PodDisruptionBudgets that the operator makes with it.
     pub(super) made: Vec<Arc<Value>>,
     pub(super) fields: FieldMap,
@@ -52,8 +55,6 @@ pub(super) struct Facts {
     pub(super) open: Option<Needs>,
     /// The line of a list at which the operator stops sending.
     pub(super) refused_line: Option<Pointer>,
-    /// True if the resource shows that Freshworks' operator serves it.
-    pub(super) is_freshworks: bool,
 }
 
 impl Component {
@@ -136,11 +137,6 @@ impl Component {
     /// The line of `dynamicConfig` or `customConfig` at which the operator stops sending.
     pub(crate) fn refused_line(&self) -> Option<&Pointer> {
         self.facts.refused_line.as_ref()
-    }
-
-    /// True if the resource shows that Freshworks' operator serves these servers.
-    pub(crate) fn is_freshworks(&self) -> bool {
-        self.facts.is_freshworks
     }
 
     /// The name of [`CONTAINER`].

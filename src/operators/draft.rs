@@ -220,6 +220,7 @@ impl<'a> Draft<'a> {
             is_twin: false,
             directives: self.directives.map(Pointer::new),
             switches: self.switches,
+            notes: Vec::new(),
             made: self.made,
             fields: self.fields,
             home: self.home,

@@ -1,8 +1,9 @@
 //! The result of expanding one resource.
 
 use super::component::Component;
-use super::field_map::field_name;
-use crate::kubernetes::{Lookup, Pointer};
+use super::note::Note;
+use crate::kubernetes::Lookup;
+use crate::workload::{Surroundings, Workload};
 
 /// What an operator makes of one resource.
 #[derive(Debug, Clone)]
@@ -12,7 +13,7 @@ pub(crate) struct Expansion {
     /// False if the operator makes no workload. The components are then those that it makes once the resource is mended.
     pub(crate) is_served: bool,
     /// Fields that have no effect, or that make the operator stop.
-    pub(crate) notes: Vec<Note>,
+    pub(super) notes: Vec<Note>,
     /// The look-ups that the expansion depends on. Those of each component's model come on top.
     pub(crate) references: Vec<Lookup>,
 }
@@ -21,46 +22,14 @@ impl Expansion {
     pub(super) fn new(components: Vec<Component>, notes: Vec<Note>) -> Self {
         Self { components, is_served: true, notes, references: Vec::new() }
     }
-}
 
-/// A field that the operator does not treat as its writer expects.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Note {
-    pub(crate) kind: NoteKind,
-    /// The field's name in a finding's identity; never an index or a value.
-    pub(crate) subject: String,
-    /// The field in the resource.
-    pub(crate) at: Pointer,
-    /// What happens, on one line. It quotes no value that may be a secret, and no text of another object.
-    pub(crate) message: String,
-    /// What to do, in the imperative.
-    pub(crate) advice: String,
-}
-
-/// The consequence of a [`Note`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum NoteKind {
-    /// The field has no effect.
-    Ignored,
-    /// The API server accepts the resource, and then the operator makes no workloads or no rollouts.
-    Refused,
-}
-
-impl Note {
-    /// A field without effect. The message is the field's name followed by `why`.
-    pub(super) fn ignored(field: &str, why: &str, advice: &str) -> Self {
-        Self::new(NoteKind::Ignored, field, why, advice)
-    }
-
-    /// A field that stops the operator. The message is the field's name followed by `why`.
-    pub(super) fn refused(field: &str, why: &str, advice: &str) -> Self {
-        Self::new(NoteKind::Refused, field, why, advice)
-    }
-
-    fn new(kind: NoteKind, field: &str, why: &str, advice: &str) -> Self {
-        let at = Pointer::new(field);
-        let keys: Vec<String> = at.segments().filter(|key| key.parse::<usize>().is_err()).collect();
-        let message = format!("{} {why}", field_name(&at));
-        Self { kind, subject: keys.join("."), at, message, advice: advice.to_owned() }
+    /// Returns the components that run Redis, each with its model. The first gets the notes.
+    pub(crate) fn read(mut self, surroundings: Surroundings) -> Vec<(Component, Workload)> {
+        let mut read = Vec::new();
+        for component in self.components {
+            let Some(model) = component.read(surroundings) else { continue };
+            read.push((Component { notes: std::mem::take(&mut self.notes), ..component }, model));
+        }
+        read
     }
 }

@@ -2,33 +2,34 @@
 //!
 //! [`expand`] is the entry. A [`Component`] is an ordinary StatefulSet or Deployment that starts with everything which the
 //! operator later sets on the running servers, so the model and the rules read it unchanged. Its places map back to the
-//! resource's fields. No rule lives here.
+//! resource's fields. Each [`Operator`] has a folder and a line in `table`. No rule lives here.
 //!
 //! `docs/operators.md` lists the facts, and the versions that they were taken from.
 
-mod adapter;
 mod component;
 mod draft;
 mod expansion;
+mod field;
 mod field_map;
 mod live_config;
 mod made;
+mod meaning;
+mod note;
+mod operator;
 mod opstree;
 mod resource;
 mod spotahome;
 mod switch;
 mod table;
 mod valkey;
-mod write;
 
 pub(crate) use self::component::{CONTAINER, Component};
-pub(crate) use self::expansion::{Expansion, Note, NoteKind};
+pub(crate) use self::expansion::Expansion;
+pub(crate) use self::field::Field;
 pub(crate) use self::field_map::field_name;
 pub(crate) use self::made::WithMade;
+pub(crate) use self::meaning::same_meaning;
+pub(crate) use self::note::{Note, NoteKind};
+pub(crate) use self::operator::{Operator, choose_field};
 pub(crate) use self::switch::{Feature, Switch};
-pub(crate) use self::table::{expand, expand_with_twins, resource_of};
-pub(crate) use self::write::field::Field;
-pub(crate) use self::write::meaning::same_meaning;
-pub(crate) use self::write::restart::restart_resource;
-pub(crate) use self::write::writer::{Writer, choose_field};
-pub(crate) use self::write::writer_of;
+pub(crate) use self::table::{expand, expand_with_twins, operator_of, resource_of};

@@ -1,11 +1,11 @@
-//! A resource as an adapter reads it. No shape is trusted: an absurd value counts as unset.
+//! A resource as an operator reads it. No shape is trusted: an absurd value counts as unset.
 
 use serde_json::Value;
 
 use crate::kubernetes::{Inventory, ObjectRef, controller, json, list, text};
 
 /// An operator's resource, with the objects around it.
-pub(super) struct Resource<'a> {
+pub(crate) struct Resource<'a> {
     pub(super) name: ObjectRef,
     pub(super) object: &'a Value,
     pub(super) inventory: &'a dyn Inventory,
@@ -65,7 +65,7 @@ impl<'a> Resource<'a> {
     }
 }
 
-fn has_content(value: &Value) -> bool {
+pub(super) fn has_content(value: &Value) -> bool {
     match value {
         Value::Null => false,
         Value::Object(map) => map.values().any(has_content),

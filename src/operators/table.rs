@@ -1,16 +1,22 @@
-//! The table of operators, and the two questions that go through it.
+//! The table of operators, and the questions that go through it.
 
 use serde_json::Value;
 
-use super::adapter::Adapter;
 use super::expansion::Expansion;
+use super::operator::Operator;
 use super::opstree::OpsTree;
 use super::resource::{Resource, Twins};
 use super::spotahome::Spotahome;
 use super::valkey::Valkey;
 use crate::kubernetes::{Inventory, Kind, ObjectRef, Recorder};
 
-const ADAPTERS: [&dyn Adapter; 3] = [&OpsTree, &Spotahome, &Valkey];
+const OPERATORS: [&dyn Operator; 3] = [&OpsTree, &Spotahome, &Valkey];
+
+/// Returns the operator of a resource; `None` for any other object.
+pub(crate) fn operator_of(name: &ObjectRef) -> Option<&'static dyn Operator> {
+    Kind::of(name).filter(|kind| kind.is_operator_resource())?;
+    OPERATORS.into_iter().find(|operator| operator.group() == name.group())
+}
 
 /// Expands an operator's resource; `None` for any other object.
 ///
@@ -26,10 +32,9 @@ pub(crate) fn expand_with_twins(object: &Value, inventory: &dyn Inventory) -> Op
 
 fn expand_for(object: &Value, inventory: &dyn Inventory, twins: Twins) -> Option<Expansion> {
     let name = ObjectRef::of(object);
-    Kind::of(&name).filter(|kind| kind.is_operator_resource())?;
-    let adapter = ADAPTERS.iter().find(|adapter| adapter.group() == name.group())?;
+    let operator = operator_of(&name)?;
     let recorder = Recorder::new(inventory);
-    let mut expansion = adapter.expand(&Resource { name, object, inventory: &recorder, twins });
+    let mut expansion = operator.expand(&Resource { name, object, inventory: &recorder, twins });
     expansion.references = recorder.references();
     Some(expansion)
 }
@@ -37,7 +42,19 @@ fn expand_for(object: &Value, inventory: &dyn Inventory, twins: Twins) -> Option
 /// Returns the resource that a child was made from, in the version that the table of kinds has; `None` if no operator of
 /// this table made it. An owner reference is anybody's to write, so this excuses nothing at admission.
 pub(crate) fn resource_of(child: &Value) -> Option<ObjectRef> {
-    let owner = ADAPTERS.iter().find_map(|adapter| adapter.resource_of(child))?;
+    let owner = OPERATORS.iter().find_map(|operator| operator.resource_of(child))?;
     let kind = Kind::of(&owner).filter(|kind| kind.is_operator_resource())?;
     Some(ObjectRef { api_version: kind.api_version.to_owned(), ..owner })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_kind_of_resource_has_its_operator() {
+        for kind in Kind::all().iter().filter(|kind| kind.is_operator_resource()) {
+            assert!(operator_of(&ObjectRef::new(kind.api_version, kind.name, "shop", "a")).is_some(), "{}", kind.name);
+        }
+    }
 }

@@ -1,5 +1,4 @@
-//! Fixes in stages until nothing is left to fix: limit, request, maxmemory, probes, network, topology; after each the object is
-//! evaluated again, since one fix is the ground of the next.
+//! Writes fixes into an object and its Pod template, and records them in the mark.
 
 use std::sync::Arc;
 
@@ -11,12 +10,10 @@ use super::delivery::put::put;
 use super::edit::{self, TreeError};
 use super::ownership::mark::{Entry, Key, Mark, same};
 use super::ownership::owned::{delivered, directive};
+use super::stages::{by_stage, settle, stage_of};
 use crate::kubernetes::{ObjectRef, Pointer, Quantity};
-use crate::rules::{self, Derived, Edit, Finding, Stage};
+use crate::rules::{Derived, Edit, Finding};
 use crate::workload::Workload;
-
-/// Rounds of all stages; the last must change nothing.
-const ROUNDS: usize = 5;
 
 /// What an evaluation of the working copy gives.
 #[derive(Debug, Default)]
@@ -46,36 +43,21 @@ pub fn apply_to_fixpoint(
     evaluate: &mut dyn FnMut(&Value, &[Finding]) -> Evaluation,
 ) -> Fixed {
     let mut record = Record { mark: std::mem::take(mark), carried };
-    let mut fixed = Fixed::default();
-    let mut evaluation = evaluate(object, &[]);
-    for _ in 0..ROUNDS {
-        let mut is_changed = false;
-        for stage in Stage::ALL {
-            let before = fixed.applied.len();
-            let Evaluation { workload, findings } = &evaluation;
-            for finding in findings.iter().filter(|finding| stage_of(finding) == Some(stage)) {
-                if record.apply_fix(object, workload.as_deref(), finding) == Ok(true) {
-                    fixed.applied.push(finding.clone());
+    let (mut applied, mut evaluated) = (Vec::new(), 0);
+    let converged = settle(|_| {
+        let Evaluation { workload, findings } = evaluate(object, applied.get(evaluated..).unwrap_or_default());
+        evaluated = applied.len();
+        by_stage(findings, stage_of).any(|findings| {
+            for finding in findings {
+                if record.apply_fix(object, workload.as_deref(), &finding) == Ok(true) {
+                    applied.push(finding);
                 }
             }
-            let new_fixes = fixed.applied.get(before..).unwrap_or_default();
-            if !new_fixes.is_empty() {
-                is_changed = true;
-                drop(evaluation); // Nobody else holds the model then: it is changed in place where it can be.
-                evaluation = evaluate(object, new_fixes);
-            }
-        }
-        if !is_changed {
-            fixed.converged = true;
-            break;
-        }
-    }
+            applied.len() > evaluated
+        })
+    });
     *mark = record.mark;
-    fixed
-}
-
-fn stage_of(finding: &Finding) -> Option<Stage> {
-    rules::entry(&finding.rule).and_then(|entry| entry.info.stage)
+    Fixed { applied, converged }
 }
 
 /// Applies the fix of one finding to `object`, without a mark. Edits of other objects are left out. Returns whether the

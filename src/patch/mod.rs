@@ -12,6 +12,7 @@ mod fixpoint;
 pub mod ownership;
 pub(crate) mod resource;
 pub(crate) mod resource_lines;
+pub(crate) mod stages;
 
 pub(crate) use self::container_path::container as container_at;
 pub use self::container_path::{key_of, starts_alike};

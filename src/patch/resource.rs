@@ -10,8 +10,9 @@ use serde_json::{Value, json};
 
 use super::edit;
 use super::ownership::mark::{ANNOTATION, Entry, Key, Mark, same};
-use crate::kubernetes::{Pointer, field as annotation, list};
-use crate::operators::{Field, Writer};
+use super::ownership::{OverwrittenRequest, REQUEST, WithoutResubmitted};
+use crate::kubernetes::{ObjectRef, Pointer, field as annotation, list, plain};
+use crate::operators::{Field, Operator, operator_of};
 use crate::rules::Derived;
 
 /// Entries of a resource's mark.
@@ -58,24 +59,70 @@ fn original(entry: &Entry) -> Option<&Value> {
     entry.was.as_ref().filter(|was| !was.is_array())
 }
 
+fn key_of(field: &Field) -> Key {
+    Key { container: field.block().to_owned(), path: field.name().to_owned() }
+}
+
+/// Returns the entries of a resource's mark whose values it holds.
+pub(crate) fn still_owned(resource: &Value) -> Mark {
+    let mut mark = Mark::default();
+    mark.entries.extend(Marked::of(resource).owned.into_iter().map(|(field, entry)| (key_of(&field), entry)));
+    mark
+}
+
+/// Takes out the values that the mark of a request claims and the stored one does not; `None` if there are none.
+pub(crate) fn take_out_resubmitted(
+    operator: &'static dyn Operator,
+    received: &Value,
+    stored: &Value,
+) -> Option<WithoutResubmitted> {
+    let (stored, mut brought) = (Marked::of(stored).owned, Marked::of(received).owned);
+    brought.retain(|field, entry| stored.get(field) != Some(entry));
+    if brought.is_empty() {
+        return None;
+    }
+    let object = Draft::new(operator, received.clone()).without(&brought).object;
+    Some(WithoutResubmitted { object, keys: brought.keys().map(key_of).collect() })
+}
+
+/// Lists the requests that an edit returns to their original and `patched` does not. An update that lacks the mark or other
+/// owned values is the user's manifest again.
+pub(crate) fn overwritten_requests(stored: &Value, received: &Value, patched: &Value) -> Vec<OverwrittenRequest> {
+    let mut lacking = Marked::of(stored).owned;
+    lacking.retain(|field, entry| !holds(received, field, entry));
+    if lacking.keys().any(|field| field.name() != REQUEST) || Mark::of(received).entries.is_empty() {
+        return Vec::new();
+    }
+    let mut overwritten = Vec::new();
+    for (field, entry) in &lacking {
+        if let Some(was) = &entry.was
+            && has_original(received, field, entry)
+            && holds(patched, field, entry)
+        {
+            overwritten.push(OverwrittenRequest { place: field.path(), asked: plain(was), kept: plain(&entry.set) });
+        }
+    }
+    overwritten
+}
+
 /// Returns true if the operator copies the mark of this resource into Pod templates.
-pub(crate) fn exposes_mark(writer: &dyn Writer, resource: &Value) -> bool {
+pub(crate) fn exposes_mark(operator: &dyn Operator, resource: &Value) -> bool {
     annotation(resource, "/metadata/annotations", ANNOTATION).is_some()
-        && writer.ignored_annotations().is_some_and(|at| !list(resource, at).contains(&json!(ANNOTATION)))
+        && operator.ignored_annotations().is_some_and(|at| !list(resource, at).contains(&json!(ANNOTATION)))
 }
 
 /// A resource that is being changed, with its future mark.
 #[derive(Clone)]
 pub(crate) struct Draft {
-    writer: &'static dyn Writer,
+    pub(crate) operator: &'static dyn Operator,
     pub(crate) object: Value,
     pub(crate) marked: Marked,
 }
 
 impl Draft {
     /// Begins with a resource of which nothing is owned.
-    pub(crate) fn new(writer: &'static dyn Writer, object: Value) -> Self {
-        Self { writer, object, marked: Marked::default() }
+    pub(crate) fn new(operator: &'static dyn Operator, object: Value) -> Self {
+        Self { operator, object, marked: Marked::default() }
     }
 
     /// Writes a value and owns it. Returns false if the resource has no place for it.
@@ -100,7 +147,7 @@ impl Draft {
             let mut beside = self.marked.owned.iter().filter(|(other, _)| other.list() == field.list());
             return beside.find_map(|(_, entry)| entry.was.clone().filter(Value::is_array));
         }
-        let default = self.writer.default_command(&self.object)?;
+        let default = self.operator.default_command(&self.object)?;
         edit::set(&mut self.object, at, default.clone()).ok()?;
         Some(default)
     }
@@ -142,7 +189,7 @@ impl Draft {
     pub(crate) fn restore_order(&mut self, stored: &Value) {
         let owned = &self.marked.owned;
         let [new, old] =
-            [&self.object, stored].map(|object| Self::new(self.writer, object.clone()).without(owned).object);
+            [&self.object, stored].map(|object| Self::new(self.operator, object.clone()).without(owned).object);
         for at in owned.keys().filter_map(Field::list).filter(|at| at.find(&new) == at.find(&old)) {
             if let Some(list) = at.find(stored) {
                 let _ = edit::set(&mut self.object, &at, list.clone()); // The place holds an owned directive.
@@ -154,7 +201,7 @@ impl Draft {
     pub(crate) fn into_marked(mut self) -> Value {
         let mut mark = Mark::default();
         for (field, entry) in self.marked.waiting.into_iter().chain(self.marked.owned) {
-            mark.entries.insert(Key { container: field.block().to_owned(), path: field.name().to_owned() }, entry);
+            mark.entries.insert(key_of(&field), entry);
         }
         if mark != Mark::of(&self.object) {
             mark.write(&mut self.object);
@@ -163,9 +210,18 @@ impl Draft {
     }
 }
 
+/// Returns a resource with these values and no new mark; `None` if it has no place for one.
+pub(crate) fn write_fields<'a>(
+    resource: &Value,
+    mut values: impl Iterator<Item = (&'a Field, &'a Value)>,
+) -> Option<Value> {
+    let mut draft = Draft::new(operator_of(&ObjectRef::of(resource))?, resource.clone());
+    values.all(|(field, value)| draft.put(field, value, None)).then_some(draft.object)
+}
+
 /// Keeps the mark of a resource out of its Pod templates, where it would restart the Pods.
-pub(crate) fn hide_mark(writer: &dyn Writer, resource: &mut Value) {
-    let Some(at) = writer.ignored_annotations().filter(|_| exposes_mark(writer, resource)) else { return };
+pub(crate) fn hide_mark(operator: &dyn Operator, resource: &mut Value) {
+    let Some(at) = operator.ignored_annotations().filter(|_| exposes_mark(operator, resource)) else { return };
     let mut ignored = list(resource, at).to_vec();
     ignored.push(json!(ANNOTATION));
     let _ = edit::set(resource, &Pointer::new(at), Value::Array(ignored)); // A spec of another shape is refused anyway.

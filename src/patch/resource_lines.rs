@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 
 use super::edit;
 use super::resource::{Draft, Marked};
-use crate::kubernetes::plain;
-use crate::operators::{Field, writer_of};
+use crate::kubernetes::{ObjectRef, plain};
+use crate::operators::{Field, operator_of};
 
 /// Returns the owned fields with version, kind and name; `None` if nothing is owned, and for any other object. Lists that hold
 /// the user's own words too are left out, since a password may be among them.
@@ -41,7 +41,11 @@ pub(crate) fn describe_shared_lists(resource: &Value) -> Vec<String> {
 
 /// Returns the resource as the user wrote it; `None` for any other object.
 fn read_original(resource: &Value) -> Option<Value> {
-    Some(Draft::new(writer_of(resource)?, resource.clone()).without(&Marked::of(resource).owned).object)
+    Some(
+        Draft::new(operator_of(&ObjectRef::of(resource))?, resource.clone())
+            .without(&Marked::of(resource).owned)
+            .object,
+    )
 }
 
 fn is_shared(field: &Field, original: &Value) -> bool {

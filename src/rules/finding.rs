@@ -12,6 +12,9 @@ use super::withheld::Withheld;
 use crate::kubernetes::{ObjectRef, Place, Pointer};
 use crate::workload::{FactName, Needs};
 
+/// The label of a further place with the same problem.
+pub(crate) const ALSO_HERE: &str = "also here";
+
 /// How bad a finding is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
@@ -128,6 +131,11 @@ impl Finding {
     /// Returns true if it rests on an assumption. Then it is never denied.
     pub(crate) fn is_assumed(&self) -> bool {
         self.fact.is_some() && self.needs.is_none()
+    }
+
+    /// Returns the message without the words `container NAME` that rules begin it with: `: it has…`, ` runs…`.
+    pub(crate) fn after_container(&self, name: &str) -> Option<&str> {
+        self.message.strip_prefix("container ")?.strip_prefix(name).filter(|rest| rest.starts_with([':', ' ']))
     }
 
     /// Adds another place.

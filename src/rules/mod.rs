@@ -29,6 +29,7 @@ mod profile;
 mod registry;
 #[cfg(test)]
 mod replication_fixtures;
+mod resource_fix;
 mod rule_id;
 mod scene;
 mod security;
@@ -46,6 +47,7 @@ pub use self::context::{Context, Lifecycle, OwnedMaxmemory, OwnedValue, OwnedVal
 pub use self::directive::DirectiveValue;
 pub(crate) use self::example::expand_fragment;
 pub(crate) use self::existing_data::is_unbounded;
+pub(crate) use self::finding::ALSO_HERE;
 pub use self::finding::{Applicability, Derived, Edit, Finding, Fix, Identity, Related, Severity};
 pub use self::info::{AtResize, Door, Doors, FixSafety, RuleInfo, Stage, Strongest};
 pub(crate) use self::live_check::distrust_maxmemory_below_data;
@@ -58,6 +60,7 @@ pub use self::notice::{
 };
 pub use self::profile::{ProfileAction, ProfileSetting, Profiles};
 pub use self::registry::{Check, Described, Entry, ParamError, Rule};
+pub(crate) use self::resource_fix::ResourceFix;
 pub use self::rule_id::RuleId;
 pub(crate) use self::scene::{Endpoint, Scene};
 pub use self::withheld::{ADOPT, Withheld};

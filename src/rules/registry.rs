@@ -8,6 +8,7 @@ use super::chart_fix::{Advice, ChartFix, InValues};
 use super::context::Context;
 use super::finding::{Finding, Identity};
 use super::info::RuleInfo;
+use super::resource_fix::ResourceFix;
 use super::scene::Scene;
 use crate::kubernetes::{ObjectRef, Place};
 use crate::operators::Feature;
@@ -27,6 +28,12 @@ pub trait Rule: Described + Default + DeserializeOwned + JsonSchema + std::fmt::
     /// Adds what is wrong with an object of the kind in [`RuleInfo::fixes_kind`] that is created while no workload names it:
     /// Helm sends Services first. A Safe fix is applied silently; other findings are reported.
     fn check_unnamed(&self, _findings: &mut Vec<Finding>, _object: &Value) {}
+
+    /// Describes a fix to the user of an operator's resource; `None` if the usual description fits, followed by the field.
+    #[doc(hidden)]
+    fn describe_in_resource(&self, _fix: &ResourceFix) -> Option<String> {
+        None
+    }
 
     /// A finding of this rule on a workload, with the rule's severity.
     #[must_use]
@@ -71,6 +78,12 @@ pub trait Check: std::fmt::Debug + Send + Sync {
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         self.check(scene.context(), findings, scene.workload());
     }
+
+    /// See [`Rule::describe_in_resource`].
+    #[doc(hidden)]
+    fn describe_in_resource(&self, _fix: &ResourceFix) -> Option<String> {
+        None
+    }
 }
 
 /// A [`SceneRule`] as a [`Check`].
@@ -94,6 +107,10 @@ impl<R: Rule> Check for R {
 
     fn check_unnamed(&self, findings: &mut Vec<Finding>, object: &Value) {
         Rule::check_unnamed(self, findings, object);
+    }
+
+    fn describe_in_resource(&self, fix: &ResourceFix) -> Option<String> {
+        Rule::describe_in_resource(self, fix)
     }
 }
 

@@ -75,11 +75,11 @@ impl Fixture {
             rule.check_scene(&Scene::new(&context, workload, object, inventory), &mut findings);
         }
         for expansion in self.objects.iter().filter_map(|object| operators::expand(object, &self.inventory)) {
-            let (component, context) = (&expansion.components[0], Context::new(door, lifecycle, Derivation::default()));
-            let workload = component.read(Surroundings::from(&self.inventory as &dyn Inventory)).unwrap();
+            let (component, workload) = expansion.read(Surroundings::from(&self.inventory as &dyn Inventory)).remove(0);
+            let context = Context::new(door, lifecycle, Derivation::default());
             let inventory = component.inventory(inventory);
             let scene = Scene::new(&context, &workload, &component.object, &inventory);
-            rule.check_scene(&scene.in_resource(component, &expansion.notes), &mut findings);
+            rule.check_scene(&scene.in_resource(&component), &mut findings);
         }
         findings
     }

@@ -120,9 +120,8 @@ fn judge_workload(
         queries.push(WorkloadQuery::new(&workload, object, cluster));
         round.add_answers(&mut workload);
     }
-    let mut judged = engine::judge(policies, &workload, object, cluster);
-    standing.keep_own_findings(&mut judged);
-    engine::suppress(&mut judged, &workload, object);
+    let part = ResourcePart { resource: object, component: None, workload: &workload, standing };
+    let judged = engine::judge_component(policies, part, cluster);
     Some(Found { peers, workloads: vec![workload], judged, queries })
 }
 
@@ -136,9 +135,8 @@ fn judge_resource(
     round: Option<&Round>,
 ) -> Found {
     let surroundings = Surroundings::from(cluster).with_aliases(policies.image_aliases());
-    let (mut found, mut judged, mut notes) = (Found::default(), Vec::new(), expansion.notes);
-    for component in &expansion.components {
-        let Some(mut workload) = component.read(surroundings) else { continue };
+    let (mut found, mut judged) = (Found::default(), Vec::new());
+    for (component, mut workload) in expansion.read(surroundings) {
         let peer = workload.peer();
         workload.tie(ties.get(found.peers.len()).unwrap_or(&Ties::default()));
         found.peers.push((peer, Arc::clone(&component.object)));
@@ -147,15 +145,14 @@ fn judge_resource(
             found.queries.push(query.in_resource(&component.resource, found.peers.len() == 1));
             round.add_answers(&mut workload);
         }
+        let standing = Standing::Alone;
+        let part = ResourcePart { resource, component: Some(&component), workload: &workload, standing };
+        let own = engine::judge_component(policies, part, cluster);
         if component.is_twin {
             // A twin has findings of its own only from its running servers.
-            let part = ResourcePart { resource, component, workload: &workload, notes: &[] };
-            let own = engine::judge_component(policies, part, cluster);
             found.judged.extend(own.into_iter().filter(|judged| engine::is_of_running_server(&judged.finding)));
         } else {
-            let notes = std::mem::take(&mut notes);
-            let part = ResourcePart { resource, component, workload: &workload, notes: &notes };
-            judged.push(engine::judge_component(policies, part, cluster));
+            judged.push(own);
             found.workloads.push(workload);
         }
     }

@@ -7,6 +7,7 @@ use crate::engine::request::kind::RequestKind;
 use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::capacity::Pods;
 use crate::kubernetes::{Inventory, Kind, Lookup, Quantity, Snapshot};
+use crate::operators::operator_of;
 use crate::patch::ownership::{same_template, still_owned};
 use crate::workload::Workload;
 
@@ -43,7 +44,10 @@ pub(crate) fn shortage_lookup(kind: RequestKind, request: &Request) -> Option<Lo
     let old = request.old.as_deref()?;
     let nothing = Snapshot::new();
     let number = |object| Pods::read(object, &nothing).number;
-    let may_grow = number(&request.object) > number(old) || !same_template(old, &request.object);
+    let may_grow = match operator_of(&request.target) {
+        Some(_) => old.get("spec") != request.object.get("spec"),
+        None => number(&request.object) > number(old) || !same_template(old, &request.object),
+    };
     may_grow.then(|| Lookup::All(&Kind::RESOURCE_QUOTA, request.target.namespace.clone()))
 }
 

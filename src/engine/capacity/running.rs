@@ -3,68 +3,56 @@
 
 use serde_json::Value;
 
+use crate::engine::assess::assessment::Assessment;
+use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::derivation::derivation_for;
+use crate::engine::resource::{Part, find_part};
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::{Pointer, json, plain};
-use crate::patch::ownership::{self, PastRevision, REQUEST};
+use crate::patch::ownership::{self, REQUEST};
 use crate::patch::{self, Key, Mark};
-use crate::policy::Policy;
-use crate::rules::{Applicability, Edit, Existing, Finding, Fix, Withheld};
+use crate::rules::{Edit, Existing, Finding};
 
-/// A workload that runs, and an update of it.
-pub(crate) struct Running<'a> {
-    stored: &'a Value,
-    owned: Mark,
-    /// The earlier revision to which the update goes back.
-    revision: Option<&'a PastRevision>,
-    /// Whether the policy or an annotation asks for raised requests.
-    is_adopted: bool,
-}
-
-impl<'a> Running<'a> {
-    pub(crate) fn new(policy: &Policy, stored: &'a Value, new: &Value, revision: Option<&'a PastRevision>) -> Self {
-        let is_adopted = derivation_for(policy, new).existing == Existing::AtRollout;
-        Self { stored, owned: ownership::still_owned(stored), revision, is_adopted }
-    }
-
-    /// Makes the fixes of `object` Unsafe that raise a request which has to stay. A rollback is raised no further than its
-    /// revision was.
-    pub(crate) fn withhold(&self, findings: &mut [Finding], object: &Value) {
-        for finding in findings {
-            let Some((key, at)) = raised_request(finding, object).map(|(key, at)| (key, at.clone())) else { continue };
-            let Some(fix) = finding.fix.as_mut().filter(|fix| fix.applicability == Applicability::Safe) else {
-                continue;
-            };
+impl Assessor<'_, '_> {
+    /// Makes the fixes Unsafe that raise a request which has to stay. A rollback is raised no further than its revision was. A
+    /// withheld request that has run is excused: the stored one or more, or that of an earlier revision.
+    pub(crate) fn keep_requests(&self, found: &mut [Assessment], resource: &Value, part: &Part) {
+        let (Some(stored), true) = (self.stored, self.keeps_requests) else { return };
+        let old = if part.expanded.is_some() { find_part(self.old, part.name()) } else { Some(part) };
+        let Some(old) = old else { return }; // A component that is added has no Pods.
+        let object = part.object(resource);
+        for one in found.iter_mut().filter(|one| one.is_safe()) {
+            let Some((key, at)) = raised_request(&one.finding, object) else { continue };
+            let request = at.find(object).and_then(bytes);
             let Some(revision) = self.revision else {
-                if !self.is_adopted && !self.owned.entries.contains_key(&key) {
-                    withhold_fix(fix, "it might then fit on no node", true);
+                let is_adopted = derivation_for(one.policy, resource).existing == Existing::AtRollout;
+                if !is_adopted && !self.owned_in_stored(stored, resource, old).entries.contains_key(&key) {
+                    one.withhold("it might then fit on no node", true);
+                    one.is_excused = stored_request(old.object(stored), &key).is_some_and(|old| request >= Some(old));
                 }
                 continue;
             };
-            match revision.mark.entries.get(&key) {
-                Some(entry) if at.find(object).and_then(bytes) < bytes(&entry.set) => raise_at_most(fix, &entry.set),
-                _ => withhold_fix(fix, "this revision ran with it", false),
+            if let Some(entry) = revision.mark.entries.get(&key).filter(|entry| request < bytes(&entry.set)) {
+                raise_at_most(&mut one.finding, &entry.set);
+            } else {
+                one.withhold("this revision ran with it", false);
+                one.is_excused = true;
             }
         }
     }
 
-    /// Whether a finding is about a withheld request that has run: the stored one or more, or that of an earlier revision.
-    /// Such a finding is not denied.
-    pub(crate) fn excuses(&self, finding: &Finding, object: &Value) -> bool {
-        let is_withheld = finding.fix.as_ref().is_some_and(|fix| fix.withheld.is_some());
-        let Some((key, at)) = raised_request(finding, object).filter(|_| is_withheld) else { return false };
-        let before = stored_request(self.stored, &key);
-        self.revision.is_some() || before.is_some_and(|before| at.find(object).and_then(bytes) >= Some(before))
+    /// Returns the owned values that a stored component holds.
+    fn owned_in_stored(&self, stored: &Value, resource: &Value, old: &Part) -> Mark {
+        let Some(component) = old.component() else { return ownership::still_owned(stored) };
+        let mut object = Value::clone(&component.object);
+        self.mark_of(resource, old, &self.marked(resource).owned).write(&mut object);
+        ownership::still_owned(&object)
     }
 }
 
-fn withhold_fix(fix: &mut Fix, why: &str, is_adoptable: bool) {
-    fix.applicability = Applicability::Unsafe;
-    fix.withheld = Some(Withheld { why: why.to_owned(), is_adoptable });
-}
-
-fn raise_at_most(fix: &mut Fix, most: &Value) {
-    if let [Edit::Set { value, .. }] = fix.edits.as_mut_slice()
+fn raise_at_most(finding: &mut Finding, most: &Value) {
+    if let Some(fix) = &mut finding.fix
+        && let [Edit::Set { value, .. }] = fix.edits.as_mut_slice()
         && bytes(most) < bytes(value)
     {
         value.clone_from(most);

@@ -1,22 +1,28 @@
 //! Findings that rest on assumptions: they say so, and are never denied.
 
+use crate::engine::assess::assessment::Assessment;
+use crate::policy::Policy;
 use crate::rules::Finding;
 use crate::workload::{Workload, describe_assumptions};
 
 /// Runs `check` on a workload. A finding that the proven facts don't give is marked with the assumptions.
-pub(super) fn mark_assumed(workload: &Workload, check: impl Fn(&Workload) -> Vec<Finding>) -> Vec<Finding> {
-    let mut findings = check(workload);
+pub(super) fn mark_assumed<'p>(
+    policy: &'p Policy,
+    workload: &Workload,
+    check: impl Fn(&Workload) -> Vec<Finding>,
+) -> Vec<Assessment<'p>> {
+    let mut findings: Vec<_> = check(workload).into_iter().map(|finding| Assessment::new(policy, finding)).collect();
     let Some(proven) = workload.without_assumptions() else { return findings };
     let proven = check(&proven);
     let assuming = describe_assumptions(workload.assumed_facts().flat_map(|assumed| &assumed.assumptions));
-    for finding in findings.iter_mut().filter(|finding| finding.needs.is_none()) {
+    for Assessment { finding, assumed, .. } in findings.iter_mut().filter(|one| one.finding.needs.is_none()) {
         // A policy may deny by severity, so that has to be proven too.
         if !proven
             .iter()
             .any(|other| other.needs.is_none() && other.is_same(finding) && other.severity >= finding.severity)
         {
             finding.message = format!("{} ({assuming})", finding.message);
-            finding.fact = workload.assumed_facts().next().map(|assumed| assumed.unknown.fact);
+            *assumed = workload.assumed_facts().next().map(|assumed| assumed.unknown.fact);
         }
     }
     findings

@@ -1,10 +1,7 @@
-//! What a policy finds wrong with a workload, and which of the fixes it wants.
+//! What a policy finds wrong with a workload.
 
 mod assumed;
 mod causes;
 pub(super) mod charts;
-pub(super) mod delivery;
 pub(super) mod derivation;
 pub(super) mod evaluate;
-pub(super) mod fixes;
-pub(super) mod resource;

@@ -4,57 +4,65 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use crate::engine::assess::assessment::Assessment;
 use crate::engine::mutate::mutate;
 use crate::engine::request::maker::usual_user;
-use crate::engine::request::past::Past;
-use crate::engine::request::review::Review;
+use crate::engine::request::past::{Past, has_orphan};
+use crate::engine::request::review::{Earlier, Review};
+use crate::engine::resource::Part;
 use crate::engine::validate::validate;
 use crate::engine::verdict::{Hook, Judged, Operation, Request, Verdict};
 use crate::kubernetes::json;
-use crate::policy::{Action, Policies, Policy, Ruleset};
+use crate::policy::{Action, Policies, Ruleset};
 use crate::rules::{self, Finding, Lifecycle, RuleInfo, Strongest};
 use crate::workload::{Surroundings, Workload};
 
 /// The verdicts of both hooks.
 #[derive(Default)]
 pub(crate) struct Creation {
-    pub(crate) mutated: Verdict,
-    pub(crate) validated: Verdict,
+    mutated: Verdict,
+    validated: Verdict,
 }
 
 impl Creation {
-    /// Creates a workload by whoever usually makes one like it. `lifecycle` says whether a data set may be running.
+    /// Creates the object of a component by whoever usually makes one like it. `lifecycle` says whether a data set may be running.
     pub(crate) fn simulate(
         policies: &Policies,
-        (workload, object): (&Workload, &Value),
+        object: &Value,
+        part: &Part,
         surroundings: Surroundings,
         lifecycle: Lifecycle,
     ) -> Self {
         let mut request = Request {
             operation: Operation::Create,
             subresource: None,
-            target: workload.object.clone(),
+            target: part.component().map_or(&part.model.object, |component| &component.resource).clone(),
             object: Arc::new(object.clone()),
             old: None,
             user: usual_user(object).unwrap_or_default(),
         };
-        let mut model = Arc::new(workload.clone());
-        let mut review = Review::with_model(Hook::Mutate, &request, surroundings, Arc::clone(&model));
-        review.lifecycle = lifecycle;
+        // The model of a plain workload holds what other manifests add to it, so it is not read again.
+        let mut model = Arc::clone(&part.model);
+        let earlier = Earlier { model: Some(&model), ..Earlier::default() };
+        let mut review = Review::read(Hook::Mutate, &request, surroundings, earlier);
+        review.past.lifecycle = lifecycle;
         let mutated = mutate(policies, review);
-        if !mutated.patch.is_empty() && json_patch::patch(Arc::make_mut(&mut request.object), &mutated.patch).is_ok() {
-            model = read_patched(workload, object, &request.object, surroundings).map_or(model, Arc::new);
+        let is_patched =
+            !mutated.patch.is_empty() && json_patch::patch(Arc::make_mut(&mut request.object), &mutated.patch).is_ok();
+        if is_patched && part.expanded.is_none() {
+            model = read_patched(&model, object, &request.object, surroundings).map_or(model, Arc::new);
         }
-        let mut review = Review::with_model(Hook::Validate, &request, surroundings, model);
+        let earlier = Earlier { model: Some(&model), ..Earlier::default() };
+        let mut review = Review::read(Hook::Validate, &request, surroundings, earlier);
         // A finding that is denied at creation is also reported for a running workload.
-        review.lifecycle = Lifecycle::Creating;
-        review.past = Past::nothing();
+        review.past = Past { is_unseen: has_orphan(&review.new, surroundings.inventory), ..Past::nothing() };
         let validated = validate(policies, &review);
         Self { mutated, validated }
     }
 
-    /// What becomes of a finding on the workload as it is written.
-    pub(crate) fn action_for(&self, policy: &Policy, finding: &Finding) -> Action {
+    /// What becomes of a finding on the object as it is written.
+    pub(crate) fn action_for(&self, one: &Assessment, part: &Part) -> Action {
+        let Assessment { policy, finding, .. } = one;
         let reported = action_in(&self.mutated.judged, finding).filter(|action| *action != Action::Mutate);
         if let Some(action) = action_in(&self.validated.judged, finding).max(reported) {
             return action;
@@ -64,7 +72,14 @@ impl Creation {
         let is_checked = rules::entry(&finding.rule).is_none_or(|entry| is_gone_only_if_fixed(entry.info));
         // What is gone was fixed, if only by what fixed something else: a limit that is derived gives a maxmemory.
         let is_fixed = is_checked && action > Action::Off && finding.needs.is_none() && !self.mutated.patch.is_empty();
-        if is_fixed { Action::Mutate } else { action.min(Action::Audit) }
+        if !is_fixed {
+            return action.min(Action::Audit);
+        }
+        // A new limit may only make the directive unknown: an operator may derive it, by settings that no resource shows.
+        let is_hidden = part.expanded.is_some()
+            && one.added_directive().is_some()
+            && self.mutated.judged.iter().all(|fixed| fixed.finding.rule != finding.rule);
+        if is_hidden { Action::Warn } else { Action::Mutate }
     }
 }
 

@@ -1,20 +1,23 @@
 //! The findings that can be fixed by editing a manifest. No admission is simulated, and no mark is written.
 
+use std::sync::Arc;
+
 use serde_json::Value;
 
+use super::at_rest::with_assessor;
 use super::ignore::is_ignored;
-use crate::engine::capacity::Capacity;
-use crate::engine::capacity::running::Running;
+use crate::engine::assess::assessment::Assessment;
+use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::charts::ChartWording;
-use crate::engine::findings::evaluate::{findings_with_stage, unnamed_findings};
-use crate::engine::findings::fixes::is_delivered_here;
+use crate::engine::findings::evaluate::{Scope, unnamed_findings};
 use crate::engine::request::maker::maker_kind;
+use crate::engine::resource::{Part, Resource, expand_parts};
 use crate::kubernetes::{Inventory, text};
-use crate::operators::{Field, writer_of};
-use crate::patch::resource::Draft;
-use crate::policy::{Action, DeliveryMode, Policies, Policy, Target};
-use crate::rules::{Applicability, Context, Door, Finding, Scene};
-use crate::workload::Workload;
+use crate::operators::Field;
+use crate::patch::resource::write_fields;
+use crate::policy::{Action, DeliveryMode, Policies};
+use crate::rules::{Applicability, Finding};
+use crate::workload::{Surroundings, Workload};
 
 /// A finding that counts, with a Safe or Unsafe fix.
 #[derive(Debug, Clone)]
@@ -30,59 +33,48 @@ pub(crate) struct Fixable {
 
 impl Fixable {
     /// Returns `None` if the finding is off, ignored or excepted, or if a person has to fix it.
-    pub(crate) fn new(policies: &Policies, policy: &Policy, object: &Value, finding: Finding) -> Option<Self> {
-        let fix = finding.fix.as_ref()?;
-        let has_edits = fix.applicability != Applicability::Display && !fix.edits.is_empty();
+    fn new(policies: &Policies, object: &Value, mut one: Assessment, chart: Option<&ChartWording>) -> Option<Self> {
+        let Assessment { policy, finding, .. } = &one;
+        let has_edits = finding.fix.as_ref()?.applicability != Applicability::Display && !one.edits().is_empty();
         let counts = policy.action(&finding.rule, finding.severity).0 != Action::Off
             && !is_ignored(object, &finding.rule)
-            && policies.excepted(policy, &finding).is_none();
-        (has_edits && counts && maker_kind(object).is_none()).then(|| Self {
-            finding,
-            values: None,
-            needs_config_map: false,
-            fields: Vec::new(),
+            && one.exception(policies).is_none();
+        let has_place = one.is_delivered || policy.delivery == DeliveryMode::ConfigMap;
+        (has_edits && counts && has_place && maker_kind(object).is_none()).then(|| Self {
+            values: chart.and_then(|chart| chart.values_for(&one.finding)),
+            needs_config_map: !one.is_delivered,
+            fields: one.writes.drain(..).map(|write| (write.field, write.value)).collect(),
+            finding: one.into_finding(),
         })
     }
 
     /// Returns an operator's resource with the fix; `None` if it has no place for it.
     pub(crate) fn write_fields(&self, resource: &Value) -> Option<Value> {
-        let mut draft = Draft::new(writer_of(resource)?, resource.clone());
-        self.fields.iter().all(|(field, value)| draft.put(field, value, None)).then_some(draft.object)
+        write_fields(resource, self.fields.iter().map(|(field, value)| (field, value)))
     }
 }
 
-/// Lists what can be fixed in a workload, with the fixes that [`super::judge`] gives.
-pub(super) fn find_in_workload(
-    (policies, policy): (&Policies, &Policy),
-    context: &Context,
-    (workload, object): (&Workload, &Value),
+/// Lists what can be fixed in all components of an object. `workload` is the model of the first.
+pub(crate) fn find_fixable(
+    policies: &Policies,
+    workload: &Workload,
+    object: &Value,
     inventory: &dyn Inventory,
 ) -> Vec<Fixable> {
-    let mut findings = findings_with_stage(policy, &Scene::new(context, workload, object, inventory));
-    if findings.is_empty() {
-        return Vec::new();
+    let mut parts = expand_parts(object, Surroundings::from(inventory).with_aliases(policies.image_aliases()));
+    if parts.is_empty() {
+        parts.push(Part::plain(Arc::new(workload.clone())));
     }
-    let stored = (context.door == Door::Cluster).then_some(object);
-    if stored.is_some() {
-        Running::new(policy, object, object, None).withhold(&mut findings, object);
-    }
-    Capacity { policies, policy, inventory, stored }.withhold(&mut findings, object, workload);
-    let chart = ChartWording::new(context, workload, object);
-    let mut found = Vec::new();
-    for finding in findings {
-        let needs_config_map = !is_delivered_here(policy, &context.owned, &finding);
-        if needs_config_map && policy.delivery != DeliveryMode::ConfigMap {
-            continue;
-        }
-        if let Some(fixable) = Fixable::new(policies, policy, object, finding) {
-            found.push(Fixable { values: chart.values_for(&fixable.finding), needs_config_map, ..fixable });
-        }
-    }
-    found
+    let resource = Resource { object, parts: &parts };
+    with_assessor(policies, resource, inventory, |assessor| {
+        let chart = ChartWording::of(&assessor, resource);
+        let found = Assessor { scope: Scope::Staged, ..assessor }.assess(resource);
+        found.into_iter().filter_map(|one| Fixable::new(policies, object, one, chart.as_ref())).collect()
+    })
 }
 
 /// Returns the fix that admission applies to a new Service that no workload names.
 pub(crate) fn find_fixable_in_service(policies: &Policies, service: &Value) -> Option<Fixable> {
-    let policy = policies.of(&Target::namespace(text(service, "/metadata/namespace")));
-    unnamed_findings(policy, service).into_iter().find_map(|finding| Fixable::new(policies, policy, service, finding))
+    let found = unnamed_findings(policies, text(service, "/metadata/namespace"), service);
+    found.into_iter().find_map(|one| Fixable::new(policies, service, one, None))
 }

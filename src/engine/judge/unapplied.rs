@@ -2,24 +2,19 @@
 
 use serde_json::Value;
 
-use crate::engine::findings::fixes::touches_others;
+use crate::engine::assess::assessment::Assessment;
 use crate::engine::request::brought_back::is_restored_pod;
 use crate::engine::request::kind::why_never_patched;
 use crate::engine::request::maker::maker_kind;
-use crate::policy::{Action, Mode, Policies, Policy, Replaces};
-use crate::rules::{self, Applicability, Finding};
-use crate::workload::Workload;
+use crate::policy::{Action, Mode, Policies, Replaces};
+use crate::rules::{self, Applicability};
 
 /// Why a safe fix is not applied when the workload is created, and what would apply it; nothing for a fix that is not safe.
-pub(crate) fn why_unapplied(
-    policies: &Policies,
-    policy: &Policy,
-    (workload, object): (&Workload, &Value),
-    finding: &Finding,
-) -> Option<String> {
+pub(crate) fn why_unapplied(policies: &Policies, one: &Assessment, object: &Value) -> Option<String> {
+    let Assessment { policy, finding, .. } = one;
     let fix = finding.fix.as_ref().filter(|fix| fix.applicability == Applicability::Safe)?;
     let action = policy.action(&finding.rule, finding.severity).0;
-    if let Some(why) = why_never_patched(&workload.object) {
+    if let Some(why) = why_never_patched(&finding.workload) {
         return Some(why);
     }
     if let Some(kind) = maker_kind(object) {
@@ -37,9 +32,9 @@ pub(crate) fn why_unapplied(
     if mode != Mode::Enforce {
         return Some(format!("policy {name} is in mode `{}`, and only `enforce` applies a fix", mode.name()));
     }
-    if touches_others(finding) {
+    if one.touches_others() {
         let kind = rules::entry(&finding.rule).and_then(|entry| entry.info.fixes_kind).unwrap_or("other object");
-        return Some(format!("it is applied when the {kind} is created, not with the {}", workload.object.kind));
+        return Some(format!("it is applied when the {kind} is created, not with the {}", finding.workload.kind));
     }
     if let Some(why) = &fix.no_room {
         return Some(why.clone());

@@ -4,6 +4,7 @@
 pub(super) mod quotes;
 
 use crate::kubernetes::{ObjectRef, printable};
+use crate::operators::operator_of;
 use crate::rules::{ADOPT, Finding, Fix, UNKNOWN_FACT, Withheld};
 use crate::workload::{FactName, Needs};
 
@@ -111,7 +112,12 @@ fn describe_line(finding: &Finding, target: &ObjectRef) -> String {
 /// A warning of a finding that was fixed.
 pub(crate) fn fixed_warning(finding: &Finding, gitops: Option<&str>) -> String {
     let what = finding.fix.as_ref().map_or("", |fix| fix.description.as_str());
-    let tracked = gitops.map_or(String::new(), |tool| format!(" ({tool}: write it at {})", finding.at.at));
+    let tracked = match gitops {
+        // The fix of an operator's resource names its field, and a longer warning would be cut.
+        Some(tool) if operator_of(&finding.workload).is_some() => format!(" ({tool}: write it there)"),
+        Some(tool) => format!(" ({tool}: write it at {})", finding.at.at),
+        None => String::new(),
+    };
     format!("{}: {}; fixed: {what}{tracked}", finding.rule, finding.message)
 }
 

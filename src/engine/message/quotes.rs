@@ -33,7 +33,8 @@ pub(crate) struct Quotes<'a> {
 
 impl<'a> Quotes<'a> {
     pub(crate) fn of(review: &Review<'a>) -> Self {
-        let mut quotes = Self::of_surroundings(&review.request.object, review.new.as_deref(), &review.surroundings);
+        let models = review.new.iter().map(|part| &*part.model);
+        let mut quotes = Self::of_surroundings(&review.request.object, models, &review.surroundings);
         quotes.has_foreign_text |= !review.related.is_empty();
         quotes
     }

@@ -1,17 +1,18 @@
 //! A server that had a maxmemory does not lose it at a rollout, and a rollback gets the one that its revision ran with.
 
+use crate::engine::assess::assessment::Assessment;
 use crate::patch::ownership::{PastRevision, Rollout};
 use crate::patch::{Entry, Key, Mark};
 use crate::policy::{Action, Policy};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, Applicability, Context, Derived, DirectiveValue, Door, Existing, Finding, Fix, Lifecycle};
+use crate::rules::{Context, Derivation, Derived, DirectiveValue, Door, Existing, Finding, Fix, Lifecycle};
 use crate::workload::{Container, Workload};
 
 /// How the mark names the origin of a maxmemory that was kept, not derived.
 const KEPT: &str = "kept";
 
 /// The maxmemory values that the servers of a workload had before a rollout.
-pub(super) struct Bounds<'a> {
+pub(crate) struct Bounds<'a> {
     pub(super) policy: &'a Policy,
     /// The stored workload, with the settings of its last rollout.
     pub(super) old: Option<&'a Workload>,
@@ -24,32 +25,30 @@ pub(super) struct Bounds<'a> {
 }
 
 /// A maxmemory to write.
-pub(super) struct Bound {
-    pub(super) bytes: u64,
-    pub(super) derived: Option<Derived>,
+pub(crate) struct Bound {
+    pub(crate) bytes: u64,
+    pub(crate) derived: Option<Derived>,
 }
 
 impl Bounds<'_> {
     /// Replaces the fix of a missing maxmemory where a rollback decides the value, or where the server would lose its bound.
-    pub(super) fn adjust_fixes(&self, findings: &mut [Finding], workload: &Workload) {
-        for finding in findings.iter_mut().filter(|finding| is_missing_maxmemory(finding)) {
-            let Some(server) = workload.servers().find(|server| server.name == finding.subject) else { continue };
-            let is_safe = finding.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Safe);
-            let (bound, reason) = match self.of_revision(workload, server) {
-                Some(bound) => (bound, "this revision ran with it"),
-                None if is_safe || self.is_left_alone(finding) => continue,
-                None => match self.no_lower_than_before(workload, server) {
-                    Some(bound) => (bound, "it had a maxmemory before"),
-                    None => continue,
-                },
-            };
-            let mut value = DirectiveValue::from(size::directive(bound.bytes)).because(reason.to_owned());
-            if let Some(Derived { limit, by }) = bound.derived {
-                value = value.derived(limit, by);
-            }
-            let trusted = Context::new(Door::Admission, Lifecycle::Creating, self.policy.derivation);
-            finding.fix = Some(Fix::directive(&trusted, server, MAXMEMORY, value));
+    pub(crate) fn adjust_fix(&self, one: &mut Assessment, workload: &Workload) {
+        let server = workload.servers().find(|server| server.name == one.finding.subject);
+        let (Some(server), Some(MAXMEMORY)) = (server, one.added_directive()) else { return };
+        let (bound, reason) = match self.of_revision(workload, server) {
+            Some(bound) => (bound, "this revision ran with it"),
+            None if one.is_safe() || self.is_left_alone(&one.finding) => return,
+            None => match self.no_lower_than_before(workload, server) {
+                Some(bound) => (bound, "it had a maxmemory before"),
+                None => return,
+            },
+        };
+        let mut value = DirectiveValue::from(size::directive(bound.bytes)).because(reason.to_owned());
+        if let Some(Derived { limit, by }) = bound.derived {
+            value = value.derived(limit, by);
         }
+        let trusted = Context::new(Door::Admission, Lifecycle::Creating, self.policy.derivation);
+        one.finding.fix = Some(Fix::directive(&trusted, server, MAXMEMORY, value));
     }
 
     /// The maxmemory to keep where no rule is applied: the revision's, the owned one, or the one that waited for the user's
@@ -80,23 +79,28 @@ impl Bounds<'_> {
     fn no_lower_than_before(&self, workload: &Workload, server: &Container) -> Option<Bound> {
         let before = bound_of(self.old, &server.name)?;
         let kept = self.within_limit(before, KEPT, workload, server);
-        Some(self.derive(workload, server).filter(|derived| derived.bytes >= kept.bytes).unwrap_or(kept))
+        Some(
+            derive(self.policy.derivation, workload, server)
+                .filter(|derived| derived.bytes >= kept.bytes)
+                .unwrap_or(kept),
+        )
     }
 
     /// A maxmemory that ran under a limit, both in bytes; the derived one if the limit was lowered and leaves less.
     fn within_limit(&self, before: (u64, Option<u64>), by: &str, workload: &Workload, server: &Container) -> Bound {
         let (bytes, limit) = before;
         let is_lowered = server.memory.limit_bytes().is_some_and(|now| limit.is_none_or(|limit| now < limit));
-        let lower = self.derive(workload, server).filter(|derived| is_lowered && derived.bytes < bytes);
+        let lower =
+            derive(self.policy.derivation, workload, server).filter(|derived| is_lowered && derived.bytes < bytes);
         let derived = server.memory.limit_text().map(|limit| Derived { limit, by: by.to_owned() });
         lower.unwrap_or(Bound { bytes, derived })
     }
+}
 
-    fn derive(&self, workload: &Workload, server: &Container) -> Option<Bound> {
-        let derivation = self.policy.derivation;
-        let bytes = derivation.maxmemory_for(workload, server, server.memory.limit_bytes()?)?;
-        Some(Bound { bytes, derived: Some(Derived { limit: server.memory.limit_text()?, by: derivation.name() }) })
-    }
+/// Derives the maxmemory of a server from its memory limit.
+pub(crate) fn derive(derivation: Derivation, workload: &Workload, server: &Container) -> Option<Bound> {
+    let bytes = derivation.maxmemory_for(workload, server, server.memory.limit_bytes()?)?;
+    Some(Bound { bytes, derived: Some(Derived { limit: server.memory.limit_text()?, by: derivation.name() }) })
 }
 
 /// The maxmemory of a server and its memory limit, in bytes; `None` if it has no known maxmemory.
@@ -108,8 +112,4 @@ pub(crate) fn bound_of(workload: Option<&Workload>, container: &str) -> Option<(
 
 fn find_entry<'m>(mark: &'m Mark, server: &Container) -> Option<&'m Entry> {
     mark.entries.get(&Key::directive(&server.name, MAXMEMORY))
-}
-
-fn is_missing_maxmemory(finding: &Finding) -> bool {
-    rules::entry(&finding.rule).is_some_and(|entry| entry.info.adds_directive == Some(MAXMEMORY))
 }

@@ -9,15 +9,16 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use crate::engine::findings::evaluate::builtin_findings;
+use crate::engine::assess::assessor::Assessor;
+use crate::engine::findings::evaluate::Scope;
 use crate::engine::request::related::RelatedWorkload;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Operation, Verdict};
 use crate::kubernetes::{Layered, ObjectRef, Pointer, json};
 use crate::patch::{self, Line, Mark};
-use crate::policy::{Action, Mode, Policies, Policy, Target};
+use crate::policy::{Mode, Policies, Policy, Target};
 use crate::rules::maxmemory::size;
-use crate::rules::{self, Context, Derived, Door, Edit, Lifecycle, OwnedValues, Scene};
+use crate::rules::{Context, Derived, Door, Edit, Lifecycle, OwnedValues};
 use crate::workload::{Container, Workload};
 
 /// The directive that is written.
@@ -46,7 +47,7 @@ pub(crate) fn patch_config_map(policies: &Policies, review: &Review) -> Verdict 
     }
     let mut object = (*request.object).clone();
     patch::take_out_lines(&mut object);
-    let wanted = wanted_lines(policy, review, &earlier, &object);
+    let wanted = wanted_lines(policies, policy, review, &earlier, &object);
     if wanted.is_empty() {
         patch::keep_lines(&mut object, stored);
     }
@@ -70,10 +71,10 @@ pub(crate) fn choose_policy<'a>(policies: &'a Policies, review: &Review) -> &'a 
 }
 
 /// The lines that `object` should end with, based on the one workload that reads it. `object` has no owned lines.
-fn wanted_lines(policy: &Policy, review: &Review, earlier: &Earlier, object: &Value) -> Vec<Line> {
+fn wanted_lines(policies: &Policies, policy: &Policy, review: &Review, earlier: &Earlier, object: &Value) -> Vec<Line> {
     let Some((maxmemory, workload)) = maxmemory_line(policy, review, earlier, object) else { return Vec::new() };
     let before = &earlier.lines;
-    let mut beside = policy_lines(policy, review, &workload, &maxmemory.key);
+    let mut beside = policy_lines(policies, review, &workload, &maxmemory.key);
     if earlier.are_kept && !before.is_empty() {
         beside.clone_from(before);
         beside.retain(|line| line.name != MAXMEMORY && is_unset(&workload, &line.name));
@@ -94,19 +95,16 @@ fn is_unset(workload: &Workload, directive: &str) -> bool {
 }
 
 /// What the policy gives to a server together with a maxmemory.
-fn policy_lines(policy: &Policy, review: &Review, workload: &Workload, key: &str) -> Vec<Line> {
+fn policy_lines(policies: &Policies, review: &Review, workload: &Arc<Workload>, key: &str) -> Vec<Line> {
     let Some(related) = review.related.first() else { return Vec::new() };
-    let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation);
+    let policy = Some(choose_policy(policies, review));
+    let assessor = Assessor { policy, scope: Scope::Builtin, ..Assessor::new(policies, review.surroundings) };
     let mut lines = Vec::new();
-    for finding in
-        builtin_findings(policy, &Scene::new(&context, workload, &related.object, review.surroundings.inventory))
-    {
-        let reported_with = rules::entry(&finding.rule).and_then(|entry| entry.info.reported_with);
-        let is_fixed = policy.action(&finding.rule, finding.severity).0 == Action::Mutate;
-        if reported_with != Some(size::MAXMEMORY) || !is_fixed {
+    for one in assessor.assess_workload(&related.object, workload) {
+        if one.reported_with() != Some(size::MAXMEMORY) || !one.is_asked_for() {
             continue;
         }
-        for edit in finding.fix.into_iter().flat_map(|fix| fix.edits) {
+        for edit in one.finding.fix.into_iter().flat_map(|fix| fix.edits) {
             if let Edit::Directive { name, value, derived, .. } = edit {
                 lines.push(Line { key: key.to_owned(), name, value, derived });
             }

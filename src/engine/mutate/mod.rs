@@ -2,14 +2,13 @@
 
 pub(super) mod bounds;
 pub(super) mod config_map;
-mod fixes;
 mod kept;
 mod owned;
 pub(super) mod patched;
 mod pod;
 mod record;
-mod repeated;
 mod service;
+mod template;
 mod workload;
 
 use super::request::brought_back::is_restored_pod;
@@ -26,8 +25,8 @@ pub(crate) fn mutate(policies: &Policies, review: Review) -> Verdict {
         RequestKind::Workload if request.target.kind == "Pod" && !is_created => Verdict::default(),
         RequestKind::Workload if is_restored_pod(&request.object) => Verdict::default(),
         RequestKind::Workload if why_never_patched(&request.target).is_some() => Verdict::default(),
-        RequestKind::Workload => repeated::patch_once(policies, review),
-        RequestKind::Child if is_created => pod::patch_pod(policies, &review),
+        RequestKind::Workload => workload::patch_once(policies, review),
+        RequestKind::Child if is_created && review.operator.is_none() => pod::patch_pod(policies, &review),
         RequestKind::ConfigMap => config_map::patch_config_map(policies, &review),
         RequestKind::Service if is_created && !is_by_operator(request) => service::patch_service(policies, &review),
         _ => Verdict::default(),

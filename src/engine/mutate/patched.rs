@@ -1,15 +1,36 @@
 //! The verdict of a mutation: the patch, and what it fixes.
 
 use json_patch::PatchOperation;
+use serde_json::Value;
 
+use crate::engine::assess::assessment::Assessment;
 use crate::engine::message;
 use crate::engine::verdict::{FIXED, Judged, Verdict};
 use crate::policy::Action;
 use crate::rules::Finding;
 
+/// The changes to a workload or an operator's resource; none by default.
+#[derive(Default)]
+pub(crate) struct Mutation<'p> {
+    /// The object to store; `None` for the one that was received.
+    pub(crate) object: Option<Value>,
+    /// The findings whose fixes are news to the user.
+    pub(crate) fixed: Vec<Finding>,
+    /// The findings that are left after the fixes.
+    pub(crate) left: Vec<Assessment<'p>>,
+    pub(crate) warnings: Vec<String>,
+}
+
+impl Mutation<'_> {
+    /// Returns a mutation that fixes nothing.
+    pub(crate) fn storing(object: Value) -> Self {
+        Self { object: Some(object), ..Self::default() }
+    }
+}
+
 /// The verdict of a patch that applies the fixes of these findings.
-pub(crate) fn patched(patch: Vec<PatchOperation>, applied: &[&Finding], gitops: Option<&str>) -> Verdict {
-    let judged = applied.iter().map(|finding| Judged::new((*finding).clone(), Action::Mutate, None)).collect();
+pub(crate) fn patched(patch: Vec<PatchOperation>, applied: &[Finding], gitops: Option<&str>) -> Verdict {
+    let judged = applied.iter().map(|finding| Judged::new(finding.clone(), Action::Mutate, None)).collect();
     let mut verdict = Verdict { patch, judged, ..Verdict::default() };
     verdict.warnings = message::fit(applied.iter().map(|finding| message::fixed_warning(finding, gitops)).collect());
     if !applied.is_empty() {

@@ -13,7 +13,9 @@ pub(crate) fn patch_pod(policies: &Policies, review: &Review) -> Verdict {
     let Some(Seen::Found(owner)) = review.owners.last().map(|owner| review.surroundings.inventory.object(owner)) else {
         return Verdict::default();
     };
-    let Some(pod) = review.new.as_ref().filter(|pod| pod.operator.is_none()) else { return Verdict::default() };
+    let Some(pod) = review.new.first().map(|part| &part.model).filter(|pod| pod.operator.is_none()) else {
+        return Verdict::default();
+    };
     let policy = policies.of(&Target::workload(pod, &request.object));
     let mut object = (*request.object).clone();
     let followed = ownership::follow_limits(&mut object, &Mark::of(owner), &|key, derived_from| {

@@ -5,9 +5,8 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::state::State;
 use crate::kubernetes::{Snapshot, json};
-use crate::operators::{CONTAINER, Component, Field, Writer, expand, same_meaning};
+use crate::operators::{CONTAINER, Component, Field, Operator, expand, same_meaning};
 use crate::patch::resource::{Draft, Marked, has_original, holds};
 use crate::patch::{Entry, Mark};
 
@@ -16,34 +15,34 @@ const PROBE_DEFAULTS: [(&str, u64); 4] =
     [("timeoutSeconds", 1), ("periodSeconds", 10), ("successThreshold", 1), ("failureThreshold", 3)];
 
 /// A request with the owned values put back.
-pub(super) struct Carried {
+pub(crate) struct Carried {
     pub(super) draft: Draft,
     /// The mark of the stored resource; on a create, the one that the request brings.
     pub(super) before: Marked,
     /// The components that are new, or that the user's change restarts.
-    pub(super) rolling: BTreeSet<String>,
+    pub(crate) rolling: BTreeSet<String>,
     /// All components.
     names: Vec<String>,
 }
 
 impl Carried {
-    pub(super) fn new(state: &State, received: &Value) -> Self {
-        let mut before = Marked::of(state.stored.unwrap_or(received));
-        if state.stored.is_none() {
+    pub(crate) fn new(operator: &'static dyn Operator, stored: Option<&Value>, received: &Value) -> Self {
+        let mut before = Marked::of(stored.unwrap_or(received));
+        if stored.is_none() {
             before.waiting.clear();
         }
-        let mut draft = Draft::new(state.writer, received.clone());
+        let mut draft = Draft::new(operator, received.clone());
         draft.marked.waiting.clone_from(&before.waiting);
         let bare = draft.clone().without(&before.owned).object;
         let names: Vec<String> = read_templates(&bare).into_iter().map(|template| template.name).collect();
         for (field, entry) in &before.owned {
-            let is_read = names.iter().any(|name| state.writer.reads(&bare, name, field));
+            let is_read = names.iter().any(|name| operator.reads(&bare, name, field));
             carry(&mut draft, field, entry, is_read);
         }
-        let rolling = match state.stored {
+        let rolling = match stored {
             Some(stored) => {
                 draft.restore_order(stored);
-                find_restarted(state.writer, stored, &draft.object)
+                find_restarted(operator, stored, &draft.object)
             }
             None => names.iter().cloned().collect(),
         };
@@ -51,8 +50,10 @@ impl Carried {
     }
 
     /// Returns true if a change of the field restarts no Pod that would stay.
-    pub(super) fn may_change(&self, writer: &'static dyn Writer, field: &Field) -> bool {
-        self.names.iter().all(|name| self.rolling.contains(name) || !writer.reads(&self.draft.object, name, field))
+    pub(super) fn may_change(&self, field: &Field) -> bool {
+        self.names
+            .iter()
+            .all(|name| self.rolling.contains(name) || !self.draft.operator.reads(&self.draft.object, name, field))
     }
 }
 
@@ -80,7 +81,7 @@ fn read_templates(resource: &Value) -> Vec<Component> {
 }
 
 /// Names the components of `new` that `stored` lacks, or whose Pod template surely differs.
-fn find_restarted(writer: &dyn Writer, stored: &Value, new: &Value) -> BTreeSet<String> {
+fn find_restarted(operator: &dyn Operator, stored: &Value, new: &Value) -> BTreeSet<String> {
     let [stored, new] = [stored, new].map(|resource| {
         let mut resource = resource.clone();
         Mark::remove(&mut resource);
@@ -89,8 +90,8 @@ fn find_restarted(writer: &dyn Writer, stored: &Value, new: &Value) -> BTreeSet<
     let old = read_templates(&stored);
     let mut restarted = BTreeSet::new();
     for template in read_templates(&new) {
-        let before = old.iter().find(|old| old.name == template.name).map(|old| fingerprint(writer, &stored, old));
-        if !before.is_some_and(|before| same_meaning(&before, &fingerprint(writer, &new, &template))) {
+        let before = old.iter().find(|old| old.name == template.name).map(|old| fingerprint(operator, &stored, old));
+        if !before.is_some_and(|before| same_meaning(&before, &fingerprint(operator, &new, &template))) {
             restarted.insert(template.name);
         }
     }
@@ -98,11 +99,11 @@ fn find_restarted(writer: &dyn Writer, stored: &Value, new: &Value) -> BTreeSet<
 }
 
 /// Collects what is known to go into a Pod template.
-fn fingerprint(writer: &dyn Writer, resource: &Value, template: &Component) -> Value {
+fn fingerprint(operator: &dyn Operator, resource: &Value, template: &Component) -> Value {
     let container = json::at(&template.object, CONTAINER).unwrap_or(&Value::Null);
     let mut probes = ["/livenessProbe", "/readinessProbe", "/startupProbe"].map(|at| json::at(container, at).cloned());
     for probe in probes.iter_mut().flatten().filter_map(Value::as_object_mut) {
         probe.retain(|name, value| !PROBE_DEFAULTS.iter().any(|(key, default)| key == name && value == default));
     }
-    json!([container["image"], container["resources"], probes, writer.template_inputs(resource, &template.name)])
+    json!([container["image"], container["resources"], probes, operator.template_inputs(resource, &template.name)])
 }

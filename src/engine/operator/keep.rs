@@ -1,14 +1,15 @@
 //! Keeps the owned values that no fix has written again: under `warn` and `observe`, where the fix is withheld, and where
 //! the configuration can't be seen.
 
-use super::found::Found;
 use super::live::derive_highest;
-use super::part::{Part, read_parts};
-use super::state::State;
+use crate::engine::assess::assessment::Assessment;
+use crate::engine::assess::assessor::Assessor;
+use crate::engine::resource::{Part, Resource, expand_parts, find_readers};
 use crate::kubernetes::capacity::bytes;
 use crate::operators::Field;
 use crate::patch::Entry;
 use crate::patch::resource::{Draft, Entries, has_original};
+use crate::policy::Mode;
 use crate::rules::is_unbounded;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::Fact;
@@ -17,7 +18,7 @@ const REQUEST: &str = "resources.requests.memory";
 const LIMIT: &str = "resources.limits.memory";
 
 /// Puts back the `released` values that are still needed. `left` are the findings on the draft.
-pub(super) fn keep_released(state: &State, draft: &mut Draft, released: &Entries, left: &[Found]) {
+pub(super) fn keep_released(assessor: &Assessor, draft: &mut Draft, released: &Entries, left: &[Assessment]) {
     let (directives, values): (Vec<_>, Vec<_>) = released
         .iter()
         .filter(|(field, _)| !draft.marked.owned.contains_key(field))
@@ -25,30 +26,38 @@ pub(super) fn keep_released(state: &State, draft: &mut Draft, released: &Entries
     if directives.is_empty() && values.is_empty() {
         return;
     }
-    let parts = read_parts(&draft.object, state.surroundings);
+    let parts = expand_parts(&draft.object, assessor.surroundings);
     for (field, entry) in values {
-        let readers = state.readers(&draft.object, &parts, field);
+        let readers = find_readers(&draft.object, &parts, field);
         // A limit that can't hold the user's own maxmemory would kill the server.
         let is_too_low =
             field.name() == LIMIT && readers.iter().any(|(_, part)| maxmemory_of(part) >= bytes(&entry.set));
-        if !is_too_low && has_original(&draft.object, field, entry) && is_wanted(state, draft, (field, &readers), left)
+        if !is_too_low
+            && has_original(&draft.object, field, entry)
+            && is_wanted(assessor, draft, (field, &readers), left)
         {
             draft.put_back(field, entry);
         }
     }
     fit_amounts(draft);
-    let parts = read_parts(&draft.object, state.surroundings);
+    let parts = expand_parts(&draft.object, assessor.surroundings);
     for (field, entry) in directives {
-        keep_directive(state, draft, &parts, (field, entry), left);
+        keep_directive(assessor, draft, &parts, (field, entry), left);
     }
 }
 
-fn keep_directive(state: &State, draft: &mut Draft, parts: &[Part], (field, entry): (&Field, &Entry), left: &[Found]) {
+fn keep_directive(
+    assessor: &Assessor,
+    draft: &mut Draft,
+    parts: &[Part],
+    (field, entry): (&Field, &Entry),
+    left: &[Assessment],
+) {
     // It went to another field.
     if draft.marked.owned.keys().any(|other| other.via().is_some() && other.name() == field.name()) {
         return;
     }
-    let readers = state.readers(&draft.object, parts, field);
+    let readers = find_readers(&draft.object, parts, field);
     let (mut is_set, mut is_unknown) = (false, false);
     for server in readers.iter().filter_map(|(_, part)| part.server()) {
         match server.config.as_ref().map(|config| config.directive(field.name())) {
@@ -63,11 +72,12 @@ fn keep_directive(state: &State, draft: &mut Draft, parts: &[Part], (field, entr
         draft.marked.waiting.insert(field.clone(), entry.clone());
         return;
     }
-    if !is_unknown && !is_wanted(state, draft, (field, &readers), left) {
+    if !is_unknown && !is_wanted(assessor, draft, (field, &readers), left) {
         return;
     }
-    let derivation = readers.first().map(|(_, part)| state.policy_of(&draft.object, part).derivation);
-    let is_lowered = field.name() == MAXMEMORY && state.lowers_limit((&draft.object, parts), field);
+    let derivation = readers.first().map(|(_, part)| assessor.policy_of(&draft.object, part).derivation);
+    let is_lowered =
+        field.name() == MAXMEMORY && assessor.lowers_limit(Resource { object: &draft.object, parts }, field);
     let lower = derivation.filter(|_| is_lowered).and_then(|derivation| derive_highest(&readers, derivation, field));
     match lower.filter(|lower| lower.maxmemory() < entry.maxmemory_bytes()) {
         Some(lower) => draft.put(field, &lower.value, lower.derived.as_ref()),
@@ -76,10 +86,17 @@ fn keep_directive(state: &State, draft: &mut Draft, parts: &[Part], (field, entr
 }
 
 /// Returns true if no rule is applied to a field's readers, or one still asks for a value there.
-fn is_wanted(state: &State, draft: &Draft, (field, readers): (&Field, &[(usize, &Part)]), left: &[Found]) -> bool {
+fn is_wanted(
+    assessor: &Assessor,
+    draft: &Draft,
+    (field, readers): (&Field, &[(usize, &Part)]),
+    left: &[Assessment],
+) -> bool {
+    let policies = assessor.policies;
     readers.iter().any(|(index, part)| {
-        let mut own = left.iter().filter(|one| one.part == *index && one.is_wanted(state.policies));
-        !state.enforces(state.policy_of(&draft.object, part))
+        let mut own =
+            left.iter().filter(|one| one.part == *index && one.is_asked_for() && one.exception(policies).is_none());
+        policies.mode(assessor.policy_of(&draft.object, part)) != Mode::Enforce
             || own.any(|one| one.writes_to(field) || one.added_directive() == Some(field.name()))
     })
 }

@@ -3,10 +3,10 @@
 
 use serde_json::Value;
 
-use super::found::{Found, Write};
-use super::part::Part;
-use super::state::State;
-use crate::engine::mutate::bounds::bound_of;
+use crate::engine::assess::assessment::{Assessment, Write};
+use crate::engine::assess::assessor::Assessor;
+use crate::engine::mutate::bounds::{Bound, bound_of, derive};
+use crate::engine::resource::{Part, Resource, find_readers};
 use crate::kubernetes::capacity::{bytes, count_updated};
 use crate::kubernetes::{Lookup, ObjectRef, json};
 use crate::operators::Field;
@@ -16,12 +16,13 @@ use crate::policy::Action;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{self, Derivation, Derived};
 
-impl State<'_> {
+impl Assessor<'_, '_> {
     /// Bounds the fix of a finding by what runs, or withholds it.
-    pub(super) fn bound_live_field(&self, one: &mut Found, resource: &Value, parts: &[Part], marked: &Marked) {
-        let Some(write) = one.writes.first().filter(|write| write.field.is_live() && !self.is_new()).cloned() else {
+    pub(super) fn bound_live_field(&self, one: &mut Assessment, resource: Resource, marked: &Marked) {
+        let Some(write) = one.writes.first().filter(|write| write.field.is_live()).cloned() else { return };
+        if self.is_new() || !one.is_delivered {
             return;
-        };
+        }
         if !one.is_safe() {
             if let Some(withheld) = one.finding.fix.as_mut().and_then(|fix| fix.withheld.as_mut()) {
                 withheld.is_adoptable = false;
@@ -29,13 +30,14 @@ impl State<'_> {
             return;
         }
         let bounded = match write.maxmemory() {
-            Some(_) => self.bound_maxmemory(&write, (resource, parts), one.policy.derivation, marked),
+            Some(_) => self.bound_maxmemory(&write, resource, one.policy.derivation, marked),
             None => {
                 self.stored.filter(|old| write.field.get(old).as_ref() == Some(&write.value)).map(|_| write.clone())
             }
         };
-        let Some(bounded) = bounded.filter(|bounded| write.field.get(resource).as_ref() != Some(&bounded.value)) else {
-            one.withhold("it would reach running servers at once".to_owned());
+        let Some(bounded) = bounded.filter(|bounded| write.field.get(resource.object).as_ref() != Some(&bounded.value))
+        else {
+            one.withhold("it would reach running servers at once", false);
             return;
         };
         if let Some((kept, wanted)) = bounded.maxmemory().zip(write.maxmemory()).filter(|(kept, wanted)| kept < wanted)
@@ -44,34 +46,29 @@ impl State<'_> {
             one.held_back = Some(format!(
                 "{}: maxmemory is {kept}, not {wanted}: {} reaches the old Pods at once. Raise it when all Pods have \
                  the new limit, or leave that to Plimsoll at the next rollout",
-                ObjectRef::of(resource).name,
+                ObjectRef::of(resource.object).name,
                 write.field.path()
             ));
         }
         one.writes = vec![bounded];
     }
 
-    /// Corrects the advice to change a live maxmemory together with the limit. Returns false if the finding is void, because
-    /// Plimsoll itself holds the value back.
-    pub(super) fn defer_advice(&self, one: &mut Found, (resource, parts): (&Value, &[Part]), marked: &Marked) -> bool {
-        let follows_limit = rules::entry(&one.finding.rule).is_some_and(|entry| entry.info.follows_limit.is_some());
-        let Some(part) = parts.get(one.part).filter(|_| follows_limit) else { return true };
-        let fields = self.writer.directive_fields(resource, part.name(), MAXMEMORY);
-        let Some(field) = fields.iter().find(|field| field.is_live() && field.get(resource).is_some()) else {
-            return true;
-        };
-        if let Some(fix) = one.finding.fix.as_mut().filter(|_| !self.lowers_limit((resource, parts), field)) {
-            fix.description = fix.description.replace(" with it", " when all Pods have the new limit");
-        }
-        !marked.owned.contains_key(field)
+    /// Returns true if the finding is about a live maxmemory that should follow the limit, and Plimsoll itself holds it back.
+    pub(super) fn holds_back(one: &Assessment, resource: Resource, marked: &Marked) -> bool {
+        find_following_field(one, resource).is_some_and(|field| marked.owned.contains_key(&field))
+    }
+
+    /// Returns true if such a maxmemory must not change together with the limit.
+    pub(super) fn is_early(&self, one: &Assessment, resource: Resource) -> bool {
+        find_following_field(one, resource).is_some_and(|field| !self.lowers_limit(resource, &field))
     }
 
     /// Warns of the user's own maxmemory that reaches the old Pods at once, and that their limit can't hold.
-    pub(super) fn warn_of_early_raise(&self, resource: &Value) -> Option<String> {
+    pub(crate) fn warn_of_early_raise(&self, resource: &Value) -> Option<String> {
         let stored = self.stored?;
-        for old in &self.old {
+        for old in self.old {
             let Some(memory) = old.server().map(|server| &server.memory) else { continue };
-            let fields = self.writer.directive_fields(resource, old.name(), MAXMEMORY);
+            let fields = old.directive_fields(resource, MAXMEMORY);
             let Some(field) = fields.iter().find(|field| field.is_live()) else { continue };
             let [before, now] = [stored, resource].map(|object| size::of_directive(field.get(object)?.as_str()?));
             let is_reported = self.policies.mode(self.policy_of(resource, old)).cap() >= Action::Warn;
@@ -90,11 +87,11 @@ impl State<'_> {
     }
 
     /// Lists the workloads that tell whether an owned maxmemory may catch up with a limit that was raised earlier.
-    pub(super) fn lookups_for_live(&self, marked: &Marked) -> Vec<Lookup> {
+    pub(crate) fn lookups_for_live(&self, marked: &Marked) -> Vec<Lookup> {
         let Some(stored) = self.stored else { return Vec::new() };
         let mut lookups = Vec::new();
         for (field, entry) in marked.owned.iter().filter(|(field, _)| field.is_live() && field.name() == MAXMEMORY) {
-            let readers = self.readers(stored, &self.old, field);
+            let readers = find_readers(stored, self.old, field);
             if lowest_limit(&readers) > entry.limit_bytes() {
                 lookups.extend(readers.iter().flat_map(|(_, part)| part.children()).map(Lookup::Object));
             }
@@ -103,21 +100,16 @@ impl State<'_> {
     }
 
     /// Returns true if an update lowers the memory limit under which a field's directive runs.
-    pub(super) fn lowers_limit(&self, (resource, parts): (&Value, &[Part]), field: &Field) -> bool {
-        let before = self.stored.and_then(|stored| lowest_limit(&self.readers(stored, &self.old, field)));
-        lowest_limit(&self.readers(resource, parts, field)).is_some_and(|now| before.is_none_or(|before| now < before))
+    pub(super) fn lowers_limit(&self, resource: Resource, field: &Field) -> bool {
+        let before = self.stored.and_then(|stored| lowest_limit(&find_readers(stored, self.old, field)));
+        lowest_limit(&find_readers(resource.object, resource.parts, field))
+            .is_some_and(|now| before.is_none_or(|before| now < before))
     }
 
     /// Returns the maxmemory nearest to `write` that is safe for running servers; `None` if they have none.
-    fn bound_maxmemory(
-        &self,
-        write: &Write,
-        new: (&Value, &[Part]),
-        derivation: Derivation,
-        marked: &Marked,
-    ) -> Option<Write> {
+    fn bound_maxmemory(&self, write: &Write, new: Resource, derivation: Derivation, marked: &Marked) -> Option<Write> {
         let (field, wanted) = (&write.field, write.maxmemory()?);
-        let old = self.readers(self.stored?, &self.old, field);
+        let old = find_readers(self.stored?, self.old, field);
         let bounds: Option<Vec<u64>> =
             old.iter().map(|(_, part)| Some(bound_of(Some(&part.model), &part.server()?.name)?.0)).collect();
         let running = bounds?.into_iter().max()?;
@@ -149,6 +141,13 @@ impl State<'_> {
     }
 }
 
+/// Finds the live field of a maxmemory that a finding wants to follow the limit.
+fn find_following_field(one: &Assessment, resource: Resource) -> Option<Field> {
+    let name = rules::entry(&one.finding.rule)?.info.follows_limit?;
+    let fields = resource.parts.get(one.part)?.directive_fields(resource.object, name);
+    fields.into_iter().find(|field| field.is_live() && field.get(resource.object).is_some())
+}
+
 fn lowest_limit(readers: &[(usize, &Part)]) -> Option<u64> {
     readers.iter().filter_map(|(_, part)| part.limit_bytes()).min()
 }
@@ -166,9 +165,7 @@ pub(super) fn derive_highest(readers: &[(usize, &Part)], derivation: Derivation,
 fn derive_each(readers: &[(usize, &Part)], derivation: Derivation, field: &Field) -> Option<Vec<Write>> {
     let mut writes = Vec::new();
     for (_, part) in readers {
-        let server = part.server()?;
-        let bytes = derivation.maxmemory_for(&part.model, server, server.memory.limit_bytes()?)?;
-        let derived = Some(Derived { limit: server.memory.limit_text()?, by: derivation.name() });
+        let Bound { bytes, derived } = derive(derivation, &part.model, part.server()?)?;
         writes.push(Write { field: field.clone(), value: size::directive(bytes).into(), derived });
     }
     Some(writes)

@@ -1,28 +1,17 @@
-//! Admission of operators' resources. The rules run on the workloads that the operator would make; their fixes are written to
-//! the resource.
+//! The differences of an operator's resource: fixes go into its fields, which components may share, and which may reach
+//! running servers without a rollout. All knowledge of one operator is behind [`Operator`](crate::operators::Operator).
 //!
 //! | file | job |
 //! |---|---|
-//! | `part` | a component with its model |
-//! | `state` | what runs already, and what has to be looked up |
-//! | `found`, `survey` | the findings on all components, each with the fields that fix it |
+//! | `fields` | the fields that carry out a fix |
 //! | `live`, `quota` | the bounds on fields that reach running servers, and on memory that components share |
+//! | `wording` | findings and fixes in the terms of the resource |
 //! | `carry`, `rollout`, `keep` | the patch: owned values stay, and components that restart anyway get fixes |
-//! | `mutate`, `validate` | the two verdicts |
-//! | `judge` | the same for manifests and stored resources |
-//! | `fixable` | the fixes for a manifest, without a mark |
 
-mod carry;
-pub(super) mod fixable;
-mod found;
-pub(super) mod judge;
+pub(super) mod carry;
+mod fields;
 mod keep;
 mod live;
-mod mutate;
-pub(super) mod part;
 mod quota;
-pub(super) mod review;
-mod rollout;
-mod state;
-mod survey;
-mod validate;
+pub(super) mod rollout;
+mod wording;

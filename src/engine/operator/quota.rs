@@ -6,10 +6,9 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use super::found::Found;
-use super::part::Part;
-use super::state::State;
-use crate::engine::capacity::Capacity;
+use crate::engine::assess::assessment::Assessment;
+use crate::engine::assess::assessor::Assessor;
+use crate::engine::resource::{Part, Resource, find_part, find_readers};
 use crate::kubernetes::capacity::{bytes, count_updated};
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen};
 use crate::operators::Field;
@@ -31,15 +30,16 @@ impl Inventory for WithComponents<'_> {
     }
 }
 
-impl State<'_> {
+impl Assessor<'_, '_> {
     /// Notes on each fix that raises memory whether it fits, counting the fixes before it.
-    pub(super) fn check_quotas(&self, found: &mut [Found], resource: &Value, parts: &[Part]) {
-        let mut objects: Vec<Arc<Value>> = parts.iter().map(|part| Arc::clone(part.object())).collect();
+    pub(super) fn check_quotas(&self, found: &mut [Assessment], resource: Resource) {
+        let mut objects: Vec<Arc<Value>> =
+            resource.parts.iter().filter_map(Part::component).map(|it| Arc::clone(&it.object)).collect();
         let mut refusals: BTreeMap<Field, Option<String>> = BTreeMap::new();
         for one in found {
             let Some(field) = self.raised_amount(one) else { continue };
             let refusal = refusals.entry(field.clone()).or_insert_with(|| {
-                let readers = self.readers(resource, parts, &field);
+                let readers = find_readers(resource.object, resource.parts, &field);
                 let refusal = self.refusal(one, &readers, &objects);
                 if refusal.is_none() && one.is_due(self.policies) {
                     apply_to_readers(&mut objects, one, &readers);
@@ -53,17 +53,17 @@ impl State<'_> {
     }
 
     /// Returns the memory field that a fix raises above what is stored.
-    fn raised_amount(&self, one: &Found) -> Option<Field> {
+    fn raised_amount(&self, one: &Assessment) -> Option<Field> {
         let write = one.writes.first().filter(|write| write.field.name().starts_with("resources."))?;
         let stored = self.stored.and_then(|stored| bytes(&write.field.get(stored)?));
         (bytes(&write.value) > stored).then(|| write.field.clone())
     }
 
     /// Asks the namespace about the readers of a field, as if they were one workload.
-    fn refusal(&self, one: &Found, readers: &[(usize, &Part)], objects: &[Arc<Value>]) -> Option<String> {
+    fn refusal(&self, one: &Assessment, readers: &[(usize, &Part)], objects: &[Arc<Value>]) -> Option<String> {
         let (_, part) = readers.iter().find(|(index, _)| *index == one.part)?;
         let below = self.surroundings.inventory;
-        let namespace = ObjectRef::of(part.object()).namespace;
+        let namespace = part.model.object.namespace.clone();
         let list = Kind::find("apps", "StatefulSet").map(|kind| Lookup::All(kind, namespace));
         let existing = list.as_ref().and_then(|list| below.look(list).found()).unwrap_or_default();
         let names: BTreeSet<ObjectRef> = readers.iter().flat_map(|(_, reader)| reader.children()).collect();
@@ -73,37 +73,35 @@ impl State<'_> {
         for (index, object) in objects.iter().enumerate() {
             let name = ObjectRef::of(object);
             let exists =
-                self.old_part(&name.name).is_some() || existing.iter().any(|other| ObjectRef::of(other) == name);
+                find_part(self.old, &name.name).is_some() || existing.iter().any(|other| ObjectRef::of(other) == name);
             if !exists && readers.iter().all(|(reader, _)| *reader != index) {
                 inventory.workloads.push(Arc::clone(object));
             }
         }
         let object = with_pods_of(objects.get(one.part)?, readers.iter().map(|(_, reader)| *reader));
-        let stored = self.old_part(part.name()).map(|old| {
-            let old_readers = readers.iter().filter_map(|(_, reader)| self.old_part(reader.name()));
-            let mut stored = with_pods_of(old.object(), old_readers);
+        let stored = find_part(self.old, part.name()).and_then(Part::component).map(|old| {
+            let old_readers = readers.iter().filter_map(|(_, reader)| find_part(self.old, reader.name()));
+            let mut stored = with_pods_of(&old.object, old_readers);
             stored["status"] =
                 json!({"updatedReplicas": children.iter().map(|child| count_updated(child)).sum::<u64>()});
             stored
         });
-        let capacity =
-            Capacity { policies: self.policies, policy: one.policy, inventory: &inventory, stored: stored.as_ref() };
-        let mut findings = [one.finding.clone()];
-        capacity.withhold(&mut findings, &object, &part.model);
-        let [finding] = findings;
-        finding.fix?.no_room
+        let assessor = Assessor { surroundings: self.surroundings.with(&inventory), stored: stored.as_ref(), ..*self };
+        let mut one = one.clone();
+        assessor.check_room(std::slice::from_mut(&mut one), &object, &part.model);
+        one.finding.fix?.no_room
     }
 }
 
 /// Returns a component with as many replicas as these have together.
 fn with_pods_of<'p>(object: &Value, parts: impl Iterator<Item = &'p Part>) -> Value {
-    let replicas = parts.map(Part::pods).fold(0, u64::saturating_add);
+    let replicas = parts.map(|part| part.pods().unwrap_or(1)).fold(0, u64::saturating_add);
     let mut object = object.clone();
     object["spec"]["replicas"] = replicas.into();
     object
 }
 
-fn apply_to_readers(objects: &mut [Arc<Value>], one: &Found, readers: &[(usize, &Part)]) {
+fn apply_to_readers(objects: &mut [Arc<Value>], one: &Assessment, readers: &[(usize, &Part)]) {
     for (index, _) in readers {
         let Some(object) = objects.get_mut(*index) else { continue };
         let mut finding = one.finding.clone();

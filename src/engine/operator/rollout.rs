@@ -5,59 +5,87 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::carry::Carried;
-use super::found::{Found, Write};
 use super::keep::{fit_amounts, keep_released};
-use super::part::{Part, read_parts};
-use super::state::State;
+use crate::engine::assess::assessment::{Assessment, Write};
+use crate::engine::assess::assessor::{Assessor, Owned};
+use crate::engine::mutate::patched::Mutation;
+use crate::engine::request::past::find_orphan;
+use crate::engine::resource::{Part, Resource, expand_parts};
 use crate::kubernetes::Pointer;
-use crate::operators::{Field, same_meaning};
+use crate::operators::{Field, Operator, same_meaning};
 use crate::patch;
-use crate::patch::resource::{Entries, Marked, exposes_mark, hide_mark, holds};
-use crate::rules::{self, Stage};
-
-/// Surveys of one mutation: one for each stage, and as many again for fixes that have no effect.
-const MAX_SURVEYS: usize = 16;
+use crate::patch::resource::{Draft, Entries, Marked, exposes_mark, hide_mark, holds};
+use crate::patch::stages::{by_stage, settle, stage_of};
 
 /// The result of a mutation.
-pub(super) struct Plan<'a> {
+pub(crate) struct Plan<'p> {
     /// The resource to store.
-    pub(super) object: Value,
+    object: Value,
     /// The mark before.
-    pub(super) before: Marked,
+    before: Marked,
     /// The findings that were fixed, also by a value that was owned before.
-    pub(super) applied: Vec<Found<'a>>,
+    pub(crate) applied: Vec<Assessment<'p>>,
     /// The findings that are left on a resource that restarts Pods.
-    pub(super) left: Vec<Found<'a>>,
+    left: Vec<Assessment<'p>>,
 }
 
-/// Computes the resource to store; `None` if the fixes do not settle.
-pub(super) fn plan<'a>(state: &State<'a>, received: &Value) -> Option<Plan<'a>> {
-    let mut carried = Carried::new(state, received);
-    let (mut applied, mut left) = (Vec::new(), Vec::new());
-    if !carried.rolling.is_empty() {
-        let released = release(state, &mut carried, received);
-        left = apply_fixes(state, &mut carried, &mut applied)?;
-        keep_released(state, &mut carried.draft, &released, &left);
+impl<'p> Plan<'p> {
+    /// Computes the resource to store; `None` if the fixes do not settle.
+    pub(crate) fn new(assessor: &Assessor<'p, '_>, operator: &'static dyn Operator, received: &Value) -> Option<Self> {
+        let mut carried = Carried::new(operator, assessor.stored, received);
+        let before = carried.before.clone();
+        let assessor = Assessor { owned: Owned::InFields(&before), ..*assessor };
+        let (mut applied, mut left) = (Vec::new(), Vec::new());
+        if !carried.rolling.is_empty() {
+            let released = release(&assessor, &mut carried, received);
+            left = apply_fixes(&assessor, &mut carried, &mut applied)?;
+            keep_released(&assessor, &mut carried.draft, &released, &left);
+        }
+        let mut object = carried.draft.into_marked();
+        // Hiding a mark that the Pods already carry would restart them.
+        if !carried.rolling.is_empty() || !assessor.stored.is_some_and(|stored| exposes_mark(operator, stored)) {
+            hide_mark(operator, &mut object);
+        }
+        Some(Self { object, before, applied, left })
     }
-    let mut object = carried.draft.into_marked();
-    // Hiding a mark that the Pods already carry would restart them.
-    if !carried.rolling.is_empty() || !state.stored.is_some_and(|stored| exposes_mark(state.writer, stored)) {
-        hide_mark(state.writer, &mut object);
+
+    /// Keeps the fixes that are news, once for each field: they write another value than was owned, or replace another.
+    pub(crate) fn into_mutation(self) -> Mutation<'p> {
+        let owned = Marked::of(&self.object).owned;
+        let warnings = self.applied.iter().filter_map(|one| one.held_back.clone()).collect();
+        let mut fixed: Vec<Assessment> = Vec::new();
+        for one in self.applied {
+            let is_known = one.writes.iter().all(|write| {
+                restores(write, &self.before.owned, &owned)
+                    || fixed.iter().any(|other| other.finding.rule == one.finding.rule && other.writes_to(&write.field))
+            });
+            if !is_known {
+                fixed.push(one);
+            }
+        }
+        let fixed = fixed.into_iter().map(Assessment::into_finding).collect();
+        Mutation { object: Some(self.object), fixed, left: self.left, warnings }
     }
-    Some(Plan { object, before: carried.before, applied, left })
+}
+
+/// Returns true if a write only puts back what was owned before, over the same value of the user's.
+fn restores(write: &Write, before: &Entries, now: &Entries) -> bool {
+    let Some(before) = before.get(&write.field).filter(|entry| entry.set == write.value) else { return false };
+    let replaced = now.get(&write.field).and_then(|entry| entry.was.as_ref()).filter(|was| !was.is_array());
+    replaced.is_none_or(|replaced| before.was.as_ref().is_some_and(|was| same_meaning(was, replaced)))
 }
 
 /// Takes out the owned values of the components that restart, and returns them. A replaced amount or timing that the request
 /// brings along stays.
-fn release(state: &State, carried: &mut Carried, received: &Value) -> Entries {
+fn release(assessor: &Assessor, carried: &mut Carried, received: &Value) -> Entries {
     let mut released = Entries::new();
     // A resource that is created over old data ran with the values that it brings.
-    if state.stored.is_none() && !state.is_new() {
+    if assessor.stored.is_none() && !assessor.is_new() {
         return released;
     }
     for (field, entry) in carried.draft.marked.owned.clone() {
         let stays = entry.via.is_none() && entry.was.is_some() && holds(received, &field, &entry);
-        if !stays && carried.may_change(state.writer, &field) {
+        if !stays && carried.may_change(&field) {
             carried.draft.take_out(&field, &entry);
             released.insert(field, entry);
         }
@@ -67,45 +95,57 @@ fn release(state: &State, carried: &mut Carried, received: &Value) -> Entries {
 }
 
 /// Applies the fixes stage by stage, and returns the findings that are left.
-fn apply_fixes<'a>(state: &State<'a>, carried: &mut Carried, applied: &mut Vec<Found<'a>>) -> Option<Vec<Found<'a>>> {
-    let mut useless: BTreeSet<Field> = BTreeSet::new();
-    for _ in 0..MAX_SURVEYS {
-        let parts = read_parts(&carried.draft.object, state.surroundings);
-        let found = state.survey(&carried.draft.object, &parts, &carried.before);
-        let mut due: Vec<&Found> = found.iter().filter(|one| may_apply(state, carried, &parts, one)).collect();
+fn apply_fixes<'p>(
+    assessor: &Assessor<'p, '_>,
+    carried: &mut Carried,
+    applied: &mut Vec<Assessment<'p>>,
+) -> Option<Vec<Assessment<'p>>> {
+    let (mut found, mut useless) = (Vec::new(), BTreeSet::new());
+    let is_settled = settle(|_| {
+        let parts = expand_parts(&carried.draft.object, assessor.surroundings);
+        found = assessor.assess(Resource { object: &carried.draft.object, parts: &parts });
+        let mut due: Vec<&Assessment> = found.iter().filter(|one| may_apply(assessor, carried, &parts, one)).collect();
         due.retain(|one| one.writes.iter().all(|write| !useless.contains(&write.field)));
-        let Some(stage) = Stage::ALL.into_iter().find(|stage| due.iter().any(|one| stage_of(one) == Some(*stage)))
-        else {
-            return Some(found);
-        };
-        due.retain(|one| stage_of(one) == Some(stage));
-        // A finding that outlasts its fix shows that the value does not reach the server.
-        let (outlasting, due): (Vec<&Found>, Vec<&Found>) =
-            due.into_iter().partition(|one| one.writes.iter().all(|write| is_written(&carried.draft.object, write)));
-        for write in outlasting.iter().flat_map(|one| &one.writes) {
-            if let Some(entry) = carried.draft.marked.owned.get(&write.field).cloned() {
-                carried.draft.take_out(&write.field, &entry);
-            }
-            applied.retain(|one| !one.writes_to(&write.field));
-            useless.insert(write.field.clone());
-        }
-        for one in due {
-            let mut draft = carried.draft.clone();
-            if one.writes.iter().all(|write| draft.put(&write.field, &write.value, write.derived.as_ref())) {
-                carried.draft = draft;
-                applied.push(one.clone());
-            } else {
-                useless.extend(one.writes.iter().map(|write| write.field.clone()));
-            }
-        }
-    }
-    None
+        let Some(due) = by_stage(due, |one| stage_of(&one.finding)).next() else { return false };
+        useless.extend(write_stage(&mut carried.draft, due, applied));
+        true
+    });
+    is_settled.then_some(found)
 }
 
-fn may_apply(state: &State, carried: &Carried, parts: &[Part], one: &Found) -> bool {
-    let Some(part) = parts.get(one.part).filter(|_| one.is_due(state.policies)) else { return false };
-    one.writes.iter().all(|write| carried.may_change(state.writer, &write.field))
-        && state.orphan(part).is_none_or(|orphan| one.writes.iter().all(|write| runs_with(orphan, part, write)))
+/// Writes the fixes of one stage, and returns the fields that turn out to be useless.
+fn write_stage<'p>(draft: &mut Draft, due: Vec<&Assessment<'p>>, applied: &mut Vec<Assessment<'p>>) -> Vec<Field> {
+    let mut useless = Vec::new();
+    // A finding that outlasts its fix shows that the value does not reach the server.
+    let (outlasting, due): (Vec<&Assessment>, Vec<&Assessment>) =
+        due.into_iter().partition(|one| one.writes.iter().all(|write| is_written(&draft.object, write)));
+    for write in outlasting.iter().flat_map(|one| &one.writes) {
+        if let Some(entry) = draft.marked.owned.get(&write.field).cloned() {
+            draft.take_out(&write.field, &entry);
+        }
+        applied.retain(|one| !one.writes_to(&write.field));
+        useless.push(write.field.clone());
+    }
+    for one in due {
+        let mut fixed = draft.clone();
+        if one.writes.iter().all(|write| fixed.put(&write.field, &write.value, write.derived.as_ref())) {
+            *draft = fixed;
+            applied.push(one.clone());
+        } else {
+            useless.extend(one.writes.iter().map(|write| write.field.clone()));
+        }
+    }
+    useless
+}
+
+fn may_apply(assessor: &Assessor, carried: &Carried, parts: &[Part], one: &Assessment) -> bool {
+    let Some(part) = parts.get(one.part) else { return false };
+    let orphan = if assessor.stored.is_none() { find_orphan(part, assessor.surroundings.inventory) } else { None };
+    one.is_due(assessor.policies)
+        && one
+            .writes
+            .iter()
+            .all(|write| carried.may_change(&write.field) && orphan.is_none_or(|orphan| runs_with(orphan, part, write)))
 }
 
 /// Returns true if a workload has this value already, so that writing it restarts nothing.
@@ -117,8 +157,4 @@ fn runs_with(workload: &Value, part: &Part, write: &Write) -> bool {
 
 fn is_written(resource: &Value, write: &Write) -> bool {
     write.field.get(resource).as_ref() == Some(&write.value)
-}
-
-fn stage_of(one: &Found) -> Option<Stage> {
-    rules::entry(&one.finding.rule)?.info.stage
 }

@@ -13,8 +13,7 @@ pub(crate) fn is_exempt(policies: &Policies, review: &Review) -> bool {
         return false;
     }
     if !review.kind.is_judged_by_workloads() {
-        let target = review.new.as_ref().map(|workload| Target::workload(workload, &request.object));
-        return target.is_some_and(|target| exempts(policies.of(&target)));
+        return !review.new.is_empty() && review.new.iter().all(|part| exempts(part.policy(policies, &request.object)));
     }
     if review.related.is_empty() {
         return exempts(policies.of(&Target::namespace(&request.target.namespace)));

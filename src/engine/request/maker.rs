@@ -132,7 +132,7 @@ mod tests {
     #[test]
     fn an_operator_is_any_service_account_with_a_custom_resource() {
         for controller in [true, false] {
-            let resource = owned_by("databases.spotahome.com/v1", "RedisFailover", controller);
+            let resource = owned_by("example.com/v1", "Redis", controller);
             assert_eq!(Maker::of(&resource, "system:serviceaccount:redis:operator"), Some(Maker::Operator));
             assert_eq!(Maker::of(&resource, "jane"), None);
         }
@@ -154,7 +154,7 @@ mod tests {
     #[test]
     fn the_usual_user_is_the_maker() {
         for (version, kind) in
-            [("apps/v1", "ReplicaSet"), ("batch/v1", "Job"), ("v1", "Node"), ("valkey.io/v1", "ValkeyCluster")]
+            [("apps/v1", "ReplicaSet"), ("batch/v1", "Job"), ("v1", "Node"), ("example.com/v1", "Valkey")]
         {
             let object = owned_by(version, kind, true);
             assert!(Maker::of(&object, &usual_user(&object).unwrap()).is_some(), "{kind}");

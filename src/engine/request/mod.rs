@@ -3,6 +3,7 @@
 pub(super) mod brought_back;
 pub(super) mod exempt;
 pub(super) mod kind;
+mod lookups;
 pub(super) mod maker;
 pub(super) mod needs;
 pub(super) mod past;

@@ -1,6 +1,5 @@
 //! One request with all that it touches, each read once: what has to be looked up, and the verdict.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jiff::Timestamp;
@@ -8,17 +7,18 @@ use serde_json::Value;
 
 use super::kind::RequestKind;
 use super::maker::{Maker, as_its_maker_leaves_it};
-use super::needs::{self, LookupNeeds};
-use super::past::{Past, past_lookups};
+use super::past::Past;
 use super::related::{self, RelatedWorkload};
 use super::sentinels::OtherWorkloads;
-use crate::engine::capacity::lookups::{capacity_lookups, shortage_lookup};
+use crate::engine::assess::assessor::{Assessor, Room};
+use crate::engine::resource::{Part, Resource, expand_parts};
 use crate::engine::verdict::{Hook, Operation, Request};
-use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, is_being_deleted, json};
+use crate::kubernetes::{Lookup, ObjectRef, is_being_deleted, json};
+use crate::operators::{Operator, operator_of, same_meaning};
 use crate::patch::Mark;
 use crate::patch::ownership::{self, Update};
-use crate::policy::{Mode, Policies, Policy, Target};
-use crate::rules::{Existing, Lifecycle};
+use crate::patch::resource::Marked;
+use crate::policy::{Policies, Policy};
 use crate::workload::{Reading, Surroundings, Workload};
 
 /// One request with all that it touches, as far as an inventory holds it.
@@ -29,10 +29,12 @@ pub(crate) struct Review<'a> {
     pub(crate) kind: RequestKind,
     /// Who made the object under review from another one.
     pub(crate) maker: Option<Maker>,
-    /// The model of the object under review; `None` if it is not a Redis workload.
-    pub(crate) new: Option<Arc<Workload>>,
-    /// The model of the object before. A patch depends on what it means only where the Pods are rolled out.
-    pub(crate) old: Option<Arc<Workload>>,
+    /// The operator whose resource is under review.
+    pub(crate) operator: Option<&'static dyn Operator>,
+    /// The components of the object under review; none if it runs no Redis.
+    pub(crate) new: Vec<Part>,
+    /// Those of the object before. A patch of a Pod template depends on them only at a rollout.
+    pub(crate) old: Vec<Part>,
     /// The workloads that a ConfigMap, Service or claim belongs to.
     pub(crate) related: Vec<RelatedWorkload>,
     /// Whether more may belong to it, which could not be listed or were too many.
@@ -41,16 +43,14 @@ pub(crate) struct Review<'a> {
     pub(crate) owners: Vec<ObjectRef>,
     /// What was there before.
     pub(crate) past: Past,
-    /// Whether a data set may be running behind the object under review.
-    pub(crate) lifecycle: Lifecycle,
     /// When it was asked. The core has no clock: nothing where nobody says it.
     pub(crate) now: Option<Timestamp>,
     /// For a mutation, what an update does to owned values.
     pub(crate) update: Option<Update>,
     /// What has to be seen to know whether the objects are Redis workloads.
-    undecided: Vec<Lookup>,
+    pub(super) undecided: Vec<Lookup>,
     /// The look-ups that tell how many Sentinels other workloads add.
-    sentinel_lookups: Vec<Lookup>,
+    pub(super) sentinel_lookups: Vec<Lookup>,
     /// Whether it is a dry run of an apply, which may change other objects too.
     pub(crate) is_dry_run: bool,
     /// Whether nothing that could be seen changes the verdict: it passes.
@@ -64,6 +64,8 @@ pub(crate) struct Earlier<'a> {
     pub(crate) candidates: Option<&'a [Arc<Value>]>,
     /// For a mutation, what an update does to owned values.
     pub(crate) update: Option<Update>,
+    /// The model of a plain workload.
+    pub(crate) model: Option<&'a Arc<Workload>>,
     /// When it was asked.
     pub(crate) now: Option<Timestamp>,
 }
@@ -71,44 +73,33 @@ pub(crate) struct Earlier<'a> {
 impl<'a> Review<'a> {
     /// Reads all that the request touches, as far as the surroundings hold it.
     pub(crate) fn read(hook: Hook, request: &'a Request, surroundings: Surroundings<'a>, earlier: Earlier<'_>) -> Self {
-        let candidates = earlier.candidates;
+        let (candidates, model) = (earlier.candidates, earlier.model.cloned());
         let mut review = Self::begin(hook, request, surroundings, earlier);
         if review.passes {
             return review;
         }
-        if review.kind.is_workload() {
-            review.new = review.read_workload(&request.object);
-            if hook == Hook::Validate || matches!(review.update, Some(Update::Rollout(_))) {
-                review.old = review.read_old();
-            }
-            if hook == Hook::Validate && matches!(review.kind, RequestKind::Workload | RequestKind::Scale) {
-                review.count_other_sentinels();
-            }
+        if review.operator.is_some() {
+            review.read_components();
+        } else if let Some(model) = model {
+            review.new = vec![Part::plain(model)];
+        } else if review.kind.is_workload() {
+            review.read_template();
         } else if let Some(candidates) = candidates {
             (review.related, review.has_unread) = related::related(review.kind, request, surroundings, candidates);
         }
-        if review.kind == RequestKind::Child {
-            review.owners = related::owners(request, &surroundings);
-        }
         review
-    }
-
-    /// The same for a workload whose model was read before from these surroundings.
-    pub(crate) fn with_model(
-        hook: Hook,
-        request: &'a Request,
-        surroundings: Surroundings<'a>,
-        model: Arc<Workload>,
-    ) -> Self {
-        Self { new: Some(model), ..Self::begin(hook, request, surroundings, Earlier::default()) }
     }
 
     /// What can be decided before any model is read.
     fn begin(hook: Hook, request: &'a Request, surroundings: Surroundings<'a>, earlier: Earlier<'_>) -> Self {
         let kind = RequestKind::of(request);
-        let past = Past::read(request, surroundings.inventory, earlier.now);
+        let operator = operator_of(&request.target);
+        let past = match operator {
+            Some(_) if request.operation == Operation::Create => Past::nothing(), // Its components tell.
+            _ => Past::read(request, surroundings.inventory, earlier.now),
+        };
         let update = match (earlier.update, &past.object) {
-            (None, Some(old)) if hook == Hook::Mutate && kind == RequestKind::Workload => {
+            (None, Some(old)) if hook == Hook::Mutate && kind == RequestKind::Workload && operator.is_none() => {
                 Some(ownership::update(old, &request.object))
             }
             (known, _) => known,
@@ -121,19 +112,19 @@ impl<'a> Review<'a> {
             surroundings,
             kind,
             maker: if kind == RequestKind::Child { Maker::of(&request.object, &request.user) } else { None },
-            new: None,
-            old: None,
+            operator,
+            new: Vec::new(),
+            old: Vec::new(),
             related: Vec::new(),
             has_unread: kind.is_judged_by_workloads(),
             owners: Vec::new(),
-            lifecycle: past.lifecycle,
             past,
             now: earlier.now,
             update,
             undecided: Vec::new(),
             sentinel_lookups: Vec::new(),
             is_dry_run: false,
-            passes: is_kept || is_part_of_deletion(request),
+            passes: is_kept || is_part_of_deletion(request) || (operator.is_some() && is_bookkeeping(request)),
         }
     }
 
@@ -142,9 +133,74 @@ impl<'a> Review<'a> {
         !self.undecided.is_empty()
     }
 
-    /// Whether the mark of the stored workload names any value.
+    /// Whether the mark of the stored object names any value. A new resource of an operator may bring its own.
     pub(crate) fn has_owned_values(&self) -> bool {
-        self.past.object.as_deref().is_some_and(|stored| !Mark::of(stored).entries.is_empty())
+        let stored = self.past.object.as_deref();
+        match self.operator {
+            Some(_) => !Marked::of(stored.unwrap_or(&self.request.object)).owned.is_empty(),
+            None => stored.is_some_and(|stored| !Mark::of(stored).entries.is_empty()),
+        }
+    }
+
+    pub(crate) fn resource(&self) -> Resource<'_> {
+        Resource { object: &self.request.object, parts: &self.new }
+    }
+
+    /// Returns the policy of the first component; `None` if the object runs no Redis.
+    pub(crate) fn policy<'p>(&self, policies: &'p Policies) -> Option<&'p Policy> {
+        Some(self.new.first()?.policy(policies, &self.request.object))
+    }
+
+    /// Returns the object before and its model, if it has a Pod template: only there a mark records rollouts.
+    pub(crate) fn old_template(&self) -> Option<(&Arc<Value>, &Workload)> {
+        let old = self.old.first().filter(|old| old.expanded.is_none())?;
+        Some((self.past.object.as_ref()?, &old.model))
+    }
+
+    /// Returns the assessor of the object under review.
+    pub(crate) fn assessor<'p>(&self, policies: &'p Policies) -> Assessor<'p, '_> {
+        let is_applied = self.kind == RequestKind::Workload;
+        Assessor {
+            // The policy of a workload also judges its earlier states, whatever their labels were.
+            policy: if self.operator.is_none() { self.policy(policies) } else { None },
+            lifecycle: self.past.lifecycle,
+            leftover: self.past.leftover.as_deref(),
+            stored: self.past.object.as_deref(),
+            old: &self.old,
+            keeps_requests: is_applied,
+            room: match self.request.old {
+                _ if !is_applied => Room::Unchecked,
+                Some(_) => Room::ForRollout,
+                None => Room::ForNewPods,
+            },
+            ..Assessor::new(policies, self.surroundings)
+        }
+    }
+
+    fn read_components(&mut self) {
+        let Self { request, surroundings, .. } = *self;
+        self.new = expand_parts(&request.object, surroundings);
+        self.passes = self.new.is_empty();
+        if let Some(stored) = &request.old {
+            self.old = expand_parts(stored, surroundings);
+        } else {
+            self.past = Past::of_components(request, &self.new, surroundings.inventory, self.now);
+        }
+    }
+
+    fn read_template(&mut self) {
+        let request = self.request;
+        self.new = Vec::from_iter(self.read_workload(&request.object).map(Part::plain));
+        if (self.hook == Hook::Validate || matches!(self.update, Some(Update::Rollout(_))))
+            && let Some(old) = self.past.object.clone()
+        {
+            self.old = Vec::from_iter(self.read_workload(&old).map(Part::plain));
+        }
+        match self.kind {
+            RequestKind::Workload | RequestKind::Scale if self.hook == Hook::Validate => self.count_other_sentinels(),
+            RequestKind::Child => self.owners = related::owners(request, &self.surroundings),
+            _ => {}
+        }
     }
 
     fn read_workload(&mut self, object: &Arc<Value>) -> Option<Arc<Workload>> {
@@ -163,90 +219,29 @@ impl<'a> Review<'a> {
 
     /// Reads the other workloads of the namespace, but only for Sentinels that are too few by themselves.
     fn count_other_sentinels(&mut self) {
-        let Some(new) = self.new.as_ref().filter(|new| new.needs_more_sentinels()) else { return };
-        let others = OtherWorkloads::read(&new.object, self.surroundings);
-        for workload in self.new.iter_mut().chain(&mut self.old) {
-            others.add_sentinels_to(workload);
+        let Some(new) = self.new.first().filter(|new| new.model.needs_more_sentinels()) else { return };
+        let others = OtherWorkloads::read(&new.model.object, self.surroundings);
+        for part in self.new.iter_mut().chain(&mut self.old) {
+            others.add_sentinels_to(&mut part.model);
         }
         self.sentinel_lookups = others.unseen;
     }
+}
 
-    /// The model of the object before.
-    fn read_old(&mut self) -> Option<Arc<Workload>> {
-        let old = self.past.object.clone()?;
-        self.read_workload(&old)
-    }
-
-    /// What has to be looked up before this can be decided, all at once: nothing on which the verdict of this hook under
-    /// these policies does not depend. What that tells may ask for more.
-    pub(crate) fn missing(&self, policies: &Policies) -> Vec<Lookup> {
-        let is_idle = self.hook == Hook::Mutate && !needs::may_be_patched(self.kind, self.request, policies);
-        if self.passes || is_idle {
-            return Vec::new();
-        }
-        let mut wanted: BTreeSet<Lookup> = self.undecided.iter().chain(&self.sentinel_lookups).cloned().collect();
-        if self.kind.is_workload() {
-            self.workload_lookups(policies, &mut wanted);
-        } else if self.kind.is_judged_by_workloads() {
-            self.neighbour_lookups(policies, &mut wanted);
-        }
-        wanted.remove(&Lookup::Object(ObjectRef::of(&self.request.object)));
-        wanted.retain(|lookup| matches!(self.surroundings.look(lookup), Seen::Unknown(_)));
-        wanted.into_iter().collect()
-    }
-
-    fn workload_lookups(&self, policies: &Policies, wanted: &mut BTreeSet<Lookup>) {
-        let Some(new) = &self.new else { return };
-        let policy = policies.of(&Target::workload(new, &self.request.object));
-        let mut needs = LookupNeeds::of_hook(self.hook, policies, policy, self.request);
-        if self.hook == Hook::Mutate && policies.mode(policy) != Mode::Enforce && !self.has_owned_values() {
-            // Only owned values are written. An owner may have some, or the revision of Pods that still run.
-            wanted.extend(self.owners.iter().cloned().map(Lookup::Object));
-            if self.kind == RequestKind::Workload {
-                needs.claims = false;
-                wanted.extend(past_lookups(self.request, self.surroundings.inventory, &needs));
-            }
-            return;
-        }
-        let old = self.old.as_ref().filter(|_| self.hook == Hook::Validate || self.depends_on_old(policy, &needs));
-        for model in [Some(new), old].into_iter().flatten() {
-            wanted.extend(model.references.iter().filter(|lookup| needs.include(lookup)).cloned());
-        }
-        wanted.extend(needs.lists(&self.request.target.namespace));
-        if self.kind == RequestKind::Workload {
-            wanted.extend(past_lookups(self.request, self.surroundings.inventory, &needs));
-        }
-        let rolls_out = self.kind == RequestKind::Workload && !matches!(self.update, Some(Update::Unchanged(_)));
-        if rolls_out && needs::fixes_amounts(policy) {
-            wanted.extend(capacity_lookups(self.hook, self.request, new, self.surroundings.inventory));
-        }
-        if self.hook == Hook::Validate {
-            wanted.extend(shortage_lookup(self.kind, self.request));
-        }
-        if self.hook == Hook::Mutate {
-            wanted.extend(self.owners.iter().cloned().map(Lookup::Object));
-        }
-    }
-
-    /// Whether a patch depends on what the workload had before: an owned directive waits until that is gone, or a new
-    /// one may not be lower.
-    fn depends_on_old(&self, policy: &Policy, needs: &LookupNeeds) -> bool {
-        let waits = matches!(&self.update, Some(Update::Rollout(rollout)) if !rollout.waiting.entries.is_empty());
-        waits || (needs.claims && policy.derivation.existing != Existing::Keep)
-    }
-
-    fn neighbour_lookups(&self, policies: &Policies, wanted: &mut BTreeSet<Lookup>) {
-        wanted.extend(related::workload_lookups(&self.request.target.namespace));
-        for RelatedWorkload { workload, object } in &self.related {
-            let policy = policies.of(&Target::workload(workload, object));
-            let needs = LookupNeeds::of_hook(self.hook, policies, policy, self.request);
-            wanted.extend(workload.references.iter().filter(|lookup| needs.include(lookup)).cloned());
-        }
-    }
+/// Returns true for a request on a subresource, and for the update by which an operator adds or removes its finalizer.
+fn is_bookkeeping(request: &Request) -> bool {
+    let Some(stored) = &request.old else { return request.subresource.is_some() };
+    let is_same = |at| {
+        let [old, new] = [stored, &request.object].map(|object| json::at(object, at).unwrap_or(&Value::Null));
+        same_meaning(old, new)
+    };
+    request.subresource.is_some()
+        || (!is_same("/metadata/finalizers")
+            && ["/spec", "/metadata/annotations", "/metadata/labels"].into_iter().all(is_same))
 }
 
 /// Whether an UPDATE has to pass whatever it holds: denying the removal of a finalizer would hang the deletion.
-pub(crate) fn is_part_of_deletion(request: &Request) -> bool {
+fn is_part_of_deletion(request: &Request) -> bool {
     request.operation == Operation::Update
         && request.old.iter().chain([&request.object]).any(|one| is_being_deleted(one))
 }
@@ -287,9 +282,9 @@ mod tests {
             let read = Workload::read(&old, &Snapshot::new()).unwrap().to_json();
             let snapshot = Snapshot::new();
             let model = review(Hook::Validate, &request, &snapshot).old;
-            assert_eq!(model.map(|model| model.to_json()), Some(read));
+            assert_eq!(model.first().map(|part| part.model.to_json()), Some(read));
             let is_rolled_out = new["spec"]["template"] != old["spec"]["template"];
-            assert_eq!(review(Hook::Mutate, &request, &snapshot).old.is_some(), is_rolled_out);
+            assert_eq!(review(Hook::Mutate, &request, &snapshot).old.len(), usize::from(is_rolled_out));
         }
     }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::engine::message;
+use crate::engine::request::review::Review;
 use crate::engine::verdict::{Judged, Verdict};
 use crate::kubernetes::ObjectRef;
 use crate::policy::Action;
@@ -11,12 +12,13 @@ use crate::rules::Finding;
 /// Findings that one denial lists.
 const MAX_DENIAL_LINES: usize = 50;
 
-/// The verdict on `target`. `more_warnings` come after those of the findings.
-pub(crate) fn build_verdict(judged: Vec<Judged>, more_warnings: Vec<String>, target: &ObjectRef) -> Verdict {
-    let mut warnings = message::warnings(&select_findings(&judged, Action::Warn), target);
+/// The verdict on a request. `more_warnings` come after those of the findings.
+pub(super) fn build_verdict(judged: Vec<Judged>, more_warnings: Vec<String>, review: &Review) -> Verdict {
+    let target = &review.request.target;
+    let mut warnings = message::warnings(&select_findings(&judged, Action::Warn, review), target);
     warnings.extend(more_warnings);
     Verdict {
-        denial: write_denial(&select_findings(&judged, Action::Deny), target),
+        denial: write_denial(&select_findings(&judged, Action::Deny, review), target),
         warnings: message::fit(warnings),
         audit_annotations: annotate_findings(&judged),
         judged,
@@ -25,9 +27,23 @@ pub(crate) fn build_verdict(judged: Vec<Judged>, more_warnings: Vec<String>, tar
 }
 
 /// The findings with this action that no exception covers.
-fn select_findings(judged: &[Judged], action: Action) -> Vec<&Finding> {
-    let selected = judged.iter().filter(|judged| judged.action == action && judged.suppressed_by.is_none());
-    selected.map(|judged| &judged.finding).collect()
+fn select_findings<'j>(judged: &'j [Judged], action: Action, review: &Review) -> Vec<&'j Finding> {
+    let mut selected: Vec<&Finding> = Vec::new();
+    for Judged { finding, .. } in
+        judged.iter().filter(|judged| judged.action == action && judged.suppressed_by.is_none())
+    {
+        // Components that share a field would repeat each other.
+        if review.new.len() < 2 || !selected.iter().any(|other| is_repeated(finding, other)) {
+            selected.push(finding);
+        }
+    }
+    selected
+}
+
+fn is_repeated(one: &Finding, other: &Finding) -> bool {
+    let [advice, other_advice] = [one, other].map(|finding| finding.fix.as_ref().map(|fix| &fix.description));
+    (&one.rule, &one.at, one.gap.to_bits(), one.fact, advice)
+        == (&other.rule, &other.at, other.gap.to_bits(), other.fact, other_advice)
 }
 
 fn write_denial(denied: &[&Finding], target: &ObjectRef) -> Option<String> {

@@ -7,26 +7,32 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::action::action_without_fix;
-use crate::engine::findings::derivation::derivation_for;
-use crate::engine::findings::evaluate::evaluate;
+use crate::engine::assess::assessment::Assessment;
+use crate::engine::assess::assessor::{Assessor, Room};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::request::sentinels::OtherWorkloads;
+use crate::engine::resource::{Part, Resource, expand_parts};
 use crate::engine::verdict::Judged;
-use crate::kubernetes::{Inventory, Kind, Layered, Lookup, Seen, Snapshot};
-use crate::patch::ownership;
+use crate::kubernetes::{Kind, Layered, Lookup, Seen, Snapshot};
 use crate::policy::{Action, Policies, Target};
-use crate::rules::{Context, Door, Finding, Scene};
-use crate::workload::Workload;
+use crate::rules::Finding;
 
 /// Turns the denials that depend on other objects into warnings, and returns the warning that says so.
 pub(super) fn defer_denials(policies: &Policies, review: &Review, judged: &mut [Judged]) -> Option<String> {
     if !review.is_dry_run || !judged.iter().any(is_denied) {
         return None;
     }
+    let hidden = hide_objects(review);
+    let assessor = Assessor {
+        surroundings: review.surroundings.with(&hidden),
+        keeps_requests: false,
+        room: Room::Unchecked,
+        ..review.assessor(policies)
+    };
     let certain = match review.kind {
-        RequestKind::Workload => denials_of_workload_alone(policies, review),
-        RequestKind::ConfigMap => denials_in_any_version(policies, review),
+        RequestKind::Workload => denials_of_workload_alone(&assessor, review),
+        RequestKind::ConfigMap => denials_in_any_version(&assessor, review),
         _ => return None, // A scale or a resize is no part of an apply.
     };
     let mut rules = BTreeSet::new();
@@ -36,11 +42,6 @@ pub(super) fn defer_denials(policies: &Policies, review: &Review, judged: &mut [
             rules.insert(judged.finding.rule.to_string());
         }
     }
-    describe_deferred(rules)
-}
-
-/// Words the warning for the rules whose denials were deferred; `None` if there are none.
-pub(crate) fn describe_deferred(rules: BTreeSet<String>) -> Option<String> {
     let rules = Vec::from_iter(rules).join(", ");
     (!rules.is_empty()).then(|| {
         format!(
@@ -55,18 +56,20 @@ fn is_denied(judged: &Judged) -> bool {
 }
 
 /// Judges the workload under review with all other objects unknown.
-fn denials_of_workload_alone(policies: &Policies, review: &Review) -> Vec<Finding> {
+fn denials_of_workload_alone(assessor: &Assessor, review: &Review) -> Vec<Finding> {
     let object = &review.request.object;
-    let (Some(new), Some(alone)) = (&review.new, policies.read_workload(object, &hide_surroundings(review))) else {
-        return Vec::new();
-    };
-    let mut alone = Arc::new(alone);
-    OtherWorkloads::default().add_sentinels_to(&mut alone);
-    find_denials(policies, review, (new, object), &alone)
+    let mut parts = expand_parts(object, assessor.surroundings);
+    if let Some(alone) = assessor.policies.read_workload(object, assessor.surroundings.inventory) {
+        let mut alone = Arc::new(alone);
+        OtherWorkloads::default().add_sentinels_to(&mut alone);
+        parts.push(Part::plain(alone));
+    }
+    find_denials(assessor, Resource { object, parts: &parts })
 }
 
 /// Judges the readers of the ConfigMap under review without the tags of their images: the same apply may upgrade them.
-fn denials_in_any_version(policies: &Policies, review: &Review) -> Vec<Finding> {
+fn denials_in_any_version(assessor: &Assessor, review: &Review) -> Vec<Finding> {
+    let policies = assessor.policies;
     let after = Layered::with(review.surroundings.inventory, Arc::clone(&review.request.object));
     let mut denials = Vec::new();
     for related in &review.related {
@@ -77,7 +80,9 @@ fn denials_in_any_version(policies: &Policies, review: &Review) -> Vec<Finding> 
             }
         }
         if let Some(workload) = policies.read_workload(&Arc::new(untagged), &after) {
-            denials.extend(find_denials(policies, review, (&related.workload, &related.object), &workload));
+            let policy = Some(policies.of(&Target::workload(&related.workload, &related.object)));
+            let resource = Resource { object: &related.object, parts: &[Part::plain(Arc::new(workload))] };
+            denials.extend(find_denials(&Assessor { policy, ..*assessor }, resource));
         }
     }
     denials
@@ -88,34 +93,20 @@ fn without_tag(image: &str) -> &str {
     image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).map_or(image, |(name, _)| name)
 }
 
-/// Lists what the policy of a workload denies in `variant`, another model of it.
-fn find_denials(
-    policies: &Policies,
-    review: &Review,
-    (workload, object): (&Workload, &Value),
-    variant: &Workload,
-) -> Vec<Finding> {
-    let policy = policies.of(&Target::workload(workload, object));
-    let context = Context::new(Door::Admission, review.lifecycle, derivation_for(policy, object))
-        .owned(ownership::owned_values(object))
-        .old(review.old.as_deref());
-    let mut findings = evaluate(policy, &Scene::new(&context, variant, object, &hide_surroundings(review)));
-    findings.retain(|finding| action_without_fix(policy, finding) == Action::Deny);
-    findings
-}
-
-fn hide_surroundings(review: &Review) -> Snapshot {
-    hide_objects(review.surroundings.inventory, &review.request.target.namespace)
+fn find_denials(assessor: &Assessor, resource: Resource) -> Vec<Finding> {
+    let found = assessor.assess(resource).into_iter();
+    found.filter(|one| action_without_fix(one) == Action::Deny).map(Assessment::into_finding).collect()
 }
 
 /// Returns an inventory in which every object is unknown. A namespace without LimitRanges stays so: else no dry run could
 /// deny a missing limit.
-pub(crate) fn hide_objects(inventory: &dyn Inventory, namespace: &str) -> Snapshot {
+fn hide_objects(review: &Review) -> Snapshot {
+    let inventory = review.surroundings.inventory;
     let mut hidden = Snapshot::new();
     if let Some(budget) = inventory.budget() {
         hidden.draw_on(budget.clone());
     }
-    let limit_ranges = Lookup::All(&Kind::LIMIT_RANGE, namespace.to_owned());
+    let limit_ranges = Lookup::All(&Kind::LIMIT_RANGE, review.request.target.namespace.clone());
     if inventory.first(&limit_ranges) == Seen::Absent {
         hidden.insert(limit_ranges, Seen::Absent);
     }

@@ -6,42 +6,38 @@
 
 use serde_json::Value;
 
-use super::ratchet::model_at_last_rollout;
+use super::ratchet::part_at_last_rollout;
 use crate::engine::message;
 use crate::engine::mutate::bounds::bound_of;
 use crate::engine::mutate::config_map::{choose_policy, patch_config_map};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::{Earlier, Review};
-use crate::engine::verdict::{Hook, Request, Verdict};
+use crate::engine::verdict::{Hook, Verdict};
 use crate::kubernetes::{field, printable, shell_word};
+use crate::operators::Operator;
 use crate::patch::ownership::{self, Record};
+use crate::patch::resource::{Marked, exposes_mark, holds};
 use crate::patch::{self, MARK_ANNOTATION, Mark};
-use crate::policy::{Mode, Policies, Target};
+use crate::policy::{Mode, Policies};
 use crate::rules::maxmemory::size::MAXMEMORY;
 
 /// Refuses an update that would drop owned values; under `warn` it only warns. The findings of a refused update are left
 /// out: the retry has others.
-pub(super) fn refuse_dropped_values(policies: &Policies, review: &Review, verdict: Verdict) -> Verdict {
+pub(super) fn refuse_dropped_values(policies: &Policies, review: &Review, mut verdict: Verdict) -> Verdict {
     let request = review.request;
-    let (policy, dropped) = match (review.kind, &review.new) {
-        (RequestKind::Workload, Some(new)) => {
-            (policies.of(&Target::workload(new, &request.object)), dropped_values(policies, review))
-        }
-        (RequestKind::ConfigMap, _) => (choose_policy(policies, review), dropped_lines(policies, review)),
+    let (policy, mut dropped) = match (review.kind, review.policy(policies), review.operator) {
+        (RequestKind::Workload, Some(policy), None) => (policy, dropped_values(policies, review)),
+        (RequestKind::Workload, Some(policy), Some(operator)) => (policy, dropped_fields(policies, review, operator)),
+        (RequestKind::ConfigMap, ..) => (choose_policy(policies, review), dropped_lines(policies, review)),
         _ => return verdict,
     };
-    answer_dropped(policies.mode(policy), request, dropped, verdict)
-}
-
-/// Returns the verdict on an update that would drop the values of these names.
-pub(crate) fn answer_dropped(mode: Mode, request: &Request, mut dropped: Vec<String>, mut verdict: Verdict) -> Verdict {
     if dropped.is_empty() {
         return verdict;
     }
     dropped.sort_unstable();
     dropped.dedup();
     let dropped = dropped.join(", ");
-    match mode {
+    match policies.mode(policy) {
         Mode::Enforce => {
             let denial = format!(
                 "try again: the mutating webhook gave no answer, so this update would drop what Plimsoll wrote ({dropped}). \
@@ -67,12 +63,10 @@ fn dropped_values(policies: &Policies, review: &Review) -> Vec<String> {
     let Some(stored) = review.past.object.as_deref().filter(|stored| may_have_missed(stored, new)) else {
         return Vec::new();
     };
-    let earlier = Earlier { now: review.now, ..Earlier::default() };
-    let mutation = Review::read(Hook::Mutate, review.request, review.surroundings, earlier).decide(policies);
-    let Some(mutated) = apply_patch(new, &mutation) else { return Vec::new() };
+    let Some(mutated) = mutate_again(policies, review) else { return Vec::new() };
     let (before, brought, owned) = (Mark::of(stored), Mark::of(new), ownership::still_owned(&mutated));
-    let at_rollout = review.old.as_ref().and_then(|old| model_at_last_rollout(stored, old));
-    let old = at_rollout.as_ref().or(review.old.as_deref());
+    let at_rollout = part_at_last_rollout(review);
+    let old = at_rollout.as_ref().or(review.old.first()).map(|old| &*old.model);
     let mut dropped = Vec::new();
     let has_mark = field(new, "/metadata/annotations", MARK_ANNOTATION).is_some();
     for (key, entry) in Mark::of(&mutated).entries {
@@ -92,6 +86,31 @@ fn dropped_values(policies: &Policies, review: &Review) -> Vec<String> {
         }
     }
     dropped
+}
+
+/// The same for the fields of an operator's resource.
+fn dropped_fields(policies: &Policies, review: &Review, operator: &dyn Operator) -> Vec<String> {
+    let (new, Some(stored)) = (&*review.request.object, review.past.object.as_deref()) else { return Vec::new() };
+    let (mut lacking, brought) = (Marked::of(stored).owned, Marked::of(new).owned);
+    let mut dropped = Vec::new();
+    if !lacking.is_empty() && exposes_mark(operator, new) && !exposes_mark(operator, stored) {
+        dropped.extend(operator.ignored_annotations().and_then(|at| at.rsplit('/').next()).map(str::to_owned));
+    }
+    lacking.retain(|field, entry| !holds(new, field, entry) && !brought.contains_key(field));
+    if !lacking.is_empty()
+        && let Some(mutated) = mutate_again(policies, review)
+    {
+        let kept = Marked::of(&mutated).owned;
+        dropped.extend(lacking.keys().filter(|field| kept.contains_key(field)).map(|field| field.name().to_owned()));
+    }
+    dropped
+}
+
+/// The object under review as the mutating webhook would leave it; `None` if that changes nothing.
+fn mutate_again(policies: &Policies, review: &Review) -> Option<Value> {
+    let earlier = Earlier { now: review.now, ..Earlier::default() };
+    let mutation = Review::read(Hook::Mutate, review.request, review.surroundings, earlier).decide(policies);
+    apply_patch(&review.request.object, &mutation)
 }
 
 /// Whether an update of a marked workload changes its Pod template or its mark, without proof that it was mutated.

@@ -1,44 +1,43 @@
 //! Denials and warnings: the policy's action, capped by mode and door, then the ratchet.
 
-pub(super) mod action;
-pub(super) mod answer;
-pub(super) mod caps;
-pub(super) mod dry_run;
+mod action;
+mod answer;
+mod caps;
+mod dry_run;
 mod missed_mutation;
-pub(super) mod missed_update;
+mod missed_update;
 mod neighbours;
 pub(super) mod next_rollout;
 pub(super) mod ratchet;
-mod requests;
 mod stored_config;
+
+use std::sync::Arc;
 
 use serde_json::Value;
 
-use self::action::{action_at_admission, action_without_fix, is_denied_when_new};
+use self::action::{action_at_admission, action_when_new, action_without_fix};
 use self::answer::build_verdict;
 use self::dry_run::defer_denials;
-use self::missed_mutation::{explain_unmutated, is_unmutated};
+use self::missed_mutation::explain_unmutated;
 use self::missed_update::refuse_dropped_values;
 use self::neighbours::{hidden_directives, neighbour_findings};
 use self::next_rollout::warn_of_next_rollouts;
-use self::ratchet::{Before, Findings, RolloutHistory, model_at_last_rollout};
-use self::requests::explain_kept_requests;
+use self::ratchet::{Before, Findings, RolloutHistory, part_at_last_rollout};
 use self::stored_config::explain_stored_config;
-use super::capacity::Capacity;
+use super::assess::assessment::Assessment;
+use super::assess::assessor::{Assessor, Room};
 use super::capacity::shortage::warn_of_shortage;
 use super::findings::charts::ChartWording;
-use super::findings::derivation::derivation_for;
-use super::findings::evaluate::evaluate;
 use super::message;
 use super::message::quotes::Quotes;
 use super::request::kind::RequestKind;
 use super::request::needs::LookupNeeds;
 use super::request::review::Review;
+use super::resource::{Part, Resource, find_part};
 use super::verdict::{Hook, Judged, Verdict};
-use crate::patch::ownership;
-use crate::policy::{Action, Exception, Policies, Policy, Target};
-use crate::rules::{Context, Door, Finding, Scene};
-use crate::workload::Workload;
+use crate::patch::ownership::{self, Record};
+use crate::policy::{Action, Mode, Policies, Replaces, Target};
+use crate::rules::Finding;
 
 pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
     let findings = match review.kind {
@@ -54,7 +53,7 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
     let existing = review.past.leftover.clone().filter(|_| waiver.is_some() || judged.iter().any(is_withheld));
     let mut warnings = warn_of_side_effects(policies, review, &judged);
     warnings.extend(waiver.into_iter().chain(deferred));
-    let mut verdict = build_verdict(judged, warnings, &review.request.target);
+    let mut verdict = build_verdict(judged, warnings, review);
     if let Some(denial) = &mut verdict.denial
         && let Some(note) = explain_stored_config(review, &verdict.judged)
     {
@@ -70,23 +69,21 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
 /// The findings that are not off, each with its action.
 fn judge_findings(policies: &Policies, review: &Review, findings: Findings) -> Vec<Judged> {
     let quotes = Quotes::of(review);
-    let is_unmutated = !findings.now.is_empty() && is_unmutated(review);
     let mut judged = Vec::new();
-    for (policy, mut finding) in findings.now {
-        let cap = policies.mode(policy).cap();
-        let action = action_at_admission(policy, review, &finding, &findings.before).min(cap);
+    for mut one in findings.now {
+        let mode = policies.mode(one.policy);
+        let action = action_at_admission(review, &one, &findings.before).min(mode.cap());
         if action == Action::Off {
             continue;
         }
-        if cap != Action::Deny || policy.action(&finding.rule, finding.severity).0 != Action::Mutate {
-            forget_withheld(&mut finding); // The policy does not ask for the fix.
+        if (mode != Mode::Enforce || !one.is_asked_for())
+            && let Some(fix) = &mut one.finding.fix
+        {
+            fix.withheld = None; // The policy does not ask for the fix.
         }
-        if is_unmutated {
-            explain_unmutated(policies, policy, review, &mut finding);
-        }
-        quotes.hide(&mut finding);
-        let suppressed_by = policies.excepted(policy, &finding).map(Exception::title);
-        judged.push(Judged::new(finding, action, suppressed_by));
+        quotes.hide(&mut one.finding);
+        let suppressed_by = one.exception(policies);
+        judged.push(Judged::new(one.into_finding(), action, suppressed_by));
     }
     judged
 }
@@ -94,27 +91,23 @@ fn judge_findings(policies: &Policies, review: &Review, findings: Findings) -> V
 /// The warning for a create that would be denied if no Pods or claims were left of the workload.
 fn explain_waived_denial(policies: &Policies, review: &Review, findings: &Findings) -> Option<String> {
     let leftover = review.past.leftover.as_ref()?;
-    for (policy, finding) in &findings.now {
-        if policies.mode(policy).cap() == Action::Deny
-            && is_denied_when_new(policy, review, finding)
-            && action_at_admission(policy, review, finding, &findings.before) < Action::Deny
-        {
-            return Some(format!(
-                "{leftover}: findings that would deny a new {} are only warnings",
-                review.request.target.kind
-            ));
-        }
-    }
-    None
+    let is_waived = findings.now.iter().any(|one| {
+        policies.mode(one.policy).cap() == Action::Deny
+            && action_when_new(review, one) == Action::Deny
+            && action_at_admission(review, one, &findings.before) < Action::Deny
+    });
+    let kind = &review.request.target.kind;
+    is_waived.then(|| format!("{leftover}: findings that would deny a new {kind} are only warnings"))
 }
 
-/// Warnings that belong to no finding: what a ConfigMap does to later rollouts, or a workload to its quota.
+/// Warnings that belong to no finding: what a ConfigMap does to later rollouts, or a workload to its quota and its servers.
 fn warn_of_side_effects(policies: &Policies, review: &Review, judged: &[Judged]) -> Vec<String> {
     if review.kind == RequestKind::ConfigMap {
-        [hidden_directives(review), warn_of_next_rollouts(policies, review, judged)].concat()
-    } else {
-        warn_of_shortage(policies, review)
+        return [hidden_directives(review), warn_of_next_rollouts(policies, review, judged)].concat();
     }
+    let mut warnings = Vec::from_iter(review.assessor(policies).warn_of_early_raise(&review.request.object));
+    warnings.extend(warn_of_shortage(policies, review));
+    warnings
 }
 
 /// Says that not all workloads around an object were judged. It comes first, since the last warnings may not fit.
@@ -136,73 +129,70 @@ fn is_withheld(judged: &Judged) -> bool {
     judged.finding.fix.as_ref().is_some_and(|fix| fix.withheld.is_some())
 }
 
-fn forget_withheld(finding: &mut Finding) {
-    if let Some(fix) = &mut finding.fix {
-        fix.withheld = None;
-    }
-}
-
-fn workload_findings<'a>(policies: &'a Policies, review: &Review) -> Findings<'a> {
-    let Some(new) = &review.new else { return Findings::default() };
+fn workload_findings<'p>(policies: &'p Policies, review: &Review) -> Findings<'p> {
+    let Some(policy) = review.policy(policies) else { return Findings::default() };
     let request = review.request;
-    let policy = policies.of(&Target::workload(new, &request.object));
+    let stored = if review.operator.is_none() { review.past.object.as_deref() } else { None };
     // The same apply may have changed a ConfigMap a moment ago; its dry run has not.
-    let stored = review.past.object.as_ref().zip(review.old.as_ref());
-    let stored = stored.filter(|(stored, _)| !review.is_dry_run && !ownership::same_template(stored, &request.object));
-    let at_rollout = stored.and_then(|(stored, old)| model_at_last_rollout(stored, old));
-    let context = read_context(review, policy, &request.object, at_rollout.as_ref().or(review.old.as_deref()));
-    let mut now = evaluate(policy, &Scene::new(&context, new, &request.object, review.surroundings.inventory));
-    let excused = explain_kept_requests(policy, review, &mut now);
-    if review.kind == RequestKind::Workload {
-        let capacity =
-            Capacity { policies, policy, inventory: review.surroundings.inventory, stored: request.old.as_deref() };
-        capacity.withhold(&mut now, &request.object, new);
-    }
+    let rolls_out =
+        stored.is_some_and(|stored| !review.is_dry_run && !ownership::same_template(stored, &request.object));
+    let at_rollout = if rolls_out { part_at_last_rollout(review) } else { None };
+    let mut assessor = review.assessor(policies);
+    assessor.old = at_rollout.as_ref().map_or(assessor.old, std::slice::from_ref);
+    // Under `replaces: deny` no request of a Pod template is raised anyway, and the ratchet alone decides.
+    assessor.keeps_requests &= policy.replaces != Replaces::Deny || review.operator.is_some();
+    let revision = stored.and_then(|stored| Record::revision_returned_to(stored, &request.object));
+    assessor.revision = revision.as_ref();
+    let mut now = assessor.assess(review.resource());
     // What no active rule needs was not looked up, so nobody has to hear that it could not be seen.
-    let needs = LookupNeeds::of_hook(Hook::Validate, policies, policy, request);
-    now.retain(|finding| finding.needs.as_ref().is_none_or(|unseen| needs.include_unseen(unseen)));
-    ChartWording::new(&context, new, &request.object).rewrite(&mut now);
-    let mut before = find_before(policy, review, &now);
-    before.returned.extend(excused);
-    Findings { now: now.into_iter().map(|finding| (policy, finding)).collect(), before }
+    now.retain(|one| {
+        let unseen = one.finding.needs.as_ref();
+        unseen.is_none_or(|it| LookupNeeds::of_hook(Hook::Validate, policies, one.policy, request).include_unseen(it))
+    });
+    ChartWording::rewrite_all(&assessor, review.resource(), &mut now);
+    let before = find_before(policies, review, &now);
+    explain_unmutated(policies, review, &mut now);
+    Findings { now, before }
 }
 
-/// The findings on the stored workload, which an update may keep. They are found with today's ConfigMaps. Where the update may be
+/// The findings on the stored object, which an update may keep. They are found with today's ConfigMaps. Where the update may be
 /// denied, they are also found with the settings of its last rollout, and of a revision that it returns to.
-fn find_before(policy: &Policy, review: &Review, now: &[Finding]) -> Before {
-    let (Some(stored), Some(old), Some(new)) = (&review.past.object, &review.old, &review.new) else {
-        return Before::default();
-    };
+fn find_before(policies: &Policies, review: &Review, now: &[Assessment]) -> Before {
+    let Some(stored) = review.past.object.as_deref() else { return Before::default() };
     if now.is_empty() || review.past.is_forgeable {
         return Before::default();
     }
-    let find = |object: &Value, workload: &Workload| {
-        evaluate(
-            policy,
-            &Scene::new(&read_context(review, policy, object, None), workload, object, review.surroundings.inventory),
-        )
-    };
-    let mut old = Workload::clone(old);
-    old.fill_unknown(new);
-    let mut before = Before { found: find(stored, &old), ..Before::default() };
-    let is_denied = |finding: &Finding| action_without_fix(policy, finding) == Action::Deny;
-    if review.kind != RequestKind::Workload || !now.iter().any(is_denied) {
+    let assessor = Assessor { stored: None, old: &[], room: Room::Unchecked, ..review.assessor(policies) };
+    let mut old = review.old.clone();
+    for old in &mut old {
+        if let Some(new) = find_part(&review.new, old.name()) {
+            Arc::make_mut(&mut old.model).fill_unknown(&new.model);
+        }
+    }
+    let mut before = Before { found: find(&assessor, stored, &old), ..Before::default() };
+    // A component that is added, such as embedded Sentinels, may have what the same field gave others.
+    for Assessment { part, finding, .. } in now {
+        let is_added = review.new.get(*part).is_some_and(|part| find_part(&old, part.name()).is_none());
+        if is_added
+            && before.found.iter().any(|old| old.rule == finding.rule && old.at == finding.at && finding.gap <= old.gap)
+        {
+            before.returned.push(finding.clone());
+        }
+    }
+    let denied: Vec<&Assessment> = now.iter().filter(|one| action_without_fix(one) == Action::Deny).collect();
+    if review.kind != RequestKind::Workload || denied.is_empty() {
         return before;
     }
-    let Some(rollout) = RolloutHistory::of(review) else { return before };
-    before.at_rollout = rollout.model_at_rollout(&old).map(|workload| find(stored, &workload));
-    if now.iter().any(|finding| is_denied(finding) && !before.holds(finding)) {
-        for (object, workload) in rollout.returned_models() {
-            before.returned.extend(find(&object, &workload));
+    let (Some(rollout), Some(old)) = (RolloutHistory::of(review), old.first()) else { return before };
+    before.at_rollout = rollout.part_at_rollout(&old.model).map(|part| find(&assessor, stored, &[part]));
+    if denied.iter().any(|one| !before.holds(&one.finding)) {
+        for (object, part) in rollout.returned_parts() {
+            before.returned.extend(find(&assessor, &object, &[part]));
         }
     }
     before
 }
 
-/// The context that rules get with a workload under review.
-fn read_context<'a>(review: &Review, policy: &Policy, object: &Value, old: Option<&'a Workload>) -> Context<'a> {
-    Context::new(Door::Admission, review.lifecycle, derivation_for(policy, object))
-        .owned(ownership::owned_values(object))
-        .old(old)
-        .data_holder(review.past.leftover.clone())
+fn find(assessor: &Assessor, object: &Value, parts: &[Part]) -> Vec<Finding> {
+    assessor.assess(Resource { object, parts }).into_iter().map(Assessment::into_finding).collect()
 }

@@ -3,18 +3,19 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::action::is_safe;
 use super::ratchet::Findings;
+use crate::engine::assess::assessment::Assessment;
+use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::charts::ChartWording;
-use crate::engine::findings::derivation::derivation_for;
-use crate::engine::findings::evaluate::{evaluate, unnamed_findings};
+use crate::engine::findings::evaluate::unnamed_findings;
 use crate::engine::request::related::RelatedWorkload;
 use crate::engine::request::review::Review;
+use crate::engine::resource::{Part, Resource};
 use crate::engine::verdict::Operation;
 use crate::kubernetes::{Layered, ObjectRef};
 use crate::patch::ownership;
 use crate::policy::{Policies, Target};
-use crate::rules::{Context, Door, Lifecycle, Scene};
+use crate::rules::Lifecycle;
 use crate::workload::{Container, Workload};
 
 /// The findings on the workloads around a ConfigMap, Service or claim, with it as it will be and as it was.
@@ -24,23 +25,26 @@ pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) ->
     let after = Layered::with(review.surroundings.inventory, Arc::clone(&review.request.object));
     let mut findings = Findings::default();
     if review.related.is_empty() && review.past.object.is_none() {
-        let policy = policies.of(&Target::namespace(&review.request.target.namespace));
-        let reported = unnamed_findings(policy, &review.request.object).into_iter().filter(|finding| !is_safe(finding));
-        findings.now.extend(reported.map(|finding| (policy, finding)));
+        findings.now = unnamed_findings(policies, &review.request.target.namespace, &review.request.object);
+        findings.now.retain(|one| !one.is_safe());
     }
     for RelatedWorkload { workload, object } in &review.related {
-        let policy = policies.of(&Target::workload(workload, object));
-        let context = Context::new(Door::Admission, Lifecycle::MayHoldData, derivation_for(policy, object))
-            .owned(ownership::owned_values(object))
-            .old(Some(workload))
-            .service_is_new(review.request.operation == Operation::Create);
-        let mut seen = evaluate(policy, &Scene::new(&context, workload, object, &after));
-        seen.retain(|finding| finding.needs.is_none());
-        ChartWording::new(&context, workload, object).rewrite(&mut seen);
-        findings.now.extend(seen.into_iter().map(|finding| (policy, finding)));
-        if let Some(workload) = before.read_workload(object) {
-            findings.before.found.extend(evaluate(policy, &Scene::new(&context, &workload, object, before.inventory)));
-        }
+        let parts = [Part::plain(Arc::clone(workload))];
+        let assessor = Assessor {
+            policy: Some(policies.of(&Target::workload(workload, object))),
+            lifecycle: Lifecycle::MayHoldData,
+            old: &parts,
+            service_is_new: review.request.operation == Operation::Create,
+            ..Assessor::new(policies, review.surroundings.with(&after))
+        };
+        let resource = Resource { object, parts: &parts };
+        let mut seen = assessor.assess(resource);
+        seen.retain(|one| one.finding.needs.is_none());
+        ChartWording::rewrite_all(&assessor, resource, &mut seen);
+        findings.now.extend(seen);
+        let earlier = Vec::from_iter(before.read_workload(object).map(Part::plain));
+        let found = Assessor { surroundings: before, ..assessor }.assess(Resource { object, parts: &earlier });
+        findings.before.found.extend(found.into_iter().map(Assessment::into_finding));
     }
     findings
 }

@@ -10,7 +10,7 @@ use crate::engine::request::review::Review;
 use crate::engine::simulate::ask;
 use crate::engine::verdict::Judged;
 use crate::kubernetes::{Layered, ObjectRef, json};
-use crate::operators::restart_resource;
+use crate::operators::operator_of;
 use crate::policy::{Action, Policies};
 
 /// What `kubectl rollout restart` changes.
@@ -59,10 +59,12 @@ fn is_reported(judged: &Judged) -> bool {
 
 /// The object with its Pods restarted by somebody; nothing where they can't be.
 pub(crate) fn restart_pods(object: &Value) -> Option<Value> {
-    if let Some(resource) = restart_resource(object) {
-        return Some(resource);
-    }
     let mut object = object.clone();
+    if let Some(operator) = operator_of(&ObjectRef::of(&object)) {
+        let change = operator.restart_patch(&object, &json!({"plimsoll.example/restarted": "true"}));
+        json_patch::merge(&mut object, &change);
+        return Some(object);
+    }
     let template = object.pointer_mut("/spec/template")?.as_object_mut()?;
     let metadata = template.entry("metadata").or_insert_with(|| json!({})).as_object_mut()?;
     let annotations = metadata.entry("annotations").or_insert_with(|| json!({}));

@@ -8,17 +8,18 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use crate::engine::assess::assessment::Assessment;
 use crate::engine::request::review::Review;
+use crate::engine::resource::Part;
 use crate::kubernetes::json;
 use crate::patch::ownership::{self, Record};
-use crate::policy::Policy;
 use crate::rules::Finding;
 use crate::workload::{ExternalSetting, Workload};
 
-/// What is found now, with the policy that judges each, and what was found before the request.
+/// What is found now, and what was found before the request.
 #[derive(Default)]
 pub(crate) struct Findings<'a> {
-    pub(crate) now: Vec<(&'a Policy, Finding)>,
+    pub(crate) now: Vec<Assessment<'a>>,
     pub(crate) before: Before,
 }
 
@@ -29,7 +30,7 @@ pub(crate) struct Before {
     pub(crate) found: Vec<Finding>,
     /// With what held at the last rollout; nothing where that is not known, or nothing rolls out.
     pub(crate) at_rollout: Option<Vec<Finding>>,
-    /// In the revisions to which the request goes back.
+    /// In the revisions to which the request goes back; and in added components, by a field that others had it from.
     pub(crate) returned: Vec<Finding>,
 }
 
@@ -55,22 +56,22 @@ pub(crate) struct RolloutHistory<'a> {
 impl<'a> RolloutHistory<'a> {
     /// Nothing where the Pod template stays, or nobody has written down what held.
     pub(crate) fn of(review: &'a Review) -> Option<Self> {
-        let stored = review.past.object.as_deref()?;
         // A record that came with an object which ran no Redis is somebody else's.
-        let record = review.old.as_ref().and_then(|_| Record::of(stored))?;
+        let (stored, _) = review.old_template()?;
+        let record = Record::of(stored)?;
         let rolls_out = !ownership::same_template(stored, &review.request.object);
         rolls_out.then_some(Self { review, stored, record })
     }
 
     /// The stored workload with what held when it rolled out.
-    pub(crate) fn model_at_rollout(&self, old: &Workload) -> Option<Workload> {
+    pub(crate) fn part_at_rollout(&self, old: &Workload) -> Option<Part> {
         let facts = self.record.facts_of_stored(self.stored)?;
         Some(assume_settings(old.clone(), facts))
     }
 
     /// The stored object with each revision of it to which the update goes back. Only the Pods are gone back to: how many
     /// there are is this request's doing.
-    pub(crate) fn returned_models(&self) -> Vec<(Arc<Value>, Workload)> {
+    pub(crate) fn returned_parts(&self) -> Vec<(Arc<Value>, Part)> {
         let new = &self.review.request.object;
         let mut models = Vec::new();
         for facts in self.record.facts_of_returned(new) {
@@ -89,14 +90,15 @@ impl<'a> RolloutHistory<'a> {
 }
 
 /// A stored workload with what held when it rolled out last; nothing where that is not known.
-pub(crate) fn model_at_last_rollout(stored: &Value, old: &Workload) -> Option<Workload> {
+pub(crate) fn part_at_last_rollout(review: &Review) -> Option<Part> {
+    let (stored, old) = review.old_template()?;
     let record = Record::of(stored)?;
     Some(assume_settings(old.clone(), record.facts_of_stored(stored)?))
 }
 
-fn assume_settings(mut workload: Workload, facts: &[ExternalSetting]) -> Workload {
+fn assume_settings(mut workload: Workload, facts: &[ExternalSetting]) -> Part {
     for fact in facts {
         workload.assume(fact);
     }
-    workload
+    Part::plain(Arc::new(workload))
 }

@@ -17,7 +17,7 @@ const MAX_NAMES: usize = 3;
 
 /// Returns the last line of a denial, where the running Pods may load a ConfigMap that has changed since their rollout.
 pub(super) fn explain_stored_config(review: &Review, judged: &[Judged]) -> Option<String> {
-    let (stored, old) = (review.past.object.as_ref()?, review.old.as_ref()?);
+    let (stored, old) = (review.past.object.as_ref()?, &*review.old.first()?.model);
     if review.kind != RequestKind::Workload {
         return None;
     }

@@ -6,8 +6,8 @@ use super::set::{CLAIM, Set};
 use crate::kubernetes::{Pointer, Quantity, Seen, field, list, plain, text};
 use crate::operators::component::CONTAINER;
 use crate::operators::draft::{Draft, Line, POD};
-use crate::operators::expansion::Note;
 use crate::operators::live_config::{self, LiveLine, MAX_LINES};
+use crate::operators::note::Note;
 use crate::operators::resource::Resource;
 use crate::operators::switch::Feature;
 

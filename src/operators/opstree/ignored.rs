@@ -3,7 +3,7 @@
 use super::config::{GATE, Gate, PERCENT};
 use super::set::CLAIM;
 use crate::kubernetes::plain;
-use crate::operators::expansion::Note;
+use crate::operators::note::Note;
 use crate::operators::resource::Resource;
 
 /// Finds the dead fields of a `RedisCluster`.

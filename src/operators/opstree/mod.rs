@@ -2,7 +2,8 @@
 
 mod config;
 mod ignored;
+mod operator;
 mod read;
 mod set;
 
-pub(super) use self::read::OpsTree;
+pub(super) use self::operator::OpsTree;

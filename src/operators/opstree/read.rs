@@ -6,50 +6,42 @@ use super::config::{self, GATE, Gate, PERCENT};
 use super::ignored;
 use super::set::Set;
 use crate::kubernetes::{ObjectRef, plain};
-use crate::operators::adapter::Adapter;
 use crate::operators::component::{CONTAINER, Component};
 use crate::operators::draft::{Draft, Line, POD};
-use crate::operators::expansion::{Expansion, Note};
+use crate::operators::expansion::Expansion;
+use crate::operators::note::Note;
 use crate::operators::resource::Resource;
 use crate::workload::{Fact, Needs, Setting};
 
 const SIZE: &str = "/spec/clusterSize";
 const EMBEDDED: &str = "/spec/sentinel";
 
-pub(in crate::operators) struct OpsTree;
-
-impl Adapter for OpsTree {
-    fn group(&self) -> &'static str {
-        "redis.redis.opstreelabs.in"
+pub(super) fn expand(resource: &Resource) -> Expansion {
+    if resource.name.kind == "RedisSentinel" {
+        return Expansion::new(vec![sentinels(resource)], Vec::new());
     }
-
-    fn expand(&self, resource: &Resource) -> Expansion {
-        if resource.name.kind == "RedisSentinel" {
-            return Expansion::new(vec![sentinels(resource)], Vec::new());
+    let sets = server_sets(resource);
+    let mut notes = if resource.name.kind == "RedisCluster" { ignored::in_cluster(resource) } else { Vec::new() };
+    // Children are looked up only where the gate matters.
+    let gate = if Gate::matters(resource) { Gate::of_children(resource, &sets) } else { Some(Gate::Off) };
+    let sentinels = embedded_sentinels(resource, &mut notes);
+    let mut components = Vec::new();
+    let mut has_limit = false;
+    for set in &sets {
+        let mut draft = servers(resource, set, gate.unwrap_or(Gate::Off), &mut notes);
+        has_limit |= draft.get(&format!("{CONTAINER}/resources/limits/memory")).is_some();
+        if gate.is_none() {
+            leave_open(&mut draft, set);
         }
-        let sets = server_sets(resource);
-        let mut notes = if resource.name.kind == "RedisCluster" { ignored::in_cluster(resource) } else { Vec::new() };
-        // Children are looked up only where the gate matters.
-        let gate = if Gate::matters(resource) { Gate::of_children(resource, &sets) } else { Some(Gate::Off) };
-        let sentinels = embedded_sentinels(resource, &mut notes);
-        let mut components = Vec::new();
-        let mut has_limit = false;
-        for set in &sets {
-            let mut draft = servers(resource, set, gate.unwrap_or(Gate::Off), &mut notes);
-            has_limit |= draft.get(&format!("{CONTAINER}/resources/limits/memory")).is_some();
-            if gate.is_none() {
-                leave_open(&mut draft, set);
-            }
-            draft.facts.watched_by = sentinels.as_ref().map(|sentinels| ObjectRef::of(&sentinels.object));
-            components.push(draft.finish());
-        }
-        components.extend(sentinels);
-        notes.extend(ignored::percentage(resource, gate, has_limit));
-        // Both roles of a cluster read one `dynamicConfig`.
-        notes.sort_by(|one, other| one.subject.cmp(&other.subject));
-        notes.dedup_by(|one, other| one.subject == other.subject);
-        Expansion::new(components, notes)
+        draft.facts.watched_by = sentinels.as_ref().map(|sentinels| ObjectRef::of(&sentinels.object));
+        components.push(draft.finish());
     }
+    components.extend(sentinels);
+    notes.extend(ignored::percentage(resource, gate, has_limit));
+    // Both roles of a cluster read one `dynamicConfig`.
+    notes.sort_by(|one, other| one.subject.cmp(&other.subject));
+    notes.dedup_by(|one, other| one.subject == other.subject);
+    Expansion::new(components, notes)
 }
 
 fn server_sets(resource: &Resource) -> Vec<Set> {

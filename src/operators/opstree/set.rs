@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use crate::kubernetes::{json, said};
 use crate::operators::component::CONTAINER;
 use crate::operators::draft::{Draft, POD, ping_probe};
+use crate::operators::field::HANDLERS;
 use crate::operators::resource::Resource;
 use crate::operators::switch::Feature;
 
@@ -14,7 +15,6 @@ pub(super) const KUBERNETES_CONFIG: &str = "/spec/kubernetesConfig";
 pub(super) const CLAIM: &str = "/spec/storage/volumeClaimTemplate";
 
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
-const HANDLERS: [&str; 4] = ["exec", "httpGet", "tcpSocket", "grpc"];
 const SCHEDULING: [&str; 5] =
     ["affinity", "tolerations", "nodeSelector", "topologySpreadConstraints", "terminationGracePeriodSeconds"];
 

@@ -1,20 +1,25 @@
 //! Freshworks' ceiling for a maxmemory in `customConfig`.
 
-use crate::kubernetes::{Quantity, field, plain};
-use crate::operators::expansion::Note;
+use serde_json::Value;
+
+use crate::kubernetes::{Quantity, field, json, plain};
 use crate::operators::live_config::LiveLine;
-use crate::operators::resource::Resource;
+use crate::operators::note::Note;
+use crate::operators::resource::{Resource, has_content};
 use crate::redis::Bytes;
 
 /// The label by which Freshworks' operator picks its resources.
 const GROUP_LABEL: &str = "redis-failover.freshworks.com/operator-group";
-const RESERVED: &str = "/spec/redis/reservedPodMemoryPercent";
-const DEFAULT_RESERVED: u64 = 10;
+pub(super) const RESERVED: &str = "/spec/redis/reservedPodMemoryPercent";
+/// The share of the memory request that is kept free by default, in percent.
+pub(super) const DEFAULT_RESERVED: u64 = 10;
 
 /// True if the resource has a label or a field that only Freshworks' operator knows.
-pub(super) fn is_freshworks(resource: &Resource) -> bool {
-    field(resource.object, "/metadata/labels", GROUP_LABEL).is_some()
-        || [RESERVED, "/spec/engine", "/spec/sentinel/disableMyMaster"].iter().any(|field| resource.has(field))
+pub(super) fn is_freshworks(resource: &Value) -> bool {
+    field(resource, "/metadata/labels", GROUP_LABEL).is_some()
+        || [RESERVED, "/spec/engine", "/spec/sentinel/disableMyMaster"]
+            .iter()
+            .any(|at| json::at(resource, at).is_some_and(has_content))
 }
 
 /// Returns a note if this line sets a maxmemory above the ceiling: the memory request, else the limit, less the reserve.

@@ -6,11 +6,12 @@ use serde_json::{Value, json};
 
 use super::ceiling;
 use crate::kubernetes::{ObjectRef, Pointer, plain, text};
-use crate::operators::adapter::Adapter;
 use crate::operators::component::{CONTAINER, Component};
 use crate::operators::draft::{Draft, Line, POD, ping_probe};
-use crate::operators::expansion::{Expansion, Note};
+use crate::operators::expansion::Expansion;
+use crate::operators::field::{HANDLERS, PROBES};
 use crate::operators::live_config::{self, LiveLine, MAX_LINES, Refusal};
+use crate::operators::note::Note;
 use crate::operators::resource::Resource;
 use crate::operators::switch::Feature;
 use crate::redis::HIDDEN;
@@ -20,7 +21,6 @@ const SENTINEL: &str = "/spec/sentinel";
 const BOOTSTRAP: &str = "/spec/bootstrapNode";
 const MAX_NAME: usize = 48;
 const DEFAULT_REPLICAS: u64 = 3;
-const HANDLERS: [&str; 4] = ["exec", "httpGet", "tcpSocket", "grpc"];
 
 /// Fields of `redis` and `sentinel` that go into the Pod under their own names.
 const POD_FIELDS: [&str; 9] = [
@@ -35,45 +35,34 @@ const POD_FIELDS: [&str; 9] = [
     "imagePullSecrets",
 ];
 
-pub(in crate::operators) struct Spotahome;
-
-impl Adapter for Spotahome {
-    fn group(&self) -> &'static str {
-        "databases.spotahome.com"
-    }
-
-    fn expand(&self, resource: &Resource) -> Expansion {
-        let is_freshworks = ceiling::is_freshworks(resource);
-        let mut notes = find_invalid(resource);
-        let mut is_served = notes.is_empty();
-        let (mut lines, malformed) = read_custom_config(resource, REDIS);
-        if is_freshworks {
-            let above: Vec<Note> = lines.iter().filter_map(|line| ceiling::check(resource, line)).collect();
-            if !above.is_empty() {
-                is_served &= resource.child(&format!("rfr-{}", resource.name.name)).is_some();
-                // Running Pods never get the line. Without Pods it stays, for when the request is raised.
-                lines.retain(|line| !is_served || above.iter().all(|note| note.at.as_str() != line.field));
-            }
-            notes.extend(above.into_iter().take(1));
+pub(super) fn expand(resource: &Resource) -> Expansion {
+    let mut notes = find_invalid(resource);
+    let mut is_served = notes.is_empty();
+    let (mut lines, malformed) = read_custom_config(resource, REDIS);
+    if ceiling::is_freshworks(resource.object) {
+        let above: Vec<Note> = lines.iter().filter_map(|line| ceiling::check(resource, line)).collect();
+        if !above.is_empty() {
+            is_served &= resource.child(&format!("rfr-{}", resource.name.name)).is_some();
+            // Running Pods never get the line. Without Pods it stays, for when the request is raised.
+            lines.retain(|line| !is_served || above.iter().all(|note| note.at.as_str() != line.field));
         }
-        let has_sentinels = resource.get(BOOTSTRAP).is_none() || resource.is_true("/spec/bootstrapNode/allowSentinels");
-        let mut servers = servers(resource, &mut notes);
-        servers.facts.is_freshworks = is_freshworks;
-        if let Some(refusal) = live_config::apply(&mut servers, &lines).or(malformed) {
-            servers.facts.refused_line = Some(Pointer::new(&refusal.field));
-            let why = format!(
-                "is refused by CONFIG SET ({}): the operator sends no later line, and rolls out no change",
-                refusal.reason
-            );
-            let advice =
-                "correct or remove the line; an option that only a start can set belongs in spec.redis.command";
-            notes.push(Note::refused(&refusal.field, &why, advice));
-        }
-        let sentinels = has_sentinels.then(|| sentinels(resource, &mut notes));
-        servers.facts.watched_by = sentinels.as_ref().map(|sentinels| ObjectRef::of(&sentinels.object));
-        let components = std::iter::once(servers.finish()).chain(sentinels).collect();
-        Expansion { is_served, ..Expansion::new(components, notes) }
+        notes.extend(above.into_iter().take(1));
     }
+    let has_sentinels = resource.get(BOOTSTRAP).is_none() || resource.is_true("/spec/bootstrapNode/allowSentinels");
+    let mut servers = servers(resource, &mut notes);
+    if let Some(refusal) = live_config::apply(&mut servers, &lines).or(malformed) {
+        servers.facts.refused_line = Some(Pointer::new(&refusal.field));
+        let why = format!(
+            "is refused by CONFIG SET ({}): the operator sends no later line, and rolls out no change",
+            refusal.reason
+        );
+        let advice = "correct or remove the line; an option that only a start can set belongs in spec.redis.command";
+        notes.push(Note::refused(&refusal.field, &why, advice));
+    }
+    let sentinels = has_sentinels.then(|| sentinels(resource, &mut notes));
+    servers.facts.watched_by = sentinels.as_ref().map(|sentinels| ObjectRef::of(&sentinels.object));
+    let components = std::iter::once(servers.finish()).chain(sentinels).collect();
+    Expansion { is_served, ..Expansion::new(components, notes) }
 }
 
 /// The operator's own validation, which runs only after the API server has accepted the resource.
@@ -260,11 +249,7 @@ fn add_common(draft: &mut Draft, (block, component): (&str, &str), arguments: &[
 
 /// A custom probe replaces the default whole.
 fn add_custom_probes(draft: &mut Draft, block: &str, notes: &mut Vec<Note>) {
-    for (probe, custom) in [
-        ("livenessProbe", "customLivenessProbe"),
-        ("readinessProbe", "customReadinessProbe"),
-        ("startupProbe", "customStartupProbe"),
-    ] {
+    for (probe, custom) in PROBES {
         let (at, field) = (format!("{CONTAINER}/{probe}"), format!("{block}/{custom}"));
         if draft.resource.get(&field).is_none() {
             draft.derive(&at, &field);

@@ -1,5 +1,6 @@
 //! The Valkey project's valkey-operator (c33988f): `ValkeyCluster`.
 
+mod operator;
 mod read;
 
-pub(super) use self::read::Valkey;
+pub(super) use self::operator::Valkey;

@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use crate::kubernetes::{ObjectRef, Pointer, controller, field, json, plain, text};
-use crate::operators::adapter::Adapter;
+use crate::kubernetes::{ObjectRef, Pointer, json, plain, text};
 use crate::operators::component::{CONTAINER, Component};
 use crate::operators::draft::{Draft, Line, POD, metadata, ping_probe};
-use crate::operators::expansion::{Expansion, Note};
+use crate::operators::expansion::Expansion;
 use crate::operators::live_config::{self, LiveLine};
+use crate::operators::note::Note;
 use crate::operators::resource::{Resource, Twins};
 use crate::operators::switch::Feature;
 
-const CLUSTER_LABEL: &str = "valkey.io/cluster";
+pub(super) const CLUSTER_LABEL: &str = "valkey.io/cluster";
 /// Nodes that are named. A cluster is not meant to have more.
 const MAX_NODES: usize = 1000;
 /// The memory for the copies of one resource in its nodes, in bytes. It bounds the nodes that are built.
@@ -32,41 +32,23 @@ const OWN_DIRECTIVES: [(&str, &str); 8] = [
     ("protected-mode", "no"),
 ];
 
-pub(in crate::operators) struct Valkey;
-
-impl Adapter for Valkey {
-    fn group(&self) -> &'static str {
-        "valkey.io"
+pub(super) fn expand(resource: &Resource) -> Expansion {
+    let shards = resource.number("/spec/shards").unwrap_or(1).max(1);
+    let replicas = resource.number("/spec/replicas").unwrap_or(0);
+    let cluster = format!("valkey-{}", resource.name.name);
+    let nodes = (0..shards).flat_map(|shard| (0..=replicas).map(move |index| (shard, index)));
+    let others: Vec<(u64, u64)> = nodes.take(MAX_NODES).skip(1).collect();
+    let twins = others.iter().map(|(shard, index)| format!("{cluster}-{shard}-{index}")).collect();
+    let mut notes = Vec::new();
+    let mut components = vec![Component { twins, ..node(resource, &cluster, (0, 0), &mut notes).finish() }];
+    let built = match resource.twins {
+        Twins::Named => 0,
+        Twins::Built => MAX_COPIED_BYTES / json::size(resource.object).max(1),
+    };
+    for other in others.into_iter().take(built) {
+        components.push(Component { is_twin: true, ..node(resource, &cluster, other, &mut Vec::new()).finish() });
     }
-
-    fn expand(&self, resource: &Resource) -> Expansion {
-        let shards = resource.number("/spec/shards").unwrap_or(1).max(1);
-        let replicas = resource.number("/spec/replicas").unwrap_or(0);
-        let cluster = format!("valkey-{}", resource.name.name);
-        let nodes = (0..shards).flat_map(|shard| (0..=replicas).map(move |index| (shard, index)));
-        let others: Vec<(u64, u64)> = nodes.take(MAX_NODES).skip(1).collect();
-        let twins = others.iter().map(|(shard, index)| format!("{cluster}-{shard}-{index}")).collect();
-        let mut notes = Vec::new();
-        let mut components = vec![Component { twins, ..node(resource, &cluster, (0, 0), &mut notes).finish() }];
-        let built = match resource.twins {
-            Twins::Named => 0,
-            Twins::Built => MAX_COPIED_BYTES / json::size(resource.object).max(1),
-        };
-        for other in others.into_iter().take(built) {
-            components.push(Component { is_twin: true, ..node(resource, &cluster, other, &mut Vec::new()).finish() });
-        }
-        Expansion::new(components, notes)
-    }
-
-    /// A workload's owner is a `ValkeyNode`, and its label names the cluster.
-    fn resource_of(&self, child: &Value) -> Option<ObjectRef> {
-        let owner = controller(child).filter(|owner| owner.group() == self.group())?;
-        if owner.kind != "ValkeyNode" {
-            return Some(owner);
-        }
-        let name = field(child, "/metadata/labels", CLUSTER_LABEL)?.to_owned();
-        Some(ObjectRef { kind: "ValkeyCluster".to_owned(), name, ..owner })
-    }
+    Expansion::new(components, notes)
 }
 
 fn node<'a>(resource: &'a Resource<'a>, cluster: &str, (shard, index): (u64, u64), notes: &mut Vec<Note>) -> Draft<'a> {

@@ -59,7 +59,8 @@ fn fit_limit(object: &Value, key: &Key, entry: &Entry, maxmemory: Option<u64>) -
 
 /// A memory request that an update lowered, and that keeps its owned value all the same.
 pub(crate) struct OverwrittenRequest {
-    pub(crate) container: String,
+    /// The container, or the field of an operator's resource, in the words of messages.
+    pub(crate) place: String,
     /// The amount in the update.
     pub(crate) asked: String,
     /// The amount that is stored.
@@ -81,8 +82,8 @@ pub(crate) fn overwritten_requests(stored: &Value, received: &Value, patched: &V
             && has_original(received, key, entry)
             && holds(patched, &owned, key)
         {
-            let container = key.container.clone();
-            overwritten.push(OverwrittenRequest { container, asked: plain(was), kept: plain(&entry.set) });
+            let place = format!("container {}", key.container);
+            overwritten.push(OverwrittenRequest { place, asked: plain(was), kept: plain(&entry.set) });
         }
     }
     overwritten

@@ -24,6 +24,7 @@ pub(crate) use self::owned::holds;
 pub use self::owned::{owned_values, still_owned};
 pub(crate) use self::past_revision::PastRevision;
 pub use self::record::{Record, forget_record};
+pub(crate) use self::resubmitted::WithoutResubmitted;
 pub use self::resubmitted::take_out_resubmitted;
 pub(crate) use self::rollout::REQUEST;
 pub use self::rollout::{ObjectStates, Rollout, roll_out};

@@ -5,8 +5,8 @@ use serde_json::Value;
 use super::mark::{self, Entry, Key, Mark};
 use super::owned::still_owned;
 use crate::kubernetes::capacity::bytes;
-use crate::kubernetes::{Snapshot, json};
-use crate::operators::{CONTAINER, Field, expand, writer_of};
+use crate::kubernetes::{ObjectRef, Snapshot, json};
+use crate::operators::{CONTAINER, Field, expand, operator_of};
 use crate::patch::{container_path, resource};
 
 /// A value that we applied, and what is there now.
@@ -27,7 +27,7 @@ pub struct AppliedValue {
 /// All values in an object's mark.
 #[must_use]
 pub fn applied_values(object: &Value) -> Vec<AppliedValue> {
-    if writer_of(object).is_some() {
+    if operator_of(&ObjectRef::of(object)).is_some() {
         return applied_to_resource(object);
     }
     let owned = still_owned(object);
@@ -64,9 +64,9 @@ fn applied_to_resource(resource: &Value) -> Vec<AppliedValue> {
 
 /// Returns the lowest memory limit of the components that read a field.
 fn lowest_limit(resource: &Value, field: &Field) -> Option<Value> {
-    let writer = writer_of(resource)?;
+    let operator = operator_of(&ObjectRef::of(resource))?;
     let components = expand(resource, &Snapshot::new())?.components;
-    let readers = components.iter().filter(|component| writer.reads(resource, &component.name, field));
+    let readers = components.iter().filter(|component| operator.reads(resource, &component.name, field));
     let at = format!("{CONTAINER}/resources/limits/memory");
     readers.filter_map(|component| json::at(&component.object, &at)).min_by_key(|limit| bytes(limit)).cloned()
 }

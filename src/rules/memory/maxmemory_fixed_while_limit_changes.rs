@@ -8,6 +8,7 @@ use crate::rules::info::{AtResize, Doors, FixSafety, Stage, Strongest};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::{Rule, rule};
+use crate::rules::resource_fix::ResourceFix;
 use crate::workload::{Container, Workload};
 
 rule! {
@@ -92,6 +93,12 @@ impl Rule for MaxmemoryFixedWhileLimitChanges {
             let gap = share(limit.0.abs_diff(limit_before.0), limit_before.0);
             findings.push(Self::finding(workload, &server.name, maxmemory.1, message).fix(fix).gap(gap));
         }
+    }
+
+    fn describe_in_resource(&self, fix: &ResourceFix) -> Option<String> {
+        let server = fix.container()?;
+        let derived = fix.context.derivation.maxmemory_for(fix.workload, server, server.memory.limit_bytes()?)?;
+        fix.is_early.then(|| format!("set maxmemory to {} when all Pods have the new limit", size::directive(derived)))
     }
 }
 

@@ -11,6 +11,7 @@ use crate::rules::maxmemory::size;
 use crate::rules::parameters::QuantityParam;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::{Rule, rule};
+use crate::rules::resource_fix::ResourceFix;
 use crate::workload::{Container, Persistence, Storage, Workload};
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -80,9 +81,14 @@ impl Rule for MemoryLimitMissing {
             }
             let message = format!("container {} runs a Redis server without a memory limit", server.name);
             let place = workload.place(server.at.join("resources"));
-            let fix = self.first_limit(context, workload, server);
+            let fix = self.first_limit(context, workload, server, "resources");
             findings.push(Self::finding(workload, &server.name, place, message).fix(fix).gap(1.0));
         }
+    }
+
+    fn describe_in_resource(&self, fix: &ResourceFix) -> Option<String> {
+        let first = self.first_limit(fix.context, fix.workload, fix.container()?, fix.resources);
+        Some(format!("{}{}", first.description, fix.place))
     }
 }
 
@@ -94,11 +100,11 @@ const ABSURD: u64 = 1 << 60;
 
 impl MemoryLimitMissing {
     /// What gives the server its first limit. One below what its configuration may use would kill it.
-    fn first_limit(&self, context: &Context, workload: &Workload, server: &Container) -> Fix {
+    fn first_limit(&self, context: &Context, workload: &Workload, server: &Container, resources: &str) -> Fix {
         let maxmemory = server.config.as_ref().map(|config| &config.maxmemory);
         if let Some(needs) = maxmemory.and_then(|maxmemory| maxmemory.needs()) {
-            let what = "set resources.limits.memory to at least a third more than maxmemory, which";
-            return Fix::waiting_for(what, needs);
+            let what = format!("set {resources}.limits.memory to at least a third more than maxmemory, which");
+            return Fix::waiting_for(&what, needs);
         }
         let maxmemory = maxmemory.and_then(|maxmemory| maxmemory.value()).map_or(0, |setting| setting.value);
         let needed = if maxmemory > 0 { context.derivation.limit_for(maxmemory) } else { 0 };
@@ -106,10 +112,10 @@ impl MemoryLimitMissing {
         let Some((bytes, text)) = self.number(server).filter(|_| needed < ABSURD) else {
             return Fix::display(&match maxmemory {
                 0 => format!(
-                    "first set resources.limits.memory to what the data set needs and a third more: {}",
+                    "first set {resources}.limits.memory to what the data set needs and a third more: {}",
                     context.derivation.example()
                 ),
-                _ => format!("set resources.limits.memory to {} or more: {needs}", size::quantity(needed)),
+                _ => format!("set {resources}.limits.memory to {} or more: {needs}", size::quantity(needed)),
             });
         };
         if needed == 0 && context.derivation.maxmemory(bytes).is_none() {
@@ -122,13 +128,13 @@ impl MemoryLimitMissing {
             if is_short { (size::quantity(needed), format!(" ({needs})")) } else { (text, String::new()) };
         if !workload.pod_memory.is_unset() {
             return Fix::display(&format!(
-                "set resources.limits.memory to {number}{reason}, and the Pod's own request to no less than its containers ask for"
+                "set {resources}.limits.memory to {number}{reason}, and the Pod's own request to no less than its containers ask for"
             ));
         }
         let saves = server.config.as_ref().is_some_and(|config| config.persistence.value() != Some(&Persistence::None));
         if saves && server.storage.as_ref().is_some_and(Storage::is_in_memory) {
             return Fix::display(&format!(
-                "set resources.limits.memory to {number}{reason} and what its data files take: their volume is in memory"
+                "set {resources}.limits.memory to {number}{reason} and what its data files take: their volume is in memory"
             ));
         }
         let trust = context.safe_on_create(&server.name, LIMIT);

@@ -9,6 +9,7 @@ use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::{Rule, rule};
+use crate::rules::resource_fix::ResourceFix;
 use crate::workload::{Container, Role, Workload};
 
 rule! {
@@ -84,8 +85,7 @@ impl Rule for MemoryRequestBelowLimit {
             } else {
                 let message =
                     format!("container {name}: memory request {} is below the limit {text}{whose}", request.text);
-                let description =
-                    format!("raise the request to the limit ({})", describe_increase(workload, limit - request.bytes));
+                let description = describe_raise(redis, workload.replicas.value().copied());
                 let fix = Fix::safe(&description).replace(request.at.clone(), text);
                 Self::finding(workload, name, place, message).fix(fix)
             };
@@ -94,6 +94,13 @@ impl Rule for MemoryRequestBelowLimit {
             }
             findings.push(finding.severity(severity).gap(share(request.bytes.abs_diff(limit), limit)));
         }
+    }
+
+    fn describe_in_resource(&self, fix: &ResourceFix) -> Option<String> {
+        if fix.finding.fix.as_ref()?.edits.is_empty() {
+            return None;
+        }
+        Some(format!("{}{}", describe_raise(fix.container()?, fix.pods), fix.place))
     }
 }
 
@@ -107,7 +114,7 @@ fn check_defaults(workload: &Workload, redis: &Container) -> Option<Finding> {
     let name = &redis.name;
     let message =
         format!("container {name}: memory request {asked} is below the limit {limited}; a LimitRange gives both");
-    let description = format!("set the request to the limit ({})", describe_increase(workload, limit - request));
+    let description = describe_raise(redis, workload.replicas.value().copied());
     let fix = Fix::safe(&description).add(redis.at.join("resources/requests/memory"), limited);
     let finding = MemoryRequestBelowLimit::finding(workload, name, workload.place(redis.at.clone()), message);
     Some(finding.severity(choose_severity(redis)).gap(share(limit - request, limit)).fix(fix))
@@ -133,7 +140,7 @@ fn check_pod(workload: &Workload) -> Option<Finding> {
             format!("the Pod: its memory request {asked} is above its limit {limited}, which Kubernetes refuses");
         (message, "set the request to the limit".to_owned())
     } else {
-        let more = describe_increase(workload, limit - request);
+        let more = describe_increase(workload.replicas.value().copied(), limit - request);
         let message = format!("the Pod: its memory request {asked} is below the limit {limited}");
         (message, format!("set spec.resources.requests.memory of the Pod to {limited} ({more})"))
     };
@@ -141,9 +148,18 @@ fn check_pod(workload: &Workload) -> Option<Finding> {
     Some(finding.severity(choose_severity(redis)).gap(share(request.abs_diff(limit), limit)).fix(Fix::display(&fix)))
 }
 
+fn describe_raise(redis: &Container, replicas: Option<u64>) -> String {
+    let memory = &redis.memory;
+    let (verb, request, limit) = match &memory.request {
+        Some(request) => ("raise", Some(request.bytes), memory.limit_bytes()),
+        None => ("set", memory.default_request, memory.default_limit),
+    };
+    let added = limit.unwrap_or(0).saturating_sub(request.unwrap_or(0));
+    format!("{verb} the request to the limit ({})", describe_increase(replicas, added))
+}
+
 /// What the scheduler has to find for all replicas, given the bytes added to each.
-fn describe_increase(workload: &Workload, added: u64) -> String {
-    let replicas = workload.replicas.value().copied();
+fn describe_increase(replicas: Option<u64>, added: u64) -> String {
     let all = size::rounded_up(added.saturating_mul(replicas.unwrap_or(1)));
     match replicas {
         Some(0) => format!("{} more to schedule for each replica", size::rounded_up(added)),

@@ -6,6 +6,7 @@ use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::{Rule, rule};
+use crate::rules::resource_fix::ResourceFix;
 use crate::workload::Workload;
 
 rule! {
@@ -68,15 +69,21 @@ impl Rule for MemoryRequestMissing {
                     let trust = context.safe_on_create(&redis.name, "resources.requests.memory");
                     Fix::new(trust, "raise the request to the limit").replace(at.clone(), limit.text.clone())
                 }
-                (_, None) => {
-                    Fix::display("set resources.requests.memory and resources.limits.memory to the same amount")
-                }
+                (_, None) => Fix::display(&advise_both("resources")),
             };
             let message = format!("container {} has no memory request", redis.name);
             let place = workload.place(redis.at.join("resources"));
             findings.push(Self::finding(workload, &redis.name, place, message).fix(fix).gap(1.0));
         }
     }
+
+    fn describe_in_resource(&self, fix: &ResourceFix) -> Option<String> {
+        fix.container()?.memory.limit.is_none().then(|| advise_both(fix.resources))
+    }
+}
+
+fn advise_both(resources: &str) -> String {
+    format!("set {resources}.requests.memory and {resources}.limits.memory to the same amount")
 }
 
 /// Names the values of a chart that fix it.

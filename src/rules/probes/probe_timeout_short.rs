@@ -9,6 +9,7 @@ use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::{Rule, rule};
+use crate::rules::resource_fix::ResourceFix;
 use crate::workload::{InnerTimeout, Probe, Workload};
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -101,14 +102,21 @@ impl Rule for ProbeTimeoutShort {
                 let gap = (minimum - effective) as f64 / minimum.max(1) as f64;
                 let place = workload.place(probe.at.join("timeoutSeconds"));
                 findings.push(
-                    Self::finding(workload, &subject, place, message).fix(raise_timeout(probe, minimum)).gap(gap),
+                    Self::finding(workload, &subject, place, message).fix(raise_timeout(probe, minimum, "")).gap(gap),
                 );
             }
         }
     }
+
+    fn describe_in_resource(&self, fix: &ResourceFix) -> Option<String> {
+        let mut probes = fix.container()?.probes.declared();
+        let (_, probe) = probes.find(|(_, probe)| fix.finding.at.at.is_within(&probe.at))?;
+        Some(raise_timeout(probe, i64::from(self.minimum), fix.place).description)
+    }
 }
 
-fn raise_timeout(probe: &Probe, minimum: i64) -> Fix {
+/// Returns the fix. `place` names the field of an operator's resource, or is empty.
+fn raise_timeout(probe: &Probe, minimum: i64, place: &str) -> Fix {
     if let Some(mesh) = probe.mesh() {
         return Fix::display(&format!(
             "{mesh} has rewritten this probe and keeps its own timeout: set timeoutSeconds to {minimum} before the sidecar is \
@@ -125,13 +133,16 @@ fn raise_timeout(probe: &Probe, minimum: i64) -> Fix {
         if probe.timeout_seconds >= minimum {
             return Fix::display(&by_hand);
         }
-        let fix = Fix::safe(&format!("raise timeoutSeconds to {wanted}; the script keeps its own timeout: {by_hand}"));
+        let fix =
+            Fix::safe(&format!("raise timeoutSeconds to {wanted}{place}; the script keeps its own timeout: {by_hand}"));
         return set_timeout(fix, probe, wanted);
     }
     let note = if probe.script_unknown { "; a timeout inside its script, if any, is not changed" } else { "" };
     let mut fix = match short_inner {
-        Some(_) => Fix::safe(&format!("raise the command's own timeout to {minimum} s and timeoutSeconds to {wanted}")),
-        None => Fix::safe(&format!("raise timeoutSeconds to {wanted}{note}")),
+        Some(_) => {
+            Fix::safe(&format!("raise the command's own timeout to {minimum} s and timeoutSeconds to {wanted}{place}"))
+        }
+        None => Fix::safe(&format!("raise timeoutSeconds to {wanted}{place}{note}")),
     };
     if let Some(inner) = short_inner {
         fix = fix.replace(inner.at.clone(), inner.raised(minimum));

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::answers::Auth;
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen};
-use crate::operators::{Component, Note};
+use crate::operators::Component;
 use crate::rules::context::Context;
 use crate::rules::info::Door;
 use crate::rules::maxmemory::headroom::Writes;
@@ -21,7 +21,6 @@ pub struct Scene<'a> {
     inventory: &'a dyn Inventory,
     /// The part of an operator's resource that the workload is.
     pub(super) component: Option<&'a Component>,
-    pub(super) notes: &'a [Note],
     writes: Option<Writes>,
     /// One for each container of the workload.
     pub(super) auths: OnceCell<Vec<Auth>>,
@@ -42,7 +41,6 @@ impl<'a> Scene<'a> {
             object,
             inventory,
             component: None,
-            notes: &[],
             writes: None,
             auths: OnceCell::new(),
             services: OnceCell::new(),
@@ -52,12 +50,12 @@ impl<'a> Scene<'a> {
     /// Returns the same scene with another model of the workload.
     pub(crate) fn with_model<'b>(&'b self, workload: &'b Workload) -> Scene<'b> {
         let scene = Scene::new(self.context, workload, self.object, self.inventory);
-        Scene { component: self.component, notes: self.notes, ..scene }
+        Scene { component: self.component, ..scene }
     }
 
-    /// Returns the same scene as part of an operator's resource. One component of a resource gets its `notes`.
-    pub(crate) fn in_resource(self, component: &'a Component, notes: &'a [Note]) -> Self {
-        Self { component: Some(component), notes, ..self }
+    /// Returns the same scene as part of an operator's resource.
+    pub(crate) fn in_resource(self, component: &'a Component) -> Self {
+        Self { component: Some(component), ..self }
     }
 
     /// Sets the writes that the policy expects during a snapshot.

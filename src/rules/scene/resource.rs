@@ -19,11 +19,11 @@ impl Scene<'_> {
         u64::try_from(1 + first.twins.iter().filter(|name| name.ends_with("-0")).count()).ok()
     }
 
-    /// Returns the adapter's notes of one kind as findings of a rule, on the resource.
+    /// Returns the operator's notes of one kind as findings of a rule, on the resource.
     pub(crate) fn note_findings(&self, rule: &RuleInfo, kind: NoteKind) -> Vec<Finding> {
         let Some(component) = self.component else { return Vec::new() };
         let mut findings = Vec::new();
-        for note in self.notes.iter().filter(|note| note.kind == kind) {
+        for note in component.notes.iter().filter(|note| note.kind == kind) {
             let resource = &component.resource;
             let identity = Identity { rule: rule.id.into(), workload: resource.clone(), subject: note.subject.clone() };
             let at = Place::new(resource.clone(), note.at.clone());

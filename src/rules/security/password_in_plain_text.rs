@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, json, list, said, text};
 use crate::redis::{Applied, Origin, Password, is_password_placeholder};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{ALSO_HERE, Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::{SceneRule, rule};
@@ -83,7 +83,7 @@ impl SceneRule for PasswordInPlainText {
         for place in places {
             let is_new = place != finding.at && finding.related.iter().all(|related| related.place != place);
             if is_new && finding.related.len() < MAX_RELATED {
-                finding = finding.related(place, "also here");
+                finding = finding.related(place, ALSO_HERE);
             }
         }
         findings.push(finding);

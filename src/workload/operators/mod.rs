@@ -1,19 +1,13 @@
-//! The operators whose workloads we know, one file each. What an operator makes is reported, and its custom resource is
-//! what a user can edit. A new one is a file here and a line in [`OPERATORS`].
+//! Recognises the custom resources of which operators make Redis, judged or not, and the objects that they own.
 
-mod hyperspike;
 mod kubeblocks;
-mod operator;
-mod opstree;
-mod spotahome;
-mod valkey;
 
 use serde_json::Value;
 
-use self::operator::Operator;
-use crate::kubernetes::{ObjectRef, is_custom, list, text};
+use crate::kubernetes::{Kind, ObjectRef, is_custom, list, text};
 
-const OPERATORS: [Operator; 4] = [spotahome::OPERATOR, opstree::OPERATOR, hyperspike::OPERATOR, valkey::OPERATOR];
+/// The group of Hyperspike's valkey-operator, whose resources are not judged.
+const HYPERSPIKE: &str = "hyperspike.io";
 
 /// Custom resources that are called after Redis and belong to a client of it.
 const OF_CLIENTS: [&str; 5] = ["Source", "Sink", "Trigger", "Binding", "User"];
@@ -21,13 +15,18 @@ const OF_CLIENTS: [&str; 5] = ["Source", "Sink", "Trigger", "Binding", "User"];
 /// The group of Redis Enterprise, another server whose operator manages its memory itself.
 const ENTERPRISE: &str = "app.redislabs.com";
 
+/// Lists the API groups of operators. All their kinds count: a new one may own workloads too.
+fn known_groups() -> impl Iterator<Item = &'static str> {
+    Kind::all().iter().filter(|kind| kind.is_operator_resource()).map(Kind::group).chain([HYPERSPIKE])
+}
+
 /// Whether a custom resource of this group and kind is one of which an operator makes Redis: its group is known, or its kind
 /// says so, whoever's it is.
 fn makes_redis(group: &str, kind: &str) -> bool {
     let lower = kind.to_ascii_lowercase();
     let is_called_redis = ["redis", "valkey", "keydb"].iter().any(|name| lower.contains(name));
     let is_custom = group.contains('.') && !group.ends_with(".k8s.io") && group != ENTERPRISE;
-    OPERATORS.iter().any(|operator| operator.group == group)
+    known_groups().any(|known| known == group)
         || (is_custom && is_called_redis && !OF_CLIENTS.iter().any(|end| kind.ends_with(end)))
 }
 
@@ -68,12 +67,12 @@ mod tests {
     use serde_json::{Value, json};
 
     use crate::kubernetes::ObjectRef;
-    use crate::workload::operators::{CustomOwner, OPERATORS};
+    use crate::workload::operators::{CustomOwner, known_groups};
 
     #[test]
     fn an_owner_in_an_operators_group_is_found() {
-        for operator in &OPERATORS {
-            let owner = json!({"apiVersion": format!("{}/v1", operator.group), "kind": "Cache"});
+        for group in known_groups() {
+            let owner = json!({"apiVersion": format!("{group}/v1"), "kind": "Cache"});
             let object = json!({"metadata": {"ownerReferences": [{"apiVersion": "v1", "kind": "Node"}, owner]}});
             assert_eq!(CustomOwner::of(&object), Some(CustomOwner { kind: "Cache", is_redis_operator: true }));
         }

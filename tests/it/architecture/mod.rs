@@ -7,7 +7,9 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use self::source::{SourceFile, read_all};
+use plimsoll::kubernetes::{Kind, KindRole};
+
+use self::source::{SourceFile, read_all, rust_files};
 
 /// A room, and the rooms that it may import.
 const MAY_IMPORT: [(&str, &[&str]); 25] = [
@@ -97,6 +99,18 @@ const IO: [&str; 10] = [
 
 /// The one file that starts a thread: the parser of CEL is not ours, and needs a stack of its own.
 const STARTS_THREAD: &str = "src/cel/expression.rs";
+
+/// Names and fields of operators that neither the table of kinds nor a folder of `src/operators` gives, in lower case.
+const OF_OPERATORS: [&str; 8] = [
+    "freshworks",
+    "hyperspike",
+    "kubeblocks",
+    "valkey-operator",
+    "redisconfig",
+    "customconfig",
+    "dynamicconfig",
+    "ignoreannotations",
+];
 
 fn in_room<'a>(files: &'a BTreeMap<String, SourceFile>, room: &'a str) -> impl Iterator<Item = &'a SourceFile> {
     files.iter().filter(move |(module, _)| module.split("::").next() == Some(room)).map(|(_, file)| file)
@@ -189,5 +203,26 @@ fn the_core_does_no_input_or_output() {
             let found = IO.iter().find(|name| file.code.contains(**name) && !is_allowed(name));
             assert_eq!(found, None, "{}", file.path.display());
         }
+    }
+}
+
+/// Comments, texts and tests count too: a new operator touches nothing in `engine/`.
+#[test]
+fn the_engine_names_no_operator() {
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let mut names = Vec::from(OF_OPERATORS.map(str::to_owned));
+    for kind in Kind::all().iter().filter(|kind| kind.role == KindRole::Workload && kind.template.is_none()) {
+        names.push(kind.group().to_owned());
+        names.extend((kind.name != "Redis").then(|| kind.name.to_lowercase()));
+    }
+    for path in fs::read_dir(source.join("operators")).unwrap().map(|entry| entry.unwrap().path()) {
+        // Valkey is also a server.
+        if path.is_dir() && !path.ends_with("valkey") {
+            names.push(path.file_name().unwrap().to_string_lossy().into_owned());
+        }
+    }
+    for path in rust_files(&source.join("engine")) {
+        let text = fs::read_to_string(&path).unwrap().to_lowercase();
+        assert_eq!(names.iter().find(|name| text.contains(*name)), None, "{}", path.display());
     }
 }

@@ -15,6 +15,7 @@ mod inspect;
 mod kinds;
 mod neighbours;
 mod not_judged;
+mod one_engine;
 mod operator_commands;
 mod operators;
 mod page;

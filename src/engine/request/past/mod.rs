@@ -4,6 +4,7 @@
 mod claims;
 mod pods;
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use jiff::Timestamp;
@@ -12,11 +13,12 @@ use serde_json::Value;
 pub(crate) use self::claims::describe_old_claims;
 use self::claims::{claim_lookups, describe_claims};
 use self::pods::{Pods, has_replica_sets, pod_lookups, read_pods};
-use super::brought_back::BroughtBack;
+use super::brought_back::{BroughtBack, is_restored_by_velero};
 use super::kind::RequestKind;
 use super::needs::LookupNeeds;
+use crate::engine::resource::Part;
 use crate::engine::verdict::{Operation, Request};
-use crate::kubernetes::{Inventory, Lookup};
+use crate::kubernetes::{Inventory, Lookup, controller, is_being_deleted};
 use crate::rules::Lifecycle;
 
 /// What was there before a request.
@@ -28,7 +30,7 @@ pub(crate) struct Past {
     pub(crate) is_forgeable: bool,
     /// On a CREATE what is there already, in the words of messages: `Pod redis-0 runs`.
     pub(crate) leftover: Option<String>,
-    /// Whether Pods of it may run and could not be seen: then nothing is denied that they may have had.
+    /// Whether Pods may run of which it is unknown what they were made from: then nothing is denied that they may have had.
     pub(crate) is_unseen: bool,
     /// Whether a data set may be running.
     pub(crate) lifecycle: Lifecycle,
@@ -49,6 +51,31 @@ impl Past {
             BroughtBack::Restored => Self { leftover: reason, lifecycle: Lifecycle::MayHoldData, ..past },
             BroughtBack::Synced => Self { leftover: past.leftover.or(reason), ..past },
         }
+    }
+
+    /// Reads what is left of an earlier resource of an operator: its workloads, their Pods or their claims.
+    pub(crate) fn of_components(
+        request: &Request,
+        parts: &[Part],
+        inventory: &dyn Inventory,
+        now: Option<Timestamp>,
+    ) -> Self {
+        let mut past =
+            Self { lifecycle: Lifecycle::MayHoldData, is_unseen: has_orphan(parts, inventory), ..Self::nothing() };
+        if is_restored_by_velero(request) {
+            return Self { leftover: Some(BroughtBack::Restored.reason().to_owned()), ..past };
+        }
+        for part in parts {
+            if find_orphan(part, inventory).is_some() {
+                return Self { leftover: Some(format!("{} {} runs", part.model.object.kind, part.name())), ..past };
+            }
+            let own = Self::read(&request_for(part, request), inventory, now);
+            if own.leftover.is_some() {
+                past.is_unseen |= own.is_unseen;
+                return Self { leftover: own.leftover, ..past };
+            }
+        }
+        Self::nothing()
     }
 
     fn read_in_namespace(request: &Request, inventory: &dyn Inventory, now: Option<Timestamp>) -> Self {
@@ -72,6 +99,23 @@ impl Past {
             },
         }
     }
+}
+
+/// Finds a workload that outlived its resource (`kubectl delete --cascade=orphan`). A new resource takes it over.
+pub(crate) fn find_orphan<'a>(part: &Part, inventory: &'a dyn Inventory) -> Option<&'a Value> {
+    part.component()?;
+    inventory.object(&part.model.object).found().filter(|child| controller(child).is_none() && !is_being_deleted(child))
+}
+
+pub(crate) fn has_orphan(parts: &[Part], inventory: &dyn Inventory) -> bool {
+    parts.iter().any(|part| find_orphan(part, inventory).is_some())
+}
+
+/// Returns the request as if its user had sent a component.
+pub(crate) fn request_for<'a>(part: &Part, request: &'a Request) -> Cow<'a, Request> {
+    let Some(component) = part.component() else { return Cow::Borrowed(request) };
+    let (target, object) = (part.model.object.clone(), Arc::clone(&component.object));
+    Cow::Owned(Request { target, object, old: None, ..request.clone() })
 }
 
 /// What has to be looked up next to know what is left of a workload that is created.

@@ -2,6 +2,7 @@
 
 mod creates;
 mod laws;
+mod parity;
 mod updates;
 
 use std::sync::Arc;

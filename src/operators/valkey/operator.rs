@@ -1,19 +1,48 @@
-//! Writing to valkey-operator's `ValkeyCluster`. All nodes are made from the same fields.
+//! The fields of valkey-operator's `ValkeyCluster`. All nodes are made from the same fields.
 
 use serde_json::{Value, json};
 
-use super::field::{Field, Form, is_amount, is_timing, split_probe};
-use super::writer::{Writer, pick};
-use crate::kubernetes::{json, list, text};
+use super::read::{self, CLUSTER_LABEL};
+use crate::kubernetes::{ObjectRef, controller, field, json, list, text};
+use crate::operators::expansion::Expansion;
+use crate::operators::field::{Field, Form, is_amount, is_timing, split_probe};
+use crate::operators::operator::{Operator, pick};
+use crate::operators::resource::Resource;
 
 /// The entry of `containers` that is merged over the operator's server container.
 const SERVER: &str = "spec.containers.server";
 /// The keys of `config` that change without a rollout.
 const LIVE: [&str; 3] = ["maxmemory", "maxmemory-policy", "maxclients"];
 
-pub(super) struct Valkey;
+pub(in crate::operators) struct Valkey;
 
-impl Writer for Valkey {
+impl Operator for Valkey {
+    fn group(&self) -> &'static str {
+        "valkey.io"
+    }
+
+    fn expand(&self, resource: &Resource) -> Expansion {
+        read::expand(resource)
+    }
+
+    /// A workload's owner is a `ValkeyNode`, and its label names the cluster.
+    fn resource_of(&self, child: &Value) -> Option<ObjectRef> {
+        let owner = controller(child).filter(|owner| owner.group() == self.group())?;
+        if owner.kind != "ValkeyNode" {
+            return Some(owner);
+        }
+        let name = field(child, "/metadata/labels", CLUSTER_LABEL)?.to_owned();
+        Some(ObjectRef { kind: "ValkeyCluster".to_owned(), name, ..owner })
+    }
+
+    fn keys_without_rollout(&self) -> &'static [&'static str] {
+        &["config"]
+    }
+
+    fn restart_patch(&self, _: &Value, stamp: &Value) -> Value {
+        json!({"spec": {"scheduling": {"nodeSelector": stamp}}})
+    }
+
     fn value_fields(&self, resource: &Value, _: &str, path: &str) -> Vec<Field> {
         let merged = Field::new(SERVER, Form::Plain, path);
         if is_amount(path) {

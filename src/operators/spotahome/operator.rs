@@ -1,10 +1,14 @@
-//! Writing to the `RedisFailover` of Spotahome and of its fork by Freshworks.
+//! The fields of the `RedisFailover` of Spotahome and of its fork by Freshworks.
 
 use serde_json::{Value, json};
 
-use super::field::{Field, Form, PROBES, is_amount, is_timing, split_probe};
-use super::writer::{Writer, pick};
+use super::ceiling::{DEFAULT_RESERVED, RESERVED, is_freshworks};
+use super::read;
 use crate::kubernetes::{Quantity, json, list, plain, text};
+use crate::operators::expansion::Expansion;
+use crate::operators::field::{Field, Form, HANDLERS, PROBES, is_amount, is_timing, split_probe};
+use crate::operators::operator::{Ceiling, Operator, pick};
+use crate::operators::resource::Resource;
 
 const INPUTS: [&str; 11] = [
     "podAnnotations",
@@ -19,13 +23,26 @@ const INPUTS: [&str; 11] = [
     "extraVolumes",
     "extraVolumeMounts",
 ];
-const HANDLERS: [&str; 4] = ["exec", "tcpSocket", "httpGet", "grpc"];
-/// The share of the memory request that Freshworks keeps free by default, in percent.
-const RESERVED: u64 = 10;
 
-pub(super) struct Spotahome;
+pub(in crate::operators) struct Spotahome;
 
-impl Writer for Spotahome {
+impl Operator for Spotahome {
+    fn group(&self) -> &'static str {
+        "databases.spotahome.com"
+    }
+
+    fn expand(&self, resource: &Resource) -> Expansion {
+        read::expand(resource)
+    }
+
+    fn keys_without_rollout(&self) -> &'static [&'static str] {
+        &["customConfig"]
+    }
+
+    fn restart_patch(&self, _: &Value, stamp: &Value) -> Value {
+        json!({"spec": {"redis": {"podAnnotations": stamp}, "sentinel": {"podAnnotations": stamp}}})
+    }
+
     fn value_fields(&self, resource: &Value, component: &str, path: &str) -> Vec<Field> {
         let part = part_of(component);
         let block = format!("spec.{part}");
@@ -77,14 +94,17 @@ impl Writer for Spotahome {
     }
 
     /// A resource does not always show which of the two operators serves it, so Freshworks' ceiling holds for both.
-    fn ceiling(&self, resource: &Value, field: &Field) -> Option<u64> {
+    fn ceiling(&self, resource: &Value, field: &Field) -> Option<Ceiling> {
         let amounts =
             ["requests", "limits"].map(|kind| json::at(resource, &format!("/spec/redis/resources/{kind}/memory")));
         let mut amounts =
             amounts.into_iter().flatten().filter_map(|amount| Quantity::parse(&plain(amount)).ok()?.bytes());
         let memory = amounts.find(|bytes| *bytes > 0).filter(|_| field.is_live())?;
-        let reserved = json::at(resource, "/spec/redis/reservedPodMemoryPercent").and_then(Value::as_u64);
-        Some(memory / 100 * 100_u64.saturating_sub(reserved.filter(|percent| *percent > 0).unwrap_or(RESERVED)))
+        let reserved = json::at(resource, RESERVED).and_then(Value::as_u64);
+        let percent = 100_u64.saturating_sub(reserved.filter(|percent| *percent > 0).unwrap_or(DEFAULT_RESERVED));
+        let reason =
+            if is_freshworks(resource) { "Freshworks' operator refuses over" } else { "Plimsoll writes at most" };
+        Some(Ceiling { bytes: memory / 100 * percent, reason })
     }
 }
 

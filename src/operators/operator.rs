@@ -1,12 +1,33 @@
-//! The questions that each operator answers about writing to its resources.
+//! The interface of one operator: what it makes of a resource, and which fields Plimsoll may write.
 
 use serde_json::Value;
 
+use super::expansion::Expansion;
 use super::field::Field;
+use super::resource::Resource;
+use crate::kubernetes::{ObjectRef, controller};
 
-/// Knowledge of where an operator takes values from. Lists of fields begin with the one that is preferred; a later one
-/// overrides an earlier one.
-pub(crate) trait Writer {
+/// The highest maxmemory that an operator accepts in a field.
+pub(crate) struct Ceiling {
+    pub(crate) bytes: u64,
+    /// The words in front of the amount: `Plimsoll writes at most`.
+    pub(crate) reason: &'static str,
+}
+
+/// The operator of one API group. A component is named by the workload that the operator makes of it. Lists of fields begin
+/// with the one that is preferred; a later one overrides an earlier one.
+pub(crate) trait Operator: Sync {
+    /// Returns the API group of its resources.
+    fn group(&self) -> &'static str;
+
+    /// Returns the workloads that it would make, with its defaults.
+    fn expand(&self, resource: &Resource) -> Expansion;
+
+    /// Returns the resource that a child was made from.
+    fn resource_of(&self, child: &Value) -> Option<ObjectRef> {
+        controller(child).filter(|owner| owner.group() == self.group())
+    }
+
     /// Lists the fields that set a path of a component's Redis container, such as `resources.requests.memory`.
     fn value_fields(&self, resource: &Value, component: &str, path: &str) -> Vec<Field>;
 
@@ -16,6 +37,12 @@ pub(crate) trait Writer {
     /// Collects the parts of a resource that surely go into a component's Pod template, besides the image, resources and
     /// probes of its Redis container. Fields with a default are left out: spelling out a default restarts nothing.
     fn template_inputs(&self, resource: &Value, component: &str) -> Value;
+
+    /// Lists the keys of a spec below which a fix restarts no Pod.
+    fn keys_without_rollout(&self) -> &'static [&'static str];
+
+    /// Returns a merge patch that restarts all Pods and means nothing else. `stamp` is a map of one label.
+    fn restart_patch(&self, resource: &Value, stamp: &Value) -> Value;
 
     /// Returns the command that runs where the resource names none. Options are appended to it.
     fn default_command(&self, _resource: &Value) -> Option<Value> {
@@ -32,8 +59,13 @@ pub(crate) trait Writer {
         None
     }
 
-    /// Returns the highest maxmemory, in bytes, that the operator accepts in a field.
-    fn ceiling(&self, _resource: &Value, _field: &Field) -> Option<u64> {
+    /// Names the place for a directive of one component, where several share the field that Plimsoll writes.
+    fn unshared_directives(&self) -> Option<&'static str> {
+        None
+    }
+
+    /// Returns the bound on a maxmemory in a field.
+    fn ceiling(&self, _resource: &Value, _field: &Field) -> Option<Ceiling> {
         None
     }
 
@@ -43,7 +75,7 @@ pub(crate) trait Writer {
     }
 }
 
-impl dyn Writer {
+impl dyn Operator {
     /// Returns true if a component reads a field.
     pub(crate) fn reads(&self, resource: &Value, component: &str, field: &Field) -> bool {
         let fields = match field.via() {

@@ -1,10 +1,13 @@
-//! Writing to OpsTree's `Redis`, `RedisReplication`, `RedisSentinel` and `RedisCluster`.
+//! The fields of OpsTree's `Redis`, `RedisReplication`, `RedisSentinel` and `RedisCluster`.
 
 use serde_json::{Value, json};
 
-use super::field::{Field, Form, is_amount, is_timing, split_probe};
-use super::writer::{Writer, pick};
+use super::read;
 use crate::kubernetes::{json, list, text};
+use crate::operators::expansion::Expansion;
+use crate::operators::field::{Field, Form, is_amount, is_timing, split_probe};
+use crate::operators::operator::{Operator, pick};
+use crate::operators::resource::Resource;
 
 const IGNORED: &str = "/spec/kubernetesConfig/ignoreAnnotations";
 /// Annotations that the operator never copies.
@@ -14,7 +17,7 @@ const PLACEMENT: [&str; 4] = ["affinity", "tolerations", "nodeSelector", "securi
 /// Inputs that all servers of a resource share.
 const SHARED: [&str; 6] = ["env", "sidecars", "priorityClassName", "podSecurityContext", "TLS", "acl"];
 
-pub(super) struct OpsTree;
+pub(in crate::operators) struct OpsTree;
 
 /// The part of a resource that a component is made from.
 enum Part {
@@ -37,7 +40,26 @@ impl Part {
     }
 }
 
-impl Writer for OpsTree {
+impl Operator for OpsTree {
+    fn group(&self) -> &'static str {
+        "redis.redis.opstreelabs.in"
+    }
+
+    fn expand(&self, resource: &Resource) -> Expansion {
+        read::expand(resource)
+    }
+
+    fn keys_without_rollout(&self) -> &'static [&'static str] {
+        &["redisConfig", "ignoreAnnotations", "pdb"]
+    }
+
+    fn restart_patch(&self, resource: &Value, stamp: &Value) -> Value {
+        if json::at(resource, "/spec/sentinel").is_some_and(Value::is_object) {
+            return json!({"metadata": {"annotations": stamp}, "spec": {"sentinel": {"nodeSelector": stamp}}});
+        }
+        json!({"metadata": {"annotations": stamp}})
+    }
+
     fn value_fields(&self, resource: &Value, component: &str, path: &str) -> Vec<Field> {
         let is_probe = split_probe(path).is_some_and(|(probe, _)| probe != "startupProbe");
         let block = match (Part::of(resource, component), is_amount(path)) {
@@ -85,6 +107,10 @@ impl Writer for OpsTree {
             "RedisCluster" => Some("it is applied only when the cluster becomes Ready"),
             _ => Some("operators before v0.26.0 ignore it"),
         }
+    }
+
+    fn unshared_directives(&self) -> Option<&'static str> {
+        Some("the role's additionalRedisConfig")
     }
 
     fn ignored_annotations(&self) -> Option<&'static str> {

@@ -6,6 +6,8 @@ use crate::kubernetes::{Pointer, plain, text};
 
 /// The container paths of the memory amounts.
 const AMOUNTS: [&str; 2] = ["resources.requests.memory", "resources.limits.memory"];
+/// The handlers of a probe.
+pub(super) const HANDLERS: [&str; 4] = ["exec", "httpGet", "tcpSocket", "grpc"];
 /// The probes of a container, each with the name that Spotahome gives it.
 pub(super) const PROBES: [(&str, &str); 3] = [
     ("livenessProbe", "customLivenessProbe"),

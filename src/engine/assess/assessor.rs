@@ -1,0 +1,134 @@
+//! Everything besides a resource that its findings and fixes depend on.
+
+use serde_json::Value;
+
+use crate::engine::findings::derivation::derivation_for;
+use crate::engine::findings::evaluate::Scope;
+use crate::engine::mutate::bounds::Bounds;
+use crate::engine::resource::{Part, find_part};
+use crate::patch::ownership::owned::list_values;
+use crate::patch::ownership::{self, PastRevision};
+use crate::patch::resource::{Entries, Marked};
+use crate::patch::{Key, Mark};
+use crate::policy::{Policies, Policy};
+use crate::rules::{Context, Door, Lifecycle, OwnedValues};
+use crate::workload::Surroundings;
+
+/// The circumstances of an assessment. Callers change those of [`Assessor::new`] that they know better.
+#[derive(Clone, Copy)]
+pub(crate) struct Assessor<'p, 'a> {
+    pub(crate) policies: &'p Policies,
+    /// The policy for all components; `None` if each has the one that matches it.
+    pub(crate) policy: Option<&'p Policy>,
+    pub(crate) surroundings: Surroundings<'a>,
+    pub(crate) door: Door,
+    pub(crate) scope: Scope,
+    pub(crate) lifecycle: Lifecycle,
+    /// The Pod or claim that may hold data, in the words of messages.
+    pub(crate) leftover: Option<&'a str>,
+    /// The object before: the stored one, or the one whose Pods still run.
+    pub(crate) stored: Option<&'a Value>,
+    /// The components of `stored`.
+    pub(crate) old: &'a [Part],
+    /// The earlier revision to which an update goes back.
+    pub(crate) revision: Option<&'a PastRevision>,
+    /// The values that count as owned.
+    pub(crate) owned: Owned<'a>,
+    /// True if the memory requests of `stored` stay unless they are owned or adopted.
+    pub(crate) keeps_requests: bool,
+    /// The maxmemory values that a rollout may not lose.
+    pub(crate) bounds: Option<&'a Bounds<'a>>,
+    pub(crate) room: Room,
+    /// True if the governing Service can still be made headless.
+    pub(crate) service_is_new: bool,
+}
+
+/// The source of the owned values.
+#[derive(Clone, Copy)]
+pub(crate) enum Owned<'a> {
+    /// The mark of the object.
+    AsMarked,
+    /// Those of a Pod template that is being patched.
+    InTemplate(&'a OwnedValues),
+    /// Those of an operator's resource that is being patched.
+    InFields(&'a Marked),
+}
+
+/// How a fix that raises memory is checked against the namespace.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Room {
+    Unchecked,
+    /// All Pods come on top of what the quotas have given out.
+    ForNewPods,
+    /// The Pods replace those of the stored object.
+    ForRollout,
+}
+
+impl<'p, 'a> Assessor<'p, 'a> {
+    /// Returns the assessor of something new at admission. It runs all rules and withholds no fix.
+    pub(crate) fn new(policies: &'p Policies, surroundings: Surroundings<'a>) -> Self {
+        Self {
+            policies,
+            policy: None,
+            surroundings,
+            door: Door::Admission,
+            scope: Scope::All,
+            lifecycle: Lifecycle::Creating,
+            leftover: None,
+            stored: None,
+            old: &[],
+            revision: None,
+            owned: Owned::AsMarked,
+            keeps_requests: false,
+            bounds: None,
+            room: Room::Unchecked,
+            service_is_new: false,
+        }
+    }
+
+    pub(crate) fn is_new(&self) -> bool {
+        self.lifecycle == Lifecycle::Creating
+    }
+
+    pub(crate) fn policy_of(&self, resource: &Value, part: &Part) -> &'p Policy {
+        self.policy.unwrap_or_else(|| part.policy(self.policies, resource))
+    }
+
+    /// Builds the context that the rules get with a component.
+    pub(crate) fn context(&self, resource: &Value, part: &Part) -> Context<'a> {
+        let owned = match (self.owned, &part.expanded) {
+            (Owned::InTemplate(owned), _) => owned.clone(),
+            (_, None) => ownership::owned_values(resource),
+            (_, Some(_)) => {
+                let Marked { owned, waiting } = self.marked(resource);
+                list_values(&self.mark_of(resource, part, &owned), &self.mark_of(resource, part, &waiting))
+            }
+        };
+        Context::new(self.door, self.lifecycle, derivation_for(self.policy_of(resource, part), resource))
+            .owned(owned)
+            .old(find_part(self.old, part.name()).map(|old| &*old.model))
+            .data_holder(self.leftover.map(str::to_owned))
+            .service_is_new(self.service_is_new)
+    }
+
+    /// Returns the owned fields of an operator's resource.
+    pub(crate) fn marked(&self, resource: &Value) -> Marked {
+        match self.owned {
+            Owned::InFields(marked) => marked.clone(),
+            Owned::AsMarked | Owned::InTemplate(_) => Marked::of(resource),
+        }
+    }
+
+    /// Translates the entries that a component reads, or read when they were written, to the keys of its container.
+    pub(crate) fn mark_of(&self, resource: &Value, part: &Part, entries: &Entries) -> Mark {
+        let mut mark = Mark::default();
+        let Some(container) = part.container() else { return mark };
+        for (field, entry) in entries {
+            if self.stored.into_iter().chain([resource]).any(|state| part.reads(state, field)) {
+                let key = Key { container: container.name.clone(), path: field.container_path() };
+                mark.entries.insert(key, entry.clone());
+            }
+        }
+        mark
+    }
+}

@@ -1,0 +1,75 @@
+//! The one assessment, for every door and every kind of resource: run the rules on each component, withhold the fixes that
+//! could do harm, and word what is left.
+
+pub(super) mod assessment;
+pub(super) mod assessor;
+
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use self::assessment::Assessment;
+use self::assessor::Assessor;
+use super::findings::evaluate::{Scope, evaluate};
+use super::resource::{Part, Resource};
+use crate::rules::{Fix, Scene};
+use crate::workload::Workload;
+
+impl<'p> Assessor<'p, '_> {
+    /// Lists the findings on all components, with places and fixes in the terms of the resource.
+    pub(crate) fn assess(&self, resource: Resource) -> Vec<Assessment<'p>> {
+        let mut found = Vec::new();
+        for (index, part) in resource.parts.iter().enumerate() {
+            let own = self.assess_part(resource.object, part);
+            found.extend(own.into_iter().map(|one| Assessment { part: index, ..one }));
+        }
+        match resource.parts {
+            [Part { model, expanded: None }] => self.fit_to_template(&mut found, resource.object, model),
+            _ => self.fit_to_fields(&mut found, resource),
+        }
+        found
+    }
+
+    /// The same for a plain workload.
+    pub(crate) fn assess_workload(&self, object: &Value, model: &Arc<Workload>) -> Vec<Assessment<'p>> {
+        self.assess(Resource { object, parts: &[Part::plain(Arc::clone(model))] })
+    }
+
+    /// Runs the rules on a component, and withholds the fixes that could harm what runs.
+    fn assess_part(&self, resource: &Value, part: &Part) -> Vec<Assessment<'p>> {
+        let (policy, context, object) =
+            (self.policy_of(resource, part), self.context(resource, part), part.object(resource));
+        let inventory = self.surroundings.inventory;
+        let mut found = match &part.expanded {
+            None => evaluate(policy, &Scene::new(&context, &part.model, object, inventory), self.scope),
+            Some(expanded) => {
+                let inventory = expanded.component.inventory(inventory);
+                let scene = Scene::new(&context, &part.model, object, &inventory);
+                evaluate(policy, &scene.in_resource(&expanded.component), self.scope)
+            }
+        };
+        self.keep_requests(&mut found, resource, part);
+        for one in &mut found {
+            if let Some(bounds) = self.bounds {
+                bounds.adjust_fix(one, &part.model);
+            }
+            one.check_delivery(&context.owned);
+        }
+        found
+    }
+
+    /// Checks the room for the fixes of a plain workload, and words them.
+    fn fit_to_template(&self, found: &mut [Assessment], object: &Value, model: &Workload) {
+        self.check_room(found, object, model);
+        for one in found {
+            let Some(fix) = &mut one.finding.fix else { continue };
+            if let Some(caveat) = one.caveat {
+                fix.description = format!("{}; {caveat}", fix.description);
+            }
+            // `fix` may still write the directive into a ConfigMap.
+            if !one.is_delivered && self.scope == Scope::All {
+                *fix = Fix::display(fix.by_hand.as_ref().unwrap_or(&fix.description));
+            }
+        }
+    }
+}

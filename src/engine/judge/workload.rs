@@ -1,0 +1,105 @@
+//! The findings on one component, each with the action that admission takes when its object is created.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::at_rest::with_assessor;
+use super::creation::Creation;
+use super::unapplied::why_unapplied;
+use crate::engine::assess::assessment::Assessment;
+use crate::engine::assess::assessor::Assessor;
+use crate::engine::findings::charts::ChartWording;
+use crate::engine::request::maker::{as_its_maker_leaves_it, maker_kind};
+use crate::engine::resource::{Part, Resource};
+use crate::engine::verdict::{Judged, ObjectPatch};
+use crate::kubernetes::{Inventory, ObjectRef};
+use crate::patch;
+use crate::patch::resource::write_fields;
+use crate::policy::{Action, Policies, Target};
+use crate::rules::{Applicability, Edit, Fix};
+use crate::workload::Workload;
+
+/// Judges a workload that nobody is applying: a manifest as its CREATE would be, an object that a cluster has stored
+/// (it has a uid), or of which servers were asked, as what runs. `object` is the object that `workload` was read from. The
+/// action is what admission does when it is created.
+#[must_use]
+pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<Judged> {
+    let part = Part::plain(Arc::new(as_its_maker_leaves_it(workload, object).into_owned()));
+    let policy = Some(policies.of(&Target::workload(workload, object)));
+    let resource = Resource { object, parts: &[part] };
+    with_assessor(policies, resource, inventory, |assessor| judge_first(&Assessor { policy, ..assessor }, resource))
+}
+
+/// Judges the first component of a resource. The others may share its fields.
+pub(super) fn judge_first(assessor: &Assessor, resource: Resource) -> Vec<Judged> {
+    let (policies, object) = (assessor.policies, resource.object);
+    let mut found = assessor.assess(resource);
+    found.retain(|one| one.part == 0);
+    let (Some(part), false) = (resource.parts.first(), found.is_empty()) else { return Vec::new() };
+    let creation = if part.component().is_some_and(|component| component.is_twin) {
+        Creation::default()
+    } else {
+        Creation::simulate(policies, object, part, assessor.surroundings, assessor.lifecycle)
+    };
+    let chart = ChartWording::of(assessor, resource);
+    let mut judged = Vec::with_capacity(found.len());
+    for mut one in found {
+        let action = creation.action_for(&one, part);
+        if action == Action::Off {
+            continue;
+        }
+        let is_explained = action != Action::Mutate && assessor.stored.is_none();
+        let unapplied = if is_explained { why_unapplied(policies, &one, object) } else { None };
+        match &chart {
+            Some(chart) if action == Action::Mutate => chart.add_alternative(&mut one.finding),
+            Some(chart) => chart.rewrite(&mut one.finding),
+            None => {}
+        }
+        if maker_kind(object).is_some() {
+            one.finding.fix = one.finding.fix.map(|fix| Fix::display(&fix.description));
+        }
+        let patches = build_patches(&one, &part.model, object, assessor.surroundings.inventory);
+        let suppressed_by = one.exception(policies);
+        judged.push(
+            Judged { patches, unapplied, ..Judged::new(one.into_finding(), action, suppressed_by) }.warn_of_no_room(),
+        );
+    }
+    judged
+}
+
+/// The fix of a finding as one patch for each object that it touches, without a mark.
+fn build_patches(one: &Assessment, workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<ObjectPatch> {
+    let finding = &one.finding;
+    let Some(fix) = finding.fix.as_ref().filter(|fix| fix.applicability != Applicability::Display) else {
+        return Vec::new();
+    };
+    let mut targets: BTreeMap<ObjectRef, &Value> = BTreeMap::new();
+    for edit in &fix.edits {
+        let name = match edit {
+            Edit::Set { object: Some(object), .. } => object,
+            _ => &finding.workload,
+        };
+        let before = if *name == finding.workload { Some(object) } else { inventory.object(name).found() };
+        if let Some(before) = before {
+            targets.insert(name.clone(), before);
+        }
+    }
+    let mut patches = Vec::with_capacity(targets.len());
+    for (name, before) in targets {
+        let after = if one.writes.is_empty() {
+            let mut after = before.clone();
+            patch::apply_fix(&mut after, Some(workload), finding).ok().map(|_| after)
+        } else {
+            write_fields(before, one.writes.iter().map(|write| (&write.field, &write.value)))
+        };
+        let Some(after) = after else { continue };
+        let mut patch = patch::diff(before, &after);
+        patch.shrink_to_fit(); // A report holds thousands.
+        if !patch.is_empty() {
+            patches.push(ObjectPatch { object: name, patch });
+        }
+    }
+    patches
+}

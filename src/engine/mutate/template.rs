@@ -1,0 +1,235 @@
+//! The patch of a Pod template: a rollout gets all Safe fixes of its policy; other updates only get owned values restored.
+//! Under `warn` and `observe` a rollout gets only those, too.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::bounds::Bounds;
+use super::kept::keep_owned;
+use super::owned::{restore_unseen, restores_previous};
+use super::patched::Mutation;
+use super::record::record_rollout;
+use crate::engine::assess::assessment::Assessment;
+use crate::engine::assess::assessor::{Assessor, Owned};
+use crate::engine::findings::charts::ChartWording;
+use crate::engine::findings::evaluate::Scope;
+use crate::engine::request::review::Review;
+use crate::engine::resource::{Part, Resource};
+use crate::engine::validate::ratchet::part_at_last_rollout;
+use crate::kubernetes::{Inventory, KindRole, Lookup, field, is_updated_in_place, json};
+use crate::patch::ownership::{self, ObjectStates, Record, Rollout, Update};
+use crate::patch::{self, Entry, Evaluation, Key, MARK_ANNOTATION, Mark};
+use crate::policy::{Mode, Policies, Policy};
+use crate::rules::{Door, Edit, Finding, Lifecycle};
+use crate::workload::{Surroundings, Workload};
+
+/// Returns the changes to a workload; `None` if the fixes do not settle.
+pub(super) fn patch_template<'p>(policies: &'p Policies, mut review: Review) -> Option<Mutation<'p>> {
+    let received = &review.request.object;
+    let Some(part) = review.new.pop() else { return Some(take_back(policies, review)) };
+    let policy = part.policy(policies, received);
+    if !may_be_patched(&part.model) || (policies.mode(policy) != Mode::Enforce && !review.has_owned_values()) {
+        return Some(Mutation::default());
+    }
+    let rollout = match review.update.take() {
+        Some(Update::Unchanged(kept)) => return Some(Mutation::storing(kept)),
+        Some(Update::Rollout(rollout)) => rollout,
+        None => begin_rollout(received, review.past.lifecycle),
+    };
+    patch_rollout(policies, policy, &review, part.model, rollout)
+}
+
+/// Returns the changes at a rollout. `workload` is the model of the object as received.
+fn patch_rollout<'p>(
+    policies: &'p Policies,
+    policy: &'p Policy,
+    review: &Review,
+    workload: Arc<Workload>,
+    mut rollout: Rollout,
+) -> Option<Mutation<'p>> {
+    let (received, stored) = (&*review.request.object, review.past.object.as_deref());
+    let states = ObjectStates { received, stored: stored.unwrap_or(received) };
+    let revision = stored.and_then(|stored| Record::revision_returned_to(stored, received));
+    if let Some(revision) = &revision {
+        rollout.keep_revision(&states, revision);
+    }
+    // A ConfigMap may say otherwise by now.
+    let at_rollout = part_at_last_rollout(review);
+    let old = at_rollout.as_ref().map_or(review.old.as_slice(), std::slice::from_ref);
+    let bounds = Bounds {
+        policy,
+        old: old.first().map(|old| &*old.model),
+        is_old_uncertain: at_rollout.is_none() && old.iter().any(|old| !old.model.outside_facts().is_empty()),
+        revision: revision.as_ref(),
+        is_marked: stored.is_some_and(|stored| field(stored, "/metadata/annotations", MARK_ANNOTATION).is_some()),
+    };
+    if policies.mode(policy) != Mode::Enforce
+        || stored.is_some_and(|stored| is_updated_in_place(stored, &rollout.object))
+    {
+        let model = keep_owned(&mut rollout, &bounds, &states, review.surroundings);
+        write_mark(&mut rollout, model.as_deref(), review)?;
+        return Some(Mutation::storing(rollout.object));
+    }
+    let surroundings = review.surroundings;
+    if review.past.lifecycle == Lifecycle::Creating {
+        rollout.waiting = awaited_directives(policy, &workload, surroundings.inventory);
+    }
+    review.assessor(policies).return_requests(&mut rollout);
+    restore_unseen(policy, &mut rollout, &states, surroundings);
+    let model = read_again(workload, received, &rollout, surroundings);
+    let owned = rollout.owned_values();
+    let assessor = Assessor {
+        policy: Some(policy),
+        scope: Scope::Builtin,
+        old,
+        revision: bounds.revision,
+        owned: Owned::InTemplate(&owned),
+        bounds: stored.and(Some(&bounds)),
+        ..review.assessor(policies)
+    };
+    apply_fixes(&assessor, review, model, rollout)
+}
+
+/// Applies the policy's fixes until none is left. `model` is that of the rollout's object.
+fn apply_fixes<'p>(
+    assessor: &Assessor<'p, '_>,
+    review: &Review,
+    mut model: Option<Arc<Workload>>,
+    mut rollout: Rollout,
+) -> Option<Mutation<'p>> {
+    let mut left = Vec::new();
+    let Rollout { object, carried, mark, .. } = &mut rollout;
+    let fixed = patch::apply_to_fixpoint(object, mark, carried, &mut |object, fixed| {
+        if !fixed.is_empty() {
+            model = model.take().and_then(|model| model_after_fixes(model, fixed, object, assessor.surroundings));
+        }
+        let parts = Vec::from_iter(model.clone().map(Part::plain));
+        let resource = Resource { object, parts: &parts };
+        left = assessor.assess(resource);
+        let due = left.extract_if(.., |one| one.is_due(assessor.policies)).map(Assessment::into_finding).collect();
+        left.retain(|one| one.reported_with().is_some());
+        ChartWording::rewrite_all(assessor, resource, &mut left);
+        Evaluation { workload: model.clone(), findings: due }
+    });
+    if !fixed.converged {
+        return None;
+    }
+    let mark = write_mark(&mut rollout, model.as_deref(), review)?;
+    let mut fixed = fixed.applied;
+    fixed.retain(|finding| !restores_previous(finding, &rollout.object, &rollout.carried, &mark));
+    Some(Mutation { fixed, left, ..Mutation::storing(rollout.object) })
+}
+
+/// The model once these findings were fixed. Most fixes change what no configuration depends on: then nothing is read again.
+fn model_after_fixes(
+    mut model: Arc<Workload>,
+    fixed: &[Finding],
+    object: &Value,
+    surroundings: Surroundings,
+) -> Option<Arc<Workload>> {
+    let mut edits = fixed.iter().filter_map(|finding| finding.fix.as_ref()).flat_map(|fix| &fix.edits);
+    let only_amounts = edits.all(|edit| matches!(edit, Edit::Set { at, .. } if model.is_resource_field(at)));
+    if only_amounts && Arc::make_mut(&mut model).refresh_resources(object) {
+        return Some(model);
+    }
+    surroundings.read_draft(object)
+}
+
+/// Writes the mark and the record of a rollout into its object, and returns the mark. `None` if it is too large to be read
+/// again: the next update would take our values away.
+fn write_mark(rollout: &mut Rollout, model: Option<&Workload>, review: &Review) -> Option<Mark> {
+    let mark = rollout.mark_to_store(&|key| may_be_set(model, key));
+    let object = &mut rollout.object;
+    if mark != Mark::of(object) {
+        mark.write(object);
+    }
+    if let Some(model) = model {
+        record_rollout(object, model, review.past.object.as_ref(), review.surroundings);
+    }
+    (Mark::of(object).entries.len() >= mark.entries.len()).then_some(mark)
+}
+
+/// The rollout of a workload of which nothing is stored.
+fn begin_rollout(received: &Value, lifecycle: Lifecycle) -> Rollout {
+    let mark = ownership::still_owned(received);
+    match lifecycle {
+        Lifecycle::Creating => ownership::roll_out(received, mark),
+        // It exists already, whatever the request says: nothing in it counts as owned.
+        Lifecycle::MayHoldData => {
+            let none = Mark::default();
+            Rollout { object: received.clone(), carried: none.clone(), waiting: none, mark }
+        }
+    }
+}
+
+/// Removes the owned server values when an update leaves a workload without Redis.
+fn take_back<'p>(policies: &Policies, review: Review) -> Mutation<'p> {
+    let is_enforced =
+        review.old.iter().any(|old| policies.mode(old.policy(policies, &review.request.object)) == Mode::Enforce);
+    let is_undecided = review.is_undecided();
+    match review.update {
+        // A policy may have dropped the image from its `images`. That alone must not restart the server.
+        Some(Update::Unchanged(kept)) => Mutation::storing(kept),
+        Some(Update::Rollout(Rollout { mut object, .. })) if is_enforced && !is_undecided => {
+            Mark::remove(&mut object);
+            Mutation::storing(object)
+        }
+        _ => Mutation::default(),
+    }
+}
+
+/// Not what an operator would write again; nor containers whose names a mark could not tell apart: the API server refuses them.
+fn may_be_patched(workload: &Workload) -> bool {
+    let mut seen = BTreeSet::new();
+    let mut names = workload.containers.iter().map(|container| &container.name);
+    workload.operator.is_none() && names.all(|name| !name.is_empty() && !name.contains('/') && seen.insert(name))
+}
+
+/// The directives that a new workload would get if all its configuration were visible: a ConfigMap may come a moment
+/// later. We may add them at the next rollout.
+fn awaited_directives(policy: &Policy, workload: &Workload, inventory: &dyn Inventory) -> Mark {
+    let mut awaited = Mark::default();
+    if !workload.references.iter().any(|lookup| is_unseen_configuration(lookup, inventory)) {
+        return awaited;
+    }
+    for setting in policy.active_at(Door::Admission).filter(|setting| setting.fixes_workload()) {
+        let Some(name) = setting.info.adds_directive else { continue };
+        for server in workload.servers() {
+            if server.config.as_ref().is_some_and(|config| config.directive(name).is_unknown()) {
+                awaited.entries.insert(Key::directive(&server.name, name), Entry::awaited());
+            }
+        }
+    }
+    awaited
+}
+
+/// Whether a look-up names a configuration object that was not found.
+fn is_unseen_configuration(lookup: &Lookup, inventory: &dyn Inventory) -> bool {
+    let is_configuration = lookup.kind().is_some_and(|kind| kind.role == KindRole::Configuration);
+    matches!(lookup, Lookup::Object(_)) && is_configuration && inventory.look(lookup).found().is_none()
+}
+
+/// Whether somebody sets a directive, as far as that can be seen.
+fn may_be_set(workload: Option<&Workload>, key: &Key) -> bool {
+    let server = workload.and_then(|workload| workload.containers.iter().find(|server| server.name == key.container));
+    server.and_then(|server| server.config.as_ref()).is_none_or(|config| !config.directive(&key.path).is_unset())
+}
+
+/// The model of a rollout's object, which differs from the one that `workload` was read from only by owned values.
+fn read_again(
+    workload: Arc<Workload>,
+    read: &Value,
+    rollout: &Rollout,
+    surroundings: Surroundings,
+) -> Option<Arc<Workload>> {
+    let mut model =
+        if json::equal(read, &rollout.object) { workload } else { surroundings.read_draft(&rollout.object)? };
+    for container in &mut Arc::make_mut(&mut model).containers {
+        if rollout.had_limit(&container.name) {
+            container.memory.default_unseen = None; // No LimitRange gave one when we did, so none was looked up.
+        }
+    }
+    Some(model)
+}

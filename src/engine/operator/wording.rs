@@ -1,0 +1,175 @@
+//! The last step of an assessment: a finding on a component is moved to the resource, and its fix is worded from the edits,
+//! the fields and the obstacle.
+
+use serde_json::Value;
+
+use crate::engine::assess::assessment::{Assessment, Obstacle, Write};
+use crate::engine::assess::assessor::Assessor;
+use crate::engine::resource::{Expanded, Part, Resource};
+use crate::kubernetes::{Place, Pointer, plain};
+use crate::operators::{CONTAINER, Component, Switch, field_name};
+use crate::rules::{self, ALSO_HERE, Door, Edit, Finding, Fix, ResourceFix};
+
+impl Assessor<'_, '_> {
+    /// Words a finding in the terms of its resource. The edits of its fix stay those of the component.
+    pub(super) fn word_for_resource(&self, one: &mut Assessment, resource: Resource) {
+        let Some(part) = resource.parts.get(one.part) else { return };
+        let Some(expanded) = part.expanded.as_deref() else { return };
+        let description = match one.writes.first() {
+            Some(write) => self.describe_write(one, write, resource, part),
+            None => self.advise(one, resource, part),
+        };
+        if !one.is_delivered {
+            one.writes.clear();
+        }
+        if let (Some(fix), Some(description)) = (&mut one.finding.fix, description) {
+            *fix = if one.writes.is_empty() {
+                Fix { needs: fix.needs.take(), ..Fix::display(&description) }
+            } else {
+                Fix { description, by_hand: None, ..fix.clone() }
+            };
+        }
+        // The API server cuts a long warning, and the fix names the field already.
+        let names_field = self.door != Door::Admission || one.writes.is_empty();
+        move_to_resource(&mut one.finding, &expanded.component, names_field);
+    }
+
+    /// Describes a fix that sets a field.
+    fn describe_write(&self, one: &Assessment, write: &Write, resource: Resource, part: &Part) -> Option<String> {
+        let (fix, Expanded { operator, component, .. }) = (one.finding.fix.as_ref()?, part.expanded.as_deref()?);
+        if !one.is_delivered && fix.by_hand.is_some() && reads_own_file_last(part, component) {
+            return fix.by_hand.clone();
+        }
+        let (field, path) = (&write.field, write.field.path());
+        let description = match (&write.value, one.added_directive()) {
+            (Value::String(value), Some(name)) => {
+                let sum = explain_sum(one, write, part).map_or(String::new(), |sum| format!(" ({sum})"));
+                let option = if field.is_live() { "" } else { "--" };
+                format!("add `{option}{name} {value}` to {path}{sum}")
+            }
+            _ if field.via().is_some() => format!("in {path}, {}", fix.description),
+            _ => self.describe(one, &format!(" in {path}"), resource, part)?,
+        };
+        Some(match operator.condition(resource.object, field) {
+            Some(condition) => format!("{description}, but {condition}"),
+            None => description,
+        })
+    }
+
+    /// Describes a fix that a person has to make.
+    fn advise(&self, one: &Assessment, resource: Resource, part: &Part) -> Option<String> {
+        let (edits, component) = (&one.finding.fix.as_ref()?.edits, part.component()?);
+        match (&one.obstacle, edits.as_slice()) {
+            (Some(Obstacle::RefusedLine(line)), _) => {
+                Some(format!("first correct {}: it is refused, and no later line is sent", field_name(line)))
+            }
+            (Some(Obstacle::Other(why)), [Edit::Directive { name, value, .. }]) if one.added_directive().is_some() => {
+                Some(format!("set `{name} {value}`; {why}"))
+            }
+            (Some(Obstacle::Other(why)), _) => Some(format!("{}; {why}", self.describe(one, "", resource, part)?)),
+            (None, _) => {
+                if let Some(Switch { field, value, .. }) = find_switch(&one.finding, component) {
+                    return Some(format!("set {} to {value}", field_name(field)));
+                }
+                let steps: Option<Vec<String>> = edits.iter().map(|edit| describe_edit(edit, component)).collect();
+                match steps {
+                    Some(steps) if !steps.is_empty() => Some(steps.join(", and ")),
+                    _ => self.describe(one, "", resource, part),
+                }
+            }
+        }
+    }
+
+    /// Returns the rule's own description, with `place` naming the field that is set.
+    fn describe(&self, one: &Assessment, place: &str, resource: Resource, part: &Part) -> Option<String> {
+        let fix = one.finding.fix.as_ref()?;
+        let resources = part.component()?.field_of(&Pointer::new(CONTAINER).key("resources"));
+        let terms = ResourceFix {
+            context: &self.context(resource.object, part),
+            workload: &part.model,
+            finding: &one.finding,
+            resources: &resources.map_or_else(|| "resources".to_owned(), |field| field_name(&field)),
+            place,
+            pods: part.pods(),
+            is_early: self.is_early(one, resource),
+        };
+        let setting = one.policy.active_at(self.door).find(|setting| one.finding.rule == *setting.info.id);
+        let own = setting.and_then(|setting| setting.check.describe_in_resource(&terms));
+        let description = own.unwrap_or_else(|| format!("{}{place}", fix.description));
+        Some(match one.caveat {
+            Some(caveat) => format!("{description}; {caveat}"),
+            None => description,
+        })
+    }
+}
+
+/// Returns true if the last configuration file of a server is in a ConfigMap of the user's.
+fn reads_own_file_last(part: &Part, component: &Component) -> bool {
+    let last = part.server().and_then(|server| server.config.as_ref()?.files.last());
+    last.is_some_and(|file| file.object.kind == "ConfigMap" && !component.makes(&file.object))
+}
+
+fn explain_sum(one: &Assessment, write: &Write, part: &Part) -> Option<String> {
+    let limit = &write.derived.as_ref()?.limit;
+    Some(one.policy.derivation.sum(&part.model, part.server()?, write.maxmemory()?, limit))
+}
+
+fn describe_edit(edit: &Edit, component: &Component) -> Option<String> {
+    match edit {
+        Edit::Set { object: None, at, value } if !value.is_object() && !value.is_array() => {
+            Some(format!("set {} to {}", field_name(&component.field_of(at)?), plain(value)))
+        }
+        Edit::Set { .. } => None,
+        Edit::Directive { name, value, .. } => {
+            Some(format!("set `{name} {value}` in {}", field_name(component.directives.as_ref()?)))
+        }
+    }
+}
+
+fn locate(finding: &Finding, component: &Component) -> Place {
+    let in_resource = |field: &Pointer| Place::new(component.resource.clone(), field.clone());
+    if let Some(switch) = find_switch(finding, component) {
+        return in_resource(&switch.field);
+    }
+    let place = component.locate(&finding.at);
+    let adds_directive = rules::entry(&finding.rule).is_some_and(|entry| entry.info.adds_directive.is_some())
+        || finding.fix.iter().flat_map(|fix| &fix.edits).any(|edit| matches!(edit, Edit::Directive { .. }));
+    match &component.directives {
+        Some(field) if adds_directive && component.is_home(&place) => in_resource(field),
+        _ => place,
+    }
+}
+
+/// The field that turns on what the finding misses, if the operator can provide that.
+fn find_switch<'c>(finding: &Finding, component: &'c Component) -> Option<&'c Switch> {
+    let feature = rules::entry(&finding.rule)?.feature?;
+    component.switches.iter().find(|switch| switch.feature == feature)
+}
+
+/// Moves a finding's identity and places to the resource. Its message then begins with the component and the field, in place
+/// of a container that the user never named.
+fn move_to_resource(finding: &mut Finding, component: &Component, names_field: bool) {
+    if finding.workload == component.resource {
+        return; // A rule of the group `operators` speaks of the resource already.
+    }
+    finding.at = locate(finding, component);
+    for related in &mut finding.related {
+        related.place = component.locate(&related.place);
+    }
+    // One field may decide several places of a component.
+    finding.related.retain(|related| related.label != ALSO_HERE || related.place != finding.at);
+    let mut name = match component.twins.len() {
+        0 => component.name.clone(),
+        more => format!("{} and {more} more", component.name),
+    };
+    if names_field && finding.at.object == component.resource && !component.is_home(&finding.at) {
+        name = format!("{name}, {}", field_name(&finding.at.at));
+    }
+    finding.message = match finding.after_container(component.container_name()) {
+        Some(rest) if rest.starts_with(':') => format!("{name}{rest}"),
+        Some(rest) => format!("{name}: its container{rest}"),
+        None => format!("{name}: {}", finding.message),
+    };
+    finding.subject = component.subject(&finding.subject);
+    finding.workload = component.resource.clone();
+}

@@ -1,0 +1,116 @@
+//! The look-ups that a review still needs.
+
+use std::collections::BTreeSet;
+
+use super::kind::RequestKind;
+use super::needs::{self, LookupNeeds};
+use super::past::{past_lookups, request_for};
+use super::related::{self, RelatedWorkload};
+use super::review::Review;
+use crate::engine::capacity::lookups::{capacity_lookups, shortage_lookup};
+use crate::engine::capacity::namespace::namespace_lookups;
+use crate::engine::operator::carry::Carried;
+use crate::engine::resource::{Part, find_part};
+use crate::engine::verdict::Hook;
+use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen};
+use crate::patch::ownership::Update;
+use crate::patch::resource::Marked;
+use crate::policy::{Mode, Policies, Policy, Target};
+use crate::rules::Existing;
+
+impl Review<'_> {
+    /// What has to be looked up before this can be decided, all at once: nothing on which the verdict of this hook under
+    /// these policies does not depend. What that tells may ask for more.
+    pub(crate) fn missing(&self, policies: &Policies) -> Vec<Lookup> {
+        if self.passes || (self.hook == Hook::Mutate && !self.may_be_fixed(policies)) {
+            return Vec::new();
+        }
+        let mut wanted: BTreeSet<Lookup> = self.undecided.iter().chain(&self.sentinel_lookups).cloned().collect();
+        if self.kind.is_workload() {
+            for part in &self.new {
+                self.component_lookups(policies, part, &mut wanted);
+            }
+            if self.operator.is_some() {
+                self.field_lookups(policies, &mut wanted);
+            }
+        } else if self.kind.is_judged_by_workloads() {
+            self.neighbour_lookups(policies, &mut wanted);
+        }
+        wanted.remove(&Lookup::Object(ObjectRef::of(&self.request.object)));
+        wanted.retain(|lookup| matches!(self.surroundings.look(lookup), Seen::Unknown(_)));
+        wanted.into_iter().collect()
+    }
+
+    /// Whether a mutation may do more than put owned values back.
+    fn may_be_fixed(&self, policies: &Policies) -> bool {
+        let request = self.request;
+        needs::may_be_patched(self.kind, request, policies)
+            && self
+                .operator
+                .is_none_or(|it| !Carried::new(it, request.old.as_deref(), &request.object).rolling.is_empty())
+    }
+
+    fn component_lookups(&self, policies: &Policies, part: &Part, wanted: &mut BTreeSet<Lookup>) {
+        let (inventory, request) = (self.surroundings.inventory, request_for(part, self.request));
+        let policy = part.policy(policies, &self.request.object);
+        let mut needs = LookupNeeds::of_hook(self.hook, policies, policy, self.request);
+        match self.hook {
+            Hook::Mutate => wanted.extend(self.owners.iter().cloned().map(Lookup::Object)),
+            Hook::Validate => wanted.extend(shortage_lookup(self.kind, self.request)),
+        }
+        if self.hook == Hook::Mutate && policies.mode(policy) != Mode::Enforce && !self.has_owned_values() {
+            // Only owned values are written. An owner may have some, or the revision of Pods that still run.
+            if self.kind == RequestKind::Workload && self.operator.is_none() {
+                needs.claims = false;
+                wanted.extend(past_lookups(&request, inventory, &needs));
+            }
+            return;
+        }
+        let reads_old = self.hook == Hook::Validate || self.depends_on_old(policy, &needs);
+        let old = if reads_old { find_part(&self.old, part.name()) } else { None };
+        for part in old.into_iter().chain([part]) {
+            wanted.extend(part.lookups(inventory, |lookup| needs.include(lookup)));
+        }
+        wanted.extend(needs.lists(&request.target.namespace));
+        if self.kind != RequestKind::Workload {
+            return;
+        }
+        wanted.extend(past_lookups(&request, inventory, &needs));
+        if self.operator.is_some() && self.request.old.is_none() && needs.pods {
+            wanted.insert(Lookup::Object(request.target.clone())); // It may have outlived an earlier resource.
+        }
+        if !matches!(self.update, Some(Update::Unchanged(_))) && needs::fixes_amounts(policy) {
+            wanted.extend(capacity_lookups(self.hook, &request, &part.model, inventory));
+        }
+    }
+
+    /// Adds the look-ups for the owned fields of an operator's resource.
+    fn field_lookups(&self, policies: &Policies, wanted: &mut BTreeSet<Lookup>) {
+        let request = self.request;
+        let (marked, brought) =
+            (Marked::of(request.old.as_ref().unwrap_or(&request.object)), Marked::of(&request.object));
+        // An owned amount is taken out and fixed again, so the components as received don't tell what is raised.
+        if marked.owned.keys().chain(brought.owned.keys()).any(|field| field.name().starts_with("resources.")) {
+            wanted.extend(namespace_lookups(&request.target.namespace, self.surroundings.inventory));
+        }
+        if self.hook == Hook::Mutate {
+            wanted.extend(self.assessor(policies).lookups_for_live(&marked));
+        }
+    }
+
+    /// Whether a patch depends on what the workload had before: an owned directive waits until that is gone, or a new
+    /// one may not be lower.
+    fn depends_on_old(&self, policy: &Policy, needs: &LookupNeeds) -> bool {
+        let waits = matches!(&self.update, Some(Update::Rollout(rollout)) if !rollout.waiting.entries.is_empty());
+        waits || self.operator.is_some() || (needs.claims && policy.derivation.existing != Existing::Keep)
+    }
+
+    fn neighbour_lookups(&self, policies: &Policies, wanted: &mut BTreeSet<Lookup>) {
+        wanted.extend(related::workload_lookups(&self.request.target.namespace));
+        for RelatedWorkload { workload, object } in &self.related {
+            let policy = policies.of(&Target::workload(workload, object));
+            let needs = LookupNeeds::of_hook(self.hook, policies, policy, self.request);
+            wanted.extend(workload.references.iter().filter(|lookup| needs.include(lookup)).cloned());
+        }
+    }
+}

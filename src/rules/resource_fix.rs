@@ -1,0 +1,28 @@
+//! The names by which the user of an operator's resource knows a workload, for the rules that word a fix with them.
+
+use super::context::Context;
+use super::finding::Finding;
+use crate::workload::{Container, Workload};
+
+/// A finding on a component. The type is public for [`Check`](crate::rules::Check), but has no public path.
+pub struct ResourceFix<'a> {
+    pub(crate) context: &'a Context<'a>,
+    pub(crate) workload: &'a Workload,
+    pub(crate) finding: &'a Finding,
+    /// The field that holds the container's requests and limits: `spec.redis.resources`.
+    pub(crate) resources: &'a str,
+    /// The words that name the field which the fix sets: ` in spec.redis.resources.limits.memory`; empty for advice.
+    pub(crate) place: &'a str,
+    /// The Pods of the component and of its twins; `None` if that is unknown.
+    pub(crate) pods: Option<u64>,
+    /// True if a new maxmemory would reach the old Pods before their higher limit does.
+    pub(crate) is_early: bool,
+}
+
+impl ResourceFix<'_> {
+    /// Returns the container that the finding is about.
+    pub(super) fn container(&self) -> Option<&Container> {
+        let name = self.finding.subject.split('/').next()?;
+        self.workload.redis_containers().find(|container| container.name == name)
+    }
+}
