@@ -34,7 +34,9 @@ rule! {
     /// kind: Deployment
     /// metadata: {name: web, namespace: shop}
     /// spec:
+    ///   selector: {matchLabels: {app: web}}
     ///   template:
+    ///     metadata: {labels: {app: web}}
     ///     spec:
     ///       containers:
     ///         - name: web
@@ -55,7 +57,9 @@ rule! {
     /// kind: Deployment
     /// metadata: {name: web, namespace: shop}
     /// spec:
+    ///   selector: {matchLabels: {app: web}}
     ///   template:
+    ///     metadata: {labels: {app: web}}
     ///     spec:
     ///       containers:
     ///         - name: web

@@ -37,12 +37,18 @@ rule! {
     /// # before
     /// image: redis:7.4.9
     /// volumeMounts: [{name: data, mountPath: /data}]
-    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// set:
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ---
     /// # after
     /// image: valkey/valkey:8.1.7
     /// volumeMounts: [{name: data, mountPath: /data}]
-    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// set:
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ```
     ///
     /// ## Fixed
@@ -50,12 +56,18 @@ rule! {
     /// # before
     /// image: redis:7.4.9
     /// volumeMounts: [{name: data, mountPath: /data}]
-    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// set:
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ---
     /// # after
     /// image: redis:8.2.6
     /// volumeMounts: [{name: data, mountPath: /data}]
-    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// set:
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ```
     ///
     /// ## Parameters

@@ -24,12 +24,18 @@ rule! {
     /// # before
     /// args: [--appendonly, "yes"]
     /// volumeMounts: [{name: data, mountPath: /data}]
-    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// set:
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ---
     /// # after
     /// args: [--appendonly, "yes", --rename-command, FLUSHALL, ""]
     /// volumeMounts: [{name: data, mountPath: /data}]
-    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// set:
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ```
     ///
     /// ## Fixed
@@ -37,12 +43,18 @@ rule! {
     /// # before
     /// args: [--appendonly, "yes"]
     /// volumeMounts: [{name: data, mountPath: /data}]
-    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// set:
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ---
     /// # after
     /// args: [--appendonly, "yes", --aclfile, /etc/acl/users.acl]
     /// volumeMounts: [{name: data, mountPath: /data}]
-    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// set:
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ```
     ///
     /// ## Parameters

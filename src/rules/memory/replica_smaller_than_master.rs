@@ -38,7 +38,9 @@ rule! {
     /// kind: Deployment
     /// metadata: {name: cache-replicas, namespace: shop}
     /// spec:
+    ///   selector: {matchLabels: {app: cache-replicas}}
     ///   template:
+    ///     metadata: {labels: {app: cache-replicas}}
     ///     spec:
     ///       containers:
     ///         - {name: redis, image: "redis:7.4", args: [--replicaof, cache-0.cache, "6379"], resources: {limits: {memory: 256Mi}}}
@@ -53,7 +55,9 @@ rule! {
     /// kind: Deployment
     /// metadata: {name: cache-replicas, namespace: shop}
     /// spec:
+    ///   selector: {matchLabels: {app: cache-replicas}}
     ///   template:
+    ///     metadata: {labels: {app: cache-replicas}}
     ///     spec:
     ///       containers:
     ///         - {name: redis, image: "redis:7.4", args: [--replicaof, cache-0.cache, "6379"], resources: {limits: {memory: 1Gi}}}

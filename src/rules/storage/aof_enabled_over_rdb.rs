@@ -26,12 +26,16 @@ rule! {
     /// args: [--appendonly, "no"]
     /// volumeMounts: [{name: data, mountPath: /data}]
     /// set:
-    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ---
     /// args: [--appendonly, "yes"]
     /// volumeMounts: [{name: data, mountPath: /data}]
     /// set:
-    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ```
     ///
     /// ## Fixed
@@ -39,12 +43,16 @@ rule! {
     /// args: [--appendonly, "yes"]
     /// volumeMounts: [{name: data, mountPath: /data}]
     /// set:
-    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ---
     /// args: [--appendonly, "yes", --save, ""]
     /// volumeMounts: [{name: data, mountPath: /data}]
     /// set:
-    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ```
     ///
     /// ## Parameters

@@ -27,7 +27,9 @@ rule! {
     /// args: [--appendonly, "yes", --auto-aof-rewrite-percentage, "0"]
     /// volumeMounts: [{name: data, mountPath: /data}]
     /// set:
-    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ```
     ///
     /// ## Fixed
@@ -35,7 +37,9 @@ rule! {
     /// args: [--appendonly, "yes", --auto-aof-rewrite-percentage, "100"]
     /// volumeMounts: [{name: data, mountPath: /data}]
     /// set:
-    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ```
     ///
     /// ## Parameters

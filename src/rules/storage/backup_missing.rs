@@ -27,7 +27,9 @@ rule! {
     /// args: [--appendonly, "yes"]
     /// volumeMounts: [{name: data, mountPath: /data}]
     /// set:
-    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {}}]
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ---
     /// apiVersion: v1
     /// kind: Service
@@ -42,7 +44,9 @@ rule! {
     /// args: [--appendonly, "yes"]
     /// volumeMounts: [{name: data, mountPath: /data}]
     /// set:
-    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {}}]
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ---
     /// apiVersion: v1
     /// kind: Service
@@ -60,6 +64,7 @@ rule! {
     ///     spec:
     ///       template:
     ///         spec:
+    ///           restartPolicy: OnFailure
     ///           containers:
     ///             - {name: dump, image: "redis:7.4", command: [redis-cli, -h, cache, --rdb, /backup/dump.rdb]}
     /// ```

@@ -41,7 +41,9 @@ rule! {
     ///     exec redis-server --save "" --replicaof cache-0.cache 6379
     /// volumeMounts: [{name: data, mountPath: /data}]
     /// set:
-    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     ///   replicas: 3
     /// ```
     ///

@@ -28,7 +28,9 @@ rule! {
     /// args: [--save, "", --appendonly, "yes"]
     /// volumeMounts: [{name: data, mountPath: /data}]
     /// set:
-    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ```
     ///
     /// ## Parameters

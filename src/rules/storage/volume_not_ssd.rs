@@ -39,7 +39,9 @@ rule! {
     /// args: [--appendonly, "yes"]
     /// volumeMounts: [{name: data, mountPath: /data}]
     /// set:
-    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {storageClassName: disk}}]
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {storageClassName: disk, accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ---
     /// apiVersion: storage.k8s.io/v1
     /// kind: StorageClass
@@ -53,7 +55,9 @@ rule! {
     /// args: [--appendonly, "yes"]
     /// volumeMounts: [{name: data, mountPath: /data}]
     /// set:
-    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {storageClassName: disk}}]
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {storageClassName: disk, accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ---
     /// apiVersion: storage.k8s.io/v1
     /// kind: StorageClass

@@ -29,7 +29,9 @@ rule! {
     /// args: [--cluster-enabled, "yes"]
     /// volumeMounts: [{name: data, mountPath: /data}]
     /// set:
-    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     ///   replicas: 6
     /// ```
     ///
@@ -47,7 +49,9 @@ rule! {
     ///           for IP in $(getent hosts cache | cut -d ' ' -f 1); do redis-cli cluster meet "$IP" 6379; done
     /// volumeMounts: [{name: data, mountPath: /data}]
     /// set:
-    ///   volumeClaimTemplates: [{metadata: {name: data}, spec: {resources: {requests: {storage: 4Gi}}}}]
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     ///   replicas: 6
     /// ```
     ///

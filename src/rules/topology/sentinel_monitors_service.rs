@@ -34,6 +34,8 @@ rule! {
     /// metadata: {name: cart, namespace: shop}
     /// spec:
     ///   replicas: 3
+    ///   serviceName: cart-nodes
+    ///   selector: {matchLabels: {app: cart}}
     ///   template:
     ///     metadata: {labels: {app: cart}}
     ///     spec: {containers: [{name: redis, image: "redis:7.4"}]}
@@ -57,6 +59,8 @@ rule! {
     /// metadata: {name: cart, namespace: shop}
     /// spec:
     ///   replicas: 3
+    ///   serviceName: cart-nodes
+    ///   selector: {matchLabels: {app: cart}}
     ///   template:
     ///     metadata: {labels: {app: cart}}
     ///     spec: {containers: [{name: redis, image: "redis:7.4"}]}

@@ -7,9 +7,11 @@ use plimsoll::engine::Hook;
 use serde_json::{Value, json};
 
 use crate::laws::for_each_workload_and_case;
+use crate::support::command::root;
 use crate::support::control_plane::{ControlPlane, shared};
 use crate::support::left_out::{first_or_all, is_test_all};
 use crate::support::namespace::Namespace;
+use crate::support::releases::documents;
 
 /// The memory of a whole Pod, which the containers of it must not outgrow; null leaves an object as it is.
 const POD_MEMORY: [&str; 4] = [
@@ -120,4 +122,32 @@ fn what_we_patch_passes_the_validation_of_the_api_server() {
     let ours = invalid.iter().filter(|(as_written, name)| *as_written && name.starts_with("tests/"));
     assert!(ours.map(|(_, name)| *name).eq(INVALID), "{invalid:#?}");
     assert!(proven > 50, "{proven}");
+}
+
+#[test]
+fn the_api_server_takes_the_examples_of_the_rule_pages() {
+    /// The kinds whose definitions a cluster does not have by itself.
+    const CUSTOM: [&str; 4] = ["monitoring.coreos.com", "autoscaling.k8s.io", "opstreelabs.in", "spotahome.com"];
+    let Some(cluster) = shared("the_api_server_takes_the_examples_of_the_rule_pages") else { return };
+    let mut objects = Vec::new();
+    for rule in plimsoll::rules::all() {
+        let page = std::fs::read_to_string(root().join(format!("docs/rules/{}.md", rule.id))).unwrap();
+        // The failing example of this rule is a quantity that the API server refuses.
+        let skipped = if rule.id == "memory-quantity-invalid" { 2 } else { 1 };
+        for block in page.split("```yaml\n").skip(skipped) {
+            for mut object in documents(block.split("```").next().unwrap()) {
+                if CUSTOM.iter().any(|group| object["apiVersion"].as_str().unwrap().contains(group)) {
+                    continue;
+                }
+                // An error then names the rule.
+                object["metadata"]["name"] = json!(rule.id);
+                object["metadata"].as_object_mut().unwrap().remove("namespace");
+                objects.push(object);
+            }
+        }
+    }
+    assert!(objects.len() > 200, "{}", objects.len());
+    let list = json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string();
+    let namespace = cluster.namespace("rule-examples");
+    cluster.kubectl(&["create", "--dry-run=server", "--validate=strict", "-n", &namespace, "-f", "-"], &list).done();
 }
