@@ -45,7 +45,7 @@ impl Lease {
         self.owner = Some(owner);
     }
 
-    /// Makes our own ServiceAccount that object, if we run as one of the Lease's namespace. Every user may ask who they are.
+    /// Makes our own service account that object, if it is in the Lease's namespace. Asking who we are needs no rights.
     pub(crate) async fn set_own_account_as_owner(&mut self) {
         let reviews = Api::<SelfSubjectReview>::all(self.api.clone().into_client());
         let review = timeout(DEADLINE, reviews.create(&PostParams::default(), &SelfSubjectReview::default())).await;

@@ -31,7 +31,7 @@ fn find_drift(drift: &mut Vec<String>, path: &str, rendered: &Value, stored: &Va
     }
 }
 
-/// Runs the audit under the chart's ServiceAccount until it holds its Lease.
+/// Runs the audit under the chart's service account until it holds its Lease.
 fn take_lease(cluster: &ControlPlane) {
     let token = cluster.kubectl(&["create", "token", "plimsoll-audit", "-n", SYSTEM], "").done();
     let mut kubeconfig: Value = serde_json::from_str(&fs::read_to_string(cluster.kubeconfig()).unwrap()).unwrap();
