@@ -21,6 +21,7 @@ spec:
     maxmemory-policy-missing: audit
     maxmemory-above-ratio: warn
     maxmemory-fixed-while-limit-changes: {action: mutate, otherwise: warn}
+    memory-limit-below-data: warn
     config-not-accepted: deny
     maxmemory-far-below-limit: audit
     maxmemory-policy-unfit: audit

@@ -17,6 +17,7 @@ spec:
     maxmemory-missing: {action: mutate, otherwise: deny}
     maxmemory-policy-missing: warn
     maxmemory-above-ratio: deny
+    memory-limit-below-data: {action: warn, severities: {high: deny}}
     maxmemory-policy-unfit: {action: warn, params: {purpose: store}}
     fork-headroom-thin: {action: warn, severities: {info: audit}, params: {critical: true}}
     autoscaler-fights-memory: warn

@@ -274,6 +274,11 @@ spec:
                   maxmemory-fixed-while-limit-changes:
                     description: An update changes the memory limit and leaves maxmemory as it was
                     x-kubernetes-preserve-unknown-fields: true
+                  memory-limit-below-data:
+                    description: >-
+                      An update lowers the memory limit below the data that the server may have to
+                      load
+                    x-kubernetes-preserve-unknown-fields: true
                   config-not-accepted:
                     description: redis-server refuses this configuration
                     x-kubernetes-preserve-unknown-fields: true

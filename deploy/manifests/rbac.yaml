@@ -1,5 +1,5 @@
-# Plimsoll reads what a review names, in the reviewed object's own namespace, and follows policies, exceptions, quotas and
-# the labels of namespaces. It writes the statuses of its own kinds and nothing else. No Secrets.
+# Plimsoll reads what a review names, in the reviewed object's own namespace, and follows policies, exceptions, quotas,
+# nodes and the labels of namespaces. It writes the statuses of its own kinds and nothing else. No Secrets.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -37,7 +37,7 @@ rules:
   - apiGroups: [""]
     resources: [configmaps, services, persistentvolumeclaims]
     verbs: [get]
-  # Whether Pods of a new workload already run: that of a StatefulSet by its name.
+  # Whether Pods of a new workload already run: that of a StatefulSet by its name. And what is free on a node.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list]
@@ -49,7 +49,14 @@ rules:
   - apiGroups: [""]
     resources: [resourcequotas]
     verbs: [list, watch]
-  # The overhead of a workload's RuntimeClass, which a quota counts.
+  # Optional: no memory request is raised above what the nodes have, nor where an autoscaler sets it.
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [list, watch]
+  - apiGroups: [autoscaling.k8s.io]
+    resources: [verticalpodautoscalers]
+    verbs: [list]
+  # The overhead of a workload's RuntimeClass, which a quota and a node count.
   - apiGroups: [node.k8s.io]
     resources: [runtimeclasses]
     verbs: [get]

@@ -22,7 +22,7 @@ use super::policy_review::{
 use super::preview::{Decision, Preview};
 use super::request::{Scale, has_long_name, may_concern_redis, read_request};
 use crate::engine::{Hook, Request, Resolution, Step, Verdict, WorkloadCache};
-use crate::kubernetes::{KindRole, Lookup, Lookups, Seen, Snapshot, json};
+use crate::kubernetes::{Kind, KindRole, Lookup, Lookups, Seen, Snapshot, json};
 use crate::policy::Policies;
 
 /// The most look-ups in one round, so that one workload can't cause thousands of API requests.
@@ -272,7 +272,10 @@ impl Call<'_> {
             }
             let Ok(Some(landed)) = timeout_at(self.lookup_deadline(), flights.join_next()).await else { break };
             let Ok((lookup, mut seen)) = landed else { continue };
-            seen = found.keep(seen);
+            // All reviews share the nodes of the watch.
+            if lookup.kind() != Some(&Kind::NODE) {
+                seen = found.keep(seen);
+            }
             self.resources.metrics.count_lookup(match &seen {
                 Seen::Found(_) => "found",
                 Seen::Absent => "absent",

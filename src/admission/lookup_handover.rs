@@ -12,7 +12,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use crate::engine::{Operation, Request};
-use crate::kubernetes::{ObjectRef, Snapshot, json};
+use crate::kubernetes::{Kind, Lookup, ObjectRef, Snapshot, json};
 
 /// Other webhooks run between the two hooks; a hand-over expires after this time.
 const MAX_AGE: Duration = Duration::from_secs(3);
@@ -79,6 +79,7 @@ impl LookupHandover {
     /// out, and so is what is too large. The oldest make room.
     pub(crate) fn put(&self, key: RequestKey, mut seen: Snapshot, now: Instant) {
         seen.forget_unknown();
+        seen.forget(&Lookup::All(&Kind::NODE, String::new())); // They are watched, and may be thousands.
         let bytes = bytes_of(&seen);
         let mut entries = self.lock();
         entries.retain(|_, entry| now.duration_since(entry.since) <= MAX_AGE);
@@ -240,8 +241,8 @@ mod tests {
 
     impl Lookups for Arc<Counted> {
         fn look(&self, lookup: Lookup) -> LookupFuture<'_> {
-            // Quotas are watched: nobody is asked for them.
-            if lookup.kind() != Some(&Kind::RESOURCE_QUOTA) {
+            // Quotas and nodes are watched: nobody is asked for them.
+            if ![Some(&Kind::RESOURCE_QUOTA), Some(&Kind::NODE)].contains(&lookup.kind()) {
                 self.asked.lock().unwrap().push(lookup.needs());
             }
             self.objects.look(lookup)
@@ -261,7 +262,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn both_hooks_of_a_create_ask_for_five_objects() {
+    async fn both_hooks_of_a_create_ask_for_six_objects() {
         let release = include_str!("../../tests/fixtures/releases/wrapped-sentinel.yaml");
         let mut options = serde_saphyr::Options::default();
         options.legacy_octal_numbers = true;
@@ -278,12 +279,12 @@ mod tests {
         let at_mutation = lookups.asked.lock().unwrap().len();
         reviewer.answer(Hook::Validate, &review(&sets[0]), budget).await.unwrap();
         let mut asked = lookups.asked.lock().unwrap().clone();
-        assert_eq!((at_mutation, asked.len()), (4, 5), "{asked:?}");
+        assert_eq!((at_mutation, asked.len()), (5, 6), "{asked:?}");
         asked.sort_unstable();
         asked.dedup();
-        assert_eq!(asked.len(), 5, "none twice: {asked:?}");
+        assert_eq!(asked.len(), 6, "none twice: {asked:?}");
         // What was taken over is gone: somebody else looks for himself.
         reviewer.answer(Hook::Validate, &review(&sets[0]), budget).await.unwrap();
-        assert_eq!(lookups.asked.lock().unwrap().len(), 10);
+        assert_eq!(lookups.asked.lock().unwrap().len(), 12);
     }
 }

@@ -19,7 +19,7 @@ use super::args::log::LogArgs;
 use super::args::managed_certificate::ManagedCertificateArgs;
 use super::args::policies::PolicyArgs;
 use crate::admission::{Certificate, CertificateLeader, CertificateWatch, Config, Limits, Server, StartError};
-use crate::cluster::{ClusterLookups, Connection, PolicyWatch, QuotaWatch};
+use crate::cluster::{ClusterLookups, Connection, NodeWatch, PolicyWatch, QuotaWatch};
 use crate::kubernetes::Quantity;
 use crate::policy::Policies;
 
@@ -100,6 +100,7 @@ impl Serve {
         let managed = names.map(|names| CertificateWatch::start(client.clone(), names));
         let mut leader = managed.clone().map(CertificateLeader::new);
         let quotas = Arc::new(QuotaWatch::start(client.clone()));
+        let nodes = NodeWatch::start(client.clone());
         let watch = self.watch_policies(&client, &policies).await;
         let mut watch = watch.map(|watch| watch.beside(Arc::clone(&quotas)));
         let policies = watch.as_mut().map_or(policies, PolicyWatch::policies);
@@ -109,7 +110,7 @@ impl Serve {
             certificate,
             client_ca: self.client_ca.clone(),
             policies,
-            lookups: Arc::new(ClusterLookups::new(client).with_quotas(quotas)),
+            lookups: Arc::new(ClusterLookups::new(client).with_quotas(quotas).with_nodes(nodes)),
             limits: self.limits(),
         };
         let memory_budget = config.limits.memory_budget;

@@ -134,12 +134,14 @@ impl Resolution {
         }
     }
 
-    /// A user may name an object of another namespace, which he may not be allowed to read: none is looked into. A
-    /// `RuntimeClass` belongs to no namespace, and the API server shows its overhead in each Pod that names it.
+    /// A user may name an object of another namespace, which he may not be allowed to read: none is looked into. Nodes
+    /// and `RuntimeClasses` belong to no namespace, and only their amounts of memory are told.
     fn refuse_foreign(&mut self, missing: &mut Vec<Lookup>) {
+        const SHARED: [Kind; 3] = [Kind::RUNTIME_CLASS, Kind::NODE, Kind::PODS_OF_NODE];
         let namespace = &self.request.target.namespace;
-        let is_foreign =
-            |lookup: &mut Lookup| lookup.namespace() != namespace && lookup.kind() != Some(&Kind::RUNTIME_CLASS);
+        let is_foreign = |lookup: &mut Lookup| {
+            lookup.namespace() != namespace && lookup.kind().is_none_or(|kind| !SHARED.contains(kind))
+        };
         for lookup in missing.extract_if(.., is_foreign) {
             self.seen.insert(lookup, Seen::Unknown("a look into another namespace".to_owned()));
         }
@@ -180,7 +182,7 @@ mod tests {
     #[test]
     fn others_namespaces_are_not_looked_into() {
         let asked = look_ups(&Policies::profile("production").unwrap(), set_of("other", 1));
-        assert!(asked.iter().all(|lookup| lookup.namespace() == "shop"), "{asked:?}");
+        assert!(asked.iter().all(|lookup| ["shop", ""].contains(&lookup.namespace())), "{asked:?}");
     }
 
     #[test]

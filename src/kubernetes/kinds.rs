@@ -208,6 +208,12 @@ impl Kind {
     /// `Node`, whose memory is compared with what Pods ask for. No rule asks for it, so it is not in the table.
     pub const NODE: Self = Self { namespaced: false, ..Self::new("v1", "Node", "nodes", KindRole::Surroundings) };
 
+    /// Not a kind of the table: its list holds the Pods of a namespace, with only what their nodes' memory depends on.
+    pub(crate) const PODS_OF_NAMESPACE: Self = Self::new("v1", "Pod", "pods", KindRole::Surroundings);
+
+    /// The same for the Pods of one node, whose name takes the place of the namespace.
+    pub(crate) const PODS_OF_NODE: Self = Self { namespaced: false, ..Self::PODS_OF_NAMESPACE };
+
     /// `MutatingWebhookConfiguration`, which tells an audit the namespaces that the webhook gets. It is not in the table either.
     pub(crate) const MUTATING_WEBHOOKS: Self = Self {
         namespaced: false,

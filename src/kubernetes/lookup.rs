@@ -63,6 +63,9 @@ impl Lookup {
     pub fn means(&self, name: &ObjectRef, object: &Value) -> bool {
         match self {
             Self::Object(wanted) => wanted == name,
+            Self::All(kind, node) if **kind == Kind::PODS_OF_NODE => {
+                is_of_kind(name, kind) && json::at(object, "/spec/nodeName").is_some_and(|own| own == node)
+            }
             Self::All(kind, namespace) => is_of_kind(name, kind) && name.namespace == *namespace,
             Self::Pods(namespace, labels) => {
                 name.kind == "Pod" && name.namespace == *namespace && has_labels(object, labels)

@@ -94,6 +94,11 @@ impl Snapshot {
         self.seen.retain(|_, seen| !matches!(seen, Seen::Unknown(_)));
     }
 
+    /// Drops the answer to one look-up.
+    pub(crate) fn forget(&mut self, lookup: &Lookup) {
+        self.seen.remove(lookup);
+    }
+
     /// How many look-ups it holds.
     #[must_use]
     pub fn len(&self) -> usize {

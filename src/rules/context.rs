@@ -84,6 +84,11 @@ impl<'a> Context<'a> {
         Some(self.not_below_owned(&server.name, limit_bytes, derived))
     }
 
+    /// Returns true for an update of a Pod, such as a resize. Its arguments can't be changed.
+    pub(crate) fn is_running_pod(&self, workload: &Workload) -> bool {
+        self.door == Door::Admission && workload.object.kind == "Pod" && self.old.is_some()
+    }
+
     fn not_below_owned(&self, container: &str, limit_bytes: u64, derived: u64) -> u64 {
         match self.owned.maxmemory(container) {
             Some(owned) if owned.limit_bytes == limit_bytes && !self.derivation.override_ => derived.max(owned.bytes),

@@ -62,7 +62,7 @@ pub use self::profile::{ProfileAction, ProfileSetting, Profiles};
 pub use self::registry::{Check, Described, Entry, ParamError, Rule};
 pub(crate) use self::resource_fix::ResourceFix;
 pub use self::rule_id::RuleId;
-pub(crate) use self::scene::{Endpoint, Scene};
+pub(crate) use self::scene::{Endpoint, MemoryScaler, Scene};
 pub use self::withheld::{ADOPT, Withheld};
 
 /// The rules of each group. The order is that of every table we print.

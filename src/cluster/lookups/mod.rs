@@ -1,7 +1,7 @@
 //! Look-ups in a live cluster: plain GETs and LISTs, read into JSON trees without typed decoding.
 //!
 //! Every answer is a quorum read that began after it was asked for. No cache: one that lags would override a maxmemory
-//! that was written a millisecond ago. Only the quotas of a namespace come from a watch, while that holds.
+//! that was written a millisecond ago. Only the nodes come from a watch, and the quotas while theirs holds.
 
 #[cfg(test)]
 mod tests;
@@ -16,9 +16,13 @@ use serde_json::Value;
 
 use super::answers::{AnswerError, Answers};
 use super::lists::{Page, item_of_list};
+use super::node_watch::NodeWatch;
 use super::paths::{collection, is_name, page_params, selector};
 use super::quota_watch::QuotaWatch;
-use crate::kubernetes::{self, Kind, Lookup, LookupFuture, Lookups, ObjectRef, Seen, may_concern_redis, tree_bytes};
+use crate::kubernetes::capacity::reduce_pod;
+use crate::kubernetes::{
+    self, Kind, Lookup, LookupFuture, Lookups, ObjectRef, Seen, json, may_concern_redis, tree_bytes,
+};
 
 /// Items per page of a list: what the API server's own clients ask for.
 const PAGE: usize = 500;
@@ -43,6 +47,7 @@ type Objects = Seen<Vec<Arc<Value>>>;
 pub struct ClusterLookups {
     answers: Answers,
     quotas: Option<Arc<QuotaWatch>>,
+    nodes: Option<Arc<NodeWatch>>,
     singleflight: Arc<Singleflight>,
 }
 
@@ -50,7 +55,7 @@ impl ClusterLookups {
     /// Looks up with this client's rights.
     #[must_use]
     pub fn new(client: Client) -> Self {
-        Self { answers: Answers::new(client), quotas: None, singleflight: Arc::default() }
+        Self { answers: Answers::new(client), quotas: None, nodes: None, singleflight: Arc::default() }
     }
 
     /// The same, with quotas as they are watched.
@@ -60,10 +65,18 @@ impl ClusterLookups {
         self
     }
 
+    /// The same, with the nodes as they are watched. Without that there are none.
+    pub(crate) fn with_nodes(self, nodes: NodeWatch) -> Self {
+        Self { nodes: Some(Arc::new(nodes)), ..self }
+    }
+
     /// What needs no question, since it is watched.
     fn watched(&self, lookup: &Lookup) -> Option<Objects> {
         match lookup {
             Lookup::All(kind, namespace) if **kind == Kind::RESOURCE_QUOTA => self.quotas.as_ref()?.look(namespace),
+            Lookup::All(kind, _) if **kind == Kind::NODE => {
+                Some(self.nodes.as_ref().map_or(Seen::Absent, |nodes| nodes.look()))
+            }
             _ => None,
         }
     }
@@ -114,12 +127,18 @@ impl ClusterLookups {
     async fn list(&self, sought: &Sought, list: &List<'_>) -> Objects {
         let needs = sought.lookup.needs();
         let List { kind, namespace, selector, accept, .. } = list;
-        let Some(requests) = collection(kind, kind.api_version, namespace) else { return Seen::Unknown(needs) };
-        let mut reading = self.answers.begin(namespace).await;
+        let is_of_node = **kind == Kind::PODS_OF_NODE;
+        let is_reduced = is_of_node || **kind == Kind::PODS_OF_NAMESPACE;
+        let requests = collection(kind, kind.api_version, if is_of_node { "" } else { namespace });
+        let Some(requests) = requests else { return Seen::Unknown(needs) };
+        // The lists of all nodes share the turns of one namespace.
+        let mut reading = self.answers.begin(if is_of_node { "" } else { namespace }).await;
         let (mut objects, mut room) = (Vec::new(), MAX_TREE_BYTES);
         let (mut page, mut token) = (list.page, String::new());
         for _ in 0..PAGES {
-            let text = match reading.read(requests.list(&page_params(selector, page, &token)), accept).await {
+            let mut params = page_params(selector, page, &token);
+            params.field_selector = is_of_node.then(|| format!("spec.nodeName={namespace}"));
+            let text = match reading.read(requests.list(&params), accept).await {
                 Ok(text) => text,
                 Err(AnswerError::TooLarge) if page > 1 => {
                     page = (page / 10).max(1);
@@ -128,6 +147,8 @@ impl ClusterLookups {
                 Err(AnswerError::NotFound) => return Seen::Absent,
                 // An installation from before these kinds has neither rights nor webhooks for them.
                 Err(AnswerError::Forbidden) if kind.is_optional() && kind.is_judged() => return Seen::Absent,
+                // The right to read these is optional.
+                Err(AnswerError::Forbidden) if **kind == Kind::VERTICAL_POD_AUTOSCALER => return Seen::Absent,
                 Err(AnswerError::Forbidden) => return Seen::Unknown(format!("{needs}: {FORBIDDEN}")),
                 Err(AnswerError::TooLarge) => return Seen::Unknown(format!("{needs}: one is too large")),
                 Err(AnswerError::Other(why)) => return Seen::Unknown(format!("{needs}: {why}")),
@@ -142,8 +163,14 @@ impl ClusterLookups {
                 let Some(left) = room.checked_sub(tree_bytes(item)) else {
                     return Seen::Unknown(format!("{needs}: they are too large"));
                 };
-                room = left;
-                objects.extend(item_of_list(kind, item).map(Arc::new));
+                let mut object = item_of_list(kind, item);
+                if is_reduced {
+                    object = object.as_ref().and_then(reduce_pod);
+                    room = object.iter().try_fold(room, |room, pod| json::left_after(pod, room)).unwrap_or(0);
+                } else {
+                    room = left;
+                }
+                objects.extend(object.map(Arc::new));
             }
             let is_enough = list.page == PODS && !objects.is_empty();
             match answer.metadata.token.as_str() {

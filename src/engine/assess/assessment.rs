@@ -20,6 +20,8 @@ pub(crate) struct Assessment<'p> {
     pub(crate) assumed: Option<FactName>,
     /// True for a memory request that has run as it is. It is not denied.
     pub(crate) is_excused: bool,
+    /// True if its fix is withheld for the nodes or an autoscaler. A value that it set earlier does not stay.
+    pub(crate) is_unschedulable: bool,
     /// False if the policy's `delivery` keeps the directive of its fix out of the object.
     pub(crate) is_delivered: bool,
     /// A remark that follows the description of its fix.
@@ -65,6 +67,7 @@ impl<'p> Assessment<'p> {
             assumed: if finding.is_assumed() { finding.fact.take() } else { None },
             finding,
             is_excused: false,
+            is_unschedulable: false,
             is_delivered: true,
             caveat: None,
             writes: Vec::new(),

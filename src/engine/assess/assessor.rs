@@ -6,8 +6,9 @@ use crate::engine::findings::derivation::derivation_for;
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::mutate::bounds::Bounds;
 use crate::engine::resource::{Part, find_part};
+use crate::kubernetes::json;
 use crate::patch::ownership::owned::list_values;
-use crate::patch::ownership::{self, PastRevision};
+use crate::patch::ownership::{self, PastRevision, Record};
 use crate::patch::resource::{Entries, Marked};
 use crate::patch::{Key, Mark};
 use crate::policy::{Policies, Policy};
@@ -88,6 +89,14 @@ impl<'p, 'a> Assessor<'p, 'a> {
 
     pub(crate) fn is_new(&self) -> bool {
         self.lifecycle == Lifecycle::Creating
+    }
+
+    /// Returns true if a request may restore an earlier state: it returns to a revision, it creates the object again, or the
+    /// object was changed before and nothing records how.
+    pub(crate) fn may_go_back(&self) -> bool {
+        let Some(stored) = self.stored else { return false };
+        let was_changed = json::at(stored, "/metadata/generation").and_then(Value::as_u64) > Some(1);
+        self.revision.is_some() || self.room == Room::ForNewPods || (was_changed && Record::of(stored).is_none())
     }
 
     pub(crate) fn policy_of(&self, resource: &Value, part: &Part) -> &'p Policy {

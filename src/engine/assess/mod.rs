@@ -20,7 +20,8 @@ impl<'p> Assessor<'p, '_> {
     pub(crate) fn assess(&self, resource: Resource) -> Vec<Assessment<'p>> {
         let mut found = Vec::new();
         for (index, part) in resource.parts.iter().enumerate() {
-            let own = self.assess_part(resource.object, part);
+            let mut own = self.assess_part(resource.object, part);
+            self.check_scheduling(&mut own, resource, part);
             found.extend(own.into_iter().map(|one| Assessment { part: index, ..one }));
         }
         match resource.parts {
@@ -41,10 +42,13 @@ impl<'p> Assessor<'p, '_> {
             (self.policy_of(resource, part), self.context(resource, part), part.object(resource));
         let inventory = self.surroundings.inventory;
         let mut found = match &part.expanded {
-            None => evaluate(policy, &Scene::new(&context, &part.model, object, inventory), self.scope),
+            None => {
+                let scene = Scene::new(&context, &part.model, object, inventory);
+                evaluate(policy, &scene.going_back(self.may_go_back()), self.scope)
+            }
             Some(expanded) => {
                 let inventory = expanded.component.inventory(inventory);
-                let scene = Scene::new(&context, &part.model, object, &inventory);
+                let scene = Scene::new(&context, &part.model, object, &inventory).going_back(self.may_go_back());
                 evaluate(policy, &scene.in_resource(&expanded.component), self.scope)
             }
         };

@@ -4,11 +4,15 @@ use serde_json::Value;
 
 use super::namespace::{Namespace, namespace_lookups};
 use crate::engine::request::kind::RequestKind;
+use crate::engine::request::review::Review;
+use crate::engine::resource::Part;
 use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::capacity::Pods;
 use crate::kubernetes::{Inventory, Kind, Lookup, Quantity, Snapshot};
 use crate::operators::operator_of;
+use crate::patch::Mark;
 use crate::patch::ownership::{same_template, still_owned};
+use crate::policy::Policies;
 use crate::workload::Workload;
 
 /// What has to be looked up to know whether a namespace holds what a hook may raise.
@@ -34,6 +38,17 @@ pub(crate) fn capacity_lookups(
     }
     lookups.extend(classes);
     lookups
+}
+
+/// What has to be looked up to know whether a component's Pods can run with what a hook may raise.
+pub(crate) fn scheduling_lookups(policies: &Policies, review: &Review, part: &Part) -> Vec<Lookup> {
+    let mut objects = review.past.object.iter().chain([&review.request.object]);
+    let may_return = review.hook == Hook::Mutate
+        && objects.any(|object| Mark::of(object).entries.keys().any(|key| key.path.starts_with("resources.")));
+    if !may_return && !may_be_raised(&part.model) {
+        return Vec::new();
+    }
+    review.assessor(policies).scheduling_lookups(review.resource(), part)
 }
 
 /// What has to be looked up to know whether there is room for more or larger Pods; nothing where an update asks for none.

@@ -1,19 +1,24 @@
-//! Checks that a namespace has room for the memory that a fix adds to a workload's Pods. A Pod that the API server
-//! refuses is a lost replica, so such a fix is withheld and the user sees the numbers.
+//! Checks that a namespace and the nodes have room for the memory that a fix adds to a workload's Pods. A Pod that the API server
+//! refuses, or that stays Pending, is a lost replica, so such a fix is withheld and the user sees the numbers.
 
 pub(super) mod lookups;
 pub(super) mod namespace;
+mod nodes;
 mod running;
+pub(super) mod scheduling;
 pub(super) mod shortage;
+
+use std::sync::Arc;
 
 use serde_json::Value;
 
 use self::namespace::Namespace;
 use super::assess::assessment::Assessment;
 use super::assess::assessor::{Assessor, Room};
+use super::resource::{Part, Resource};
 use crate::kubernetes::ObjectRef;
 use crate::patch;
-use crate::patch::ownership::Rollout;
+use crate::patch::ownership::{REQUEST, Rollout};
 use crate::rules::{Edit, Fix};
 use crate::workload::Workload;
 
@@ -44,9 +49,17 @@ impl Assessor<'_, '_> {
         }
     }
 
-    /// Restores the user's requests if the raised ones no longer fit the namespace. If that is unknown, nothing
-    /// changes.
-    pub(crate) fn return_requests(&self, rollout: &mut Rollout) {
+    /// Restores the user's requests if the raised ones no longer fit the namespace or the nodes, or if an autoscaler
+    /// sets them. If that is unknown, nothing changes.
+    pub(crate) fn return_requests(&self, rollout: &mut Rollout, model: &Arc<Workload>) {
+        let part = Part::plain(Arc::clone(model));
+        let resource = Resource { object: &rollout.object, parts: &[] };
+        let mut raised = rollout.mark.entries.keys().filter(|key| key.path == REQUEST);
+        if raised.any(|key| self.is_unschedulable(resource, &part, &key.container))
+            && let Some(returned) = rollout.with_requests_returned()
+        {
+            *rollout = returned;
+        }
         let Some(namespace) = self.read_namespace(&rollout.object) else {
             return;
         };

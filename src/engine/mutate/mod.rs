@@ -5,7 +5,7 @@ pub(super) mod config_map;
 mod kept;
 mod owned;
 pub(super) mod patched;
-mod pod;
+pub(super) mod pod;
 mod record;
 mod service;
 mod template;

@@ -76,7 +76,7 @@ fn patch_rollout<'p>(
     if review.past.lifecycle == Lifecycle::Creating {
         rollout.waiting = awaited_directives(policy, &workload, surroundings.inventory);
     }
-    review.assessor(policies).return_requests(&mut rollout);
+    review.assessor(policies).return_requests(&mut rollout, &workload);
     restore_unseen(policy, &mut rollout, &states, surroundings);
     let model = read_again(workload, received, &rollout, surroundings);
     let owned = rollout.owned_values();

@@ -68,6 +68,7 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
     let mut verdict = patched(patch::diff(&request.object, &object), &fixed, gitops);
     verdict.warnings.extend(warnings);
     for one in left {
+        retract_fixed(&mut verdict.warnings, &one, &fixed);
         if is_reported(policies, &one, &fixed) {
             verdict.warnings.extend(message::warnings(&[&one.finding], &request.target));
             verdict.judged.push(Judged::new(one.into_finding(), Action::Warn, None));
@@ -81,6 +82,19 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
         verdict.warnings.extend(overwritten.iter().map(describe_overwritten));
     }
     Verdict { warnings: message::fit(verdict.warnings), ..verdict }
+}
+
+/// A directive is not called a fix beside a finding that comes with it and that no directive mends.
+fn retract_fixed(warnings: &mut [String], one: &Assessment, fixed: &[Finding]) {
+    let (Some(directive), None) = (one.reported_with(), one.added_directive()) else { return };
+    for finding in fixed.iter().filter(|fixed| fixed.subject == one.finding.subject) {
+        if rules::entry(&finding.rule).is_some_and(|entry| entry.info.adds_directive == Some(directive)) {
+            let start = format!("{}: {}; ", finding.rule, finding.message);
+            for warning in warnings.iter_mut().filter(|warning| warning.starts_with(&start)) {
+                *warning = warning.replacen("; fixed: ", "; changed: ", 1);
+            }
+        }
+    }
 }
 
 /// Whether a finding that the policy only audits matters with a directive that a fix has added.

@@ -97,7 +97,9 @@ fn is_wanted(
         let mut own =
             left.iter().filter(|one| one.part == *index && one.is_asked_for() && one.exception(policies).is_none());
         policies.mode(assessor.policy_of(&draft.object, part)) != Mode::Enforce
-            || own.any(|one| one.writes_to(field) || one.added_directive() == Some(field.name()))
+            || own.any(|one| {
+                (one.writes_to(field) && !one.is_unschedulable) || one.added_directive() == Some(field.name())
+            })
     })
 }
 

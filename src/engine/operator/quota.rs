@@ -8,11 +8,12 @@ use serde_json::{Value, json};
 
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
-use crate::engine::resource::{Part, Resource, find_part, find_readers};
+use crate::engine::resource::{Part, Resource, expand_parts, find_part, find_readers};
 use crate::kubernetes::capacity::{bytes, count_updated};
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen};
 use crate::operators::Field;
 use crate::patch;
+use crate::patch::ownership::REQUEST;
 
 /// An inventory whose list of StatefulSets also holds the components that do not exist yet.
 struct WithComponents<'a> {
@@ -36,8 +37,14 @@ impl Assessor<'_, '_> {
         let mut objects: Vec<Arc<Value>> =
             resource.parts.iter().filter_map(Part::component).map(|it| Arc::clone(&it.object)).collect();
         let mut refusals: BTreeMap<Field, Option<String>> = BTreeMap::new();
+        // A field that one of its readers can't run with is raised for none.
+        for one in found.iter().filter(|one| one.is_unschedulable) {
+            let why = one.finding.fix.as_ref().and_then(|fix| fix.no_room.clone());
+            refusals.extend(one.writes.first().map(|write| (write.field.clone(), why)));
+        }
         for one in found {
-            let Some(field) = self.raised_amount(one) else { continue };
+            let refused = one.writes.first().map(|write| &write.field).filter(|field| refusals.contains_key(field));
+            let Some(field) = refused.cloned().or_else(|| self.raised_amount(one)) else { continue };
             let refusal = refusals.entry(field.clone()).or_insert_with(|| {
                 let readers = find_readers(resource.object, resource.parts, &field);
                 let refusal = self.refusal(one, &readers, &objects);
@@ -50,6 +57,18 @@ impl Assessor<'_, '_> {
                 fix.no_room.clone_from(refusal);
             }
         }
+    }
+
+    /// Returns true if a field is a memory request that one of its readers can't run with.
+    pub(super) fn must_return_field(&self, object: &Value, field: &Field) -> bool {
+        if field.name() != REQUEST {
+            return false;
+        }
+        let parts = expand_parts(object, self.surroundings);
+        let resource = Resource { object, parts: &parts };
+        find_readers(object, &parts, field).iter().any(|(_, part)| {
+            part.container().is_some_and(|container| self.is_unschedulable(resource, part, &container.name))
+        })
     }
 
     /// Returns the memory field that a fix raises above what is stored.

@@ -85,6 +85,7 @@ fn release(assessor: &Assessor, carried: &mut Carried, received: &Value) -> Entr
     }
     for (field, entry) in carried.draft.marked.owned.clone() {
         let stays = entry.via.is_none() && entry.was.is_some() && holds(received, &field, &entry);
+        let stays = stays && !assessor.must_return_field(received, &field);
         if !stays && carried.may_change(&field) {
             carried.draft.take_out(&field, &entry);
             released.insert(field, entry);

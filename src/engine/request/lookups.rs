@@ -7,8 +7,9 @@ use super::needs::{self, LookupNeeds};
 use super::past::{past_lookups, request_for};
 use super::related::{self, RelatedWorkload};
 use super::review::Review;
-use crate::engine::capacity::lookups::{capacity_lookups, shortage_lookup};
+use crate::engine::capacity::lookups::{capacity_lookups, scheduling_lookups, shortage_lookup};
 use crate::engine::capacity::namespace::namespace_lookups;
+use crate::engine::mutate::pod::resize_lookup;
 use crate::engine::operator::carry::Carried;
 use crate::engine::resource::{Part, find_part};
 use crate::engine::verdict::Hook;
@@ -55,7 +56,7 @@ impl Review<'_> {
         let policy = part.policy(policies, &self.request.object);
         let mut needs = LookupNeeds::of_hook(self.hook, policies, policy, self.request);
         match self.hook {
-            Hook::Mutate => wanted.extend(self.owners.iter().cloned().map(Lookup::Object)),
+            Hook::Mutate => wanted.extend(self.owners.iter().cloned().map(Lookup::Object).chain(resize_lookup(self))),
             Hook::Validate => wanted.extend(shortage_lookup(self.kind, self.request)),
         }
         if self.hook == Hook::Mutate && policies.mode(policy) != Mode::Enforce && !self.has_owned_values() {
@@ -81,6 +82,7 @@ impl Review<'_> {
         }
         if !matches!(self.update, Some(Update::Unchanged(_))) && needs::fixes_amounts(policy) {
             wanted.extend(capacity_lookups(self.hook, &request, &part.model, inventory));
+            wanted.extend(scheduling_lookups(policies, self, part));
         }
     }
 

@@ -185,11 +185,13 @@ mod tests {
         for kind in Kind::all() {
             let is_granted = |verb| granted.contains(&(kind.group(), kind.plural, verb));
             let is_followed = kind.role == KindRole::Policy || ["Namespace", "ResourceQuota"].contains(&kind.name);
-            assert_eq!(is_granted("list"), is_listed_at_admission(kind) || is_followed, "list {}", kind.plural);
+            let is_listed = is_listed_at_admission(kind) || *kind == Kind::VERTICAL_POD_AUTOSCALER;
+            assert_eq!(is_granted("list"), is_listed || is_followed, "list {}", kind.plural);
             assert_eq!(is_granted("watch"), is_followed, "watch {}", kind.plural);
             assert_eq!(is_granted("get"), is_looked_up_by_name(kind), "get {}", kind.plural);
         }
         assert!(granted.remove(&(Kind::RUNTIME_CLASS.group(), Kind::RUNTIME_CLASS.plural, "get")));
+        assert!(["list", "watch"].iter().all(|verb| granted.remove(&("", Kind::NODE.plural, verb))));
         for (group, resource, verb) in granted {
             let plural = resource.strip_suffix("/status").unwrap_or(resource);
             let mut kinds = Kind::all().iter();

@@ -87,6 +87,9 @@ impl<'a> Review<'a> {
         } else if let Some(candidates) = candidates {
             (review.related, review.has_unread) = related::related(review.kind, request, surroundings, candidates);
         }
+        if review.kind == RequestKind::Workload {
+            review.past.assume_data_on_volumes(&request.object, &review.new);
+        }
         review
     }
 

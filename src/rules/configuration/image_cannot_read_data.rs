@@ -1,6 +1,5 @@
 //! An update to a server that refuses the files of its predecessor.
 
-use crate::kubernetes::json;
 use crate::redis::{Numbers, Product, release_of};
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
@@ -114,7 +113,7 @@ impl SceneRule for ImageCannotReadData {
                 old.1
             );
             let fix = Fix::display("keep the image, or start the new one on an empty volume and copy the keys over");
-            let severity = if is_rolling_out(scene) { Severity::Medium } else { Severity::High };
+            let severity = if scene.is_rolling_out() { Severity::Medium } else { Severity::High };
             let place = workload.place(server.at.join("image"));
             findings.push(Self::finding(workload, &server.name, place, message).severity(severity).fix(fix));
         }
@@ -159,12 +158,6 @@ fn may_be_relaxed(server: &Container, (product, _): (Product, Numbers)) -> bool 
             let check = way.value("rdb-version-check");
             check != Written::Unset && !check.is("strict")
         })
-}
-
-/// An update carries the stored status, which describes the Pods of the old image.
-fn is_rolling_out(scene: &Scene) -> bool {
-    let count = |field: &str| json::at(scene.object(), field).and_then(serde_json::Value::as_u64).unwrap_or(0);
-    count("/status/readyReplicas").min(count("/status/updatedReplicas")) < count("/status/replicas")
 }
 
 #[cfg(test)]

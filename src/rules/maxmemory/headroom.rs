@@ -125,6 +125,11 @@ pub(crate) fn floor_of_use(maxmemory: u64) -> u64 {
     maxmemory.saturating_add(maxmemory / 10).saturating_add(EMPTY)
 }
 
+/// Returns the largest data set, in whole MiB and at least one, whose [`floor_of_use`] fits a limit.
+pub(crate) fn most_data_under(limit: u64) -> u64 {
+    (take_fraction(limit.saturating_sub(EMPTY), 10, 11) / MIB).max(1) * MIB
+}
+
 fn take_fraction(whole: u64, numerator: u64, denominator: u64) -> u64 {
     let part = u128::from(whole) * u128::from(numerator) / u128::from(denominator);
     u64::try_from(part).unwrap_or(u64::MAX)

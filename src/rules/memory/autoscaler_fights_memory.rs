@@ -16,15 +16,18 @@ rule! {
     /// An autoscaler may take away memory or Sentinels that Redis needs
     ///
     /// ## What it checks
-    /// A VerticalPodAutoscaler that sets a server's memory has a `minAllowed.memory`. If maxmemory is fixed, that floor is
-    /// at least the present request or what maxmemory needs. A maxmemory that Plimsoll set follows the limit, so any floor
-    /// will do. `updateMode: "Off"`, `mode: "Off"` and `controlledResources: [cpu]` pass.
+    /// A VerticalPodAutoscaler that sets a server's memory has a `minAllowed.memory`. That floor is at least the present
+    /// request or what maxmemory needs. This holds for a maxmemory that Plimsoll set too, which is never lowered in a Pod that
+    /// loads data. `updateMode: "Off"`, `mode: "Off"` and `controlledResources: [cpu]` pass.
     ///
     /// A HorizontalPodAutoscaler leaves at least 3 Sentinels. Neither is checked at admission.
     ///
     /// ## Why it matters
     /// A VerticalPodAutoscaler sizes a container by what it has used so far, and knows nothing of maxmemory or snapshots. It
-    /// shrinks a half-empty server, which is then killed as it fills. Fewer than 3 Sentinels can't fail over once one is lost.
+    /// shrinks a half-empty server, which is then killed as it fills. It keeps the template's ratio of limit to request, so
+    /// the webhook raises no request beside it.
+    ///
+    /// Fewer than 3 Sentinels can't fail over once one is lost.
     ///
     /// ## Fails
     /// ```yaml
@@ -81,9 +84,7 @@ impl SceneRule for AutoscalerFightsMemory {
 fn check_memory(scene: &Scene, server: &Container) -> Option<Finding> {
     let scaler = scene.memory_scaler(server)?;
     let context = scene.context();
-    let maxmemory = server.config.as_ref()?.maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);
-    let follows_limit = scaler.moves_limit && context.owned.contains(&server.name, size::MAXMEMORY);
-    let fixed = maxmemory.filter(|_| !follows_limit);
+    let fixed = server.config.as_ref()?.maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);
     let request = server.memory.request.as_ref().map(|request| request.bytes).or(server.memory.limit_bytes());
     let needed = fixed.map(|bytes| context.derivation.limit_for(bytes)).into_iter().chain(request).min();
     let how_far = match scaler.floor {

@@ -100,6 +100,9 @@ fn lower_maxmemory(context: &Context, workload: &Workload, server: &Container, m
         return Fix::display(&format!("raise the limit to {enough}"));
     };
     let lower = size::directive(bytes);
+    if context.is_running_pod(workload) {
+        return Fix::display(&format!("run `CONFIG SET maxmemory {lower}`, or raise the limit to {enough}"));
+    }
     let description = format!("lower maxmemory to {lower}, or raise the limit to {enough}");
     let value = DirectiveValue::from(lower).derived(limit, context.derivation.name());
     let fix = Fix::directive(context, server, size::MAXMEMORY, value).described(&description);
@@ -108,6 +111,9 @@ fn lower_maxmemory(context: &Context, workload: &Workload, server: &Container, m
 
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    if chart.context.is_running_pod(chart.workload) {
+        return None;
+    }
     let (derivation, server) = (chart.context.derivation, chart.container);
     let maxmemory = server.config.as_ref()?.maxmemory.value()?.value;
     let raise = format!("raise {} to {}", chart.limit_key(), size::quantity(derivation.limit_for(maxmemory)));

@@ -89,7 +89,12 @@ impl Rule for MaxmemoryFixedWhileLimitChanges {
                 limit.1,
                 size::as_written(server, maxmemory.0)
             );
-            let fix = Fix::display(&format!("set maxmemory to {} with it", size::directive(derived)));
+            let derived = size::directive(derived);
+            let fix = Fix::display(&if context.is_running_pod(workload) {
+                format!("run `CONFIG SET maxmemory {derived}`, again after each restart")
+            } else {
+                format!("set maxmemory to {derived} with it")
+            });
             let gap = share(limit.0.abs_diff(limit_before.0), limit_before.0);
             findings.push(Self::finding(workload, &server.name, maxmemory.1, message).fix(fix).gap(gap));
         }
@@ -114,6 +119,9 @@ fn find_maxmemory(server: &Container) -> Option<(u64, crate::kubernetes::Place)>
 
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    if chart.context.is_running_pod(chart.workload) {
+        return None;
+    }
     let server = chart.container;
     let derived = chart.context.derivation.maxmemory_for(chart.workload, server, server.memory.limit_bytes()?)?;
     let assignment = chart.assignment(size::MAXMEMORY, &size::directive(derived))?;

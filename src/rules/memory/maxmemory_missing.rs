@@ -69,11 +69,23 @@ impl Rule for MaxmemoryMissing {
             };
             let is_zero = !config.maxmemory.is_unset();
             let zero = if is_zero { " (0 is unlimited)" } else { "" };
-            let message = format!("container {} runs a Redis server without maxmemory{zero}", server.name);
+            let message = match describe_outdated(context, server) {
+                Some(outdated) if !is_zero => outdated,
+                _ => format!("container {} runs a Redis server without maxmemory{zero}", server.name),
+            };
             let fix = derive(context, workload, server);
             findings.push(Self::finding(workload, &server.name, place, message).fix(fix).gap(1.0));
         }
     }
+}
+
+/// Describes an owned maxmemory, which a rollout takes out to derive it from the new limit.
+fn describe_outdated(context: &Context, server: &Container) -> Option<String> {
+    let owned = context.owned.maxmemory(&server.name)?;
+    let is_outdated =
+        context.owned.contains(&server.name, size::MAXMEMORY) && server.memory.limit_bytes()? != owned.limit_bytes;
+    let (maxmemory, limit) = (size::directive(owned.bytes), size::quantity(owned.limit_bytes));
+    is_outdated.then(|| format!("container {}: maxmemory {maxmemory} was for the limit {limit}", server.name))
 }
 
 fn derive(context: &Context, workload: &Workload, server: &Container) -> Fix {

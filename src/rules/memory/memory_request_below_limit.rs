@@ -40,7 +40,8 @@ rule! {
     /// Safe on CREATE: the request is raised to the limit that the user chose, and follows that limit from then on. It costs
     /// schedulable memory; the warning says how much over all replicas. Unsafe on a running workload, whose Pods may then fit
     /// no node, unless its owner chose it (`spec.maxmemory.existing: atRollout`, or the annotation `plimsoll.dev/adopt`). A
-    /// rollback gets the request that its revision ran with.
+    /// rollback gets the request that its revision ran with. The webhook withholds a raise that fits no node, and any beside a
+    /// VerticalPodAutoscaler that sets the memory.
     /// A request above the limit is refused by Kubernetes itself and is never patched, nor is anything
     /// in a Pod with memory of its own, which the requests of its containers must not exceed.
     ///

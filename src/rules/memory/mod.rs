@@ -9,6 +9,7 @@ pub(crate) mod maxmemory_fixed_while_limit_changes;
 pub(crate) mod maxmemory_missing;
 pub(crate) mod maxmemory_policy_missing;
 mod maxmemory_policy_unfit;
+mod memory_limit_below_data;
 pub(crate) mod memory_limit_missing;
 pub(crate) mod memory_quantity_invalid;
 pub(crate) mod memory_request_below_limit;
@@ -29,6 +30,7 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::new::<maxmemory_above_ratio::MaxmemoryAboveRatio>().with_values(maxmemory_above_ratio::in_values),
     Entry::new::<maxmemory_fixed_while_limit_changes::MaxmemoryFixedWhileLimitChanges>()
         .with_values(maxmemory_fixed_while_limit_changes::in_values),
+    Entry::with_scene::<memory_limit_below_data::MemoryLimitBelowData>(),
     Entry::new::<config_not_accepted::ConfigNotAccepted>().with_values(config_not_accepted::in_values),
     Entry::with_scene::<maxmemory_far_below_limit::MaxmemoryFarBelowLimit>(),
     Entry::with_scene::<maxmemory_policy_unfit::MaxmemoryPolicyUnfit>().with_values(maxmemory_policy_unfit::in_values),

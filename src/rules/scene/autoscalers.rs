@@ -1,9 +1,11 @@
 //! The autoscalers that change a workload's replicas or memory.
 
+use std::sync::Arc;
+
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::{Kind, Quantity, json, list, plain, text};
+use crate::kubernetes::{Kind, ObjectRef, Quantity, json, list, plain, text};
 use crate::workload::Container;
 
 /// A VerticalPodAutoscaler that sets a container's memory.
@@ -19,20 +21,34 @@ impl<'a> Scene<'a> {
     /// Returns the HorizontalPodAutoscaler of the workload, with its `minReplicas`.
     pub(crate) fn horizontal_autoscaler(&self) -> Option<(&'a Value, u64)> {
         let autoscalers = self.list(&Kind::HORIZONTAL_POD_AUTOSCALER)?;
-        let autoscaler = autoscalers.iter().find(|autoscaler| self.is_target(autoscaler, "/spec/scaleTargetRef"))?;
+        let autoscaler = autoscalers
+            .iter()
+            .find(|autoscaler| is_target(autoscaler, "/spec/scaleTargetRef", &self.workload().object))?;
         let fewest = json::at(autoscaler, "/spec/minReplicas").filter(|fewest| !fewest.is_null());
         Some((autoscaler, fewest.map_or(Some(1), Value::as_u64)?))
     }
 
-    /// Returns the VerticalPodAutoscaler that sets a container's memory; `None` also if its floor is not a quantity.
+    /// Returns the VerticalPodAutoscaler that sets a container's memory.
     pub(crate) fn memory_scaler(&self, container: &Container) -> Option<MemoryScaler<'a>> {
-        let autoscaler = self.list(&Kind::VERTICAL_POD_AUTOSCALER)?.iter().find(|autoscaler| {
-            self.is_target(autoscaler, "/spec/targetRef") && !is_off(autoscaler, "/spec/updatePolicy/updateMode")
-        })?;
+        let workload = std::slice::from_ref(&self.workload().object);
+        MemoryScaler::find(self.list(&Kind::VERTICAL_POD_AUTOSCALER)?, workload, &container.name)
+    }
+}
+
+impl<'a> MemoryScaler<'a> {
+    /// Finds the one that sets the memory of a container in any of these workloads. Its floor has to be a quantity.
+    pub(crate) fn find(autoscalers: &'a [Arc<Value>], workloads: &[ObjectRef], container: &str) -> Option<Self> {
+        let mut own = autoscalers.iter().filter(|autoscaler| {
+            workloads.iter().any(|workload| is_target(autoscaler, "/spec/targetRef", workload))
+                && !is_off(autoscaler, "/spec/updatePolicy/updateMode")
+        });
+        own.find_map(|autoscaler| Self::read(autoscaler, container))
+    }
+
+    fn read(autoscaler: &'a Value, container: &str) -> Option<Self> {
         // A policy for the container's name replaces the one for `*`.
         let policies = list(autoscaler, "/spec/resourcePolicy/containerPolicies");
-        let named =
-            [container.name.as_str(), "*"].map(|name| policies.iter().find(|policy| policy["containerName"] == name));
+        let named = [container, "*"].map(|name| policies.iter().find(|policy| policy["containerName"] == name));
         let policy = named.into_iter().flatten().next().unwrap_or(&Value::Null);
         let controlled = policy["controlledResources"].as_array();
         if is_off(policy, "/mode") || controlled.is_some_and(|resources| !resources.iter().any(|name| name == "memory"))
@@ -43,14 +59,13 @@ impl<'a> Scene<'a> {
             Some(floor) => Some(Quantity::parse(&plain(floor)).ok()?.bytes()?),
             None => None,
         };
-        Some(MemoryScaler { autoscaler, floor, moves_limit: text(policy, "/controlledValues") != "RequestsOnly" })
+        Some(Self { autoscaler, floor, moves_limit: text(policy, "/controlledValues") != "RequestsOnly" })
     }
+}
 
-    fn is_target(&self, autoscaler: &Value, pointer: &str) -> bool {
-        let object = &self.workload().object;
-        json::at(autoscaler, pointer)
-            .is_some_and(|target| text(target, "/name") == object.name && text(target, "/kind") == object.kind)
-    }
+fn is_target(autoscaler: &Value, pointer: &str, workload: &ObjectRef) -> bool {
+    json::at(autoscaler, pointer)
+        .is_some_and(|target| text(target, "/name") == workload.name && text(target, "/kind") == workload.kind)
 }
 
 /// An unquoted `Off` is `false` in YAML 1.1.

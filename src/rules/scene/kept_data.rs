@@ -1,14 +1,39 @@
 //! The files that a server leaves to its successor in an update.
 
+use serde_json::Value;
+
 use super::lists::Scene;
+use crate::kubernetes::json;
 use crate::workload::{Container, Persistence, VolumeSource};
 
 impl<'a> Scene<'a> {
-    /// Returns the server before the update and how it persists, if its files outlive the Pod and the new server finds them.
-    pub(crate) fn predecessor_with_data(&self, server: &Container) -> Option<(&'a Container, Persistence)> {
+    /// Returns the server before the update.
+    pub(crate) fn predecessor(&self, server: &Container) -> Option<&'a Container> {
         let old = self.context().old?;
         let is_renamed = old.servers().count() == 1 && self.workload().servers().count() == 1;
-        let before = old.servers().find(|before| before.name == server.name || is_renamed)?;
+        old.servers().find(|before| before.name == server.name || is_renamed)
+    }
+
+    /// Returns true while an earlier rollout is unfinished. An update carries the stored status.
+    pub(crate) fn is_rolling_out(&self) -> bool {
+        let count = |field: &str| json::at(self.object(), field).and_then(Value::as_u64).unwrap_or(0);
+        count("/status/readyReplicas").min(count("/status/updatedReplicas")) < count("/status/replicas")
+    }
+
+    /// Returns true if the server's files are on the same volume of a driver, such as NFS, before and after the update.
+    pub(crate) fn keeps_inline_volume(before: &Container, server: &Container) -> bool {
+        let [was, is] = [before, server].map(|server| server.storage.as_ref()?.volume.value());
+        let persistence = before.config.as_ref().and_then(|config| config.persistence.value());
+        persistence.is_some_and(|persistence| *persistence != Persistence::None)
+            && was.zip(is).is_some_and(|(was, is)| {
+                matches!((&was.source, &is.source), (VolumeSource::Other, VolumeSource::Other))
+                    && (&was.name, &was.folder) == (&is.name, &is.folder)
+            })
+    }
+
+    /// Returns the server before the update and how it persists, if its files outlive the Pod and the new server finds them.
+    pub(crate) fn predecessor_with_data(&self, server: &Container) -> Option<(&'a Container, Persistence)> {
+        let before = self.predecessor(server)?;
         let persistence = *before.config.as_ref()?.persistence.value()?;
         let [was, is] = [before, server].map(|server| server.storage.as_ref()?.volume.value());
         let (was, is) = (was?, is?);

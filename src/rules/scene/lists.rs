@@ -22,6 +22,7 @@ pub struct Scene<'a> {
     /// The part of an operator's resource that the workload is.
     pub(super) component: Option<&'a Component>,
     writes: Option<Writes>,
+    may_go_back: bool,
     /// One for each container of the workload.
     pub(super) auths: OnceCell<Vec<Auth>>,
     pub(super) services: OnceCell<Vec<&'a Value>>,
@@ -42,6 +43,7 @@ impl<'a> Scene<'a> {
             inventory,
             component: None,
             writes: None,
+            may_go_back: false,
             auths: OnceCell::new(),
             services: OnceCell::new(),
         }
@@ -50,12 +52,21 @@ impl<'a> Scene<'a> {
     /// Returns the same scene with another model of the workload.
     pub(crate) fn with_model<'b>(&'b self, workload: &'b Workload) -> Scene<'b> {
         let scene = Scene::new(self.context, workload, self.object, self.inventory);
-        Scene { component: self.component, ..scene }
+        Scene { component: self.component, may_go_back: self.may_go_back, ..scene }
     }
 
     /// Returns the same scene as part of an operator's resource.
     pub(crate) fn in_resource(self, component: &'a Component) -> Self {
         Self { component: Some(component), ..self }
+    }
+
+    /// Says whether the request may restore an earlier state of the workload.
+    pub(crate) fn going_back(self, may_go_back: bool) -> Self {
+        Self { may_go_back, ..self }
+    }
+
+    pub(crate) fn may_go_back(&self) -> bool {
+        self.may_go_back
     }
 
     /// Sets the writes that the policy expects during a snapshot.

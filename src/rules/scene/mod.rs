@@ -34,6 +34,7 @@ mod variables;
 mod ways;
 
 pub(crate) use self::answers::{Answer, Auth, Port};
+pub(crate) use self::autoscalers::MemoryScaler;
 pub(crate) use self::budgets::DisruptionBudget;
 pub(crate) use self::commands::runs_bitnami_script;
 pub(crate) use self::cpu::Millicores;

@@ -49,7 +49,7 @@ spec:
 
 fn ledger(args: &[&str]) -> Value {
     let set = statefulset("ledger").namespace("shop").label("tier", "gold").args(args);
-    set.volume("data", "/data", json!({"hostPath": {"path": "/mnt"}})).build()
+    set.volume("data", "/data", json!({"persistentVolumeClaim": {"claimName": "data"}})).build()
 }
 
 fn over() -> Value {

@@ -21,7 +21,7 @@ const RULES: [&str; 6] = [
 
 fn pod(args: &[&str], limit: &str, owner: Option<(&str, &str)>) -> Value {
     let cache = statefulset("cache-0").namespace("shop").args(args).limit(limit);
-    let mut pod = cache.volume("data", "/data", json!({"hostPath": {"path": "/mnt"}})).build_pod();
+    let mut pod = cache.volume("data", "/data", json!({"emptyDir": {}})).build_pod();
     pod["metadata"]["labels"] = json!({"app": "cache"});
     if let Some((kind, name)) = owner {
         let version = if kind == "Job" { "batch/v1" } else { "apps/v1" };
@@ -166,6 +166,7 @@ fn a_resize_below_what_even_an_idle_server_needs_is_denied() {
     let tight = validate(&resize("1Gi", "900Mi", "768mb"));
     assert_eq!(tight.denial, None, "1.1 x 768 + 12 = 857 MiB");
     assert!(warns_of(&tight, "maxmemory-above-ratio"), "{:?}", tight.warnings);
+    assert!(tight.warnings.iter().all(|told| told.contains("`CONFIG SET maxmemory 675mb`")), "{:?}", tight.warnings);
     assert_eq!(validate(&resize("800Mi", "800Mi", "768mb")).denial, None, "it was so before");
     let up = validate(&resize("1Gi", "2Gi", "768mb"));
     assert_eq!(up.denial, None);

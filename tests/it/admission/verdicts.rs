@@ -28,7 +28,11 @@ fn cache(args: &[&str], limit: &str) -> Value {
 }
 
 fn on_volume() -> StatefulSet {
-    statefulset("cache").namespace("shop").volume("data", "/data", json!({"hostPath": {"path": "/mnt"}}))
+    statefulset("cache").namespace("shop").volume(
+        "data",
+        "/data",
+        json!({"persistentVolumeClaim": {"claimName": "data"}}),
+    )
 }
 
 /// Its governing Service, which is to get a cluster IP.

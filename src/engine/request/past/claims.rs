@@ -1,7 +1,7 @@
 //! Claims that outlived their workload, or were made for it: they may hold data.
 //!
 //! A claim counts that is bound and was made over ten minutes ago: a release that was installed a moment ago and is installed
-//! again holds nothing yet. One that was filled from elsewhere counts at any age. Who may write claims may so keep fixes
+//! again holds nothing yet. One that was filled from elsewhere, or that chose its volume, counts at any age. Who may write claims may so keep fixes
 //! away from his own data set, and no more: nothing is denied the less.
 
 use std::collections::BTreeSet;
@@ -13,12 +13,22 @@ use super::pods::first_ordinal;
 use crate::engine::request::brought_back::BroughtBack;
 use crate::engine::verdict::Request;
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, field, json, list, text};
+use crate::workload::{VolumeSource, Workload};
 
 /// Anything younger than this has not written much yet.
 const YOUNG: SignedDuration = SignedDuration::from_mins(10);
 
 /// The labels by which Velero marks what it restored.
 const RESTORE_LABELS: [&str; 2] = ["velero.io/restore-name", "velero.io/backup-name"];
+
+/// The annotation of a claim whose volume the binder chose.
+const BOUND_BY_CONTROLLER: &str = "pv.kubernetes.io/bound-by-controller";
+/// The annotation of every claim that is bound.
+const BIND_COMPLETED: &str = "pv.kubernetes.io/bind-completed";
+const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+
+/// The kinds of volume whose content Kubernetes writes itself.
+const CONFIGURATION: [&str; 4] = ["configMap", "secret", "projected", "downwardAPI"];
 
 /// The look-ups of the claims of a workload's first Pod.
 pub(super) fn claim_lookups(request: &Request) -> impl Iterator<Item = Lookup> {
@@ -41,16 +51,39 @@ pub(crate) fn describe_old_claims(
     inventory: &dyn Inventory,
     now: Option<Timestamp>,
 ) -> Option<String> {
-    if list(object, "/spec/volumeClaimTemplates").iter().any(is_filled) {
-        return Some("its claims have a dataSource".to_owned());
+    let ephemeral = list_volumes(target, object).iter().filter_map(|it| json::at(it, "/ephemeral/volumeClaimTemplate"));
+    for template in list(object, "/spec/volumeClaimTemplates").iter().chain(ephemeral) {
+        if is_filled(template) {
+            return Some("its claims have a dataSource".to_owned());
+        }
+        if chooses_volume(template) {
+            return Some("its claims choose existing volumes".to_owned());
+        }
     }
     // A synced Pod is created again after each drain, and has to get what it got when its claim was new.
     let is_synced = BroughtBack::of_object(object) == Some(BroughtBack::Synced);
     list_claims(target, object).iter().find_map(|claim| match inventory.object(claim) {
-        Seen::Found(found) if is_synced && !is_filled(found) => None,
+        Seen::Found(found) if is_synced && !has_data_from_start(found) => None,
         Seen::Found(found) => Some(format!("claim {} {}", claim.name, describe_data(found, now)?)),
         Seen::Absent | Seen::Unknown(_) => None,
     })
+}
+
+/// Describes a volume without a claim that outlives the Pod and holds a server's data directory. Nothing tells its age.
+pub(super) fn describe_inline_volume(object: &Value, workload: &Workload) -> Option<String> {
+    for server in workload.servers() {
+        let Some(volume) = server.storage.as_ref().and_then(|storage| storage.volume.value()) else { continue };
+        let mut written = list_volumes(&workload.object, object).iter().filter(|it| text(it, "/name") == volume.name);
+        let is_configuration = written.any(|it| CONFIGURATION.iter().any(|kind| it[kind].is_object()));
+        if matches!(volume.source, VolumeSource::HostPath | VolumeSource::Other) && !is_configuration {
+            return Some(format!("volume {} may hold data", volume.name));
+        }
+    }
+    None
+}
+
+fn list_volumes<'v>(target: &ObjectRef, object: &'v Value) -> &'v [Value] {
+    list(object, if target.kind == "Pod" { "/spec/volumes" } else { "/spec/template/spec/volumes" })
 }
 
 /// The claims of the first Pod: those that a set makes for it, and those that its volumes name.
@@ -62,8 +95,7 @@ fn list_claims(target: &ObjectRef, object: &Value) -> BTreeSet<ObjectRef> {
             names.insert(format!("{template}-{}-{}", target.name, first_ordinal(object)));
         }
     }
-    let volumes = if target.kind == "Pod" { "/spec/volumes" } else { "/spec/template/spec/volumes" };
-    for volume in list(object, volumes) {
+    for volume in list_volumes(target, object) {
         names.insert(text(volume, "/persistentVolumeClaim/claimName").to_owned());
     }
     names.remove("");
@@ -84,7 +116,33 @@ fn describe_data(claim: &Value, now: Option<Timestamp>) -> Option<&'static str> 
     let made: Option<Timestamp> = text(claim, "/metadata/creationTimestamp").parse().ok();
     let is_young = now.zip(made).is_some_and(|(now, made)| now.duration_since(made) < YOUNG);
     let is_bound = text(claim, "/status/phase") == "Bound";
-    (is_bound && !is_young).then_some("is bound and over ten minutes old")
+    if is_bound && !is_young {
+        return Some("is bound and over ten minutes old");
+    }
+    chooses_volume(claim).then_some("chooses an existing volume")
+}
+
+/// Whether a synced claim is known to have had data when it was new. A syncer may have removed the binder's annotations.
+fn has_data_from_start(claim: &Value) -> bool {
+    let is_stripped =
+        text(claim, "/status/phase") == "Bound" && field(claim, "/metadata/annotations", BIND_COMPLETED).is_none();
+    is_filled(claim) || (chooses_volume(claim) && !is_stripped)
+}
+
+/// Whether a claim selects or names its volume. The binder writes the name into every other claim, and notes that; a claim
+/// that was exported and applied again has both.
+fn chooses_volume(claim: &Value) -> bool {
+    let annotation = |key| field(claim, "/metadata/annotations", key);
+    let is_applied = annotation(LAST_APPLIED)
+        .is_some_and(|applied| applied.contains(&format!(r#""volumeName":"{}""#, text(claim, "/spec/volumeName"))));
+    let is_named =
+        !text(claim, "/spec/volumeName").is_empty() && (annotation(BOUND_BY_CONTROLLER).is_none() || is_applied);
+    is_named
+        || ["matchLabels", "matchExpressions"].iter().any(|terms| match &claim["spec"]["selector"][terms] {
+            Value::Object(labels) => !labels.is_empty(),
+            Value::Array(expressions) => !expressions.is_empty(),
+            _ => false,
+        })
 }
 
 /// Whether a claim is filled from a snapshot or another claim when it is made.

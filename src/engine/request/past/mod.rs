@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 pub(crate) use self::claims::describe_old_claims;
-use self::claims::{claim_lookups, describe_claims};
+use self::claims::{claim_lookups, describe_claims, describe_inline_volume};
 use self::pods::{Pods, has_replica_sets, pod_lookups, read_pods};
 use super::brought_back::{BroughtBack, is_restored_by_velero};
 use super::kind::RequestKind;
@@ -76,6 +76,15 @@ impl Past {
             }
         }
         Self::nothing()
+    }
+
+    /// Assumes old data behind a new workload if a server writes to a volume such as a `hostPath`. Only its model tells.
+    pub(crate) fn assume_data_on_volumes(&mut self, resource: &Value, parts: &[Part]) {
+        if self.lifecycle == Lifecycle::Creating
+            && let Some(volume) = parts.iter().find_map(|it| describe_inline_volume(it.object(resource), &it.model))
+        {
+            (self.lifecycle, self.leftover) = (Lifecycle::MayHoldData, Some(volume));
+        }
     }
 
     fn read_in_namespace(request: &Request, inventory: &dyn Inventory, now: Option<Timestamp>) -> Self {

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::{baseline, quota, rolled_out, set, stored};
 use crate::support::namespace::{Namespace, resolve};
 
-/// The kinds that a hook lists for an object beside its quotas.
+/// The kinds that a hook lists for an object because of its quotas.
 fn listed(hook: Hook, object: &Value, old: Option<&Value>, quota: Value) -> BTreeSet<&'static str> {
     let snapshot = Snapshot::complete(&[Arc::new(quota)]);
     let old = old.map(|old| Arc::new(old.clone()));
@@ -22,7 +22,7 @@ fn listed(hook: Hook, object: &Value, old: Option<&Value>, quota: Value) -> BTre
         }
         snapshot.answer(lookup)
     }));
-    kinds.remove("ResourceQuota");
+    kinds.retain(|kind| !["ResourceQuota", "Node", "VerticalPodAutoscaler"].contains(kind));
     kinds
 }
 

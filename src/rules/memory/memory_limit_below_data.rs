@@ -1,0 +1,120 @@
+//! A memory limit that is lowered below the data that a server loads at its start.
+
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::gap::share;
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::maxmemory::headroom::{floor_of_use, most_data_under};
+use crate::rules::maxmemory::size;
+use crate::rules::profile::{ProfileAction, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Scene, StartsAs};
+use crate::workload::Container;
+
+rule! {
+    /// An update lowers the memory limit below the data that the server may have to load
+    ///
+    /// ## What it checks
+    /// On an update that lowers the memory limit of a server that loads its files or its master's data: 1.1 x the old
+    /// maxmemory + 12 MiB fit the new limit, or the old maxmemory is no more than the policy derives from that limit.
+    ///
+    /// The finding is medium, and no profile denies it, if the server had no maxmemory, while a rollout is unfinished, and if the
+    /// update may be a rollback. That includes every change after the first of an operator's resource, which has no revisions.
+    ///
+    /// ## Why it matters
+    /// Loading ignores maxmemory. The server is killed (OOMKilled) before it answers, and again at every start, whatever its
+    /// eviction policy.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// # before
+    /// args: [--maxmemory, 768mb]
+    /// resources: {limits: {memory: 1Gi}}
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// ---
+    /// # after
+    /// args: [--maxmemory, 384mb]
+    /// resources: {limits: {memory: 512Mi}}
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// # before
+    /// args: [--maxmemory, 384mb]
+    /// resources: {limits: {memory: 1Gi}}
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// ---
+    /// # after
+    /// args: [--maxmemory, 384mb]
+    /// resources: {limits: {memory: 512Mi}}
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix, in two rollouts. First write the lower maxmemory and keep the limit. Delete keys or let them be evicted until
+    /// `used_memory` is below it, and run `BGSAVE`, or `BGREWRITEAOF` for an append-only file. Then lower the limit. If a server
+    /// no longer starts, raise the limit again and delete its Pod.
+    ///
+    /// ## Sources
+    /// Tried with Redis 7.0, 8.8 and Valkey 9.1: a full server's dump could not be loaded under half its limit.
+    pub(crate) struct MemoryLimitBelowData = RuleInfo {
+        id: "memory-limit-below-data",
+        group: "memory",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
+        reported_with: Some(size::MAXMEMORY),
+        doors: Doors::ADMISSION,
+        since: (0, 3),
+    }
+}
+
+impl SceneRule for MemoryLimitBelowData {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        // A Pod that is resized in place loads nothing.
+        if scene.workload().object.kind != "Pod" {
+            findings.extend(scene.workload().servers().filter_map(|server| check_server(scene, server)));
+        }
+    }
+}
+
+fn check_server(scene: &Scene, server: &Container) -> Option<Finding> {
+    let (workload, before) = (scene.workload(), scene.predecessor(server)?);
+    let (limit, old_limit) = (server.memory.most_bytes()?, before.memory.most_bytes());
+    let maxmemory = before.config.as_ref()?.maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);
+    let data = maxmemory.into_iter().chain(old_limit).min()?;
+    let fitting = scene.context().derivation.maxmemory_for(workload, server, limit).unwrap_or(most_data_under(limit));
+    if old_limit.is_some_and(|old| old <= limit) || data <= fitting || floor_of_use(data) <= limit {
+        return None;
+    }
+    let has_master = match scene.starts_as() {
+        Some(StartsAs::Replica(_)) => true,
+        Some(StartsAs::Both) => scene.feeds_replicas(),
+        Some(StartsAs::Master) | None => false,
+    };
+    if !has_master && scene.predecessor_with_data(server).is_none() && !Scene::keeps_inline_volume(before, server) {
+        return None;
+    }
+    let message = format!(
+        "container {}: up to {} of data can't be loaded under the limit {}",
+        server.name,
+        size::directive(data),
+        size::quantity(limit)
+    );
+    let fix = Fix::display(&format!(
+        "first lower maxmemory to {} in a rollout of its own, shrink the data to that and save it, then lower the limit",
+        size::directive(fitting)
+    ));
+    let is_certain = maxmemory.is_some() && !scene.may_go_back() && !scene.is_rolling_out();
+    let place = workload.place(server.memory.limit_written().map_or(&server.at, |limit| &limit.at).clone());
+    let finding = MemoryLimitBelowData::finding(workload, &server.name, place, message).fix(fix);
+    let severity = if is_certain { Severity::High } else { Severity::Medium };
+    Some(finding.severity(severity).gap(share(floor_of_use(data) - limit, limit)))
+}

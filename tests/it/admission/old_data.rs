@@ -1,0 +1,153 @@
+//! Data that a server loads at its start: no first limit is set over it, and no lower limit is called fixed.
+
+use std::sync::Arc;
+
+use plimsoll::engine::Hook;
+use plimsoll::policy::Action;
+use serde_json::{Value, json};
+
+use crate::support::namespace::{Namespace, warns_of};
+use crate::support::policy::policies_with_only;
+use crate::support::statefulset::{StatefulSet, statefulset};
+
+const LOWERED: &str = "memory-limit-below-data";
+const RULES: [&str; 4] = ["memory-limit-missing", "maxmemory-missing", "maxmemory-above-ratio", LOWERED];
+
+fn unlimited() -> StatefulSet {
+    statefulset("store").namespace("shop").container("resources", json!({"requests": {"memory": "64Mi"}}))
+}
+
+fn gets_limit(set: &Value, claim: Option<Value>) -> bool {
+    let mut namespace = Namespace::with_only("baseline", &RULES);
+    if let Some(claim) = claim {
+        namespace.snapshot.insert_object(Arc::new(claim));
+    }
+    let (stored, _) = namespace.apply(set, None);
+    stored.pointer("/spec/template/spec/containers/0/resources/limits/memory").is_some()
+}
+
+#[test]
+fn a_claim_that_chooses_its_volume_may_hold_data() {
+    let set = unlimited().claim("data", "/data", "1Gi").build();
+    let by_binder = json!({"pv.kubernetes.io/bound-by-controller": "yes"});
+    let mut exported = by_binder.clone();
+    exported["kubectl.kubernetes.io/last-applied-configuration"] = json!(r#"{"spec":{"volumeName":"old"}}"#);
+    let (named, selecting) = (json!({"volumeName": "old"}), json!({"selector": {"matchLabels": {"for": "store"}}}));
+    for (spec, annotations, is_new) in [
+        (&named, &json!({}), false),
+        (&named, &by_binder, true),
+        (&named, &exported, false),
+        (&selecting, &by_binder, false),
+        (&json!({"selector": {}}), &json!({}), true),
+    ] {
+        let metadata = json!({"name": "data-store-0", "namespace": "shop", "annotations": annotations});
+        let claim = json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": spec});
+        assert_eq!(gets_limit(&set, Some(claim)), is_new, "{spec} {annotations}");
+    }
+    for spec in [named, selecting] {
+        let mut set = set.clone();
+        json_patch::merge(&mut set["spec"]["volumeClaimTemplates"][0]["spec"], &spec);
+        assert!(!gets_limit(&set, None), "{spec}");
+    }
+}
+
+#[test]
+fn a_volume_that_outlives_the_pod_may_hold_data() {
+    let ephemeral = |spec: Value| json!({"ephemeral": {"volumeClaimTemplate": {"spec": spec}}});
+    let on_node = json!({"hostPath": {"path": "/mnt"}});
+    for (path, source, is_new) in [
+        ("/data", on_node.clone(), false),
+        ("/data", json!({"nfs": {"server": "files", "path": "/redis"}}), false),
+        ("/data", json!({"csi": {"driver": "file.csi.azure.com"}}), false),
+        ("/data", ephemeral(json!({"dataSource": {"kind": "VolumeSnapshot", "name": "nightly"}})), false),
+        ("/data", ephemeral(json!({})), true),
+        ("/data", json!({"emptyDir": {}}), true),
+        ("/etc/localtime", on_node.clone(), true),
+    ] {
+        assert_eq!(gets_limit(&unlimited().volume("data", path, source.clone()).build(), None), is_new, "{source}");
+    }
+    let judged = Namespace::with_only("baseline", &RULES).judge(&unlimited().volume("data", "/data", on_node).build());
+    assert!(judged.iter().all(|judged| judged.action == Action::Mutate), "a file is fixed by its author: {judged:?}");
+}
+
+fn store(limit: &str, args: &[&str]) -> StatefulSet {
+    statefulset("store").namespace("shop").limit(limit).args(args).claim("data", "/data", "1Gi")
+}
+
+fn under(profile: &str, ruleset: &str) -> Namespace {
+    let policies = policies_with_only(profile, &RULES, &format!("ruleset: '{ruleset}'"));
+    Namespace { policies, ..Namespace::with_only(profile, &RULES) }
+}
+
+#[test]
+fn a_limit_below_the_old_data_is_not_fixed() {
+    for (profile, ruleset) in [("baseline", "0.3"), ("production", "0.2"), ("production", "0.3")] {
+        let mut namespace = under(profile, ruleset);
+        let (first, _) = namespace.apply(&store("256Mi", &[]).build(), None);
+        let lower = store("128Mi", &[]).build();
+        let mutated = namespace.decide(Hook::Mutate, &Namespace::request(&Arc::new(lower.clone()), Some(&first)));
+        let (_, validated) = namespace.apply(&lower, Some(&first));
+        assert_eq!(validated.denial.is_some(), (profile, ruleset) == ("production", "0.3"));
+        let told = [mutated.warnings, validated.warnings, Vec::from_iter(validated.denial)].concat().join("\n");
+        for words in [
+            "maxmemory 192mb was for the limit 256Mi; changed: add `--maxmemory 96mb`",
+            "up to 192mb of data can't be loaded under the limit 128Mi; first lower maxmemory to 96mb in a rollout",
+            "then lower the limit",
+        ] {
+            assert_eq!(told.matches(words).count(), 1, "{profile} {ruleset}: {told}");
+        }
+        assert!(!told.contains("fixed") && !told.contains("without maxmemory"), "{told}");
+    }
+}
+
+#[test]
+fn the_way_to_shrink_and_the_ways_back_pass() {
+    for (limit, maxmemory) in [("128Mi", "96mb"), ("64Mi", "48mb")] {
+        let mut namespace = under("production", "0.3");
+        let (mut stored, _) = namespace.apply(&store("256Mi", &[]).build(), None);
+        for next in [store("256Mi", &["--maxmemory", maxmemory]), store(limit, &[]), store("1Gi", &[])] {
+            let (next, verdict) = namespace.apply(&next.build(), Some(&stored));
+            assert!(verdict.denial.is_none() && !warns_of(&verdict, LOWERED), "{verdict:?}");
+            stored = next;
+        }
+        let (_, back) = namespace.apply(&store(limit, &[]).build(), Some(&stored));
+        assert!(back.denial.is_none() && warns_of(&back, LOWERED), "{back:?}");
+    }
+}
+
+#[test]
+fn only_a_server_that_loads_data_is_held_to_it() {
+    let bare = |limit: &str, args: &[&str]| statefulset("store").namespace("shop").limit(limit).args(args);
+    let nfs = json!({"nfs": {"server": "files", "path": "/redis"}});
+    let sets = |limit: &str, maxmemory: &str| {
+        [
+            (bare(limit, &["--maxmemory", maxmemory]), false),
+            (store(limit, &["--maxmemory", maxmemory, "--save", ""]), false),
+            (bare(limit, &["--maxmemory", maxmemory]).volume("data", "/data", nfs.clone()), true),
+            (bare(limit, &["--maxmemory", maxmemory, "--replicaof", "master", "6379"]), true),
+        ]
+    };
+    for ((old, _), (new, is_denied)) in sets("256Mi", "192mb").into_iter().zip(sets("128Mi", "96mb")) {
+        let (stored, verdict) = under("production", "0.3").apply(&new.build(), Some(&Arc::new(old.build())));
+        assert_eq!((verdict.denial.is_some(), warns_of(&verdict, LOWERED)), (is_denied, false), "{stored}");
+    }
+}
+
+#[test]
+fn an_operators_resource_is_denied_unless_it_may_be_going_back() {
+    let failover = |limit: &str, generation: u64| {
+        let claim = json!({"metadata": {"name": "data"}, "spec": {"resources": {"requests": {"storage": "1Gi"}}}});
+        json!({
+            "apiVersion": "databases.spotahome.com/v1", "kind": "RedisFailover",
+            "metadata": {"name": "store", "namespace": "shop", "generation": generation},
+            "spec": {"redis": {"storage": {"persistentVolumeClaim": claim}, "resources": {"limits": {"memory": limit}}}},
+        })
+    };
+    for generation in [1, 2] {
+        let mut namespace = under("production", "0.3");
+        let (first, _) = namespace.apply(&failover("256Mi", generation), None);
+        let (_, verdict) = namespace.apply(&failover("128Mi", generation), Some(&first));
+        assert_eq!(warns_of(&verdict, LOWERED), generation == 2, "{verdict:?}");
+        assert_eq!(verdict.denial.is_some_and(|denial| denial.starts_with(LOWERED)), generation == 1);
+    }
+}
