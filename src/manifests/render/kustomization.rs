@@ -10,7 +10,7 @@ use serde_json::{Map, Value, json};
 use super::chart::{Chart, ChartSource};
 use super::layer::{Layer, scalar};
 use super::obstacle::{Obstacle, hide_quoted};
-use super::paths::{Named, NotFound};
+use super::paths::{Named, NotFound, normalize};
 use super::tools::RemoteChart;
 use crate::manifests::boundary::join_by_text;
 use crate::manifests::files::KUSTOMIZATIONS;
@@ -248,7 +248,7 @@ impl Scan {
             Err(NotFound::Absent) if !path.contains('\n') && is_remote(path) => self.remote.push(path.to_owned()),
             Err(NotFound::Absent) if is_built => {
                 self.missing.push(path.to_owned());
-                self.refuse(Obstacle::Failed(format!("{} does not exist", scope.folder.name.join(path).display())));
+                self.refuse(Obstacle::Failed(format!("{} does not exist", normalize(&scope.folder.name.join(path)).display())));
             }
             Err(NotFound::Absent) => {}
         }
