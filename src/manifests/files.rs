@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use super::boundary::Boundary;
 use super::excludes::{Excludes, GitIgnores};
+use crate::kubernetes::may_concern_redis;
 use crate::yaml::Diagnostic;
 
 /// The endings of files that are read in folders.
@@ -28,6 +29,8 @@ pub(super) struct Listing {
     /// The folders of charts; their templates and subcharts are not searched.
     pub(super) charts: Vec<PathBuf>,
     pub(super) errors: Vec<Diagnostic>,
+    /// The links out of the boundary that may hide a Redis.
+    pub(super) links_out: Vec<Diagnostic>,
 }
 
 /// A path's files: itself, whatever its ending, or all manifests under it, sorted. Hidden ones are left out, links are
@@ -135,7 +138,10 @@ impl Walk<'_> {
         let target = if is_link { fs::canonicalize(&path).ok() } else { None };
         if target.as_ref().zip(self.boundary).is_some_and(|(target, boundary)| !boundary.holds(target)) {
             let link = Diagnostic::of_file(&path.display().to_string(), "this link leads out of the repository");
-            return self.listing.errors.push(link.with_help("name its target on the command line too, or exclude it"));
+            let link = link.with_help("name its target on the command line too, or exclude it");
+            let names = [entry.file_name(), target.unwrap_or_default().into_os_string()];
+            let may_be_redis = !is_folder || names.iter().any(|name| may_concern_redis(name.as_encoded_bytes()));
+            return if may_be_redis { self.listing.links_out.push(link) } else { self.listing.errors.push(link) };
         }
         match kind {
             Ok(_) if is_folder => self.folder(&path, &target.unwrap_or_else(|| above.join(entry.file_name()))),

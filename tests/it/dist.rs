@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use crate::support::command::root;
-use crate::support::control_plane::{client, run, tool};
+use crate::support::control_plane::programs::client;
+use crate::support::control_plane::{run, tool};
 use crate::support::left_out::left_out;
 
 const BINARY: &str = env!("CARGO_BIN_EXE_plimsoll");

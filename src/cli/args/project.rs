@@ -76,7 +76,13 @@ impl ProjectArgs {
             paths.push(settings.path.as_deref().map_or_else(|| PathBuf::from("."), folder_of));
         }
         let mut input = self.with_paths(paths, settings)?;
-        let changed = canonicalize_all(self.manifests.paths());
+        let mut changed = canonicalize_all(self.manifests.paths());
+        // A link changes the chart that holds it, wherever it leads.
+        for link in self.manifests.paths().iter().filter(|path| path.is_symlink()) {
+            changed.extend(
+                fs::canonicalize(folder_of(link)).map(|folder| folder.join(link.file_name().unwrap_or_default())),
+            );
+        }
         // Other settings or policies may change any finding.
         let is_general = !changed.is_disjoint(&canonicalize_all(own_files.iter().chain(&settings.path)));
         input.options.changed = (!is_general).then_some(changed);

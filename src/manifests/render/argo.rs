@@ -29,7 +29,14 @@ pub(super) fn read_application(installer: &Installer, application: &Layer) -> Ve
             (chart, false) => chart.to_owned(),
         };
         let values: Vec<Layer> = inline_values(&source).into_iter().collect();
-        releases.push(Release::new(&name, &values, plan_source(installer, application, &source)));
+        let mut release = Release::new(&name, &values, plan_source(installer, application, &source));
+        // A release whose values can't be read is named by what its chart holds.
+        if release.plan.is_err()
+            && let Ok(ChartSource::Local(chart)) = installer.find_chart(&path)
+        {
+            release.sign = release.sign.max(chart.sign());
+        }
+        releases.push(release);
     }
     releases
 }

@@ -152,7 +152,9 @@ impl Scan {
                 self.refuse(Obstacle::Unsupported(why.to_owned()));
             } else if scope.plugins_of.is_some() && !PLAIN_FIELDS.contains(&key.as_str()) {
                 let folder = scope.folder.label();
-                self.refuse(Obstacle::Unsupported(format!("its generators or transformers are built by {folder}")));
+                self.refuse(Obstacle::Unsupported(format!(
+                    "its generators or transformers are built by {folder}, which may have `resources` but no `{key}`"
+                )));
             }
             // A misspelt field: Kustomize refuses it, and its files decide whether that matters.
             if key != "buildmetadata" && !FIELDS.iter().any(|(own, _)| key == *own) {
@@ -240,7 +242,6 @@ impl Scan {
                 // The copy has no links, and Kustomize would clone a folder that is named like a repository.
                 return scope.folder.path_to(&folder);
             }
-            Ok(_) => {}
             Err(NotFound::Outside) => {
                 self.is_blind |= is_built;
                 self.refuse(Obstacle::Outside(hide_quoted(path.lines().next().unwrap_or_default())));
@@ -248,9 +249,12 @@ impl Scan {
             Err(NotFound::Absent) if !path.contains('\n') && is_remote(path) => self.remote.push(path.to_owned()),
             Err(NotFound::Absent) if is_built => {
                 self.missing.push(path.to_owned());
-                self.refuse(Obstacle::Failed(format!("{} does not exist", normalize(&scope.folder.name.join(path)).display())));
+                self.refuse(Obstacle::Failed(format!(
+                    "{} does not exist",
+                    normalize(&scope.folder.name.join(path)).display()
+                )));
             }
-            Err(NotFound::Absent) => {}
+            Ok(_) | Err(NotFound::Absent) => {}
         }
         path.to_owned()
     }

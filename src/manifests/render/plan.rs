@@ -196,7 +196,7 @@ fn read_in_chart(chart: Option<&Named>, path: &str) -> Vec<Layer> {
 }
 
 fn unreadable(file: &str) -> Obstacle {
-    Obstacle::Failed(format!("the values file {file} can't be read"))
+    Obstacle::Failed(format!("the values file {file} is missing, or lies outside the repository"))
 }
 
 /// Makes a valid release name of any name.

@@ -75,7 +75,7 @@ pub(crate) struct Project {
 
 impl Project {
     pub(crate) fn read(sources: Sources, options: &RenderOptions) -> Self {
-        let Sources { mut files, overlays, charts, errors, absent } = sources;
+        let Sources { mut files, overlays, charts, errors, mut links_out, absent } = sources;
         let has_sources = !overlays.is_empty() || !charts.is_empty();
         let signs = map_in_batches(&overlays, 1, |overlay| overlay.sign(options.allows_download));
         let (unrelated, related): (Vec<_>, Vec<_>) =
@@ -106,7 +106,10 @@ impl Project {
         let patches = Patches::read(sets, &options.boundary);
         let affected = run.renderings.into_iter().filter(|(_, is_affected)| *is_affected);
         let renderings = affected.map(|(set, _)| set).collect();
-        Self { plain: run.plain, renderings, gaps: Gaps::new(&run.unrendered), patches, has_sources }
+        let mut gaps = Gaps::new(&run.unrendered);
+        links_out.retain(|link| link.file.as_deref().is_some_and(|file| options.is_changed(Path::new(file))));
+        gaps.errors.extend(links_out);
+        Self { plain: run.plain, renderings, gaps, patches, has_sources }
     }
 
     /// Lists the plain set, then the renderings.

@@ -23,6 +23,8 @@ pub(crate) struct Sources {
     /// The charts that are no dependency of another chart or of an overlay.
     pub(crate) charts: Vec<Chart>,
     pub(crate) errors: Vec<Diagnostic>,
+    /// The links that were not followed, and may hide a Redis.
+    pub(crate) links_out: Vec<Diagnostic>,
     /// True if a path that was named does not exist or can't be read.
     pub(crate) absent: bool,
 }
@@ -30,7 +32,13 @@ pub(crate) struct Sources {
 /// Searches paths for manifests, overlays and charts.
 pub(crate) fn find_sources(paths: &[PathBuf], excludes: &Excludes, boundary: &Boundary) -> Sources {
     let (listing, absent) = search_all(paths, excludes, boundary, true);
-    let mut sources = Sources { files: listing.files, errors: listing.errors, absent, ..Sources::default() };
+    let mut sources = Sources {
+        files: listing.files,
+        errors: listing.errors,
+        links_out: listing.links_out,
+        absent,
+        ..Sources::default()
+    };
     let mut overlays = BTreeMap::new();
     for file in listing.kustomizations {
         match Overlay::read(&file, boundary) {
@@ -67,7 +75,7 @@ pub(crate) fn find_sources(paths: &[PathBuf], excludes: &Excludes, boundary: &Bo
 /// Searches paths for files alone: kustomizations, patches and templates are files like any other.
 pub(crate) fn list_sources(paths: &[PathBuf], excludes: &Excludes, boundary: &Boundary) -> Sources {
     let (listing, absent) = search_all(paths, excludes, boundary, false);
-    Sources { files: listing.files, errors: listing.errors, absent, ..Sources::default() }
+    Sources { files: listing.files, errors: listing.errors, links_out: listing.links_out, absent, ..Sources::default() }
 }
 
 impl Sources {
@@ -113,6 +121,7 @@ fn search_all(paths: &[PathBuf], excludes: &Excludes, boundary: &Boundary, finds
         all.kustomizations.extend(found.kustomizations);
         all.charts.extend(found.charts);
         all.errors.extend(found.errors);
+        all.links_out.extend(found.links_out);
     }
     (all, absent)
 }

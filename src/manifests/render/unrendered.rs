@@ -75,9 +75,10 @@ impl Unrendered {
             Obstacle::MissingSource(source) => {
                 (format!("{source} is not among the files"), Some("name its file too, and pass --allow-download"))
             }
-            Obstacle::Outside(what) => {
-                (format!("{what} leads out of the repository"), Some("name that folder on the command line too"))
-            }
+            Obstacle::Outside(what) => (
+                format!("{what} leads out of the repository"),
+                Some("name that folder on the command line too; without git, name the top of the project"),
+            ),
             Obstacle::Unsupported(why) => (why.clone(), Some("pipe its rendering to `plimsoll check -`")),
             Obstacle::Failed(why) => (why.clone(), None),
         };

@@ -61,7 +61,10 @@ impl ChartFiles {
                     entered.pop();
                 }
                 Err(NotFound::Outside) => {
-                    self.refusal.get_or_insert(Obstacle::Outside(format!("the link {}", path.display())));
+                    self.refusal.get_or_insert(Obstacle::Outside(format!(
+                        "its link `{}`, which .helmignore does not name,",
+                        path.display()
+                    )));
                 }
                 Ok(_) | Err(NotFound::Absent) => {}
             }

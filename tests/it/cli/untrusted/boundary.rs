@@ -19,6 +19,7 @@ fn a_link_in_a_chart_stays_inside() {
     }
     let case = Case::new(&[("c/Chart.yaml", "apiVersion: v2\nname: c\nversion: 1.0.0"), PRINT_VALUE]);
     case.link("c/values.yaml", "../../outside/private.yaml").is_refused(OUT);
+    assert_eq!(case.run("check --changed c/values.yaml").code, 1);
 }
 
 #[test]
@@ -101,8 +102,7 @@ fn the_values_file_of_a_release_stays_inside() {
     for file in ["../../outside/private.yaml", "/.git/config", "../link"] {
         let case = Case::new(&[PRINT_VALUE, (".git/config", &format!("a: {PRIVATE}"))]);
         case.chart("c").write("app.yaml", &application.replace("FILE", file)).link("link", "../outside/private.yaml");
-        // The release is not rendered, and the chart fails with its own value.
-        case.is_refused("): 1");
+        case.is_refused("Application a may run Redis and is not judged: the values file");
     }
 }
 
@@ -138,6 +138,8 @@ fn a_search_follows_no_link_out() {
             assert!(answer.err.contains(&format!("./{link}: this link {OUT}")), "{command}: {}", answer.err);
         }
         assert_eq!(case.run("check . --strict").code, 1);
+        // A manifest may be a Redis, and most folders are none.
+        assert_eq!(case.run("check . --fail-on deny").code, i32::from(link == "pod.yaml"));
         for named in [format!("fix {link}"), format!("check . --values {link}"), format!("check . --policy {link}")] {
             assert_eq!(case.run(&named).code, 2, "{named}");
         }

@@ -14,7 +14,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use crate::support::command::Answer;
-use crate::support::control_plane::{client, tool};
+use crate::support::control_plane::programs::client;
+use crate::support::control_plane::tool;
 use crate::support::left_out::left_out;
 use crate::support::repository::{Repository, answer};
 
