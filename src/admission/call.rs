@@ -21,7 +21,7 @@ use super::policy_review::{
 };
 use super::preview::{Decision, Preview};
 use super::request::{Scale, has_long_name, may_concern_redis, read_request};
-use crate::engine::{Hook, Request, Resolution, Step, Verdict, WorkloadCache};
+use crate::engine::{Hook, Request, Resolution, Sender, Step, Verdict, WorkloadCache};
 use crate::kubernetes::{Kind, KindRole, Lookup, Lookups, Seen, Snapshot, json};
 use crate::policy::Policies;
 
@@ -65,6 +65,7 @@ pub(super) struct Call<'a> {
     pub(super) body_bytes: usize,
     /// Whether it is a dry run that other objects may be a part of.
     pub(super) is_dry_run_of_apply: bool,
+    pub(super) sender: Option<&'a Arc<Sender>>,
     pub(super) deadline: Instant,
     /// From its start to the deadline.
     pub(super) timeout: Duration,
@@ -198,6 +199,7 @@ impl Call<'_> {
         let naming = name_in_workloads(&request).to_owned();
         let mut resolution = Resolution::new(self.policies.clone(), hook, request, seen)
             .with_cache(self.resources.cache.clone())
+            .with_sender(self.sender.cloned())
             .with_dry_run(self.is_dry_run_of_apply);
         let mut looking_up = Duration::ZERO;
         loop {
@@ -317,6 +319,7 @@ mod tests {
             request,
             body_bytes: 0,
             is_dry_run_of_apply: false,
+            sender: None,
             timeout: Duration::from_mins(1),
             deadline: Instant::now() + Duration::from_mins(1),
             policies: Policies::profile("baseline").unwrap(),

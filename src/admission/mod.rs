@@ -11,6 +11,7 @@ mod deadline;
 pub mod envelope;
 mod envelope_error;
 mod fallback_answer;
+mod field_manager;
 mod findings;
 mod lent_body;
 mod limits;

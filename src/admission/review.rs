@@ -14,6 +14,7 @@ use super::call::{Call, Resources};
 use super::config::Limits;
 use super::envelope::{self, AdmissionRequest};
 use super::envelope_error::EnvelopeError;
+use super::field_manager::read_sender;
 use super::findings::RuleActions;
 use super::limits::compute_pool::EndingBudget;
 use super::metrics::{Metrics, ReviewCount, hook_name};
@@ -68,12 +69,14 @@ impl Reviewer {
         let _in_flight = metrics.begin_review();
         let request = resources.compute_pool.parse(body.len(), || AdmissionRequest::read(body)).await?;
         let policies = Policies::clone(&self.policies.load()).at(Timestamp::now());
+        let sender = resources.compute_pool.parse(body.len(), || read_sender(&request, body)).await.map(Arc::new);
         let call = Call {
             resources,
             hook,
             request: &request,
             body_bytes: body.len(),
             is_dry_run_of_apply: request.dry_run == Some(true) && !is_from_audit(body),
+            sender: sender.as_ref(),
             deadline: began + timeout,
             timeout,
             policies,

@@ -5,9 +5,11 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::request::intent::Intent;
 use super::request::kind::RequestKind;
 use super::request::related;
 use super::request::review::{Earlier, Review};
+use super::request::sender::Sender;
 use super::verdict::{Hook, Request, Verdict};
 use crate::kubernetes::{Kind, Lookup, LookupRounds, Seen, Snapshot};
 use crate::patch::ownership::Update;
@@ -39,6 +41,9 @@ pub struct Resolution {
     candidates: Option<Vec<Arc<Value>>>,
     /// For a mutation, what an update does to owned values, once computed.
     update: Option<Update>,
+    sender: Option<Arc<Sender>>,
+    /// The wishes of an update, once computed.
+    intent: Option<Intent>,
     cache: WorkloadCache,
     is_dry_run: bool,
 }
@@ -55,6 +60,8 @@ impl Resolution {
             rounds: LookupRounds::default(),
             candidates: None,
             update: None,
+            sender: None,
+            intent: None,
             cache: WorkloadCache::default(),
             is_dry_run: false,
         }
@@ -63,6 +70,11 @@ impl Resolution {
     /// Says whether the request is the dry run of an apply, which may change other objects too.
     pub(crate) fn with_dry_run(self, is_dry_run: bool) -> Self {
         Self { is_dry_run, ..self }
+    }
+
+    /// Says which program sends an update.
+    pub(crate) fn with_sender(self, sender: Option<Arc<Sender>>) -> Self {
+        Self { sender, ..self }
     }
 
     /// With the workloads that other reviews have read, to which this one adds.
@@ -116,7 +128,9 @@ impl Resolution {
         self.seek_candidates();
         let surroundings = Surroundings::new(&self.seen, &self.cache.0).with_aliases(self.policies.image_aliases());
         let (candidates, update) = (self.candidates.as_deref(), self.update.take());
-        let earlier = Earlier { candidates, update, model: None, now: self.policies.now };
+        let intent = self.intent.get_or_insert_with(|| Intent::read(&self.request, self.sender.as_deref())).clone();
+        let earlier =
+            Earlier { candidates, update, intent: Some(intent), now: self.policies.now, ..Earlier::default() };
         let mut review = Review::read(self.hook, &self.request, surroundings, earlier);
         review.is_dry_run = self.is_dry_run;
         let missing = self.rounds.begin(review.missing(&self.policies), &self.seen);

@@ -34,8 +34,7 @@ const PAGES: usize = 40;
 const MAX_TREE_BYTES: usize = 16 << 20;
 /// Objects whole, as they are stored.
 const WHOLE: &str = "application/json";
-/// Its metadata alone, of one object and of each in a list: all that it takes to know that there is one.
-const METADATA: &str = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
+/// The metadata of each object in a list: all that it takes to know that there is one.
 const METADATA_LIST: &str = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
 
 const FORBIDDEN: &str = "forbidden; deploy/manifests/rbac.yaml grants the right";
@@ -109,10 +108,8 @@ impl ClusterLookups {
         if !is_name(&name.name) {
             return Seen::Unknown(format!("a {} with a name that the API server would accept", name.kind));
         }
-        // Of a Pod nobody asks more than whose it is, and whether it stays.
-        let accept = if name.kind == "Pod" { METADATA } else { WHOLE };
         let mut reading = self.answers.begin(&name.namespace).await;
-        let text = reading.read(requests.get(&name.name, &GetParams::default()), accept).await;
+        let text = reading.read(requests.get(&name.name, &GetParams::default()), WHOLE).await;
         match text.and_then(|text| parse_object(&text)) {
             Ok(object) => Seen::Found(vec![Arc::new(set_version_and_kind(object, &name.api_version, &name.kind))]),
             Err(AnswerError::NotFound) => Seen::Absent,

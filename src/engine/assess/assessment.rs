@@ -11,6 +11,7 @@ use crate::workload::FactName;
 
 /// A finding on one component.
 #[derive(Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Assessment<'p> {
     /// The index of the component.
     pub(crate) part: usize,
@@ -22,6 +23,10 @@ pub(crate) struct Assessment<'p> {
     pub(crate) is_excused: bool,
     /// True if its fix is withheld for the nodes or an autoscaler. A value that it set earlier does not stay.
     pub(crate) is_unschedulable: bool,
+    /// True if Plimsoll leaves it for the sake of old data. It is not denied, whoever may have made that up.
+    pub(crate) is_withheld: bool,
+    /// True if its fix is left out because the workload opts out.
+    pub(crate) is_opted_out: bool,
     /// False if the policy's `delivery` keeps the directive of its fix out of the object.
     pub(crate) is_delivered: bool,
     /// A remark that follows the description of its fix.
@@ -68,6 +73,8 @@ impl<'p> Assessment<'p> {
             finding,
             is_excused: false,
             is_unschedulable: false,
+            is_withheld: false,
+            is_opted_out: false,
             is_delivered: true,
             caveat: None,
             writes: Vec::new(),

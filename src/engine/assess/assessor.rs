@@ -1,5 +1,7 @@
 //! Everything besides a resource that its findings and fixes depend on.
 
+use std::sync::Arc;
+
 use serde_json::Value;
 
 use crate::engine::findings::derivation::derivation_for;
@@ -13,7 +15,7 @@ use crate::patch::resource::{Entries, Marked};
 use crate::patch::{Key, Mark};
 use crate::policy::{Policies, Policy};
 use crate::rules::{Context, Door, Lifecycle, OwnedValues};
-use crate::workload::Surroundings;
+use crate::workload::{Container, Surroundings, Workload};
 
 /// The circumstances of an assessment. Callers change those of [`Assessor::new`] that they know better.
 #[derive(Clone, Copy)]
@@ -37,11 +39,22 @@ pub(crate) struct Assessor<'p, 'a> {
     pub(crate) owned: Owned<'a>,
     /// True if the memory requests of `stored` stay unless they are owned or adopted.
     pub(crate) keeps_requests: bool,
+    /// True if the user lowers a request while a Pod waits for a node.
+    pub(crate) obeys_request: bool,
+    /// The models of what ran before the workload was deleted, by the name of their component.
+    pub(crate) last_runs: &'a [LastRun],
     /// The maxmemory values that a rollout may not lose.
     pub(crate) bounds: Option<&'a Bounds<'a>>,
     pub(crate) room: Room,
     /// True if the governing Service can still be made headless.
     pub(crate) service_is_new: bool,
+}
+
+/// A Pod or revision that outlived its workload.
+pub(crate) struct LastRun {
+    /// The name of the component.
+    pub(crate) part: String,
+    pub(crate) model: Arc<Workload>,
 }
 
 /// The source of the owned values.
@@ -81,6 +94,8 @@ impl<'p, 'a> Assessor<'p, 'a> {
             revision: None,
             owned: Owned::AsMarked,
             keeps_requests: false,
+            obeys_request: false,
+            last_runs: &[],
             bounds: None,
             room: Room::Unchecked,
             service_is_new: false,
@@ -101,6 +116,15 @@ impl<'p, 'a> Assessor<'p, 'a> {
 
     pub(crate) fn policy_of(&self, resource: &Value, part: &Part) -> &'p Policy {
         self.policy.unwrap_or_else(|| part.policy(self.policies, resource))
+    }
+
+    /// Finds a container as it ran before its workload was deleted. An operator gives its own another name.
+    pub(crate) fn find_last_run(&self, part: &Part, container: &str) -> Option<&'a Container> {
+        let ran = &self.last_runs.iter().find(|run| run.part == part.name())?.model;
+        match part.container() {
+            Some(own) => ran.redis_containers().find(|ran| ran.role == own.role && own.name == container),
+            None => ran.redis_containers().find(|ran| ran.name == container),
+        }
     }
 
     /// Builds the context that the rules get with a component.

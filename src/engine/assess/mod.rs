@@ -3,6 +3,7 @@
 
 pub(super) mod assessment;
 pub(super) mod assessor;
+mod history;
 
 use std::sync::Arc;
 
@@ -57,6 +58,9 @@ impl<'p> Assessor<'p, '_> {
             if let Some(bounds) = self.bounds {
                 bounds.adjust_fix(one, &part.model);
             }
+            self.give_back(one, part);
+            self.keep_revision(one);
+            self.respect_opt_out(one, resource);
             one.check_delivery(&context.owned);
         }
         found

@@ -17,13 +17,20 @@ impl Assessor<'_, '_> {
     /// Makes the fixes Unsafe that raise a request which has to stay. A rollback is raised no further than its revision was. A
     /// withheld request that has run is excused: the stored one or more, or that of an earlier revision.
     pub(crate) fn keep_requests(&self, found: &mut [Assessment], resource: &Value, part: &Part) {
-        let (Some(stored), true) = (self.stored, self.keeps_requests) else { return };
+        let Some(stored) = self.stored else { return self.keep_last_requests(found, resource, part) };
+        if !self.keeps_requests {
+            return;
+        }
         let old = if part.expanded.is_some() { find_part(self.old, part.name()) } else { Some(part) };
         let Some(old) = old else { return }; // A component that is added has no Pods.
         let object = part.object(resource);
         for one in found.iter_mut().filter(|one| one.is_safe()) {
             let Some((key, at)) = raised_request(&one.finding, object) else { continue };
             let request = at.find(object).and_then(bytes);
+            if self.obeys_request && request < stored_request(old.object(stored), &key) {
+                one.withhold("a Pod waits for a node; delete it if it stays Pending", false);
+                continue;
+            }
             let Some(revision) = self.revision else {
                 let is_adopted = derivation_for(one.policy, resource).existing == Existing::AtRollout;
                 if !is_adopted && !self.owned_in_stored(stored, resource, old).entries.contains_key(&key) {
@@ -37,6 +44,18 @@ impl Assessor<'_, '_> {
             } else {
                 one.withhold("this revision ran with it", false);
                 one.is_excused = true;
+            }
+        }
+    }
+
+    /// Withholds the raise of a request that was below its limit before the workload was deleted.
+    fn keep_last_requests(&self, found: &mut [Assessment], resource: &Value, part: &Part) {
+        for one in found.iter_mut().filter(|one| one.is_safe()) {
+            let Some((key, _)) = raised_request(&one.finding, part.object(resource)) else { continue };
+            let Some(ran) = self.find_last_run(part, &key.container).map(|ran| &ran.memory) else { continue };
+            let was_lower = ran.request.as_ref().is_some_and(|request| Some(request.bytes) < ran.limit_bytes());
+            if was_lower && derivation_for(one.policy, resource).existing != Existing::AtRollout {
+                one.withhold("it ran with less, and might then fit on no node", true);
             }
         }
     }

@@ -56,6 +56,10 @@ impl Creation {
         let mut review = Review::read(Hook::Validate, &request, surroundings, earlier);
         // A finding that is denied at creation is also reported for a running workload.
         review.past = Past { is_unseen: has_orphan(&review.new, surroundings.inventory), ..Past::nothing() };
+        // Only the old claims beside a manifest count, as they will when it is applied.
+        if json::at(object, "/metadata/uid").is_none() && part.model.live.is_empty() {
+            review.past.lifecycle = lifecycle;
+        }
         let validated = validate(policies, &review);
         Self { mutated, validated }
     }

@@ -1,4 +1,4 @@
-//! A server that had a maxmemory does not lose it at a rollout, and a rollback gets the one that its revision ran with.
+//! A server that had a maxmemory does not lose it at a rollout or when it is created again, and a rollback gets the one that its revision ran with.
 
 use crate::engine::assess::assessment::Assessment;
 use crate::patch::ownership::{PastRevision, Rollout};
@@ -38,17 +38,12 @@ impl Bounds<'_> {
         let (bound, reason) = match self.of_revision(workload, server) {
             Some(bound) => (bound, "this revision ran with it"),
             None if one.is_safe() || self.is_left_alone(&one.finding) => return,
-            None => match self.no_lower_than_before(workload, server) {
+            None => match self.no_lower_than(bound_of(self.old, &server.name), workload, server) {
                 Some(bound) => (bound, "it had a maxmemory before"),
                 None => return,
             },
         };
-        let mut value = DirectiveValue::from(size::directive(bound.bytes)).because(reason.to_owned());
-        if let Some(Derived { limit, by }) = bound.derived {
-            value = value.derived(limit, by);
-        }
-        let trusted = Context::new(Door::Admission, Lifecycle::Creating, self.policy.derivation);
-        one.finding.fix = Some(Fix::directive(&trusted, server, MAXMEMORY, value));
+        bound.replace_fix(one, server, reason);
     }
 
     /// The maxmemory to keep where no rule is applied: the revision's, the owned one, or the one that waited for the user's
@@ -57,7 +52,13 @@ impl Bounds<'_> {
         let owned = || find_entry(&rollout.carried, server);
         let may_have_bound = self.is_old_uncertain || bound_of(self.old, &server.name).is_some();
         let waiting = || find_entry(&rollout.waiting, server).filter(|_| may_have_bound);
-        self.of_revision(workload, server).or_else(|| self.of_entry(owned().or_else(waiting)?, workload, server))
+        if let Some(bound) = self.of_revision(workload, server) {
+            return Some(bound);
+        }
+        // An entry that the user took over has no value of its own.
+        let entry = owned().or_else(waiting)?;
+        self.of_entry(entry, workload, server)
+            .or_else(|| self.no_lower_than(bound_of(self.old, &server.name), workload, server))
     }
 
     /// Whether `existing: keep` holds: for a workload that Plimsoll never marked, and where the policy denies the update.
@@ -76,9 +77,13 @@ impl Bounds<'_> {
     }
 
     /// The derived maxmemory, or the one before where that is higher: a lower one could evict keys or refuse writes.
-    fn no_lower_than_before(&self, workload: &Workload, server: &Container) -> Option<Bound> {
-        let before = bound_of(self.old, &server.name)?;
-        let kept = self.within_limit(before, KEPT, workload, server);
+    fn no_lower_than(
+        &self,
+        before: Option<(u64, Option<u64>)>,
+        workload: &Workload,
+        server: &Container,
+    ) -> Option<Bound> {
+        let kept = self.within_limit(before?, KEPT, workload, server);
         Some(
             derive(self.policy.derivation, workload, server)
                 .filter(|derived| derived.bytes >= kept.bytes)
@@ -97,6 +102,28 @@ impl Bounds<'_> {
     }
 }
 
+impl Bound {
+    /// Makes this the Safe fix of a missing maxmemory.
+    fn replace_fix(self, one: &mut Assessment, server: &Container, reason: &str) {
+        let mut value = DirectiveValue::from(size::directive(self.bytes)).because(reason.to_owned());
+        if let Some(Derived { limit, by }) = self.derived {
+            value = value.derived(limit, by);
+        }
+        let trusted = Context::new(Door::Admission, Lifecycle::Creating, one.policy.derivation);
+        one.finding.fix = Some(Fix::directive(&trusted, server, MAXMEMORY, value));
+    }
+}
+
+/// Replaces the fix of a missing maxmemory if the server had one before its workload was deleted.
+pub(crate) fn give_maxmemory_back(one: &mut Assessment, workload: &Workload, ran: &Container) {
+    let bounds = Bounds { policy: one.policy, old: None, is_old_uncertain: false, revision: None, is_marked: false };
+    if let Some(server) = workload.servers().find(|server| server.name == one.finding.subject)
+        && let Some(bound) = bounds.no_lower_than(read_bound(ran), workload, server)
+    {
+        bound.replace_fix(one, server, "it had a maxmemory before");
+    }
+}
+
 /// Derives the maxmemory of a server from its memory limit.
 pub(crate) fn derive(derivation: Derivation, workload: &Workload, server: &Container) -> Option<Bound> {
     let bytes = derivation.maxmemory_for(workload, server, server.memory.limit_bytes()?)?;
@@ -105,7 +132,10 @@ pub(crate) fn derive(derivation: Derivation, workload: &Workload, server: &Conta
 
 /// The maxmemory of a server and its memory limit, in bytes; `None` if it has no known maxmemory.
 pub(crate) fn bound_of(workload: Option<&Workload>, container: &str) -> Option<(u64, Option<u64>)> {
-    let server = workload?.servers().find(|server| server.name == container)?;
+    read_bound(workload?.servers().find(|server| server.name == container)?)
+}
+
+fn read_bound(server: &Container) -> Option<(u64, Option<u64>)> {
     let bytes = server.config.as_ref()?.maxmemory.value()?.value;
     (bytes > 0).then(|| (bytes, server.memory.limit_bytes()))
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::bounds::{Bounds, bound_of};
 use super::owned::restore_unseen;
-use crate::patch::ownership::{ObjectStates, Rollout};
+use crate::patch::ownership::{LIMIT, ObjectStates, Rollout};
 use crate::patch::{self, Key};
 use crate::rules::is_unbounded;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
@@ -19,6 +19,13 @@ pub(super) fn keep_owned(
     surroundings: Surroundings,
 ) -> Option<Arc<Workload>> {
     let bare = surroundings.read_draft(&rollout.object);
+    if let Some(revision) = bounds.revision {
+        // A directive that the user sets keeps waiting.
+        let mut bounding = rollout.carried.entries.clone();
+        bounding.extend(rollout.waiting.entries.clone());
+        bounding.retain(|key, entry| key.path == LIMIT || (entry.is_directive() && !is_set(bare.as_deref(), key)));
+        rollout.release(|key| bounding.contains_key(key) && revision.ran_without(key));
+    }
     rollout.keep_values(bounds.revision, &|container| Some(bound_of(bare.as_deref(), container)?.0));
     restore_unseen(bounds.policy, rollout, states, surroundings);
     let workload = surroundings.read_draft(&rollout.object)?;
@@ -49,4 +56,9 @@ fn keep_directives(rollout: &mut Rollout, bounds: &Bounds, workload: &Workload, 
             derived.as_ref(),
         );
     }
+}
+
+fn is_set(workload: Option<&Workload>, key: &Key) -> bool {
+    let server = workload.and_then(|workload| workload.servers().find(|server| server.name == key.container));
+    server.and_then(|server| server.config.as_ref()).is_some_and(|config| config.directive(&key.path).value().is_some())
 }

@@ -3,6 +3,7 @@
 pub(super) mod bounds;
 pub(super) mod config_map;
 mod kept;
+mod overridden;
 mod owned;
 pub(super) mod patched;
 pub(super) mod pod;
@@ -14,15 +15,15 @@ mod workload;
 use super::request::brought_back::is_restored_pod;
 use super::request::kind::{RequestKind, is_by_operator, why_never_patched};
 use super::request::review::Review;
-use super::verdict::{Operation, Verdict};
+use super::verdict::{Operation, Request, Verdict};
+use crate::patch::{self, ownership};
 use crate::policy::Policies;
 
 pub(crate) fn mutate(policies: &Policies, review: Review) -> Verdict {
     let request = review.request;
     let is_created = request.operation == Operation::Create;
     match review.kind {
-        // The template of a Pod that exists can't be changed.
-        RequestKind::Workload if request.target.kind == "Pod" && !is_created => Verdict::default(),
+        RequestKind::Workload if request.target.kind == "Pod" && !is_created => keep_pod(request),
         RequestKind::Workload if is_restored_pod(&request.object) => Verdict::default(),
         RequestKind::Workload if why_never_patched(&request.target).is_some() => Verdict::default(),
         RequestKind::Workload => workload::patch_once(policies, review),
@@ -30,5 +31,14 @@ pub(crate) fn mutate(policies: &Policies, review: Review) -> Verdict {
         RequestKind::ConfigMap => config_map::patch_config_map(policies, &review),
         RequestKind::Service if is_created && !is_by_operator(request) => service::patch_service(policies, &review),
         _ => Verdict::default(),
+    }
+}
+
+/// Puts the owned values back into a bare Pod. Its spec can't change, so an apply without them would be refused.
+fn keep_pod(request: &Request) -> Verdict {
+    let Some(stored) = &request.old else { return Verdict::default() };
+    Verdict {
+        patch: patch::diff(&request.object, &ownership::with_owned(stored, &request.object)),
+        ..Verdict::default()
     }
 }

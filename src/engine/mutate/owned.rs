@@ -3,6 +3,7 @@
 
 use serde_json::Value;
 
+use super::overridden::replaces_directive;
 use crate::patch::ownership::{self, ObjectStates, Rollout};
 use crate::patch::{self, DeliveryPath, Entry, Key, Mark};
 use crate::policy::Policy;
@@ -13,7 +14,8 @@ use crate::workload::{Container, LastWord, Surroundings, Workload};
 /// Whether a fix only restored the previous value, even by another derivation. Such a fix is not reported.
 pub(super) fn restores_previous(finding: &Finding, object: &Value, carried: &Mark, mark: &Mark) -> bool {
     let edits: Vec<&Edit> = finding.fix.iter().flat_map(|fix| &fix.edits).collect();
-    !edits.is_empty() && edits.into_iter().all(|edit| is_kept(edit, object, carried, mark))
+    let overrides = finding.fix.as_ref().is_some_and(replaces_directive);
+    !overrides && !edits.is_empty() && edits.into_iter().all(|edit| is_kept(edit, object, carried, mark))
 }
 
 /// Whether what an edit sets is owned in both marks, and the same.

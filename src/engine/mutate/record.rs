@@ -22,6 +22,11 @@ pub(crate) fn record_rollout(
     // Nobody has looked at what came with an object that ran no Redis.
     let stored = stored.filter(|stored| surroundings.read_workload(stored).is_some());
     let earlier = stored.and_then(|stored| Record::of(stored));
+    if let Some(earlier) = &earlier
+        && stored.is_some_and(|stored| ownership::same_template(stored, object))
+    {
+        return earlier.write(object); // The fixes have led to the stored template again.
+    }
     let owned = ownership::still_owned(object);
     let mut facts = workload.outside_facts();
     // Owned values are in the template for as long as it lasts.

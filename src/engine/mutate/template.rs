@@ -15,11 +15,12 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::{Assessor, Owned};
 use crate::engine::findings::charts::ChartWording;
 use crate::engine::findings::evaluate::Scope;
+use crate::engine::request::intent::is_opted_out;
 use crate::engine::request::review::Review;
 use crate::engine::resource::{Part, Resource};
 use crate::engine::validate::ratchet::part_at_last_rollout;
 use crate::kubernetes::{Inventory, KindRole, Lookup, field, is_updated_in_place, json};
-use crate::patch::ownership::{self, ObjectStates, Record, Rollout, Update};
+use crate::patch::ownership::{self, ObjectStates, REQUEST, Record, Rollout, Update};
 use crate::patch::{self, Entry, Evaluation, Key, MARK_ANNOTATION, Mark};
 use crate::policy::{Mode, Policies, Policy};
 use crate::rules::{Door, Edit, Finding, Lifecycle};
@@ -38,7 +39,22 @@ pub(super) fn patch_template<'p>(policies: &'p Policies, mut review: Review) -> 
         Some(Update::Rollout(rollout)) => rollout,
         None => begin_rollout(received, review.past.lifecycle),
     };
-    patch_rollout(policies, policy, &review, part.model, rollout)
+    let mutation = patch_rollout(policies, policy, &review, part.model, rollout)?;
+    Some(find_needless_rollout(&review, &mutation).map_or(mutation, Mutation::storing))
+}
+
+/// Returns the object with its stored Pod template, if the update only asked to be rid of owned values and they all stay.
+fn find_needless_rollout(review: &Review, mutation: &Mutation) -> Option<Value> {
+    if !review.intent.may_roll_out() {
+        return None;
+    }
+    let stored = review.intent.before(review.past.object.as_deref()?);
+    let kept = ownership::still_owned(mutation.object.as_ref()?);
+    let keeps_all = ownership::still_owned(stored).entries.keys().all(|key| kept.entries.contains_key(key));
+    match ownership::update(stored, &review.request.object) {
+        Update::Unchanged(kept) if keeps_all => Some(kept),
+        _ => None,
+    }
 }
 
 /// Returns the changes at a rollout. `workload` is the model of the object as received.
@@ -52,8 +68,12 @@ fn patch_rollout<'p>(
     let (received, stored) = (&*review.request.object, review.past.object.as_deref());
     let states = ObjectStates { received, stored: stored.unwrap_or(received) };
     let revision = stored.and_then(|stored| Record::revision_returned_to(stored, received));
-    if let Some(revision) = &revision {
+    if let Some(revision) = revision.as_ref().filter(|revision| !review.intent.has_written(&revision.mark)) {
         rollout.keep_revision(&states, revision);
+    }
+    let is_opted_out = is_opted_out(received);
+    if is_opted_out {
+        rollout.return_replaced();
     }
     // A ConfigMap may say otherwise by now.
     let at_rollout = part_at_last_rollout(review);
@@ -68,6 +88,11 @@ fn patch_rollout<'p>(
     if policies.mode(policy) != Mode::Enforce
         || stored.is_some_and(|stored| is_updated_in_place(stored, &rollout.object))
     {
+        let is_obeyed = review.obeys_request();
+        rollout.release(|key| {
+            (is_opted_out && policies.mode(policy) != Mode::Enforce) || (is_obeyed && key.path == REQUEST)
+        });
+        let bounds = Bounds { revision: if is_opted_out { None } else { bounds.revision }, ..bounds };
         let model = keep_owned(&mut rollout, &bounds, &states, review.surroundings);
         write_mark(&mut rollout, model.as_deref(), review)?;
         return Some(Mutation::storing(rollout.object));
@@ -77,7 +102,9 @@ fn patch_rollout<'p>(
         rollout.waiting = awaited_directives(policy, &workload, surroundings.inventory);
     }
     review.assessor(policies).return_requests(&mut rollout, &workload);
-    restore_unseen(policy, &mut rollout, &states, surroundings);
+    if !is_opted_out {
+        restore_unseen(policy, &mut rollout, &states, surroundings);
+    }
     let model = read_again(workload, received, &rollout, surroundings);
     let owned = rollout.owned_values();
     let assessor = Assessor {

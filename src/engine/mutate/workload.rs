@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use super::overridden::warn_of_overridden;
 use super::patched::{Mutation, patched};
 use super::template::patch_template;
 use crate::engine::assess::assessment::Assessment;
@@ -15,7 +16,7 @@ use crate::engine::message;
 use crate::engine::operator::rollout::Plan;
 use crate::engine::request::review::{Earlier, Review};
 use crate::engine::verdict::{Hook, Judged, Request, Verdict};
-use crate::patch::ownership::{self, OverwrittenRequest};
+use crate::patch::ownership;
 use crate::patch::{self, resource};
 use crate::policy::{Action, Mode, Policies};
 use crate::rules::{self, Finding};
@@ -40,7 +41,7 @@ fn answer_again(policies: &Policies, review: &Review) -> Option<Verdict> {
     };
     let object = Arc::new(before.object);
     let first = Request { object: Arc::clone(&object), ..request.clone() };
-    let earlier = Earlier { now: review.now, ..Earlier::default() };
+    let earlier = Earlier { now: review.now, intent: Some(review.intent.clone()), ..Earlier::default() };
     let answer = patch_workload(policies, Review::read(Hook::Mutate, &first, review.surroundings, earlier));
     let mut patched = (*object).clone();
     json_patch::patch(&mut patched, &answer.patch).ok()?;
@@ -54,9 +55,11 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
     let Review { request, operator, .. } = review;
     let gitops = review.new.first().and_then(|part| part.model.gitops);
     let may_warn = review.policy(policies).is_some_and(|policy| policies.mode(policy) != Mode::Observe);
+    let intent = review.intent.clone();
     let mutation = match operator {
         Some(operator) => {
             let assessor = Assessor { scope: Scope::Builtin, ..review.assessor(policies) };
+            let assessor = Assessor { stored: assessor.stored.map(|stored| intent.before(stored)), ..assessor };
             Plan::new(&assessor, operator, &request.object).map(Plan::into_mutation)
         }
         None => patch_template(policies, review),
@@ -74,12 +77,8 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
             verdict.judged.push(Judged::new(one.into_finding(), Action::Warn, None));
         }
     }
-    if may_warn && let Some(stored) = &request.old {
-        let overwritten = match operator {
-            Some(_) => resource::overwritten_requests(stored, &request.object, &object),
-            None => ownership::overwritten_requests(stored, &request.object, &object),
-        };
-        verdict.warnings.extend(overwritten.iter().map(describe_overwritten));
+    if may_warn {
+        verdict.warnings.extend(warn_of_overridden(request, &intent, &object, &fixed));
     }
     Verdict { warnings: message::fit(verdict.warnings), ..verdict }
 }
@@ -104,12 +103,4 @@ fn is_reported(policies: &Policies, one: &Assessment, fixed: &[Finding]) -> bool
     own.any(|fixed| rules::entry(&fixed.rule).is_some_and(|entry| entry.info.adds_directive == Some(directive)))
         && one.policy.action(&finding.rule, finding.severity).0 == Action::Audit
         && one.exception(policies).is_none()
-}
-
-fn describe_overwritten(request: &OverwrittenRequest) -> String {
-    let OverwrittenRequest { place, asked, kept } = request;
-    format!(
-        "{place}: the memory request stays {kept}, to which Plimsoll raised it, and is not lowered to {asked}; to ask for \
-         less, lower the memory limit"
-    )
 }

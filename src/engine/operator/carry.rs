@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
+use crate::engine::request::intent::is_opted_out;
 use crate::kubernetes::{Snapshot, json};
 use crate::operators::{CONTAINER, Component, Field, Operator, expand, same_meaning};
 use crate::patch::resource::{Draft, Marked, has_original, holds};
@@ -40,6 +41,15 @@ impl Carried {
             carry(&mut draft, field, entry, is_read);
         }
         let rolling = match stored {
+            // An opt-out restarts the components that have owned values.
+            Some(stored) if is_opted_out(received) && !is_opted_out(stored) => {
+                draft.restore_order(stored);
+                let mut rolling = find_restarted(operator, stored, &draft.object);
+                let readers =
+                    names.iter().filter(|name| before.owned.keys().any(|field| operator.reads(&bare, name, field)));
+                rolling.extend(readers.cloned());
+                rolling
+            }
             Some(stored) => {
                 draft.restore_order(stored);
                 find_restarted(operator, stored, &draft.object)

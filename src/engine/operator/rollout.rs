@@ -9,6 +9,7 @@ use super::keep::{fit_amounts, keep_released};
 use crate::engine::assess::assessment::{Assessment, Write};
 use crate::engine::assess::assessor::{Assessor, Owned};
 use crate::engine::mutate::patched::Mutation;
+use crate::engine::request::intent::is_opted_out;
 use crate::engine::request::past::find_orphan;
 use crate::engine::resource::{Part, Resource, expand_parts};
 use crate::kubernetes::Pointer;
@@ -85,7 +86,7 @@ fn release(assessor: &Assessor, carried: &mut Carried, received: &Value) -> Entr
     }
     for (field, entry) in carried.draft.marked.owned.clone() {
         let stays = entry.via.is_none() && entry.was.is_some() && holds(received, &field, &entry);
-        let stays = stays && !assessor.must_return_field(received, &field);
+        let stays = stays && !is_opted_out(received) && !assessor.must_return_field(received, &field);
         if !stays && carried.may_change(&field) {
             carried.draft.take_out(&field, &entry);
             released.insert(field, entry);

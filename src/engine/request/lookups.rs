@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::kind::RequestKind;
 use super::needs::{self, LookupNeeds};
-use super::past::{past_lookups, request_for};
+use super::past::{has_seen_claims, last_run_lookups, past_lookups, pending_lookups, request_for};
 use super::related::{self, RelatedWorkload};
 use super::review::Review;
 use crate::engine::capacity::lookups::{capacity_lookups, scheduling_lookups, shortage_lookup};
@@ -13,7 +13,7 @@ use crate::engine::mutate::pod::resize_lookup;
 use crate::engine::operator::carry::Carried;
 use crate::engine::resource::{Part, find_part};
 use crate::engine::verdict::Hook;
-use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen};
+use crate::kubernetes::{Inventory, KindRole, Lookup, ObjectRef, Seen};
 use crate::patch::ownership::Update;
 use crate::patch::resource::Marked;
 use crate::policy::{Mode, Policies, Policy, Target};
@@ -77,6 +77,14 @@ impl Review<'_> {
             return;
         }
         wanted.extend(past_lookups(&request, inventory, &needs));
+        if self.intent.lowers_request {
+            wanted.extend(pending_lookups(&request, inventory));
+        }
+        if needs.claims && self.is_created_again() && has_seen_claims(&request, inventory) {
+            wanted.extend(last_run_lookups(&request, inventory));
+            let references = self.last_runs.iter().flat_map(|run| &run.model.references);
+            wanted.extend(references.filter(|lookup| is_configuration(lookup)).cloned());
+        }
         if self.operator.is_some() && self.request.old.is_none() && needs.pods {
             wanted.insert(Lookup::Object(request.target.clone())); // It may have outlived an earlier resource.
         }
@@ -115,4 +123,8 @@ impl Review<'_> {
             wanted.extend(workload.references.iter().filter(|lookup| needs.include(lookup)).cloned());
         }
     }
+}
+
+fn is_configuration(lookup: &Lookup) -> bool {
+    lookup.kind().is_some_and(|kind| kind.role == KindRole::Configuration)
 }

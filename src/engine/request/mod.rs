@@ -2,6 +2,7 @@
 
 pub(super) mod brought_back;
 pub(super) mod exempt;
+pub(super) mod intent;
 pub(super) mod kind;
 mod lookups;
 pub(super) mod maker;
@@ -9,4 +10,5 @@ pub(super) mod needs;
 pub(super) mod past;
 pub(super) mod related;
 pub(super) mod review;
+pub(super) mod sender;
 pub(super) mod sentinels;

@@ -185,8 +185,9 @@ mod tests {
         for kind in Kind::all() {
             let is_granted = |verb| granted.contains(&(kind.group(), kind.plural, verb));
             let is_followed = kind.role == KindRole::Policy || ["Namespace", "ResourceQuota"].contains(&kind.name);
+            let is_revision = ["ControllerRevision", "ReplicaSet"].contains(&kind.name);
             let is_listed = is_listed_at_admission(kind) || *kind == Kind::VERTICAL_POD_AUTOSCALER;
-            assert_eq!(is_granted("list"), is_listed || is_followed, "list {}", kind.plural);
+            assert_eq!(is_granted("list"), is_listed || is_revision || is_followed, "list {}", kind.plural);
             assert_eq!(is_granted("watch"), is_followed, "watch {}", kind.plural);
             assert_eq!(is_granted("get"), is_looked_up_by_name(kind), "get {}", kind.plural);
         }

@@ -5,20 +5,22 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use serde_json::Value;
 
+use super::intent::Intent;
 use super::kind::RequestKind;
 use super::maker::{Maker, as_its_maker_leaves_it};
-use super::past::Past;
+use super::past::{Past, find_last_run, has_pending_pod, request_for};
 use super::related::{self, RelatedWorkload};
 use super::sentinels::OtherWorkloads;
-use crate::engine::assess::assessor::{Assessor, Room};
+use crate::engine::assess::assessor::{Assessor, LastRun, Room};
 use crate::engine::resource::{Part, Resource, expand_parts};
 use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::{Lookup, ObjectRef, is_being_deleted, json};
 use crate::operators::{Operator, operator_of, same_meaning};
 use crate::patch::Mark;
-use crate::patch::ownership::{self, Update};
+use crate::patch::ownership::Update;
 use crate::patch::resource::Marked;
 use crate::policy::{Policies, Policy};
+use crate::rules::Lifecycle;
 use crate::workload::{Reading, Surroundings, Workload};
 
 /// One request with all that it touches, as far as an inventory holds it.
@@ -47,6 +49,10 @@ pub(crate) struct Review<'a> {
     pub(crate) now: Option<Timestamp>,
     /// For a mutation, what an update does to owned values.
     pub(crate) update: Option<Update>,
+    /// The wishes of an update about the owned values.
+    pub(crate) intent: Intent,
+    /// For a create over old data, what ran on it.
+    pub(super) last_runs: Vec<LastRun>,
     /// What has to be seen to know whether the objects are Redis workloads.
     pub(super) undecided: Vec<Lookup>,
     /// The look-ups that tell how many Sentinels other workloads add.
@@ -64,6 +70,9 @@ pub(crate) struct Earlier<'a> {
     pub(crate) candidates: Option<&'a [Arc<Value>]>,
     /// For a mutation, what an update does to owned values.
     pub(crate) update: Option<Update>,
+    pub(crate) intent: Option<Intent>,
+    /// True if the workload is to be taken for a new one, whatever is left of it.
+    pub(crate) is_new: bool,
     /// The model of a plain workload.
     pub(crate) model: Option<&'a Arc<Workload>>,
     /// When it was asked.
@@ -73,13 +82,13 @@ pub(crate) struct Earlier<'a> {
 impl<'a> Review<'a> {
     /// Reads all that the request touches, as far as the surroundings hold it.
     pub(crate) fn read(hook: Hook, request: &'a Request, surroundings: Surroundings<'a>, earlier: Earlier<'_>) -> Self {
-        let (candidates, model) = (earlier.candidates, earlier.model.cloned());
+        let (candidates, model, is_new) = (earlier.candidates, earlier.model.cloned(), earlier.is_new);
         let mut review = Self::begin(hook, request, surroundings, earlier);
         if review.passes {
             return review;
         }
         if review.operator.is_some() {
-            review.read_components();
+            review.read_components(is_new);
         } else if let Some(model) = model {
             review.new = vec![Part::plain(model)];
         } else if review.kind.is_workload() {
@@ -87,9 +96,10 @@ impl<'a> Review<'a> {
         } else if let Some(candidates) = candidates {
             (review.related, review.has_unread) = related::related(review.kind, request, surroundings, candidates);
         }
-        if review.kind == RequestKind::Workload {
+        if review.kind == RequestKind::Workload && !is_new {
             review.past.assume_data_on_volumes(&request.object, &review.new);
         }
+        review.read_last_runs();
         review
     }
 
@@ -97,13 +107,15 @@ impl<'a> Review<'a> {
     fn begin(hook: Hook, request: &'a Request, surroundings: Surroundings<'a>, earlier: Earlier<'_>) -> Self {
         let kind = RequestKind::of(request);
         let operator = operator_of(&request.target);
+        let intent = earlier.intent.unwrap_or_else(|| Intent::read(request, None));
         let past = match operator {
+            _ if earlier.is_new => Past::nothing(),
             Some(_) if request.operation == Operation::Create => Past::nothing(), // Its components tell.
             _ => Past::read(request, surroundings.inventory, earlier.now),
         };
         let update = match (earlier.update, &past.object) {
             (None, Some(old)) if hook == Hook::Mutate && kind == RequestKind::Workload && operator.is_none() => {
-                Some(ownership::update(old, &request.object))
+                Some(intent.update(old, &request.object))
             }
             (known, _) => known,
         };
@@ -124,6 +136,8 @@ impl<'a> Review<'a> {
             past,
             now: earlier.now,
             update,
+            intent,
+            last_runs: Vec::new(),
             undecided: Vec::new(),
             sentinel_lookups: Vec::new(),
             is_dry_run: false,
@@ -171,6 +185,8 @@ impl<'a> Review<'a> {
             stored: self.past.object.as_deref(),
             old: &self.old,
             keeps_requests: is_applied,
+            obeys_request: self.obeys_request(),
+            last_runs: &self.last_runs,
             room: match self.request.old {
                 _ if !is_applied => Room::Unchecked,
                 Some(_) => Room::ForRollout,
@@ -180,13 +196,40 @@ impl<'a> Review<'a> {
         }
     }
 
-    fn read_components(&mut self) {
+    /// Returns true if the user lowers an owned request to get a Pod onto a node.
+    pub(crate) fn obeys_request(&self) -> bool {
+        let inventory = self.surroundings.inventory;
+        self.intent.lowers_request
+            && match self.operator {
+                Some(_) => self.new.iter().any(|part| has_pending_pod(&request_for(part, self.request), inventory)),
+                None => has_pending_pod(self.request, inventory),
+            }
+    }
+
+    /// Returns true for a create over old data, of which no earlier object is known.
+    pub(super) fn is_created_again(&self) -> bool {
+        let Past { object, lifecycle, .. } = &self.past;
+        self.request.operation == Operation::Create && object.is_none() && *lifecycle == Lifecycle::MayHoldData
+    }
+
+    fn read_last_runs(&mut self) {
+        if !self.is_created_again() {
+            return;
+        }
+        for part in &self.new {
+            let ran = find_last_run(&request_for(part, self.request), self.surroundings.inventory);
+            let model = ran.and_then(|ran| self.surroundings.read_workload(&ran));
+            self.last_runs.extend(model.map(|model| LastRun { part: part.name().to_owned(), model }));
+        }
+    }
+
+    fn read_components(&mut self, is_new: bool) {
         let Self { request, surroundings, .. } = *self;
         self.new = expand_parts(&request.object, surroundings);
         self.passes = self.new.is_empty();
         if let Some(stored) = &request.old {
             self.old = expand_parts(stored, surroundings);
-        } else {
+        } else if !is_new {
             self.past = Past::of_components(request, &self.new, surroundings.inventory, self.now);
         }
     }

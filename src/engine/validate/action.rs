@@ -35,7 +35,7 @@ pub(super) fn action_without_fix(one: &Assessment) -> Action {
         return Action::Audit;
     }
     let action = action_of_policy(one);
-    if one.assumed.is_some() { action.min(Action::Warn) } else { action }
+    if one.assumed.is_some() || one.is_withheld { action.min(Action::Warn) } else { action }
 }
 
 fn action_of_policy(one: &Assessment) -> Action {

@@ -10,6 +10,7 @@ mod neighbours;
 pub(super) mod next_rollout;
 pub(super) mod ratchet;
 mod stored_config;
+mod withheld;
 
 use std::sync::Arc;
 
@@ -24,6 +25,7 @@ use self::neighbours::{hidden_directives, neighbour_findings};
 use self::next_rollout::warn_of_next_rollouts;
 use self::ratchet::{Before, Findings, RolloutHistory, part_at_last_rollout};
 use self::stored_config::explain_stored_config;
+use self::withheld::mark_withheld;
 use super::assess::assessment::Assessment;
 use super::assess::assessor::{Assessor, Room};
 use super::capacity::shortage::warn_of_shortage;
@@ -150,6 +152,7 @@ fn workload_findings<'p>(policies: &'p Policies, review: &Review) -> Findings<'p
         unseen.is_none_or(|it| LookupNeeds::of_hook(Hook::Validate, policies, one.policy, request).include_unseen(it))
     });
     ChartWording::rewrite_all(&assessor, review.resource(), &mut now);
+    mark_withheld(policies, review, &mut now);
     let before = find_before(policies, review, &now);
     explain_unmutated(policies, review, &mut now);
     Findings { now, before }

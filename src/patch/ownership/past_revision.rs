@@ -6,7 +6,7 @@
 use serde_json::{Value, json};
 
 use super::digests::Digests;
-use super::mark::{Mark, parse_entry};
+use super::mark::{Key, Mark, parse_entry};
 use super::owned::{holds, still_owned};
 use super::rollout::{ObjectStates, Rollout, roll_out};
 
@@ -14,9 +14,11 @@ use super::rollout::{ObjectStates, Rollout, roll_out};
 #[derive(Debug, Clone)]
 pub(crate) struct PastRevision {
     template: String,
-    pod: String,
+    pub(super) pod: String,
     /// The directives, requests and limits that were owned in it.
     pub(crate) mark: Mark,
+    /// The directives that its Pods are known to have taken from other objects.
+    pub(super) configured: Vec<Key>,
 }
 
 impl PastRevision {
@@ -25,14 +27,14 @@ impl PastRevision {
         let mut mark = still_owned(stored);
         let Digests { template, pod } = Digests::of(stored, &mark);
         mark.entries.retain(|key, entry| entry.is_directive() || key.path.starts_with("resources."));
-        Self { template, pod, mark }
+        Self { template, pod, mark, configured: Vec::new() }
     }
 
     pub(super) fn parse(value: &Value) -> Option<Self> {
         let members = value.as_object()?;
         let entries = members.iter().filter_map(|(key, value)| parse_entry(key, value.clone())).collect();
         let text = |name: &str| Some(members.get(name)?.as_str()?.to_owned());
-        Some(Self { template: text("template")?, pod: text("pod")?, mark: Mark { entries } })
+        Some(Self { template: text("template")?, pod: text("pod")?, mark: Mark { entries }, configured: Vec::new() })
     }
 
     pub(super) fn to_json(&self) -> Value {
@@ -69,6 +71,11 @@ impl PastRevision {
             }
         }
         same_pods
+    }
+
+    /// Returns true if it ran without a directive or limit that its template lacks.
+    pub(crate) fn ran_without(&self, key: &Key) -> bool {
+        !self.mark.entries.contains_key(key) && !self.configured.contains(key)
     }
 
     /// Whether it had owned values, and the object holds them all.

@@ -11,7 +11,7 @@
 use serde_json::{Value, json};
 
 use super::digests::Digests;
-use super::mark::{Mark, read_record, write_record};
+use super::mark::{Key, Mark, read_record, write_record};
 use super::owned::still_owned;
 use super::past_revision::PastRevision;
 use crate::kubernetes::list;
@@ -82,8 +82,15 @@ impl Record {
 
     /// The earlier revision of `stored` to which `new` goes back.
     pub(crate) fn revision_returned_to(stored: &Value, new: &Value) -> Option<PastRevision> {
-        let revisions = Self::of(stored)?.ran.iter().filter_map(PastRevision::parse).collect();
-        PastRevision::find(revisions, stored, new)
+        let record = Self::of(stored)?;
+        let mut revision =
+            PastRevision::find(record.ran.iter().filter_map(PastRevision::parse).collect(), stored, new)?;
+        for fact in record.revisions.iter().filter(|seen| seen.pod == revision.pod).flat_map(|seen| &seen.facts) {
+            if fact.value.as_deref().is_some_and(|value| value != "0") {
+                revision.configured.push(Key::directive(&fact.container, &fact.name));
+            }
+        }
+        Some(revision)
     }
 
     /// Drops the oldest entries of the longer list until the record fits.

@@ -1,10 +1,23 @@
-//! Replaces owned requests with the user's originals.
+//! Replaces owned values with the user's originals.
 
 use super::mark::Key;
+use super::resubmitted::take_out;
 use super::rollout::{REQUEST, Rollout};
 use crate::patch::{container_path, edit};
 
 impl Rollout {
+    /// Takes out the owned values that replaced the user's. Those that were added are out already.
+    pub(crate) fn return_replaced(&mut self) {
+        let mark = std::mem::take(&mut self.mark);
+        take_out(&mut self.object, &mark, &mark);
+    }
+
+    /// Gives up the claim to some values, so that they are not written again.
+    pub(crate) fn release(&mut self, is_released: impl Fn(&Key) -> bool) {
+        self.carried.entries.retain(|key, _| !is_released(key));
+        self.waiting.entries.retain(|key, _| !is_released(key));
+    }
+
     /// The same rollout with the user's memory requests instead of the owned ones; `None` if none was owned.
     #[must_use]
     pub(crate) fn with_requests_returned(&self) -> Option<Self> {

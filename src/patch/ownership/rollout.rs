@@ -15,7 +15,7 @@ use crate::rules::{Derivation, OwnedValues};
 use crate::workload::declared_limit;
 
 pub(crate) const REQUEST: &str = "resources.requests.memory";
-pub(super) const LIMIT: &str = "resources.limits.memory";
+pub(crate) const LIMIT: &str = "resources.limits.memory";
 
 /// A rollout: the new object without owned values, to be evaluated afresh.
 #[derive(Debug)]
@@ -117,6 +117,17 @@ impl Rollout {
         }
         self.mark.entries.insert(key.clone(), entry);
     }
+}
+
+/// Returns true if the user's manifest has the value that a rollout would take for an owned one.
+pub(crate) fn is_in_manifest(manifest: &Value, received: &Value, owned: &Mark, key: &Key) -> bool {
+    let Some(entry) = owned.entries.get(key) else { return false };
+    if let Some(delivered) = delivered(owned, key) {
+        let value = find_owned_value(received, &delivered, key, entry);
+        return value.is_some_and(|value| delivered.holds(manifest, Directive { name: &key.path, value: &value }));
+    }
+    let set = as_of_revision(received, key, entry).set;
+    [received, manifest].iter().all(|object| value_of(object, key).is_some_and(|value| same(value, &set)))
 }
 
 /// The owned value in an object: the entry's, or the one derived from the object's limit. A rollback restores an older

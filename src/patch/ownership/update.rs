@@ -23,13 +23,22 @@ pub enum Update {
 /// Tells a rollout from an update that leaves the Pod template alone. `stored` is the object before the update.
 #[must_use]
 pub fn update(stored: &Value, new: &Value) -> Update {
+    let copy = with_owned(stored, new);
+    if same_template(&copy, stored) { Update::Unchanged(copy) } else { Update::Rollout(begin_update(stored, new)) }
+}
+
+/// Begins the rollout from the stored object to the new one.
+pub(crate) fn begin_update(stored: &Value, new: &Value) -> Rollout {
+    let (carried, waiting) = split_mark(stored);
+    Rollout { waiting, ..roll_out(new, carried) }
+}
+
+/// Returns the new object with the owned values and the mark of the stored one.
+pub(crate) fn with_owned(stored: &Value, new: &Value) -> Value {
     let (carried, waiting) = split_mark(stored);
     let mut copy = put_back(stored, new, &carried, &waiting);
     record::put_back(&mut copy, stored);
-    if same_template(&copy, stored) {
-        return Update::Unchanged(copy);
-    }
-    Update::Rollout(Rollout { waiting, ..roll_out(new, carried) })
+    copy
 }
 
 /// A copy of the new object with owned values restored from the stored one, unless the user changed them. Waiting

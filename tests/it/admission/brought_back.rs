@@ -45,7 +45,9 @@ fn a_restored_pod_comes_back_as_it_ran() {
         assert!(!checked.is_empty() && checked.iter().all(|judged| judged.action == Action::Warn), "{checked:#?}");
     }
     for labels in [json!({"controller-revision-hash": "queue-7c9d8f6b5"}), json!({"backup.example/restore": "yes"})] {
-        assert!(namespace.apply(&with_labels(&pod, labels), None).1.denial.is_some());
+        let (stored, verdict) = namespace.apply(&with_labels(&pod, labels), None);
+        assert_ne!(stored["spec"], pod["spec"]);
+        assert!(verdict.audit_annotations["existing"].starts_with("claim "), "{verdict:?}");
     }
 }
 
@@ -63,7 +65,7 @@ fn an_exception_for_a_set_covers_its_pod() {
         assert_eq!(verdict.audit_annotations["excepted"], "maxmemory-missing=RedisPolicyException platform/queue");
     }
     unlabelled["metadata"]["name"] = json!("queue-other-0");
-    assert!(namespace.apply(&unlabelled, None).1.denial.is_some());
+    assert!(!namespace.apply(&unlabelled, None).1.audit_annotations.contains_key("excepted"));
 }
 
 #[test]

@@ -40,6 +40,7 @@ mod self_test;
 mod takeover;
 mod updates;
 mod valid;
+mod ways_back;
 mod working_setups;
 
 use serde_json::Value;

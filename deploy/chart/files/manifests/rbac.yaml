@@ -26,10 +26,10 @@ rules:
   - apiGroups: [apps.openshift.io]
     resources: [deploymentconfigs]
     verbs: [get, list]
-  # The Deployment behind a Pod is the owner of its owner. Pods that run without their workload tell by these what it was.
+  # The Deployment behind a Pod is the owner of its owner. These also tell what a deleted workload ran with.
   - apiGroups: [apps]
     resources: [replicasets, controllerrevisions]
-    verbs: [get]
+    verbs: [get, list]
   - apiGroups: [""]
     resources: [replicationcontrollers]
     verbs: [get]

@@ -348,7 +348,7 @@ webhooks:
       - apiGroups: [""]
         apiVersions: [v1]
         resources: [pods]
-        operations: [CREATE]
+        operations: [CREATE, UPDATE]
         scope: Namespaced
     failurePolicy: Ignore
     timeoutSeconds: 3
@@ -362,6 +362,9 @@ webhooks:
         - {key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, plimsoll-system]}
         - {key: plimsoll.dev/mode, operator: NotIn, values: ["off"]}
     matchConditions:
+      # A bare Pod gets Plimsoll's values back when its manifest is applied again. A controller's Pods have no mark.
+      - name: new-or-marked
+        expression: "oldObject == null || 'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})"
       # Denying the removal of a finalizer would hang the deletion.
       - name: not-being-deleted
         expression: "!has(object.metadata.deletionTimestamp)"

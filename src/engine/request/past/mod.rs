@@ -2,6 +2,7 @@
 //! claims. A CREATE is not always new data.
 
 mod claims;
+mod last;
 mod pods;
 
 use std::borrow::Cow;
@@ -12,13 +13,14 @@ use serde_json::Value;
 
 pub(crate) use self::claims::describe_old_claims;
 use self::claims::{claim_lookups, describe_claims, describe_inline_volume};
+pub(crate) use self::last::{find_last_run, has_pending_pod, last_run_lookups, pending_lookups};
 use self::pods::{Pods, has_replica_sets, pod_lookups, read_pods};
 use super::brought_back::{BroughtBack, is_restored_by_velero};
 use super::kind::RequestKind;
 use super::needs::LookupNeeds;
 use crate::engine::resource::Part;
 use crate::engine::verdict::{Operation, Request};
-use crate::kubernetes::{Inventory, Lookup, controller, is_being_deleted};
+use crate::kubernetes::{Inventory, Lookup, Seen, controller, is_being_deleted};
 use crate::rules::Lifecycle;
 
 /// What was there before a request.
@@ -137,6 +139,11 @@ pub(crate) fn past_lookups(request: &Request, inventory: &dyn Inventory, needs: 
         lookups.extend(claim_lookups(request));
     }
     lookups
+}
+
+/// Returns true once the claims were looked up. Until then every workload may be over old data.
+pub(crate) fn has_seen_claims(request: &Request, inventory: &dyn Inventory) -> bool {
+    claim_lookups(request).all(|lookup| !matches!(inventory.look(&lookup), Seen::Unknown(_)))
 }
 
 #[cfg(test)]

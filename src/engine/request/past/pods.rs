@@ -72,7 +72,7 @@ pub(super) fn has_replica_sets(workload: &ObjectRef) -> bool {
 }
 
 /// The look-up of Pods that a workload may adopt; nothing for one that adopts none.
-fn pod_lookup(request: &Request) -> Option<Lookup> {
+pub(super) fn pod_lookup(request: &Request) -> Option<Lookup> {
     let (target, object) = (&request.target, &request.object);
     if target.kind == "Pod" || text(object, "/metadata/name").is_empty() {
         return None; // A name that is yet to be made belongs to nobody.
@@ -143,7 +143,7 @@ fn is_adopted(request: &Request, revision: &Value) -> bool {
 }
 
 /// The workload as it was when this revision of it was made.
-fn workload_of(request: &Request, revision: &Value) -> Value {
+pub(super) fn workload_of(request: &Request, revision: &Value) -> Value {
     let template = tree::at(revision, "/data/spec/template").or_else(|| tree::at(revision, "/spec/template"));
     let mut template = template.cloned().unwrap_or_default();
     if let Some(fields) = template.as_object_mut() {

@@ -23,7 +23,7 @@ fn claim(more: &Value) -> Value {
 }
 
 #[test]
-fn a_claim_that_may_hold_data_keeps_fixes_away_and_softens_nothing() {
+fn a_claim_that_may_hold_data_keeps_fixes_away_and_softens_only_their_denials() {
     const OLD: &str = "claim data-cache-0 is bound and over ten minutes old";
     for (time, state, why) in [
         ("10:10", json!({}), OLD),
@@ -45,13 +45,13 @@ fn a_claim_that_may_hold_data_keeps_fixes_away_and_softens_nothing() {
             match profile {
                 "baseline" if !is_given => says_why(&verdict, &format!("not applied: {why}")),
                 "production" => {
-                    assert_eq!(verdict.denial.is_some(), !is_given, "{verdict:?}");
+                    assert_eq!(verdict.denial, None);
                     assert_eq!(
                         verdict.audit_annotations.get("existing").map(String::as_str),
                         Some(why).filter(|_| !is_given)
                     );
                     let above = namespace.apply(&cache(&["--maxmemory", "250mb"]).build(), None).1;
-                    assert!(above.denial.is_some(), "a claim softens nothing");
+                    assert!(above.denial.is_some(), "a claim softens no other denial");
                 }
                 _ => assert_eq!(verdict.denial, None),
             }

@@ -21,7 +21,9 @@ const RULES: [&str; 4] =
     ["memory-limit-missing", "memory-request-below-limit", "maxmemory-missing", "maxmemory-above-ratio"];
 
 /// The kinds of warning that belong to no rule, each with words that only it has.
-const REMARKS: [(&str, &str); 7] = [
+const REMARKS: [(&str, &str); 9] = [
+    ("demanded", "the policy demands "),
+    ("way-back", "to give Plimsoll's values back"),
     ("gitops", "(Argo CD: write it "),
     ("overridden", "the memory request stays "),
     ("quota", " Pods can run now: "),
@@ -93,7 +95,7 @@ fn build(subject: &Subject, step: &Step, stored: Option<&Value>) -> Value {
         *object.pointer_mut(&subject.replicas).unwrap() = json!(replicas);
     }
     if let Some(annotations) = &step.annotations {
-        object["metadata"]["annotations"] = annotations.clone();
+        json_patch::merge(&mut object["metadata"]["annotations"], annotations);
     }
     object
 }

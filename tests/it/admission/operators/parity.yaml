@@ -77,10 +77,17 @@ cases:
   answer: 256Mi -, deny:try again, unanswered
 - name: apply another low request
   steps: [*create, {memory: [512Mi, 1Gi]}]
-  answer: 1Gi 768mb, fix:memory-request-below-limit
+  answer: 1Gi 768mb, fix:memory-request-below-limit, way-back
 - name: edit the request back
   steps: [*create, {memory: [256Mi], edits: true}]
-  answer: 1Gi 768mb, overridden
+  answer: 1Gi 768mb, overridden, way-back
+- name: opt out
+  profile: baseline
+  steps: [*create, &out {edits: true, annotations: {plimsoll.dev/opt-out: "true"}}]
+  answer: 256Mi -, warn:maxmemory-missing, warn:memory-request-below-limit
+- name: opt out of what the policy demands
+  steps: [*create, *out]
+  answer: 1Gi 768mb, demanded
 - name: scale over the quota
   steps: [*create, {replicas: 9, edits: true, beside: [*quota]}]
   answer: 1Gi 768mb, quota

@@ -21,7 +21,7 @@ use serde_json::Value;
 
 pub(crate) use self::identity::Identity;
 pub(crate) use self::ports::free_port;
-pub(crate) use self::programs::{Ran, client, has_controllers, run, tool};
+pub(crate) use self::programs::{Ran, has_controllers, run, tool};
 pub(crate) use self::server::Server;
 use super::left_out::left_out;
 use super::plain;

@@ -1,0 +1,73 @@
+//! The field manager of an update, with the fields that the API server has recorded for it.
+
+use serde::Deserialize;
+use serde_json::value::RawValue;
+
+use super::envelope::AdmissionRequest;
+use crate::engine::Sender;
+use crate::kubernetes::{parse_object, tree_bytes};
+
+/// A larger body is not read a second time.
+const MAX_BODY: usize = 1 << 20;
+
+#[derive(Deserialize)]
+struct Review<'a> {
+    #[serde(borrow)]
+    request: Request<'a>,
+}
+
+#[derive(Deserialize)]
+struct Request<'a> {
+    options: Options,
+    #[serde(borrow)]
+    object: Object<'a>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Options {
+    field_manager: String,
+}
+
+#[derive(Deserialize)]
+struct Object<'a> {
+    #[serde(borrow)]
+    metadata: Metadata<'a>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Metadata<'a> {
+    #[serde(borrow, default)]
+    managed_fields: Vec<Entry<'a>>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Entry<'a> {
+    manager: String,
+    operation: String,
+    subresource: Option<String>,
+    #[serde(borrow)]
+    fields_v1: &'a RawValue,
+}
+
+/// Reads the sender of an update to a marked object; `None` for any other request, and if it does not say.
+pub(super) fn read_sender(request: &AdmissionRequest<'_>, body: &[u8]) -> Option<Sender> {
+    if body.len() > MAX_BODY || !Sender::matters_to(request.old_object?.get()) {
+        return None;
+    }
+    let Request { options, object } = serde_json::from_slice::<Review>(body).ok()?.request;
+    let mut sender = Sender { manager: options.field_manager, ..Sender::default() };
+    let entries = object.metadata.managed_fields.iter();
+    let own: Vec<&Entry> =
+        entries.filter(|entry| entry.manager == sender.manager && entry.subresource.is_none()).collect();
+    // With both an `Apply` and an `Update` entry, nothing says which of them this request is.
+    if let [entry] = own.as_slice()
+        && tree_bytes(entry.fields_v1.get()) <= Sender::MAX_TREE_BYTES
+    {
+        sender.is_apply = entry.operation == "Apply";
+        sender.fields = parse_object(entry.fields_v1.get()).unwrap_or_default();
+    }
+    Some(sender)
+}

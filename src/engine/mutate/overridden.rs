@@ -1,0 +1,76 @@
+//! The warnings for an update that does not get what it asks for, with the way to get it.
+
+use serde_json::Value;
+
+use crate::engine::request::intent::{Intent, OPT_OUT, is_opted_out};
+use crate::engine::verdict::Request;
+use crate::kubernetes::{plain, shell_word};
+use crate::operators::operator_of;
+use crate::patch::ownership::{self, OverwrittenRequest, REQUEST};
+use crate::patch::stages::stage_of;
+use crate::patch::{Mark, resource};
+use crate::rules::{Edit, Finding, Fix, Stage};
+
+/// Says which values stay against the update's wish. `patched` is the object to store, and `fixed` its reported fixes.
+pub(super) fn warn_of_overridden(
+    request: &Request,
+    intent: &Intent,
+    patched: &Value,
+    fixed: &[Finding],
+) -> Vec<String> {
+    let (Some(stored), received) = (request.old.as_deref(), &*request.object) else { return Vec::new() };
+    let is_resource = operator_of(&request.target).is_some();
+    let still_owned = if is_resource { resource::still_owned } else { ownership::still_owned };
+    let kept = still_owned(patched);
+    if intent.opts_out && !kept.entries.is_empty() {
+        return vec![format!("the policy demands {}: only an exception or a rollback ends that", list_values(&kept))];
+    }
+    let find_requests = if is_resource { resource::overwritten_requests } else { ownership::overwritten_requests };
+    let mut warnings: Vec<String> = find_requests(stored, received, patched).iter().map(describe_request).collect();
+    if intent.is_edit {
+        let (before, brought) = (still_owned(stored), still_owned(received));
+        let mut put_back = kept;
+        put_back.entries.retain(|key, entry| {
+            let is_named = key.path == REQUEST && !warnings.is_empty();
+            !is_named && !brought.entries.contains_key(key) && before.entries.get(key) == Some(entry)
+        });
+        if !put_back.entries.is_empty() {
+            warnings
+                .push(format!("this update removes what Plimsoll wrote, and that stays: {}", list_values(&put_back)));
+        }
+    }
+    let replaces = fixed.iter().any(|finding| finding.fix.as_ref().is_some_and(replaces_directive));
+    let raises = intent.lowers_request && fixed.iter().any(|finding| stage_of(finding) == Some(Stage::Request));
+    if (replaces || raises || !warnings.is_empty()) && !is_opted_out(received) {
+        let [kind, name, namespace] =
+            [&request.target.kind.to_lowercase(), &request.target.name, &request.target.namespace]
+                .map(|it| shell_word(it));
+        warnings.push(format!(
+            "to give Plimsoll's values back, as far as the policy allows: kubectl annotate {kind} {name} -n {namespace} \
+             {OPT_OUT}=true"
+        ));
+    }
+    warnings
+}
+
+/// Returns true for a fix that overrides the user's own value of a directive, such as `maxmemory 0`.
+pub(super) fn replaces_directive(fix: &Fix) -> bool {
+    fix.replaces && matches!(fix.edits[..], [Edit::Directive { .. }])
+}
+
+fn describe_request(request: &OverwrittenRequest) -> String {
+    let OverwrittenRequest { place, asked, kept } = request;
+    format!(
+        "{place}: the memory request stays {kept}, to which Plimsoll raised it, and is not lowered to {asked}; to ask for \
+         less, lower the memory limit"
+    )
+}
+
+fn list_values(mark: &Mark) -> String {
+    let mut values = Vec::new();
+    for (key, entry) in &mark.entries {
+        let value = if entry.set.is_object() { String::new() } else { format!(" {}", plain(&entry.set)) };
+        values.push(format!("{}{value}", key.path));
+    }
+    values.join(", ")
+}

@@ -1,0 +1,113 @@
+//! The things that an update asks of Plimsoll's own values: to take them over, to lower a request, or to be rid of them.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::sender::{Sender, read_last_applied};
+use crate::engine::verdict::Request;
+use crate::kubernetes::capacity::bytes;
+use crate::kubernetes::field;
+use crate::operators::{Field, operator_of};
+use crate::patch::ownership::owned::value_of;
+use crate::patch::ownership::{self, REQUEST, Update};
+use crate::patch::{Entry, Mark, resource};
+
+/// The annotation by which the owner of a workload gives Plimsoll's values back, with the value `true`.
+pub(crate) const OPT_OUT: &str = "plimsoll.dev/opt-out";
+
+pub(crate) fn is_opted_out(object: &Value) -> bool {
+    field(object, "/metadata/annotations", OPT_OUT) == Some("true")
+}
+
+/// The meaning of an update for the owned values.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Intent {
+    /// True if a person changes the stored object.
+    pub(crate) is_edit: bool,
+    /// True if this update adds the opt-out.
+    pub(crate) opts_out: bool,
+    /// True if it lowers an owned request, and not merely by bringing the old manifest again.
+    pub(crate) lowers_request: bool,
+    /// The stored object with a mark that no longer claims what the user has written since; `None` if that is nothing.
+    taken_over: Option<Arc<Value>>,
+    /// The user's manifest, by each source that shows it.
+    manifests: Arc<[Value]>,
+}
+
+impl Intent {
+    pub(crate) fn read(request: &Request, sender: Option<&Sender>) -> Self {
+        let Some(stored) = request.old.as_deref() else { return Self::default() };
+        let (received, is_resource) = (&*request.object, operator_of(&request.target).is_some());
+        let owned = if is_resource { resource::still_owned(stored) } else { ownership::still_owned(stored) };
+        if owned.entries.is_empty() {
+            return Self::default();
+        }
+        let is_edit = sender.is_some_and(|sender| sender.edits(request));
+        let mut manifests = Vec::from_iter(read_last_applied(received));
+        if !is_resource {
+            manifests.extend(sender.and_then(|sender| sender.manifest(request)));
+        }
+        let (mut mark, brought) = (Mark::of(stored), Mark::of(received));
+        let (mut lowers_request, mut is_taken_over) = (false, false);
+        for (key, entry) in &owned.entries {
+            let field = Field::parse(&key.container, &key.path, entry.via.as_deref()).filter(|_| is_resource);
+            let is_written = manifests.iter().any(|manifest| match &field {
+                Some(field) => resource::holds(manifest, field, entry) && resource::holds(received, field, entry),
+                None => ownership::is_in_manifest(manifest, received, &owned, key),
+            });
+            // The API server may ask again with the mark of this very answer.
+            if is_written
+                || (brought.entries.get(key) == Some(&Entry::awaited()) && ownership::holds(received, &owned, key))
+            {
+                is_taken_over = true;
+                mark.entries.remove(key);
+                // A directive waits, for the day that the user removes it.
+                if entry.is_directive() {
+                    mark.entries.insert(key.clone(), Entry::awaited());
+                }
+            } else if key.path == REQUEST {
+                let asked = field.map_or_else(|| value_of(received, key).cloned(), |field| field.get(received));
+                let asked = asked.as_ref().and_then(bytes);
+                let is_original = asked == entry.was.as_ref().and_then(bytes);
+                lowers_request |= asked.is_some() && asked < bytes(&entry.set) && (is_edit || !is_original);
+            }
+        }
+        let taken_over = is_taken_over.then(|| {
+            let mut stored = stored.clone();
+            mark.write(&mut stored);
+            Arc::new(stored)
+        });
+        Self {
+            is_edit,
+            opts_out: is_opted_out(received) && !is_opted_out(stored),
+            lowers_request,
+            taken_over,
+            manifests: manifests.into(),
+        }
+    }
+
+    /// Returns true if the update may change a Pod template that its user left as it was.
+    pub(crate) fn may_roll_out(&self) -> bool {
+        self.opts_out || self.lowers_request
+    }
+
+    /// Returns true if the user's manifest has a directive of this mark.
+    pub(crate) fn has_written(&self, mark: &Mark) -> bool {
+        let mut directives = mark.entries.iter().filter(|(_, entry)| entry.is_directive());
+        directives.any(|(key, _)| self.manifests.iter().any(|manifest| ownership::holds(manifest, mark, key)))
+    }
+
+    /// Returns the stored object with the mark that holds for this update.
+    pub(crate) fn before<'a>(&'a self, stored: &'a Value) -> &'a Value {
+        self.taken_over.as_deref().unwrap_or(stored)
+    }
+
+    /// Tells a rollout from an update that leaves the Pod template alone.
+    pub(crate) fn update(&self, stored: &Value, received: &Value) -> Update {
+        if self.may_roll_out() {
+            return Update::Rollout(ownership::begin_update(self.before(stored), received));
+        }
+        ownership::update(self.before(stored), received)
+    }
+}

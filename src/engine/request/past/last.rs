@@ -1,0 +1,93 @@
+//! The last Pods of a workload. After a deletion they show what its servers ran with; before an update, whether they
+//! found a node.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::pods::{first_ordinal, has_replica_sets, pod_lookup, workload_of};
+use crate::engine::verdict::Request;
+use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen, controller, field, json, selects, text};
+
+/// Lists the look-ups of [`find_last_run`] that can be named so far.
+pub(crate) fn last_run_lookups(request: &Request, inventory: &dyn Inventory) -> Vec<Lookup> {
+    match name_newest_pod(request, inventory) {
+        Seen::Found(pod) => vec![Lookup::Object(pod)],
+        Seen::Absent => Vec::from_iter(revisions_lookup(request)),
+        Seen::Unknown(_) => Vec::new(),
+    }
+}
+
+/// Returns a Pod of the deleted workload, even a terminating one, or else that workload as its newest revision shows it.
+pub(crate) fn find_last_run(request: &Request, inventory: &dyn Inventory) -> Option<Arc<Value>> {
+    if let Seen::Found(pod) = name_newest_pod(request, inventory) {
+        return inventory.look(&Lookup::Object(pod)).found()?.first().cloned();
+    }
+    let selector = json::at(&request.object, "/spec/selector");
+    let revisions = inventory.look(&revisions_lookup(request)?).found()?.iter().filter(|revision| {
+        let labels = json::at(revision, "/metadata/labels").and_then(Value::as_object);
+        is_named_after(request, text(revision, "/metadata/name")) && selects(selector, labels)
+    });
+    let newest = revisions.max_by_key(|revision| read_number(revision))?;
+    Some(Arc::new(workload_of(request, newest)))
+}
+
+/// Lists the look-ups of [`has_pending_pod`] that can be named so far.
+pub(crate) fn pending_lookups(request: &Request, inventory: &dyn Inventory) -> Vec<Lookup> {
+    let mut lookups = Vec::from_iter(pod_lookup(request));
+    lookups.extend(name_newest_pod(request, inventory).found().map(Lookup::Object));
+    if request.target.kind == "StatefulSet" {
+        // A rollout begins with the last Pod.
+        let replicas = json::at(&request.object, "/spec/replicas").and_then(Value::as_u64).unwrap_or(1);
+        let last = first_ordinal(&request.object).saturating_add(replicas.saturating_sub(1));
+        let name = format!("{}-{last}", request.target.name);
+        lookups.push(Lookup::Object(ObjectRef::new("v1", "Pod", &request.target.namespace, &name)));
+    }
+    lookups
+}
+
+/// Returns true if a Pod waits for a node, or if that can't be seen.
+pub(crate) fn has_pending_pod(request: &Request, inventory: &dyn Inventory) -> bool {
+    // A set in the middle of a rollout may be stuck at any Pod.
+    let count = |at| json::at(request.old.as_deref()?, at).and_then(Value::as_u64);
+    let is_stuck = count("/status/updatedReplicas") < count("/status/replicas")
+        && count("/status/readyReplicas") < count("/status/replicas");
+    is_stuck
+        || pending_lookups(request, inventory).iter().any(|lookup| match (lookup, inventory.look(lookup)) {
+            (Lookup::Object(_), Seen::Found(pods)) => pods.iter().any(|pod| text(pod, "/spec/nodeName").is_empty()),
+            (_, seen) => matches!(seen, Seen::Unknown(_)),
+        })
+}
+
+fn name_newest_pod(request: &Request, inventory: &dyn Inventory) -> Seen<ObjectRef> {
+    let Some(lookup) = pod_lookup(request) else { return Seen::Absent };
+    let pods = match inventory.look(&lookup) {
+        Seen::Found(pods) => pods,
+        Seen::Absent => return Seen::Absent,
+        Seen::Unknown(needs) => return Seen::Unknown(needs),
+    };
+    let own = pods.iter().filter(|pod| {
+        let is_own =
+            controller(pod).is_none_or(|owner| owner.name == request.target.name || owner.kind == "ReplicaSet");
+        is_own && is_named_after(request, text(pod, "/metadata/name"))
+    });
+    let newest = own.max_by_key(|pod| text(pod, "/metadata/creationTimestamp"));
+    newest.map_or(Seen::Absent, |pod| Seen::Found(ObjectRef::of(pod)))
+}
+
+fn is_named_after(request: &Request, name: &str) -> bool {
+    name.strip_prefix(request.target.name.as_str()).is_some_and(|rest| rest.starts_with('-'))
+}
+
+fn revisions_lookup(request: &Request) -> Option<Lookup> {
+    pod_lookup(request)?;
+    let kind = if has_replica_sets(&request.target) { "ReplicaSet" } else { "ControllerRevision" };
+    Some(Lookup::All(Kind::find("apps", kind)?, request.target.namespace.clone()))
+}
+
+/// Returns the number of a revision. A rollback gives an old one the highest.
+fn read_number(revision: &Value) -> Option<u64> {
+    let keys = ["deployment.kubernetes.io/revision", "rollout.argoproj.io/revision"];
+    let annotated = keys.iter().find_map(|key| field(revision, "/metadata/annotations", key)?.parse().ok());
+    annotated.or_else(|| revision.get("revision")?.as_u64())
+}

@@ -1,0 +1,100 @@
+//! The program that sends an update, and the part of the object that its user wrote.
+//!
+//! A request holds the user's values and Plimsoll's alike. Only kubectl's last applied configuration and the API server's
+//! `managedFields` tell them apart.
+
+use serde_json::{Map, Value, json};
+
+use crate::engine::verdict::Request;
+use crate::kubernetes::{field, parse_object, text, tree_bytes};
+use crate::patch::MARK_ANNOTATION;
+use crate::patch::ownership::same_template;
+
+const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+/// The field managers of the commands that change a stored object, and send no manifest.
+const EDITORS: [&str; 4] = ["kubectl-edit", "kubectl-patch", "kubectl-set", "kubectl-replace"];
+
+/// The field manager of a request.
+#[derive(Debug, Default)]
+pub(crate) struct Sender {
+    pub(crate) manager: String,
+    /// True for a server-side apply.
+    pub(crate) is_apply: bool,
+    /// Its `fieldsV1` in the received object.
+    pub(crate) fields: Value,
+}
+
+impl Sender {
+    /// The memory of the tree of `fields` or of a manifest. A review's budget counts them as mere texts.
+    pub(crate) const MAX_TREE_BYTES: usize = 512 << 10;
+
+    /// Returns true if the stored object, as text, may have owned values.
+    pub(crate) fn matters_to(stored: &str) -> bool {
+        stored.contains(MARK_ANNOTATION)
+    }
+
+    /// Returns true if a person changes the stored object, as opposed to applying a manifest again.
+    pub(crate) fn edits(&self, request: &Request) -> bool {
+        EDITORS.contains(&self.manager.as_str()) && mark_of(&request.object).is_some()
+    }
+
+    /// Returns the part of a Pod template's workload that comes from the sender's manifest.
+    ///
+    /// When the API server asks a second time, Plimsoll's own patch is in the sender's fields. So this holds only for a
+    /// rollout whose mark is still the stored one.
+    pub(crate) fn manifest(&self, request: &Request) -> Option<Value> {
+        let (stored, received) = (request.old.as_deref()?, &*request.object);
+        if same_template(stored, received) {
+            return None;
+        }
+        if mark_of(received).is_none() && self.manager == "kubectl-replace" {
+            return Some(received.clone());
+        }
+        // Helm 3 resets each field of its manifest, but only in built-in kinds.
+        let sends_all =
+            self.is_apply || (self.manager.starts_with("helm") && text(received, "/apiVersion") == "apps/v1");
+        if !sends_all || mark_of(received).is_some_and(|mark| Some(mark) != mark_of(stored)) {
+            return None;
+        }
+        Some(json!({"kind": received["kind"], "spec": select(&received["spec"], &self.fields["f:spec"])?}))
+    }
+}
+
+/// Returns the manifest of the last `kubectl apply`. One with a mark is a copy of a stored object, as `kubectl edit` leaves.
+pub(crate) fn read_last_applied(object: &Value) -> Option<Value> {
+    let text = field(object, "/metadata/annotations", LAST_APPLIED)?;
+    if tree_bytes(text) > Sender::MAX_TREE_BYTES {
+        return None;
+    }
+    parse_object(text).ok().filter(|manifest| mark_of(manifest).is_none())
+}
+
+fn mark_of(object: &Value) -> Option<&str> {
+    field(object, "/metadata/annotations", MARK_ANNOTATION)
+}
+
+/// Copies the parts of a value that a `fieldsV1` tree names.
+fn select(value: &Value, fields: &Value) -> Option<Value> {
+    let fields = fields.as_object()?;
+    match value {
+        Value::Object(members) => {
+            let mut selected = Map::new();
+            for (key, member) in members {
+                if let Some(member) = fields.get(&format!("f:{key}")).and_then(|below| select(member, below)) {
+                    selected.insert(key.clone(), member);
+                }
+            }
+            Some(Value::Object(selected))
+        }
+        // Items with a name have an owner each. Any other list has one owner.
+        Value::Array(items) if items.iter().any(|item| item.get("name").is_some()) => {
+            let mut selected = Vec::new();
+            for item in items {
+                let keys = ["name", "mountPath"].map(|key| format!("k:{}", json!({key: item[key]})));
+                selected.extend(keys.iter().find_map(|key| select(item, fields.get(key)?)));
+            }
+            Some(Value::Array(selected))
+        }
+        other => Some(other.clone()),
+    }
+}

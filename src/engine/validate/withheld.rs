@@ -1,0 +1,27 @@
+//! A workload that is created over old data gets fewer fixes than a new one. Denying it for their lack would leave no Redis
+//! at all after `kubectl replace --force`.
+
+use super::action::action_without_fix;
+use crate::engine::assess::assessment::Assessment;
+use crate::engine::mutate::mutate;
+use crate::engine::request::kind::RequestKind;
+use crate::engine::request::review::{Earlier, Review};
+use crate::engine::verdict::{Hook, Operation};
+use crate::policy::{Action, Policies};
+use crate::rules::Lifecycle;
+
+/// Marks the findings that would have been fixed if nothing of the workload were left.
+pub(super) fn mark_withheld(policies: &Policies, review: &Review, found: &mut [Assessment]) {
+    let is_over_old_data = review.kind == RequestKind::Workload
+        && review.request.operation == Operation::Create
+        && review.past.lifecycle == Lifecycle::MayHoldData;
+    if !is_over_old_data || !found.iter().any(|one| one.is_asked_for() && action_without_fix(one) == Action::Deny) {
+        return;
+    }
+    let earlier = Earlier { now: review.now, is_new: true, ..Earlier::default() };
+    let as_new = mutate(policies, Review::read(Hook::Mutate, review.request, review.surroundings, earlier));
+    for one in found {
+        let mut fixed = as_new.judged.iter().filter(|judged| judged.action == Action::Mutate);
+        one.is_withheld |= fixed.any(|judged| judged.finding.rule == one.finding.rule);
+    }
+}
