@@ -1,16 +1,20 @@
 //! Seeded sequences of operations on each of our releases. After every step: the Pod template has changed only if the user's
-//! did, a maxmemory that was given is not lost, a rollback has what its revision ran with, and a workload that ran without
-//! Plimsoll keeps its requests.
+//! did, a maxmemory is lost only by going back to a revision without one, the user's own wins, a rollback has what its
+//! revision ran with, and a workload that ran without Plimsoll keeps its requests. `harmless` adds that Plimsoll causes no
+//! outage.
+
+mod harmless;
+mod subject;
 
 use std::sync::Arc;
 
 use plimsoll::engine::Hook;
-use plimsoll::kubernetes::{ObjectRef, Place, Quantity};
-use plimsoll::patch::{MARK_ANNOTATION, Mark};
+use plimsoll::patch::Mark;
 use plimsoll::policy::{Mode, Policies};
-use plimsoll::workload::Workload;
 use serde_json::{Value, json};
 
+use self::harmless::{Remains, apply_pod_twice, with_mark_of};
+use self::subject::{CONTAINERS, Subject, Template, read_maxmemory, read_request};
 use crate::support::left_out::is_test_all;
 use crate::support::namespace::Namespace;
 use crate::support::releases::own_releases;
@@ -20,7 +24,7 @@ const SEEDS: u64 = 4;
 /// The first of them, which `make test` walks.
 const QUICK_SEEDS: u64 = 2;
 const STEPS: usize = 16;
-const CONTAINERS: &str = "/spec/template/spec/containers";
+const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 #[derive(Debug, Clone, Copy)]
 enum Step {
@@ -34,6 +38,11 @@ enum Step {
         in_config_map: bool,
     },
     RemoveOwn,
+    /// Writes the maxmemory that Plimsoll set into the manifest.
+    TakeOver,
+    /// Adds the annotation that lets a rollout fix a running server.
+    Adopt,
+    CreateAgain(Remains),
     /// Applies the manifests of an earlier revision, as `helm rollback` does.
     Rollback(usize),
     /// Sends the stored template of an earlier revision, as `kubectl rollout undo` does.
@@ -64,96 +73,13 @@ impl Random {
         let (limit, earlier) = (Step::Limit(self.pick(&[1, 2, 4])), self.pick(&[0, 1, 2, 3, 4, 5]));
         let mode = Step::Mode(self.pick(&[Mode::Enforce, Mode::Enforce, Mode::Warn, Mode::Observe]));
         let (rollback, undo) = (Step::Rollback(earlier), Step::Undo(earlier));
-        let step =
-            self.pick(&[Step::SameApply, Step::Restart, limit, limit, own, Step::RemoveOwn, rollback, undo, mode]);
-        (step, Route { replaces: self.pick(&[true, false]), skips_mutation: self.pick(&[true, false, false]) })
-    }
-}
-
-/// The user's changes to the Pod template of a release.
-#[derive(Debug, Clone, Copy, Default, PartialEq)]
-struct Template {
-    /// The factor of the limits; 0 counts as 1.
-    factor: u64,
-    restarts: u64,
-    /// The user's maxmemory in MiB, in the arguments or a variable.
-    own: Option<u64>,
-    /// The maxmemory in the ConfigMap, as a chart's checksum annotation reflects it.
-    checksum: Option<u64>,
-}
-
-/// A workload of a release, and where its user writes a maxmemory.
-struct Subject {
-    manifest: Value,
-    server: String,
-    limit_mib: u64,
-    /// The delivery that Plimsoll chooses for it.
-    via: String,
-    /// The ConfigMap that the server reads last, and the place in it.
-    file: Option<(Value, Place)>,
-}
-
-impl Subject {
-    /// `None` for a workload that gets no maxmemory when it is created.
-    fn of(namespace: &mut Namespace, objects: &[Value], manifest: &Value) -> Option<Self> {
-        manifest.pointer(CONTAINERS)?;
-        let (stored, verdict) = namespace.apply(manifest, None);
-        let mut entries = Mark::of(&stored).entries.into_iter();
-        let (key, entry) = entries.find(|(key, _)| key.path == "maxmemory").filter(|_| verdict.denial.is_none())?;
-        let workload = Workload::read(manifest, &namespace.snapshot)?;
-        let server = workload.servers().find(|server| server.name == key.container)?;
-        let file = server.config.as_ref()?.files.last().and_then(|place| {
-            let config_map = objects.iter().find(|object| ObjectRef::of(object) == place.object)?;
-            Some((config_map.clone(), place.clone())).filter(|_| place.object.kind == "ConfigMap")
+        let again = Step::CreateAgain(Remains {
+            has_old_claim: self.pick(&[true, true, false]),
+            has_terminating_pod: self.pick(&[true, true, false]),
         });
-        let limit_mib = entry.limit_bytes()? >> 20;
-        Some(Self { manifest: manifest.clone(), server: key.container, limit_mib, via: entry.via?, file })
-    }
-
-    fn render(&self, template: Template) -> Value {
-        let mut object = self.manifest.clone();
-        let annotations = &mut object["spec"]["template"]["metadata"]["annotations"];
-        annotations["restarts"] = json!(template.restarts.to_string());
-        annotations["checksum"] = json!(format!("{:?}", template.checksum));
-        let containers = object.pointer_mut(CONTAINERS).unwrap().as_array_mut().unwrap();
-        let server = containers.iter_mut().find(|container| container["name"] == *self.server).unwrap();
-        if template.factor > 1 {
-            server["resources"]["limits"]["memory"] = json!(format!("{}Mi", self.limit_mib * template.factor));
-        }
-        match (template.own, self.via.strip_prefix("env:")) {
-            (Some(own), Some(name)) => append_to_variable(server, name, &format!("--maxmemory {own}mb")),
-            (Some(own), None) => list(&mut server["args"]).extend([json!("--maxmemory"), json!(format!("{own}mb"))]),
-            (None, _) => {}
-        }
-        object
-    }
-
-    fn render_config_map(&self, own: Option<u64>) -> Option<Value> {
-        let (mut config_map, place) = self.file.clone()?;
-        if let Some(own) = own {
-            let text = config_map.pointer_mut(place.at.as_str())?;
-            *text = json!(format!("{}\nmaxmemory {own}mb\n", text.as_str()?));
-        }
-        Some(config_map)
-    }
-
-    fn takes_words(&self) -> bool {
-        self.via == "args" || self.via.starts_with("env:")
-    }
-}
-
-fn list(value: &mut Value) -> &mut Vec<Value> {
-    if value.is_null() {
-        *value = json!([]);
-    }
-    value.as_array_mut().unwrap()
-}
-
-fn append_to_variable(container: &mut Value, name: &str, words: &str) {
-    let variables = list(&mut container["env"]);
-    match variables.iter_mut().find(|variable| variable["name"] == name) {
-        Some(variable) => variable["value"] = json!(format!("{} {words}", variable["value"].as_str().unwrap())),
-        None => variables.push(json!({"name": name, "value": words})),
+        let changes = [Step::SameApply, Step::Restart, limit, limit, own, Step::RemoveOwn, Step::TakeOver, Step::Adopt];
+        let step = self.pick(&[changes.as_slice(), &[rollback, undo, undo, mode, again]].concat());
+        (step, Route { replaces: self.pick(&[true, false]), skips_mutation: self.pick(&[true, false, false]) })
     }
 }
 
@@ -176,8 +102,11 @@ struct Walk<'a> {
     enforced: Policies,
     mode: Mode,
     ran_without_us: bool,
+    is_adopted: bool,
     running: Revision,
     earlier: Vec<Revision>,
+    /// The templates that have run without a maxmemory.
+    unbounded: Vec<Template>,
     /// The user's maxmemory in the stored ConfigMap, in MiB.
     configured: Option<u64>,
 }
@@ -190,10 +119,24 @@ impl<'a> Walk<'a> {
         let maxmemory = read_maxmemory(&namespace, &stored, &subject.server);
         let running = Revision { template, configured: None, stored, maxmemory, is_recorded: true };
         let (enforced, mode) = (namespace.policies.clone(), Mode::Enforce);
-        Self { subject, namespace, enforced, mode, ran_without_us, running, earlier: Vec::new(), configured: None }
+        Self {
+            subject,
+            namespace,
+            enforced,
+            mode,
+            ran_without_us,
+            is_adopted: false,
+            running,
+            earlier: Vec::new(),
+            unbounded: Vec::new(),
+            configured: None,
+        }
     }
 
     fn take(&mut self, step: Step, route: Route) -> Result<(), String> {
+        if let Step::CreateAgain(remains) = step {
+            return self.create_again(remains);
+        }
         let target = match step {
             Step::Rollback(index) | Step::Undo(index) => self.earlier.get(index % self.earlier.len().max(1)).cloned(),
             _ => None,
@@ -203,18 +146,28 @@ impl<'a> Walk<'a> {
             self.namespace.snapshot.insert_object(Arc::new(config_map));
         }
         let mut object = self.subject.render(template);
+        if self.is_adopted {
+            object["metadata"]["annotations"]["plimsoll.dev/adopt"] = json!("true");
+        }
+        object["metadata"]["annotations"][LAST_APPLIED] = json!(object.to_string());
         let undone = target.as_ref().filter(|_| matches!(step, Step::Undo(_)));
         if let Some(undone) = undone {
             object["spec"]["template"] = undone.stored["spec"]["template"].clone();
+            object["metadata"]["annotations"][LAST_APPLIED] = json!("{}");
         }
-        let mark = &self.running.stored["metadata"]["annotations"][MARK_ANNOTATION];
-        if !mark.is_null() && (undone.is_some() || !route.replaces) {
-            object["metadata"]["annotations"][MARK_ANNOTATION] = mark.clone();
+        if undone.is_some() || !route.replaces {
+            object = with_mark_of(&object, &self.running.stored);
         }
         // Only `enforce` refuses anything, so only there a skipped mutation can be made up for.
         let Some((stored, is_mutated)) = self.send(&object, route.skips_mutation && self.mode == Mode::Enforce)? else {
             return Ok(());
         };
+        if is_mutated && undone.is_none() {
+            self.apply_again(&object, &stored)?;
+        }
+        if matches!(step, Step::TakeOver) && stored["spec"]["template"] == self.running.stored["spec"]["template"] {
+            self.running.template = template;
+        }
         if template == self.running.template {
             let is_same = stored["spec"]["template"] == self.running.stored["spec"]["template"];
             self.running.stored = stored;
@@ -222,8 +175,12 @@ impl<'a> Walk<'a> {
         }
         let maxmemory = read_maxmemory(&self.namespace, &stored, &self.subject.server);
         let new = Revision { template, configured: self.configured, stored, maxmemory, is_recorded: true };
+        self.check_bound(&new)?;
         self.check_rollout(&new, target.as_ref().filter(|_| is_mutated))?;
         let replaced = std::mem::replace(&mut self.running, new);
+        if replaced.maxmemory.is_none() {
+            self.unbounded.push(replaced.template);
+        }
         self.earlier.retain(|earlier| earlier.template != template);
         self.earlier.push(Revision { is_recorded: is_mutated, ..replaced });
         self.earlier.drain(..self.earlier.len().saturating_sub(5));
@@ -246,12 +203,17 @@ impl<'a> Walk<'a> {
                 }
             }
             (Step::RemoveOwn, _) => (self.configured, template.checksum, template.own) = (None, None, None),
+            (Step::TakeOver, _) if self.subject.takes_words() && template.own.is_none() => {
+                let owned = plimsoll::patch::ownership::still_owned(&self.running.stored);
+                template.own = owned.entries.values().find_map(|entry| Some(entry.maxmemory_bytes()? >> 20));
+            }
+            (Step::Adopt, _) => self.is_adopted = true,
             (Step::Rollback(_), Some(target)) => {
                 (template, self.configured) = (target.template, target.template.checksum);
             }
             (Step::Undo(_), Some(target)) => template = target.template,
             (Step::Mode(mode), _) => (self.mode, self.namespace.policies) = (mode, self.enforced.clone().capped(mode)),
-            (Step::SameApply | Step::Rollback(_) | Step::Undo(_), _) => {}
+            (Step::SameApply | Step::TakeOver | Step::CreateAgain(_) | Step::Rollback(_) | Step::Undo(_), _) => {}
         }
         template
     }
@@ -269,18 +231,32 @@ impl<'a> Walk<'a> {
             (_, verdict) if verdict.denial.as_ref().is_some_and(|denial| denial.contains("try again")) => {
                 Err("an update that was mutated is refused with `try again`".to_owned())
             }
-            (stored, verdict) => Ok(verdict.denial.is_none().then_some((stored, true))),
+            (stored, verdict) => match verdict.denial {
+                Some(denial) => self.check_refusal(object, &denial).map(|()| None),
+                None => Ok(Some((stored, true))),
+            },
         }
+    }
+
+    fn check_bound(&self, new: &Revision) -> Result<(), String> {
+        if new.template.own.is_some_and(|own| new.maxmemory != Some(own << 20)) {
+            return Err(format!("the user's maxmemory became {:?}", new.maxmemory));
+        }
+        // Under `existing: keep`, the user's own maxmemory is not replaced if Plimsoll never gave one.
+        let was_given = Mark::of(&self.running.stored).entries.keys().any(|key| key.path == "maxmemory");
+        let pods = |template: Template| Template { restarts: 0, checksum: None, ..template };
+        let goes_back = self.unbounded.iter().any(|earlier| pods(*earlier) == pods(new.template));
+        if was_given && self.running.maxmemory.is_some() && new.maxmemory.is_none() && !goes_back {
+            return Err("the server lost its maxmemory".to_owned());
+        }
+        Ok(())
     }
 
     fn check_rollout(&self, new: &Revision, target: Option<&Revision>) -> Result<(), String> {
         let request = |object: &Value| read_request(object, &self.subject.server);
-        if self.ran_without_us {
+        if self.ran_without_us && !self.is_adopted {
             let is_kept = request(&new.stored) == request(&self.subject.manifest);
             return if is_kept { Ok(()) } else { Err("a request was raised that nobody asked for".to_owned()) };
-        }
-        if new.maxmemory.is_none() {
-            return Err("the server lost its maxmemory".to_owned());
         }
         // After `kubectl rollout undo` a template may have run with another revision's ConfigMap.
         let is_whole = |revision: &Revision| revision.configured == revision.template.checksum;
@@ -290,17 +266,6 @@ impl<'a> Walk<'a> {
         let [then, now] = [target, new].map(|revision| (revision.maxmemory, request(&revision.stored)));
         if then == now { Ok(()) } else { Err(format!("the revision ran with {then:?}, and gets {now:?}")) }
     }
-}
-
-fn read_maxmemory(namespace: &Namespace, object: &Value, server: &str) -> Option<u64> {
-    let workload = Workload::read(object, &namespace.snapshot)?;
-    let config = workload.servers().find(|found| found.name == server)?.config.as_ref()?;
-    config.maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0)
-}
-
-fn read_request(object: &Value, server: &str) -> Option<u64> {
-    let container = object.pointer(CONTAINERS)?.as_array()?.iter().find(|container| container["name"] == server)?;
-    Quantity::parse(container["resources"]["requests"]["memory"].as_str()?).ok()?.bytes()
 }
 
 /// A namespace with the objects of a release that are no workloads.
@@ -320,6 +285,9 @@ fn walk_all(profile: &str, mut random: Random) {
         for manifest in &objects {
             let Some(subject) = Subject::of(&mut surround(profile, &objects), &objects, manifest) else { continue };
             deliveries.push(subject.via.clone());
+            if let Err(why) = apply_pod_twice(&subject, &mut surround(profile, &objects)) {
+                broken.push(format!("{}, {}: {why}", release.name, subject.via));
+            }
             for seed in 0..SEEDS {
                 let steps: Vec<(Step, Route)> = (0..STEPS).map(|_| random.step()).collect();
                 if seed >= QUICK_SEEDS && !is_test_all() {
@@ -327,7 +295,8 @@ fn walk_all(profile: &str, mut random: Random) {
                 }
                 let mut walk = Walk::start(&subject, surround(profile, &objects), seed == 0);
                 for (index, (step, route)) in steps.iter().enumerate() {
-                    if let Err(why) = walk.take(*step, *route) {
+                    let taken = walk.take(*step, *route);
+                    if let Err(why) = taken.and_then(|()| walk.check_way_back(profile == "production")) {
                         broken.push(format!("{}, {}: {why}, after {:?}", release.name, subject.via, &steps[..=index]));
                         break;
                     }
