@@ -116,6 +116,18 @@ fn the_way_to_shrink_and_the_ways_back_pass() {
 }
 
 #[test]
+fn undoing_a_raised_limit_passes() {
+    let mut namespace = under("production", "0.3");
+    let (first, _) = namespace.apply(&store("128Mi", &[]).build(), None);
+    let (raised, _) = namespace.apply(&store("1Gi", &[]).build(), Some(&first));
+    let mut undone = (*raised).clone();
+    undone["spec"]["template"] = first["spec"]["template"].clone();
+    let (stored, verdict) = namespace.apply(&undone, Some(&raised));
+    assert!(verdict.denial.is_none() && warns_of(&verdict, LOWERED), "{verdict:?}");
+    assert_eq!(stored["spec"], first["spec"]);
+}
+
+#[test]
 fn only_a_server_that_loads_data_is_held_to_it() {
     let bare = |limit: &str, args: &[&str]| statefulset("store").namespace("shop").limit(limit).args(args);
     let nfs = json!({"nfs": {"server": "files", "path": "/redis"}});

@@ -25,10 +25,7 @@ pub(super) fn install(cluster: &ControlPlane) {
 }
 
 pub(super) fn workload([version, kind, _]: [&str; 3], name: &str, args: &[&str]) -> Value {
-    let mut object = statefulset(name)
-        .args(args)
-        .volume("data", "/data", json!({"persistentVolumeClaim": {"claimName": "data"}}))
-        .build_as(kind);
+    let mut object = statefulset(name).args(args).volume("data", "/data", json!({"emptyDir": {}})).build_as(kind);
     object["apiVersion"] = json!(version);
     object
 }
