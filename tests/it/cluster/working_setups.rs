@@ -106,7 +106,9 @@ fn what_tools_bring_back_is_admitted() {
     let as_velero = ["create", "--as=system:serviceaccount:velero:velero", "--as-group=system:masters"];
     cluster.kubectl(&[&as_velero[..], &["-n", &namespace, "-f", "-"]].concat(), &restore[2].to_string()).done();
     cluster.apply(&namespace, &list(&fixture("velero-old-replicaset")));
-    let synced = fixture("vcluster-pod-after-drain");
+    let mut synced = fixture("vcluster-pod-after-drain");
+    // The binder wrote this name. Applied by hand it would choose a volume with data.
+    synced[0]["spec"].as_object_mut().unwrap().remove("volumeName");
     cluster.apply(&namespace, &synced[0].to_string());
     assert_eq!(stored_args(&synced[1]).as_array().unwrap()[4..], ["--maxmemory", "768mb"]);
 }
