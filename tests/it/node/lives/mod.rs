@@ -70,6 +70,7 @@ lives!(
     under_quota,
     made_by_operator,
     debugged,
+    bare_pod,
     glass_broken,
     restored,
     older,

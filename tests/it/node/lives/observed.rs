@@ -45,9 +45,9 @@ impl Observed {
     pub(super) fn at_rest(node: &Node, namespace: &str) -> Self {
         let what = format!("{namespace} to be at rest");
         let stored = wait_until(&what, PATIENCE, || stored_at_rest(node, namespace));
-        let request = stored.workloads.first().map(|workload| {
-            let request =
-                &redis(&workload["spec"]["template"]["spec"]["containers"])["resources"]["requests"]["memory"];
+        let template = stored.workloads.first().map(|workload| &workload["spec"]["template"]);
+        let request = template.or(stored.pods.first()).map(|pod| {
+            let request = &redis(&pod["spec"]["containers"])["resources"]["requests"]["memory"];
             request.as_str().unwrap_or_default().to_owned()
         });
         let servers = stored.pods.iter().map(|pod| {
@@ -79,7 +79,7 @@ fn stored_at_rest(node: &Node, namespace: &str) -> Result<Stored, String> {
         pods.retain(|pod| !crashes(pod));
         return Ok(Stored { workloads, pods, is_broken: true });
     }
-    let mut wanted = 0;
+    let mut wanted = pods.iter().filter(|pod| pod["metadata"]["labels"]["bare"] == "true").count() as u64;
     for workload in &workloads {
         let (spec, status) = (&workload["spec"], &workload["status"]);
         let is_seen = status["observedGeneration"] == workload["metadata"]["generation"];
