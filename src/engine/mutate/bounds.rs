@@ -1,4 +1,5 @@
-//! A server that had a maxmemory does not lose it at a rollout or when it is created again, and a rollback gets the one that its revision ran with.
+//! A server that had a maxmemory does not lose it at a rollout or when it is created again, and a rollback gets the one
+//! that its revision ran with.
 
 use crate::engine::assess::assessment::Assessment;
 use crate::patch::ownership::{PastRevision, Rollout};
