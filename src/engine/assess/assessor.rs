@@ -118,9 +118,14 @@ impl<'p, 'a> Assessor<'p, 'a> {
         self.policy.unwrap_or_else(|| part.policy(self.policies, resource))
     }
 
+    /// Finds a component as it ran before its workload was deleted.
+    pub(super) fn last_model(&self, part: &Part) -> Option<&'a Workload> {
+        self.last_runs.iter().find(|run| run.part == part.name()).map(|run| &*run.model)
+    }
+
     /// Finds a container as it ran before its workload was deleted. An operator gives its own another name.
     pub(crate) fn find_last_run(&self, part: &Part, container: &str) -> Option<&'a Container> {
-        let ran = &self.last_runs.iter().find(|run| run.part == part.name())?.model;
+        let ran = self.last_model(part)?;
         match part.container() {
             Some(own) => ran.redis_containers().find(|ran| ran.role == own.role && own.name == container),
             None => ran.redis_containers().find(|ran| ran.name == container),

@@ -44,13 +44,17 @@ impl<'p> Assessor<'p, '_> {
         let inventory = self.surroundings.inventory;
         let mut found = match &part.expanded {
             None => {
-                let scene = Scene::new(&context, &part.model, object, inventory);
+                let scene = Scene::new(&context, &part.model, object, inventory).created_after(self.last_model(part));
                 evaluate(policy, &scene.going_back(self.may_go_back()), self.scope)
             }
             Some(expanded) => {
                 let inventory = expanded.component.inventory(inventory);
                 let scene = Scene::new(&context, &part.model, object, &inventory).going_back(self.may_go_back());
-                evaluate(policy, &scene.in_resource(&expanded.component), self.scope)
+                evaluate(
+                    policy,
+                    &scene.in_resource(&expanded.component).created_after(self.last_model(part)),
+                    self.scope,
+                )
             }
         };
         self.keep_requests(&mut found, resource, part);

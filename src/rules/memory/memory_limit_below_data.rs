@@ -19,6 +19,7 @@ rule! {
     ///
     /// The finding is medium, and no profile denies it, if the server had no maxmemory, while a rollout is unfinished, and if the
     /// update may be a rollback. That includes every change after the first of an operator's resource, which has no revisions.
+    /// The same holds for a workload that is created again while a Pod or revision shows what it ran with.
     ///
     /// ## Why it matters
     /// Loading ignores maxmemory. The server is killed (OOMKilled) before it answers, and again at every start, whatever its
@@ -30,13 +31,19 @@ rule! {
     /// args: [--maxmemory, 768mb]
     /// resources: {limits: {memory: 1Gi}}
     /// volumeMounts: [{name: data, mountPath: /data}]
-    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// set:
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ---
     /// # after
     /// args: [--maxmemory, 384mb]
     /// resources: {limits: {memory: 512Mi}}
     /// volumeMounts: [{name: data, mountPath: /data}]
-    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// set:
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ```
     ///
     /// ## Fixed
@@ -45,13 +52,19 @@ rule! {
     /// args: [--maxmemory, 384mb]
     /// resources: {limits: {memory: 1Gi}}
     /// volumeMounts: [{name: data, mountPath: /data}]
-    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// set:
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ---
     /// # after
     /// args: [--maxmemory, 384mb]
     /// resources: {limits: {memory: 512Mi}}
     /// volumeMounts: [{name: data, mountPath: /data}]
-    /// set: {volumeClaimTemplates: [{metadata: {name: data}}]}
+    /// set:
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ```
     ///
     /// ## Parameters
@@ -86,7 +99,8 @@ impl SceneRule for MemoryLimitBelowData {
 }
 
 fn check_server(scene: &Scene, server: &Container) -> Option<Finding> {
-    let (workload, before) = (scene.workload(), scene.predecessor(server)?);
+    let deleted = scene.deleted_predecessor(server);
+    let (workload, before) = (scene.workload(), deleted.or_else(|| scene.predecessor(server))?);
     let (limit, old_limit) = (server.memory.most_bytes()?, before.memory.most_bytes());
     let maxmemory = before.config.as_ref()?.maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);
     let data = maxmemory.into_iter().chain(old_limit).min()?;
@@ -99,7 +113,10 @@ fn check_server(scene: &Scene, server: &Container) -> Option<Finding> {
         Some(StartsAs::Both) => scene.feeds_replicas(),
         Some(StartsAs::Master) | None => false,
     };
-    if !has_master && scene.predecessor_with_data(server).is_none() && !Scene::keeps_inline_volume(before, server) {
+    let has_files = deleted.is_some()
+        || scene.predecessor_with_data(server).is_some()
+        || Scene::keeps_inline_volume(before, server);
+    if !has_master && !has_files {
         return None;
     }
     let message = format!(
@@ -112,7 +129,7 @@ fn check_server(scene: &Scene, server: &Container) -> Option<Finding> {
         "first lower maxmemory to {} in a rollout of its own, shrink the data to that and save it, then lower the limit",
         size::directive(fitting)
     ));
-    let is_certain = maxmemory.is_some() && !scene.may_go_back() && !scene.is_rolling_out();
+    let is_certain = maxmemory.is_some() && deleted.is_none() && !scene.may_go_back() && !scene.is_rolling_out();
     let place = workload.place(server.memory.limit_written().map_or(&server.at, |limit| &limit.at).clone());
     let finding = MemoryLimitBelowData::finding(workload, &server.name, place, message).fix(fix);
     let severity = if is_certain { Severity::High } else { Severity::Medium };

@@ -4,12 +4,27 @@ use serde_json::Value;
 
 use super::lists::Scene;
 use crate::kubernetes::json;
-use crate::workload::{Container, Persistence, VolumeSource};
+use crate::workload::{Container, Persistence, VolumeSource, Workload};
 
 impl<'a> Scene<'a> {
     /// Returns the server before the update.
     pub(crate) fn predecessor(&self, server: &Container) -> Option<&'a Container> {
-        let old = self.context().old?;
+        self.find_in(self.context().old?, server)
+    }
+
+    /// Sets the workload as it ran on the same data before it was deleted.
+    pub(crate) fn created_after(mut self, last_run: Option<&'a Workload>) -> Self {
+        self.last_run = last_run;
+        self
+    }
+
+    /// Returns the server that left its files before the workload was deleted.
+    pub(crate) fn deleted_predecessor(&self, server: &Container) -> Option<&'a Container> {
+        let before = self.find_in(self.last_run?, server)?;
+        (*before.config.as_ref()?.persistence.value()? != Persistence::None).then_some(before)
+    }
+
+    fn find_in(&self, old: &'a Workload, server: &Container) -> Option<&'a Container> {
         let is_renamed = old.servers().count() == 1 && self.workload().servers().count() == 1;
         old.servers().find(|before| before.name == server.name || is_renamed)
     }

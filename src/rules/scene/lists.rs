@@ -23,6 +23,8 @@ pub struct Scene<'a> {
     pub(super) component: Option<&'a Component>,
     writes: Option<Writes>,
     may_go_back: bool,
+    /// The workload as it ran on the same data before it was deleted.
+    pub(super) last_run: Option<&'a Workload>,
     /// One for each container of the workload.
     pub(super) auths: OnceCell<Vec<Auth>>,
     pub(super) services: OnceCell<Vec<&'a Value>>,
@@ -44,6 +46,7 @@ impl<'a> Scene<'a> {
             component: None,
             writes: None,
             may_go_back: false,
+            last_run: None,
             auths: OnceCell::new(),
             services: OnceCell::new(),
         }
@@ -52,7 +55,7 @@ impl<'a> Scene<'a> {
     /// Returns the same scene with another model of the workload.
     pub(crate) fn with_model<'b>(&'b self, workload: &'b Workload) -> Scene<'b> {
         let scene = Scene::new(self.context, workload, self.object, self.inventory);
-        Scene { component: self.component, may_go_back: self.may_go_back, ..scene }
+        Scene { component: self.component, may_go_back: self.may_go_back, last_run: self.last_run, ..scene }
     }
 
     /// Returns the same scene as part of an operator's resource.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use plimsoll::engine::Hook;
+use plimsoll::kubernetes::{Lookup, Seen};
 use plimsoll::policy::Action;
 use serde_json::{Value, json};
 
@@ -97,6 +98,33 @@ fn a_limit_below_the_old_data_is_not_fixed() {
             assert_eq!(told.matches(words).count(), 1, "{profile} {ruleset}: {told}");
         }
         assert!(!told.contains("fixed") && !told.contains("without maxmemory"), "{told}");
+    }
+}
+
+#[test]
+fn a_lower_limit_by_delete_and_create_warns() {
+    let mut namespace = under("production", "0.3");
+    let (first, _) = namespace.apply(&store("256Mi", &[]).build(), None);
+    let metadata = |name: &str| json!({"name": name, "namespace": "shop"});
+    let spec = json!({"volumeName": "old"});
+    let claim = json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata("data-store-0"), "spec": spec});
+    let mut pod = first["spec"]["template"].clone();
+    json_patch::merge(&mut pod, &json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata("store-0")}));
+    pod["metadata"]["deletionTimestamp"] = json!("2026-01-01T12:00:00Z");
+    let labels = first["spec"]["selector"]["matchLabels"].as_object().unwrap().iter();
+    let labels = labels.map(|(key, value)| (key.clone(), value.as_str().unwrap().to_owned())).collect();
+    namespace.snapshot.insert(Lookup::Pods("shop".to_owned(), labels), Seen::Found(vec![Arc::new(pod.clone())]));
+    for object in [claim, pod] {
+        namespace.snapshot.insert_object(Arc::new(object));
+    }
+    for (limit, is_too_low) in [("128Mi", true), ("256Mi", false)] {
+        let again = store(limit, &[]).build();
+        let mutated = namespace.decide(Hook::Mutate, &Namespace::request(&Arc::new(again.clone()), None));
+        let (_, validated) = namespace.apply(&again, None);
+        assert_eq!(validated.denial, None);
+        let told = [mutated.warnings, validated.warnings].concat().join("\n");
+        assert_eq!(told.contains("up to 192mb of data can't be loaded"), is_too_low, "{told}");
+        assert_eq!(told.contains("fixed: add `--maxmemory"), !is_too_low, "{told}");
     }
 }
 
