@@ -66,7 +66,7 @@ fn only_the_comparison_of_argo_cd_is_never_refused() {
     let mounted = mounted.volume("conf", "/conf", json!({"configMap": {"name": "redis"}})).build();
     cluster.apply(&namespace, &config_map("redis", "timeout 0\n").to_string());
     cluster.apply(&namespace, &Release::new("mounted").service().to_string());
-    let patched = [mounted, workload(KINDS[0], "cart", &[]), failover()];
+    let patched = [mounted, workload(KINDS[0], "cart", &["--save", ""]), failover()];
     for object in &patched {
         let [stored, compared] = [&[ARGO][..], &[ARGO, DRY_RUN]]
             .map(|options| serde_json::from_str::<Value>(&send(options, object).done()).unwrap());
@@ -96,6 +96,16 @@ fn orphaning_and_labelling_pass_with_and_without_plimsoll() {
         let rollout = workload(KINDS[0], name, &REFUSED_ARGS);
         [statefulset(name).build(), rollout, edited(&failover(), &format!("metadata: {{name: {name}}}"))]
     };
+    // The collector learns of new kinds twice a minute. Until then it would not orphan them, and delete them later.
+    for mut object in dependents("stray") {
+        let owner = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "stray", "uid": "gone"});
+        object["metadata"]["ownerReferences"] = json!([owner]);
+        cluster.apply(&namespace, &object.to_string());
+    }
+    wait_until("the collector to know each kind", PATIENCE, || {
+        let left = kubectl(&["get", "statefulsets,rollouts,redisfailovers", "-o", "name"]).done();
+        if left.is_empty() { Ok(()) } else { Err(left) }
+    });
     for name in ["up", "down"] {
         cluster.apply(&namespace, &statefulset(name).args(&REFUSED_ARGS).build_as("Deployment").to_string());
         let uid = &cluster.get("deployment", &namespace, name)["metadata"]["uid"];
@@ -117,6 +127,7 @@ fn orphaning_and_labelling_pass_with_and_without_plimsoll() {
     assert!(told.contains("Warning: maxmemory-missing"), "it is still judged: {told}");
     webhook.kill();
     kubectl(&["delete", "deployment/down", "--cascade=orphan", "--timeout=80s"]).done();
+    assert_eq!(kubectl(&["get", kinds, "-o", "jsonpath={.items[*].metadata.ownerReferences}"]).done(), "");
     assert_eq!(kubectl(&["label", kinds, "--all", "tier=cache"]).done().lines().count(), 8);
     for object in ["statefulset/down", "rollout/down", "redisfailover/down"] {
         kubectl(&["patch", object, "--type=merge", "-p", r#"{"metadata":{"finalizers":["a.example/b"]}}"#]).done();

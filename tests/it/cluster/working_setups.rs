@@ -102,9 +102,12 @@ fn what_tools_bring_back_is_admitted() {
     let restore = fixture("velero-restore/restore");
     cluster.apply(&namespace, &restore[0].to_string());
     assert_eq!(stored_args(&restore[1]), restore[1]["spec"]["containers"][0]["args"]);
-    denied(cluster, &namespace, &restore[2], &[]);
+    // Anyone may leave out a withheld fix; only Velero brings back a maxmemory above the limit.
+    let mut set = restore[2].clone();
+    set["spec"]["template"]["spec"]["containers"][0]["args"] = json!(["--maxmemory", "2gb"]);
+    denied(cluster, &namespace, &set, &[]);
     let as_velero = ["create", "--as=system:serviceaccount:velero:velero", "--as-group=system:masters"];
-    cluster.kubectl(&[&as_velero[..], &["-n", &namespace, "-f", "-"]].concat(), &restore[2].to_string()).done();
+    cluster.kubectl(&[&as_velero[..], &["-n", &namespace, "-f", "-"]].concat(), &set.to_string()).done();
     cluster.apply(&namespace, &list(&fixture("velero-old-replicaset")));
     let mut synced = fixture("vcluster-pod-after-drain");
     // The binder wrote this name. Applied by hand it would choose a volume with data.

@@ -66,7 +66,8 @@ fn a_restore_brings_back_what_was_ours_and_derives_nothing_new() {
     // Its data may be live: a maxmemory that was not there would evict or refuse.
     let restore = ["label", "pvc/data-ledger-0", "velero.io/restore-name=nightly", "-n", &namespace];
     cluster.kubectl(&restore, "").done();
-    let told = denied(cluster, &namespace, &claiming(&release), &[]);
+    let told = cluster.apply(&namespace, &claiming(&release).to_string()).stderr;
+    assert!(!cluster.get("statefulset", &namespace, "ledger")["spec"].to_string().contains("--maxmemory\""));
     assert!(told.contains("maxmemory-missing: ") && told.contains("claim data-ledger-0 was restored"), "{told}");
 }
 
