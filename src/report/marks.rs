@@ -4,6 +4,7 @@
 use serde_json::Value;
 
 use crate::kubernetes::ObjectRef;
+use crate::patch::ownership::Record;
 use crate::patch::{AppliedValue, Key, MARK_ANNOTATION, applied_values};
 use crate::redis::may_hold_secret;
 use crate::workload::{Fact, Workload};
@@ -57,7 +58,7 @@ impl MarkedWorkload {
         let applied = applied_values(object);
         Self {
             object: workload.object.clone(),
-            is_unreadable: annotation.is_some() && applied.is_empty(),
+            is_unreadable: annotation.is_some() && applied.is_empty() && Record::of(object).is_none(),
             values: applied.iter().map(|applied| MarkedValue::new(workload, applied)).collect(),
         }
     }
@@ -102,9 +103,11 @@ fn describe_present_value(workload: &Workload, applied: &AppliedValue) -> String
     }
     let directive = || describe_directive(workload, &applied.key);
     match (&applied.entry.via, &applied.now) {
-        _ if applied.entry.set.is_null() => format!("{}; it is given at the next rollout", directive()),
+        _ if applied.entry.set.is_null() => {
+            format!("{}; Plimsoll gives one at a rollout only if you set none", directive())
+        }
         (Some(_), _) => {
-            format!("drifted: {}; Plimsoll sets its value again at the next rollout without that", directive())
+            format!("drifted: {}; Plimsoll gives its own again at a rollout only if you set none", directive())
         }
         (None, Some(value)) => format!("drifted: {}", show_value(&applied.key, value)),
         (None, None) => "drifted: removed".to_owned(),

@@ -23,7 +23,10 @@ pub(super) fn warn_of_overridden(
     let still_owned = if is_resource { resource::still_owned } else { ownership::still_owned };
     let kept = still_owned(patched);
     if intent.opts_out && !kept.entries.is_empty() {
-        return vec![format!("the policy demands {}: only an exception or a rollback ends that", list_values(&kept))];
+        return vec![format!(
+            "the policy demands {}: they stay until a rollback, or an exception and a rollout",
+            list_values(&kept)
+        )];
     }
     let find_requests = if is_resource { resource::overwritten_requests } else { ownership::overwritten_requests };
     let mut warnings: Vec<String> = find_requests(stored, received, patched).iter().map(describe_request).collect();
@@ -46,8 +49,8 @@ pub(super) fn warn_of_overridden(
             [&request.target.kind.to_lowercase(), &request.target.name, &request.target.namespace]
                 .map(|it| shell_word(it));
         warnings.push(format!(
-            "to give Plimsoll's values back, as far as the policy allows: kubectl annotate {kind} {name} -n {namespace} \
-             {OPT_OUT}=true"
+            "to restart it without Plimsoll's values, as far as the policy allows: kubectl annotate {kind} {name} \
+             -n {namespace} {OPT_OUT}=true"
         ));
     }
     warnings

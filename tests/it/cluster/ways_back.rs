@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::generation;
 use super::manifests::list;
 use super::webhook::baseline;
+use crate::support::command::piped;
 use crate::support::control_plane::{ControlPlane, PATIENCE, wait_until};
 use crate::support::releases::own_releases;
 
@@ -105,6 +106,8 @@ fn an_overridden_edit_names_the_annotation_that_gives_the_values_back() {
     assert_eq!(stored(cluster, &namespace), "0 256Mi");
     apply_by(cluster, "client-side", &namespace, &manifest);
     assert_eq!(stored(cluster, &namespace), " 256Mi");
+    let why = piped(&["why", "sts/cart", "-f", "-"], cluster.get("statefulset", &namespace, "cart").to_string());
+    assert!(why.out.contains("Plimsoll wrote nothing"), "{}{}", why.out, why.err);
 }
 
 #[test]

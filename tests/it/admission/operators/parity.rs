@@ -23,7 +23,7 @@ const RULES: [&str; 4] =
 /// The kinds of warning that belong to no rule, each with words that only it has.
 const REMARKS: [(&str, &str); 9] = [
     ("demanded", "the policy demands "),
-    ("way-back", "to give Plimsoll's values back"),
+    ("way-back", "to restart it without Plimsoll's values"),
     ("gitops", "(Argo CD: write it "),
     ("overridden", "the memory request stays "),
     ("quota", " Pods can run now: "),
