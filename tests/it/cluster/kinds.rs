@@ -54,11 +54,15 @@ fn they_are_patched_and_denied_but_what_ran_before_stays() {
         assert!(denied.stderr.contains(&format!("denied the request: {ABOVE}")), "{kind:?}: {}", denied.stderr);
 
         // kubectl replaces the whole list of containers of a custom resource.
-        let new = workload(kind, "new", &[]).to_string();
+        let new = workload(kind, "new", &["--save", ""]).to_string();
         cluster.apply(&namespace, &new);
         cluster.apply(&namespace, &new);
         let stored = cluster.get(kind[2], &namespace, "new");
-        assert_eq!(stored.pointer(CONTAINER).unwrap()["args"], json!(["--maxmemory", "768mb"]), "{kind:?}");
+        assert_eq!(
+            stored.pointer(CONTAINER).unwrap()["args"],
+            json!(["--save", "", "--maxmemory", "768mb"]),
+            "{kind:?}"
+        );
         assert_eq!(stored["metadata"]["generation"], 1, "{kind:?}");
     }
 }
