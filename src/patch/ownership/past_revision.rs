@@ -2,6 +2,7 @@
 //!
 //! `{"template":"9f2c41aa0b7d3e58","pod":"41aa0b7d3e589f2c","redis/maxmemory":{"via":"args","set":"192mb"}}`: the digests
 //! of the user's template, and entries as the mark had them. A revision that ran without Plimsoll has no entries.
+//! `"configured":["redis/maxmemory"]` lists the directives that it took from other objects, if Plimsoll saw it roll out.
 
 use serde_json::{Value, json};
 
@@ -17,8 +18,8 @@ pub(crate) struct PastRevision {
     pub(super) pod: String,
     /// The directives, requests and limits that were owned in it.
     pub(crate) mark: Mark,
-    /// The directives that its Pods are known to have taken from other objects.
-    pub(super) configured: Vec<Key>,
+    /// The directives that its Pods took from other objects; `None` if that is not known.
+    pub(super) configured: Option<Vec<Key>>,
 }
 
 impl PastRevision {
@@ -27,20 +28,25 @@ impl PastRevision {
         let mut mark = still_owned(stored);
         let Digests { template, pod } = Digests::of(stored, &mark);
         mark.entries.retain(|key, entry| entry.is_directive() || key.path.starts_with("resources."));
-        Self { template, pod, mark, configured: Vec::new() }
+        Self { template, pod, mark, configured: None }
     }
 
     pub(super) fn parse(value: &Value) -> Option<Self> {
         let members = value.as_object()?;
         let entries = members.iter().filter_map(|(key, value)| parse_entry(key, value.clone())).collect();
         let text = |name: &str| Some(members.get(name)?.as_str()?.to_owned());
-        Some(Self { template: text("template")?, pod: text("pod")?, mark: Mark { entries }, configured: Vec::new() })
+        let configured = members.get("configured").and_then(Value::as_array);
+        let configured = configured.map(|keys| keys.iter().filter_map(parse_key).collect());
+        Some(Self { template: text("template")?, pod: text("pod")?, mark: Mark { entries }, configured })
     }
 
     pub(super) fn to_json(&self) -> Value {
         let mut value = json!({"template": self.template, "pod": self.pod});
         for (key, entry) in &self.mark.entries {
             value[format!("{}/{}", key.container, key.path)] = json!(entry);
+        }
+        if let Some(keys) = &self.configured {
+            value["configured"] = keys.iter().map(|key| format!("{}/{}", key.container, key.path)).collect();
         }
         value
     }
@@ -75,13 +81,18 @@ impl PastRevision {
 
     /// Returns true if it ran without a directive or limit that its template lacks.
     pub(crate) fn ran_without(&self, key: &Key) -> bool {
-        !self.mark.entries.contains_key(key) && !self.configured.contains(key)
+        !self.mark.entries.contains_key(key) && !self.configured.as_ref().is_some_and(|keys| keys.contains(key))
     }
 
     /// Whether it had owned values, and the object holds them all.
     fn is_held_by(&self, object: &Value) -> bool {
         !self.mark.entries.is_empty() && self.mark.entries.keys().all(|key| holds(object, &self.mark, key))
     }
+}
+
+fn parse_key(value: &Value) -> Option<Key> {
+    let (container, name) = value.as_str()?.split_once('/')?;
+    Some(Key::directive(container, name))
 }
 
 /// The digests of an object without those entries of a mark that it holds.

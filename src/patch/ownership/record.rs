@@ -67,7 +67,11 @@ impl Record {
 
     /// Adds the revision that this rollout replaces.
     pub(crate) fn replacing(mut self, stored: &Value) -> Self {
-        let replaced = PastRevision::of(stored).to_json();
+        let mut replaced = PastRevision::of(stored);
+        if let Some(earlier) = Self::of(stored) {
+            replaced.configured = earlier.facts_of_stored(stored).map(|facts| set_directives(facts.iter()));
+        }
+        let replaced = replaced.to_json();
         self.ran.retain(|revision| revision.get("template") != replaced.get("template"));
         self.ran.insert(0, replaced);
         self.ran.truncate(MAX_REVISIONS);
@@ -85,10 +89,10 @@ impl Record {
         let record = Self::of(stored)?;
         let mut revision =
             PastRevision::find(record.ran.iter().filter_map(PastRevision::parse).collect(), stored, new)?;
-        for fact in record.revisions.iter().filter(|seen| seen.pod == revision.pod).flat_map(|seen| &seen.facts) {
-            if fact.value.as_deref().is_some_and(|value| value != "0") {
-                revision.configured.push(Key::directive(&fact.container, &fact.name));
-            }
+        if revision.configured.is_none() {
+            // Its rollout was not seen. Other revisions with the same Pods are the best evidence.
+            let same_pods = record.revisions.iter().filter(|seen| seen.pod == revision.pod);
+            revision.configured = Some(set_directives(same_pods.flat_map(|seen| &seen.facts)));
         }
         Some(revision)
     }
@@ -155,6 +159,12 @@ impl Revision {
         }
         value
     }
+}
+
+/// Returns the directives that had a value.
+fn set_directives<'a>(facts: impl Iterator<Item = &'a ExternalSetting>) -> Vec<Key> {
+    let set = facts.filter(|fact| fact.value.as_deref().is_some_and(|value| value != "0"));
+    set.map(|fact| Key::directive(&fact.container, &fact.name)).collect()
 }
 
 /// Takes the record out of an object that anybody may have written.
@@ -226,6 +236,21 @@ mod tests {
         assert_eq!(record.facts_of_returned(&set(&["/other"], "1")).count(), 0);
         let again = roll_out(set(&["/conf"], "1"), "900mb", Some(&second));
         assert_eq!(Record::of(&again).unwrap().revisions.len(), 2, "nothing is told twice");
+    }
+
+    #[test]
+    fn a_rollback_knows_whether_its_own_revision_was_bounded_by_a_config_map() {
+        let mut stored = roll_out(set(&["/conf"], "1"), "0", None);
+        for (checksum, maxmemory) in [("2", "100mb"), ("3", "0")] {
+            let mut object = set(&["/conf"], checksum);
+            let record = Record::of_rollout(&object, &Mark::default(), facts(maxmemory), Record::of(&stored));
+            record.replacing(&stored).write(&mut object);
+            stored = object;
+        }
+        for (checksum, was_unbounded) in [("1", true), ("2", false)] {
+            let revision = Record::revision_returned_to(&stored, &set(&["/conf"], checksum)).unwrap();
+            assert_eq!(revision.ran_without(&Key::directive("redis", "maxmemory")), was_unbounded, "{checksum}");
+        }
     }
 
     #[test]

@@ -70,7 +70,7 @@ impl Walk<'_> {
             return Err(format!("it ran with {ran_with:?}, and is created with {maxmemory:?}"));
         }
         let (template, configured) = (self.running.template, self.configured);
-        self.running = Revision { template, configured, stored, maxmemory, is_recorded: true };
+        self.running = Revision { template, configured, stored, maxmemory, is_recorded: true, is_seen: true };
         (self.earlier, self.unbounded, self.ran_without_us, self.is_adopted) = (Vec::new(), Vec::new(), false, false);
         Ok(())
     }
@@ -112,7 +112,9 @@ impl Walk<'_> {
         annotated["metadata"]["annotations"]["plimsoll.dev/opt-out"] = json!("true");
         let (after, verdict) = self.namespace.apply(&annotated, Some(&stored));
         if let Some(denial) = verdict.denial {
-            return Err(format!("the opt-out is refused: {denial}"));
+            // The opt-out restarts the Pods, which would load a ConfigMap whose own rollout was just refused.
+            let loads_refused = self.configured != self.running.configured && denial.contains("is already stored");
+            return if loads_refused { Ok(()) } else { Err(format!("the opt-out is refused: {denial}")) };
         }
         let owned = plimsoll::patch::ownership::still_owned(&after).entries;
         if owned.is_empty() || (demands_values && self.mode == Mode::Enforce) {

@@ -9,7 +9,7 @@ mod subject;
 use std::sync::Arc;
 
 use plimsoll::engine::Hook;
-use plimsoll::patch::Mark;
+use plimsoll::patch::{MARK_ANNOTATION, Mark};
 use plimsoll::policy::{Mode, Policies};
 use serde_json::{Value, json};
 
@@ -91,8 +91,10 @@ struct Revision {
     configured: Option<u64>,
     stored: Arc<Value>,
     maxmemory: Option<u64>,
-    /// Whether Plimsoll saw the rollout that replaced it.
+    /// Whether Plimsoll saw the rollout that replaced it, and still has its record.
     is_recorded: bool,
+    /// Whether Plimsoll saw its own rollout, and so its ConfigMap of that time.
+    is_seen: bool,
 }
 
 /// One workload on its way through a sequence.
@@ -109,6 +111,8 @@ struct Walk<'a> {
     unbounded: Vec<Template>,
     /// The user's maxmemory in the stored ConfigMap, in MiB.
     configured: Option<u64>,
+    /// Whether the ConfigMap ever had one.
+    was_configured: bool,
 }
 
 impl<'a> Walk<'a> {
@@ -117,7 +121,8 @@ impl<'a> Walk<'a> {
         let manifest = subject.render(template);
         let stored = if ran_without_us { Arc::new(manifest) } else { namespace.apply(&manifest, None).0 };
         let maxmemory = read_maxmemory(&namespace, &stored, &subject.server);
-        let running = Revision { template, configured: None, stored, maxmemory, is_recorded: true };
+        let running =
+            Revision { template, configured: None, stored, maxmemory, is_recorded: true, is_seen: !ran_without_us };
         let (enforced, mode) = (namespace.policies.clone(), Mode::Enforce);
         Self {
             subject,
@@ -130,6 +135,7 @@ impl<'a> Walk<'a> {
             earlier: Vec::new(),
             unbounded: Vec::new(),
             configured: None,
+            was_configured: false,
         }
     }
 
@@ -142,6 +148,7 @@ impl<'a> Walk<'a> {
             _ => None,
         };
         let template = self.edit(step, target.as_ref());
+        self.was_configured |= self.configured.is_some();
         if let Some(config_map) = self.subject.render_config_map(self.configured) {
             self.namespace.snapshot.insert_object(Arc::new(config_map));
         }
@@ -162,6 +169,12 @@ impl<'a> Walk<'a> {
         let Some((stored, is_mutated)) = self.send(&object, route.skips_mutation && self.mode == Mode::Enforce)? else {
             return Ok(());
         };
+        if !is_mutated && stored["metadata"]["annotations"][MARK_ANNOTATION].is_null() {
+            // The record of revisions is part of the mark. Its loss alone is no reason to refuse an update.
+            for earlier in &mut self.earlier {
+                earlier.is_recorded = false;
+            }
+        }
         if is_mutated && undone.is_none() {
             self.apply_again(&object, &stored)?;
         }
@@ -174,7 +187,14 @@ impl<'a> Walk<'a> {
             return if is_same { Ok(()) } else { Err("the Pod template changed, and the user's did not".to_owned()) };
         }
         let maxmemory = read_maxmemory(&self.namespace, &stored, &self.subject.server);
-        let new = Revision { template, configured: self.configured, stored, maxmemory, is_recorded: true };
+        let new = Revision {
+            template,
+            configured: self.configured,
+            stored,
+            maxmemory,
+            is_recorded: true,
+            is_seen: is_mutated,
+        };
         self.check_bound(&new)?;
         self.check_rollout(&new, target.as_ref().filter(|_| is_mutated))?;
         let replaced = std::mem::replace(&mut self.running, new);
@@ -263,6 +283,10 @@ impl<'a> Walk<'a> {
         let Some(target) = target.filter(|target| target.is_recorded && is_whole(target) && is_whole(new)) else {
             return Ok(());
         };
+        // Nothing tells whether a revision that Plimsoll did not see had the maxmemory of later ones in its ConfigMap.
+        if !target.is_seen && self.was_configured {
+            return Ok(());
+        }
         let [then, now] = [target, new].map(|revision| (revision.maxmemory, request(&revision.stored)));
         if then == now { Ok(()) } else { Err(format!("the revision ran with {then:?}, and gets {now:?}")) }
     }
