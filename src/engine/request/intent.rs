@@ -40,7 +40,8 @@ impl Intent {
         let Some(stored) = request.old.as_deref() else { return Self::default() };
         let (received, is_resource) = (&*request.object, operator_of(&request.target).is_some());
         let owned = if is_resource { resource::still_owned(stored) } else { ownership::still_owned(stored) };
-        if owned.entries.is_empty() {
+        let (mut mark, brought) = (Mark::of(stored), Mark::of(received));
+        if owned.entries.is_empty() && mark.entries.is_empty() {
             return Self::default();
         }
         let is_edit = sender.is_some_and(|sender| sender.edits(request));
@@ -48,8 +49,11 @@ impl Intent {
         if !is_resource {
             manifests.extend(sender.and_then(|sender| sender.manifest(request)));
         }
-        let (mut mark, brought) = (Mark::of(stored), Mark::of(received));
-        let (mut lowers_request, mut is_taken_over) = (false, false);
+        let mut is_taken_over = !is_resource && forget_written(&mut mark, &owned, &manifests);
+        if owned.entries.is_empty() && !is_taken_over {
+            return Self::default();
+        }
+        let mut lowers_request = false;
         for (key, entry) in &owned.entries {
             let field = Field::parse(&key.container, &key.path, entry.via.as_deref()).filter(|_| is_resource);
             let is_written = manifests.iter().any(|manifest| match &field {
@@ -110,4 +114,17 @@ impl Intent {
         }
         ownership::update(self.before(stored), received)
     }
+}
+
+/// Forgets the former value of each waiting directive that the user now writes, since it would count as owned again.
+/// Returns true if there was one.
+fn forget_written(mark: &mut Mark, owned: &Mark, manifests: &[Value]) -> bool {
+    let before = mark.clone();
+    for (key, entry) in &mut mark.entries {
+        let is_waiting = entry.via.is_some() && !owned.entries.contains_key(key);
+        if is_waiting && manifests.iter().any(|manifest| ownership::holds(manifest, &before, key)) {
+            *entry = Entry::awaited();
+        }
+    }
+    *mark != before
 }
