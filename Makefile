@@ -4,7 +4,7 @@
 # `make image` and `make dist` write the container image and the release tarball into target/dist.
 
 .PHONY: image dist
-.PHONY: test test-all bless bless-cluster bench bench-hostile bench-cluster bench-audit bench-check fuzz
+.PHONY: test test-all bless bless-cluster bench bench-hostile bench-cluster bench-audit bench-check bench-survival fuzz
 .PHONY: programs control-plane debian-packages servers clients prometheus sarif-schema nothing-left-out
 
 # A test or script that this machine can't run adds a line to this file instead of failing; `make test` prints them last.
@@ -56,6 +56,11 @@ bench-audit: control-plane
 
 bench-check:
 	cargo bench --profile dist --bench check
+
+# Real servers in memory cgroups, with the arguments that `fix` writes: docs/size.md. Needs the right to make a cgroup.
+bench-survival: servers debian-packages
+	cargo build
+	benches/survival/table.py $(or $(CARGO_TARGET_DIR),target)/debug/plimsoll $(if $(CGROUP),--cgroup $(CGROUP))
 
 # Looks for inputs that panic, take too long or get a wrong answer: SECONDS for each target.
 fuzz:

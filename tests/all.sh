@@ -36,6 +36,9 @@ stage() {
         oracles)
             PROPTEST_CASES=1000 ORACLE_CASES=480 cargo test --lib shell::
             ;;
+        survival)
+            cargo build && benches/survival/table.py --short "${CARGO_TARGET_DIR:-target}/debug/plimsoll"
+            ;;
         fuzz)
             if command -v c++ >/dev/null; then
                 fuzz/run.sh 60
@@ -50,7 +53,7 @@ stage() {
     esac
 }
 
-stages=(newest pinned oldest oracles fuzz)
+stages=(newest pinned oldest oracles survival fuzz)
 [ $# -gt 0 ] || set -- "${stages[@]}"
 failed=()
 for name in "$@"; do
