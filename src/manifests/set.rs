@@ -288,6 +288,11 @@ impl ManifestSet {
         self.documents.get(id.0)
     }
 
+    /// Lists all objects with their names.
+    pub(crate) fn list_objects(&self) -> impl Iterator<Item = (&ObjectRef, &Arc<Value>)> {
+        self.documents.iter().map(|document| (&document.name, document.value()))
+    }
+
     pub(super) fn id_of(&self, document: &Document) -> Option<DocumentId> {
         let offset = std::ptr::from_ref(document).addr().checked_sub(self.documents.as_ptr().addr())?;
         Some(offset / size_of::<Document>()).filter(|index| *index < self.documents.len()).map(DocumentId)

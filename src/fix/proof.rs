@@ -1,0 +1,270 @@
+//! Proves an edit of a chart's or an overlay's sources, by comparing three renderings: the one before the edit, that one
+//! with its fixes applied in memory, and the one after the edit.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::words::means_the_same;
+use crate::kubernetes::{ObjectRef, Pointer, Quantity, plain};
+use crate::manifests::ManifestSet;
+use crate::policy::Policies;
+use crate::rules::{Edit, Finding};
+
+/// The length of the suffix that Kustomize derives from the content of a generated object.
+const HASH_LENGTH: usize = 10;
+/// The shortest digest in a checksum annotation.
+const MIN_DIGEST: usize = 8;
+
+/// A finding across renderings.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct FindingId {
+    pub(super) workload: ObjectRef,
+    pub(super) rule: String,
+    pub(super) subject: String,
+}
+
+impl FindingId {
+    pub(super) fn of(finding: &Finding) -> Self {
+        Self { workload: finding.workload.clone(), rule: finding.rule.to_string(), subject: finding.subject.clone() }
+    }
+}
+
+/// The objects of a set at one moment, with their findings.
+#[derive(Clone)]
+pub(super) struct Rendering {
+    objects: BTreeMap<ObjectRef, Arc<Value>>,
+    findings: BTreeSet<FindingId>,
+    /// The known maxmemory by workload and server.
+    maxmemory: BTreeMap<(ObjectRef, String), Option<u64>>,
+}
+
+impl Rendering {
+    pub(super) fn of(set: &ManifestSet, policies: &Policies) -> Self {
+        let objects = set.list_objects().map(|(name, object)| (name.clone(), Arc::clone(object))).collect();
+        let (mut findings, mut maxmemory) = (BTreeSet::new(), BTreeMap::new());
+        for workload in set.workloads_under(Some(policies)) {
+            findings.extend(workload.judge(policies).iter().map(|judged| FindingId::of(&judged.finding)));
+            findings.extend(workload.find_fixable(policies).iter().map(|fixable| FindingId::of(&fixable.finding)));
+            for server in workload.workload.servers() {
+                let bytes = server.config.as_ref().and_then(|config| Some(config.maxmemory.value()?.value));
+                maxmemory.insert((workload.workload.object.clone(), server.name.clone()), bytes);
+            }
+        }
+        Self { objects, findings, maxmemory }
+    }
+
+    pub(super) fn has(&self, finding: &FindingId) -> bool {
+        self.findings.contains(finding)
+    }
+
+    pub(super) fn object(&self, name: &ObjectRef) -> Option<&Value> {
+        self.objects.get(name).map(|object| &**object)
+    }
+
+    /// Finds an object by its name, or by the name that Kustomize gave it for other content.
+    fn find_counterpart(&self, name: &ObjectRef) -> Option<(&ObjectRef, &Arc<Value>)> {
+        self.objects.get_key_value(name).or_else(|| {
+            let stem = strip_hash(&name.name).filter(|_| name.kind == "ConfigMap")?;
+            self.objects.iter().find(|(other, _)| {
+                other.kind == name.kind && other.namespace == name.namespace && strip_hash(&other.name) == Some(stem)
+            })
+        })
+    }
+}
+
+/// The reason that an edit is not made.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(super) enum Disproof {
+    #[error("it would add or remove {0}")]
+    Object(ObjectRef),
+    #[error("it would also change {1} of {0}")]
+    Place(ObjectRef, Pointer),
+    #[error("it would give {0} a maxmemory that is not meant for it")]
+    Maxmemory(ObjectRef),
+    #[error("it would bring {} to {}", .0.rule, .0.workload)]
+    NewFinding(FindingId),
+    #[error("it would not end {} of {}", .0.rule, .0.workload)]
+    FindingStays(FindingId),
+}
+
+/// The changes that an edit may make to one rendering.
+pub(super) struct Proof {
+    pub(super) before: Rendering,
+    intended: Rendering,
+    /// The names and values of the fixes' directives. The sources may deliver them in another place than `intended`.
+    directives: Vec<(String, String)>,
+    /// The places that differ between two renderings of the same sources. The root stands for a random name.
+    random: BTreeSet<(ObjectRef, Pointer)>,
+}
+
+impl Proof {
+    /// `intended` is `before` with the fixes of the findings `fixed`.
+    pub(super) fn new<'a>(before: Rendering, intended: Rendering, fixed: impl Iterator<Item = &'a Finding>) -> Self {
+        let mut directives = Vec::new();
+        for edit in fixed.filter_map(|finding| finding.fix.as_ref()).flat_map(|fix| &fix.edits) {
+            if let Edit::Directive { name, value, .. } = edit {
+                directives.push((name.clone(), value.clone()));
+            }
+        }
+        Self { before, intended, directives, random: BTreeSet::new() }
+    }
+
+    /// Allows changes wherever a second rendering of the unchanged sources differs, as random passwords do.
+    pub(super) fn allow_random(&mut self, again: &Rendering) {
+        for (name, old) in &self.before.objects {
+            let places = again.object(name).map_or_else(|| vec![Pointer::root()], |new| list_differences(old, new));
+            self.random.extend(places.into_iter().map(|at| (name.clone(), at)));
+        }
+    }
+
+    /// Checks that only intended places changed, that no finding is new, and that the findings `gone` are.
+    pub(super) fn check(&self, after: &Rendering, gone: &[FindingId]) -> Result<(), Disproof> {
+        self.check_objects(after)?;
+        for (server, bytes) in &after.maxmemory {
+            if [&self.before, &self.intended].iter().all(|known| known.maxmemory.get(server) != Some(bytes)) {
+                return Err(Disproof::Maxmemory(server.0.clone()));
+            }
+        }
+        if let Some(new) = after.findings.iter().find(|one| !self.before.has(one) && !self.intended.has(one)) {
+            return Err(Disproof::NewFinding(new.clone()));
+        }
+        gone.iter().find(|one| after.has(one)).map_or(Ok(()), |stays| Err(Disproof::FindingStays(stays.clone())))
+    }
+
+    fn check_objects(&self, after: &Rendering) -> Result<(), Disproof> {
+        let mut random_kinds = Vec::new();
+        for (name, old) in &self.before.objects {
+            let Some((_, new)) = after.find_counterpart(name) else {
+                if !self.random.contains(&(name.clone(), Pointer::root())) {
+                    return Err(Disproof::Object(name.clone()));
+                }
+                random_kinds.push(&name.kind);
+                continue;
+            };
+            let intended = self.intended.object(name).unwrap_or(old);
+            for at in list_differences(old, new) {
+                let place = Difference { old: at.find(old), new: at.find(new), intended: at.find(intended), at: &at };
+                if !self.allows(&place) && !self.random.contains(&(name.clone(), at.clone())) {
+                    return Err(Disproof::Place(name.clone(), at));
+                }
+            }
+        }
+        for name in after.objects.keys().filter(|name| self.before.find_counterpart(name).is_none()) {
+            let index = random_kinds.iter().position(|kind| **kind == name.kind);
+            random_kinds.swap_remove(index.ok_or_else(|| Disproof::Object(name.clone()))?);
+        }
+        Ok(())
+    }
+
+    fn allows(&self, place: &Difference) -> bool {
+        let Difference { at, old, new, intended } = *place;
+        if new == intended || new.zip(intended).is_some_and(|(new, intended)| is_same_amount(new, intended)) {
+            return true;
+        }
+        // Charts derive both timeouts of a probe from one value, so they may be off by a second.
+        if old != intended && at.as_str().contains("Probe/") && new.is_some_and(|new| !new.is_array()) {
+            return true;
+        }
+        let texts = old.and_then(Value::as_str).zip(new.and_then(Value::as_str));
+        if texts.is_some_and(|(old, new)| is_derived_from_content(at, old, new)) {
+            return true;
+        }
+        let (old, new) = (list_words(old), list_words(new));
+        let sets_directive = new.windows(2).any(|pair| self.is_intended_directive(pair));
+        sets_directive && self.drop_directives(&old) == self.drop_directives(&new)
+    }
+
+    fn is_intended_directive(&self, pair: &[String]) -> bool {
+        let [word, set] = pair else { return false };
+        self.directives.iter().any(|(name, value)| is_name(word, name) && means_the_same(set, value))
+    }
+
+    /// Returns the words without the fixes' directives, whatever their values.
+    fn drop_directives<'w>(&self, words: &'w [String]) -> Vec<&'w String> {
+        let (mut kept, mut rest) = (Vec::new(), words.iter());
+        while let Some(word) = rest.next() {
+            if self.directives.iter().any(|(name, _)| is_name(word, name)) {
+                rest.next();
+            } else {
+                kept.push(word);
+            }
+        }
+        kept
+    }
+}
+
+/// One place in the three renderings.
+#[derive(Clone, Copy)]
+struct Difference<'a> {
+    at: &'a Pointer,
+    old: Option<&'a Value>,
+    new: Option<&'a Value>,
+    intended: Option<&'a Value>,
+}
+
+/// Lists the innermost places at which two trees differ. A list whose length differs is one place.
+pub(super) fn list_differences(old: &Value, new: &Value) -> Vec<Pointer> {
+    let mut places = Vec::new();
+    add_differences(&mut places, Pointer::root(), old, new);
+    places
+}
+
+fn add_differences(places: &mut Vec<Pointer>, at: Pointer, old: &Value, new: &Value) {
+    match (old, new) {
+        _ if old == new => {}
+        (Value::Object(_) | Value::Null, Value::Object(_) | Value::Null) => {
+            let fields = [old, new].into_iter().filter_map(Value::as_object).flatten();
+            let mut seen = BTreeSet::new();
+            for (key, _) in fields.filter(|(key, _)| seen.insert(*key)) {
+                let [old, new] = [old, new].map(|map| map.get(key).unwrap_or(&Value::Null));
+                add_differences(places, at.key(key), old, new);
+            }
+        }
+        (Value::Array(old), Value::Array(new)) if old.len() == new.len() => {
+            for (index, (old, new)) in old.iter().zip(new).enumerate() {
+                add_differences(places, at.key(index), old, new);
+            }
+        }
+        _ => places.push(at),
+    }
+}
+
+fn is_same_amount(one: &Value, other: &Value) -> bool {
+    let [one, other] = [one, other].map(|value| plain(value).to_string());
+    !one.is_empty()
+        && (means_the_same(&one, &other) || Quantity::parse(&one).is_ok_and(|it| Quantity::parse(&other) == Ok(it)))
+}
+
+/// Returns true for a checksum annotation, and for the name of a generated ConfigMap.
+fn is_derived_from_content(at: &Pointer, old: &str, new: &str) -> bool {
+    let is_digest = |text: &str| text.len() >= MIN_DIGEST && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    if at.as_str().contains("/metadata/annotations/") {
+        return is_digest(old) && is_digest(new);
+    }
+    at.as_str().ends_with("/name") && strip_hash(old).is_some_and(|stem| strip_hash(new) == Some(stem))
+}
+
+fn strip_hash(name: &str) -> Option<&str> {
+    let (stem, hash) = name.rsplit_once('-')?;
+    (hash.len() == HASH_LENGTH && hash.bytes().all(|byte| b"2456789bcdfghkmt".contains(&byte))).then_some(stem)
+}
+
+fn is_name(word: &str, directive: &str) -> bool {
+    word.trim_start_matches('-').eq_ignore_ascii_case(directive)
+}
+
+/// Lists the words of a script, a configuration file or a command line, without comment lines and quotes.
+fn list_words(value: Option<&Value>) -> Vec<String> {
+    match value {
+        None | Some(Value::Null) => Vec::new(),
+        Some(Value::Array(items)) => items.iter().flat_map(|item| list_words(Some(item))).collect(),
+        Some(Value::String(text)) => {
+            let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+            let words = lines.flat_map(str::split_whitespace).filter(|word| *word != "\\");
+            words.map(|word| word.trim_matches(['"', '\'']).to_owned()).collect()
+        }
+        Some(other) => vec![other.to_string()],
+    }
+}
