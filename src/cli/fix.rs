@@ -1,6 +1,7 @@
 //! `plimsoll fix`: applies the fixes that `check` names to the manifests themselves.
 
 use std::io::{self, BufWriter, IsTerminal as _, Write as _};
+use std::ops::RangeInclusive;
 use std::process::ExitCode;
 
 use clap::Args;
@@ -13,12 +14,16 @@ use super::args::settings::Settings;
 use super::failure::Failure;
 use super::output::{print, print_bytes};
 use super::progress::{self, Progress};
-use crate::fix::{Outcome, Selection, Tense, fix_manifests, fix_project, write_diff, write_summary};
+use crate::fix::{Outcome, Selection, Tense, find_waiting, fix_manifests, fix_project, write_diff, write_summary};
+use crate::kubernetes::Quantity;
 use crate::manifests::{ManifestSet, STDIN, read_stdin};
 use crate::policy::Policies;
 use crate::report::Page;
 use crate::rules;
 use crate::yaml;
+
+/// The bytes that `--memory` takes. Below them no maxmemory is derived.
+const MEMORY_SIZES: RangeInclusive<u64> = (32 << 20)..=(64 << 40);
 
 #[derive(Debug, Args)]
 pub(crate) struct Fix {
@@ -33,6 +38,11 @@ pub(crate) struct Fix {
     /// Apply only the fixes of this rule; may be repeated, or separated by commas.
     #[arg(long, value_name = "ID", value_delimiter = ',')]
     rule: Vec<String>,
+    /// Give each server without a memory limit this limit, such as 512Mi, with the same request and a maxmemory.
+    ///
+    /// A server gets more if its own request or maxmemory needs it.
+    #[arg(long, value_name = "SIZE", value_parser = parse_memory)]
+    memory: Option<u64>,
     #[command(flatten)]
     policies: PolicyArgs,
 }
@@ -42,7 +52,10 @@ impl Fix {
         let rules = self.rule.iter().map(|id| resolve_rule(id)).collect::<Result<_, _>>()?;
         let selection = Selection { rules, allows_unsafe: self.allows_unsafe, ..Selection::default() };
         let settings = self.input.load_settings()?;
-        let policies = self.policies.with_settings(&settings)?.load()?;
+        let mut policies = self.policies.with_settings(&settings)?.load()?;
+        if let Some(bytes) = self.memory {
+            policies = policies.with_first_limit(bytes);
+        }
         let mut input = self.input.resolve(&settings)?;
         input.leave_out(settings.file.baseline.as_ref());
         let stdin = read_stream(&input)?;
@@ -97,7 +110,8 @@ fn fix_stream(
     let mut set = ManifestSet::of_text(STDIN, &text, input.options.namespace.as_deref());
     print_notes(&set);
     let policies = policies.with_namespaces(set.namespaces());
-    Ok((fix_manifests(&mut set, &policies, selection, bytes), set.unread_redis > 0))
+    let waiting = find_waiting([&set], &policies, selection);
+    Ok((Outcome { waiting, ..fix_manifests(&mut set, &policies, selection, bytes) }, set.unread_redis > 0))
 }
 
 /// Returns the outcome, and whether anything that may hold Redis could not be read or rendered.
@@ -116,7 +130,16 @@ fn fix_paths(
     let policies = policies.with_namespaces(project.sets().flat_map(ManifestSet::namespaces).collect());
     let has_unread = !project.gaps.errors.is_empty() || project.sets().any(|set| set.unread_redis > 0);
     progress::stage("Finding fixes");
-    Ok((fix_project(&mut project, bases, &policies, selection), has_unread))
+    let waiting = find_waiting(project.sets(), &policies, selection);
+    let outcome = fix_project(&mut project, bases, &policies, selection);
+    Ok((Outcome { waiting, ..outcome }, has_unread))
+}
+
+/// Reads a memory limit in bytes.
+fn parse_memory(text: &str) -> Result<u64, String> {
+    let quantity = Quantity::parse(text).map_err(|_| "write it as Kubernetes does, such as 512Mi or 2Gi")?;
+    let bytes = quantity.bytes().filter(|bytes| MEMORY_SIZES.contains(bytes));
+    bytes.ok_or_else(|| "a server takes from 32Mi to 64Ti; write it with its unit, such as 512Mi".to_owned())
 }
 
 /// Returns the present id of a rule that has a fix.

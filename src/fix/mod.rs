@@ -8,6 +8,8 @@
 //! | `sealed` | refuses the files that another tool seals or generates |
 //! | `run` | plans again without the files that are refused |
 //! | `project` | decides which bases of overlays are edited, and lists the fixes of renderings |
+//! | `proof` | compares a rendering before and after an edit of its sources |
+//! | `waiting` | finds the servers that wait for a memory limit |
 //! | `replace` | replaces a file on disk |
 //! | `diff`, `summary` | the output |
 
@@ -16,11 +18,13 @@ mod directive;
 mod file;
 mod plan;
 mod project;
+mod proof;
 mod replace;
 mod round;
 mod run;
 mod sealed;
 mod summary;
+mod waiting;
 mod words;
 
 pub(crate) use self::diff::write_diff;
@@ -28,3 +32,4 @@ pub(crate) use self::plan::Selection;
 pub(crate) use self::project::{Bases, fix_project};
 pub(crate) use self::run::{Outcome, fix_manifests};
 pub(crate) use self::summary::{Tense, write_summary};
+pub(crate) use self::waiting::find_waiting;

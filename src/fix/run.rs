@@ -12,6 +12,7 @@ use super::file::{Changed, EditedFile, edit_file, refuse};
 use super::plan::{Applied, Plan, Selection};
 use super::replace::replace_file;
 use super::sealed::find_owner;
+use super::waiting::Waiting;
 use crate::manifests::{ManifestSet, STDIN, map_in_parallel, read_file};
 use crate::policy::Policies;
 use crate::yaml::Diagnostic;
@@ -35,6 +36,8 @@ pub(crate) struct Outcome {
     pub(crate) unsafe_left: usize,
     /// The fixes that a quota has no room for, each as a sentence.
     pub(crate) over_quota: Vec<String>,
+    /// The servers whose memory limit a person has to choose.
+    pub(crate) waiting: Vec<Waiting>,
     /// True if something that may hold Redis was not read or not judged.
     pub(crate) is_partial: bool,
 }

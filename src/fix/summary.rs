@@ -6,6 +6,7 @@ use anstyle::Style;
 
 use super::plan::Applied;
 use super::run::Outcome;
+use super::waiting::Waiting;
 use crate::kubernetes::printable;
 use crate::patch::stages::stage_of;
 use crate::report::{Page, counted};
@@ -22,7 +23,7 @@ pub(crate) enum Tense {
 
 /// Writes each fix under its workload, then the totals.
 pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Result<()> {
-    let Outcome { files, applied, by_hand, patched, in_refused, refused, unsafe_left, over_quota, is_partial } =
+    let Outcome { files, applied, by_hand, patched, in_refused, refused, unsafe_left, over_quota, is_partial, .. } =
         outcome;
     for fixes in applied.chunk_by(is_of_one_workload) {
         write_workload(page, fixes, "")?;
@@ -36,10 +37,11 @@ pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense
     for fixes in patched.chunk_by(is_of_one_workload) {
         write_workload(page, fixes, "not fixed: patched at deployment, from ")?;
     }
+    write_waiting(page, &outcome.waiting)?;
     over_quota.iter().try_for_each(|sentence| page.wrapped(sentence, 0))?;
     let verb = if tense == Tense::Fixed { "Fixed" } else { "Would fix" };
     let total = match (applied.len(), refused.len() + over_quota.len() + by_hand.len() + patched.len()) {
-        (0, 0) if !is_partial => "Nothing to fix.".to_owned(),
+        (0, 0) if !is_partial && outcome.waiting.is_empty() => "Nothing to fix.".to_owned(),
         (0, _) => "Nothing was fixed.".to_owned(),
         (fixes, _) => format!("{verb} {} in {}.", counted(fixes, "finding"), counted(files.len(), "file")),
     };
@@ -48,6 +50,13 @@ pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense
         left => format!(" --unsafe would fix {left} more."),
     };
     page.wrapped(&format!("{total}{more}"), 0)?;
+    let for_size = outcome.waiting.iter().filter(|server| server.obstacle.is_none());
+    let findings: usize = for_size.map(|server| server.rules.len()).sum();
+    if findings > 0 {
+        let (left, verb) = (counted(findings, "finding"), if findings == 1 { "waits" } else { "wait" });
+        let advice = "give one, as in `--memory 512Mi`. `plimsoll size` computes it from the data set";
+        page.wrapped(&format!("{left} {verb} for a memory limit: {advice}."), 0)?;
+    }
     if !by_hand.is_empty() {
         let left = counted(by_hand.len(), "finding");
         let advice = "change their values or patches, or pipe the rendering through `plimsoll fix -`";
@@ -63,6 +72,19 @@ pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense
             "If a server already runs, compare its used_memory with the new maxmemory and limit before you apply this.",
             0,
         )?;
+    }
+    Ok(())
+}
+
+fn write_waiting(page: &mut Page<'_>, waiting: &[Waiting]) -> io::Result<()> {
+    for Waiting { workload, file, server, rules, obstacle } in waiting {
+        let workload = printable(&workload.to_string());
+        writeln!(page.out, "{BOLD}{workload}{BOLD:#}  waits for a memory limit, in {}", printable(file))?;
+        page.wrapped(&format!("{} ({server})", rules.join(", ")), 2)?;
+        if let Some(obstacle) = obstacle {
+            page.wrapped(obstacle, 4)?;
+        }
+        writeln!(page.out)?;
     }
     Ok(())
 }

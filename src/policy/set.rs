@@ -154,6 +154,15 @@ impl Policies {
         }
     }
 
+    /// Returns these policies with a size for the servers that have no memory limit.
+    pub(crate) fn with_first_limit(&self, bytes: u64) -> Self {
+        Self {
+            ranked: self.ranked.iter().map(|policy| policy.with_first_limit(bytes)).collect(),
+            fallback: Arc::new(self.fallback.with_first_limit(bytes)),
+            ..self.clone()
+        }
+    }
+
     /// Says where the ruleset is named for a policy that [`Self::of`] returned.
     pub(crate) fn ruleset_source(&self, policy: &Policy) -> RulesetSource {
         if std::ptr::eq(policy, Arc::as_ptr(&self.fallback)) { self.fallback_source } else { RulesetSource::Policy }

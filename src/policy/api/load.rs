@@ -159,6 +159,15 @@ impl Policy {
         raised
     }
 
+    /// Returns this policy with a size for the servers that have no memory limit.
+    pub(crate) fn with_first_limit(&self, bytes: u64) -> Self {
+        let (mut policy, (id, check)) = (self.clone(), rules::give_first_limit(bytes));
+        if let Some(setting) = policy.rules.get_mut(id) {
+            setting.check = check;
+        }
+        policy
+    }
+
     fn empty(name: &str) -> Self {
         Self {
             name: name.to_owned(),

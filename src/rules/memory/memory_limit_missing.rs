@@ -1,8 +1,11 @@
 //! A Redis server without a memory limit.
 
+use std::sync::Arc;
+
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use crate::kubernetes::Quantity;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
@@ -10,7 +13,7 @@ use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::size;
 use crate::rules::parameters::QuantityParam;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::{Check, Described as _, Rule, rule};
 use crate::rules::resource_fix::ResourceFix;
 use crate::workload::{Container, Persistence, Storage, Workload};
 
@@ -20,6 +23,14 @@ use crate::workload::{Container, Persistence, Storage, Workload};
 pub(crate) struct MemoryLimitMissing {
     /// The limit to give a server that has neither limit nor request, such as `512Mi`. Unset: the fix is manual.
     default: Option<QuantityParam>,
+    /// The bytes of `fix --memory`. They replace a smaller request.
+    #[serde(skip)]
+    given: Option<u64>,
+}
+
+/// Returns the rule's id, and the rule that gives a server at least this limit and the same request.
+pub(crate) fn give_first_limit(bytes: u64) -> (&'static str, Arc<dyn Check>) {
+    (MemoryLimitMissing::INFO.id, Arc::new(MemoryLimitMissing { default: None, given: Some(bytes) }))
 }
 
 rule! {
@@ -139,23 +150,31 @@ impl MemoryLimitMissing {
         }
         let trust = context.safe_on_create(&server.name, LIMIT);
         let at = server.at.join("resources/limits/memory");
-        match server.memory.request.as_ref().filter(|request| is_short && request.bytes > 0) {
+        let both = Fix::new(trust, &format!("set the memory limit and the request to {number}{reason}"));
+        match &server.memory.request {
             // Else the limit that we set would be the reason for a request below it.
-            Some(request) => Fix::new(trust, &format!("set the memory limit and the request to {number}{reason}"))
-                .add(at, number.clone())
-                .replace(request.at.clone(), number),
-            None => Fix::new(trust, &format!("set the memory limit to {number}{reason}")).add(at, number),
+            Some(request) if request.bytes > 0 && request.bytes < bytes.max(needed) => {
+                both.add(at, number.clone()).replace(request.at.clone(), number)
+            }
+            None if self.given.is_some() => {
+                both.add(at, number.clone()).add(server.at.join("resources/requests/memory"), number)
+            }
+            _ => Fix::new(trust, &format!("set the memory limit to {number}{reason}")).add(at, number),
         }
     }
 
-    /// What the user gives as a number, in bytes and as it is written: the request, else the parameter.
+    /// What the user gives as a number, in bytes and as it is written: the request, else the parameter; or `given`, if more.
     fn number(&self, server: &Container) -> Option<(u64, String)> {
         if server.memory.malformed_request().is_some() {
             return None;
         }
-        match server.memory.request.as_ref().filter(|request| request.bytes > 0) {
+        let request = server.memory.request.as_ref();
+        match request.filter(|request| request.bytes > 0 && request.bytes >= self.given.unwrap_or(0)) {
             Some(request) => Some((request.bytes, request.text.clone())),
-            None => self.default.as_ref().map(|default| (default.bytes(), size::quantity(default.bytes()))),
+            None => match self.given {
+                Some(bytes) => Some((bytes, Quantity::of_bytes(bytes).to_string())),
+                None => self.default.as_ref().map(|default| (default.bytes(), size::quantity(default.bytes()))),
+            },
         }
     }
 }

@@ -5,6 +5,7 @@ mod files;
 mod helm;
 mod laws;
 mod layouts;
+mod memory;
 mod repository;
 mod sealed;
 

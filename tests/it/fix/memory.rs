@@ -1,0 +1,69 @@
+//! `fix --memory`, and the servers that wait for it.
+
+use crate::support::command::piped;
+
+fn deployment(fields: &str) -> String {
+    format!(
+        "apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: cache}}\n\
+         spec: {{template: {{spec: {{containers: [{{name: redis, image: 'redis:8.6.3', {fields}}}]}}}}}}\n"
+    )
+}
+
+#[test]
+fn a_server_gets_the_size_or_what_it_needs() {
+    for (before, after) in [
+        (
+            "resources: {}",
+            "resources: {limits: {memory: 512Mi}, requests: {memory: 512Mi}}, args: [--maxmemory, 384mb]",
+        ),
+        (
+            "resources: {requests: {memory: 64Mi}}",
+            "resources: {requests: {memory: 512Mi}, limits: {memory: 512Mi}}, args: [--maxmemory, 384mb]",
+        ),
+        (
+            "resources: {requests: {memory: 2Gi}}",
+            "resources: {requests: {memory: 2Gi}, limits: {memory: 2Gi}}, args: [--maxmemory, 1536mb]",
+        ),
+        (
+            "args: [--maxmemory, 3gb]",
+            "args: [--maxmemory, 3gb], resources: {limits: {memory: 4096Mi}, requests: {memory: 4096Mi}}",
+        ),
+        ("resources: {limits: {memory: 128Mi}}", "resources: {limits: {memory: 128Mi}}, args: [--maxmemory, 96mb]"),
+    ] {
+        for input in [before, after] {
+            let answer = piped(&["fix", "--memory", "512Mi", "-"], deployment(input).as_str());
+            assert_eq!((answer.code, answer.out), (0, deployment(after)), "{}", answer.err);
+        }
+    }
+}
+
+#[test]
+fn a_resource_of_an_operator_gets_the_size() {
+    let resource = "apiVersion: redis.redis.opstreelabs.in/v1beta2\nkind: Redis\nmetadata: {name: cache}\n\
+                    spec:\n  kubernetesConfig: {image: 'quay.io/opstree/redis:v8.2.1'}\n";
+    let answer = piped(&["fix", "--memory", "1Gi", "-"], resource);
+    assert!(answer.out.contains("resources: {limits: {memory: 1Gi}, requests: {memory: 1Gi}}"), "{}", answer.out);
+}
+
+#[test]
+fn without_a_size_the_findings_wait_for_one() {
+    let answer = piped(&["fix", "-"], deployment("resources: {}").as_str());
+    assert!(answer.err.contains("3 findings wait for a memory limit: give one, as in `--memory"), "{}", answer.err);
+    assert!(answer.code == 0 && !answer.err.contains("Nothing to fix"), "{}", answer.err);
+}
+
+#[test]
+fn an_unknown_maxmemory_gets_no_limit() {
+    let input = deployment("args: [/conf/redis.conf], volumeMounts: [{name: conf, mountPath: /conf}]");
+    let answer = piped(&["fix", "--memory", "512Mi", "-"], input.as_str());
+    assert_eq!(answer.out, input);
+    assert!(answer.err.contains("which is unknown") && !answer.err.contains("--memory"), "{}", answer.err);
+}
+
+#[test]
+fn a_size_that_no_server_can_have_is_refused() {
+    for size in ["512", "512m", "1GB", "0", "9Ei"] {
+        let answer = piped(&["fix", "--memory", size, "-"], "");
+        assert!(answer.code == 2 && answer.err.contains("such as 512Mi"), "{size}: {}", answer.err);
+    }
+}
