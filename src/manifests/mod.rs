@@ -42,7 +42,8 @@ pub(crate) use self::parallel::{count_parallel_work, map_in_parallel};
 pub(crate) use self::read::{Manifests, STDIN};
 pub(crate) use self::read_bounded::{read_file, read_stdin, set_max_file_size};
 pub(crate) use self::render::{
-    ChartValues, Project, RenderOptions, Sources, answer_as_helm, find_sources, list_sources, normalize,
+    Capabilities, ChartStore, ChartValues, Project, RenderOptions, Sources, answer_as_helm, find_sources, list_sources,
+    normalize,
 };
 pub(crate) use self::resource::has_resource;
 pub(crate) use self::set::{DocumentId, ManifestSet};

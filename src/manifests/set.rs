@@ -35,6 +35,8 @@ pub(crate) struct ManifestSet {
     pub(crate) objects: usize,
     /// Whether a path that was named is not there, or may not be read.
     pub(crate) absent: bool,
+    /// For a rendering that may differ from the cluster's, the words `assuming …` that each finding gets.
+    pub(super) assuming: Option<String>,
     documents: Vec<Document>,
     /// Several documents have one name where folders hold the same application.
     by_name: NameIndex,
@@ -96,6 +98,7 @@ impl ManifestSet {
             repeats,
             objects,
             absent,
+            assuming: None,
             documents,
             by_name,
             namesakes,

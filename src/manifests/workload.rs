@@ -251,6 +251,14 @@ impl<'a> ManifestWorkload<'a> {
             judged.action = Action::Warn;
             judged.unapplied = Some(format!("it is applied once the apiVersion is {}", self.document.name.api_version));
         }
+        if let Some(assuming) = &self.inventory.set().assuming {
+            for judged in &mut judged {
+                judged.finding.message = format!("{} ({assuming})", judged.finding.message);
+                if judged.action == Action::Deny {
+                    judged.action = Action::Warn;
+                }
+            }
+        }
         judged
     }
 

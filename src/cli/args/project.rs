@@ -1,6 +1,7 @@
 //! The arguments of the commands that render what they find.
 
 use std::collections::BTreeSet;
+use std::env;
 use std::fs;
 use std::io::{self, Write as _};
 use std::path::PathBuf;
@@ -16,7 +17,8 @@ use crate::cli::failure::Failure;
 use crate::cli::progress;
 use crate::fix::Bases;
 use crate::manifests::{
-    Boundary, ChartValues, ManifestSet, Project, RenderOptions, Sources, find_sources, folder_of, list_sources,
+    Boundary, Capabilities, ChartStore, ChartValues, ManifestSet, Project, RenderOptions, Sources, find_sources,
+    folder_of, list_sources,
 };
 use crate::yaml::Diagnostic;
 
@@ -36,11 +38,22 @@ pub(crate) struct ProjectArgs {
     /// The release name for the Helm charts that are found; by default, each chart's name.
     #[arg(long, value_name = "NAME")]
     release_name: Option<String>,
+    /// A folder of unpacked or packaged charts, for releases, dependencies and helmCharts; may be repeated.
+    #[arg(long, value_name = "DIR")]
+    charts: Vec<PathBuf>,
+    /// The version of Kubernetes that charts are rendered for; by default, Helm's own.
+    #[arg(long, value_name = "VERSION", value_parser = Capabilities::check_kube_version)]
+    kube_version: Option<String>,
+    /// An API that charts find in the cluster, such as monitoring.coreos.com/v1; may be repeated.
+    #[arg(long, value_name = "API", value_delimiter = ',')]
+    api_versions: Vec<String>,
     /// Download remote bases, chart dependencies, and the charts of Flux and Argo CD releases.
+    ///
+    /// Charts are kept in `~/.cache/plimsoll/charts`, where later runs find them without this option.
     #[arg(long)]
     allow_download: bool,
     /// Run neither Kustomize nor Helm: read every file as it is.
-    #[arg(long, conflicts_with_all = ["values", "set", "release_name", "allow_download"])]
+    #[arg(long, conflicts_with_all = ["values", "set", "release_name", "charts", "allow_download"])]
     no_render: bool,
 }
 
@@ -84,7 +97,8 @@ impl ProjectArgs {
             );
         }
         // Other settings or policies may change any finding.
-        let is_general = !changed.is_disjoint(&canonicalize_all(own_files.iter().chain(&settings.path)));
+        let is_general = !changed.is_disjoint(&canonicalize_all(own_files.iter().chain(&settings.path)))
+            || changed.iter().any(|file| input.options.vendored.iter().any(|folder| file.starts_with(folder)));
         input.options.changed = (!is_general).then_some(changed);
         Ok(input)
     }
@@ -101,21 +115,41 @@ impl ProjectArgs {
             return Err(Failure::Usage("--set takes KEY=VALUE, such as `--set architecture=standalone`".to_owned()));
         }
         let namespace = self.manifests.namespace().map(str::to_owned);
-        let wants_rendering = settings.is_given(&["values", "set", "release_name", "allow_download"]);
+        let wants_rendering = settings.is_given(&["values", "set", "release_name", "charts", "allow_download"]);
+        let is_off = self.no_render || (settings.file.no_render && !wants_rendering);
+        let folders = if self.charts.is_empty() && !is_off { &settings.file.chart_folders } else { &self.charts };
+        refuse_links_out(folders)?;
+        let store =
+            ChartStore::open(folders, find_cache()).map_err(|why| Failure::Usage(format!("--charts: {why}")))?;
+        // A path that is named inside such a folder is meant to be judged.
+        let (named, mut vendored) = (canonicalize_all(&paths), Vec::from_iter(canonicalize_all(folders)));
+        vendored.retain(|folder| !named.iter().any(|path| path.starts_with(folder)));
+        let mut charts = settings.file.charts.clone();
+        for (_, values) in charts.iter_mut().filter(|_| self.kube_version.is_some()) {
+            values.capabilities.kube_version = None;
+        }
+        let written = &settings.file.capabilities;
+        let capabilities = Capabilities {
+            kube_version: self.kube_version.clone().or_else(|| written.kube_version.clone()),
+            api_versions: [written.api_versions.as_slice(), &self.api_versions].concat(),
+        };
         // The paths of the settings stand for the project around them.
         let project = settings.path.as_deref().filter(|_| paths == settings.file.paths).map(folder_of);
         let options = RenderOptions {
             namespace: namespace.clone().or_else(|| settings.file.namespace.clone()),
             boundary: Boundary::around(paths.iter().chain(&project)),
             allows_download: self.allow_download,
-            is_off: self.no_render || (settings.file.no_render && !wants_rendering),
+            store,
+            vendored,
+            is_off,
             typed: ChartValues {
                 files: self.values.clone(),
                 set: self.set.clone(),
                 release: self.release_name.clone(),
                 namespace,
+                capabilities,
             },
-            charts: settings.file.charts.clone(),
+            charts,
             changed: None,
         };
         let own_files = canonicalize_all(settings.file.policy.iter().chain(&self.values));
@@ -184,6 +218,12 @@ impl Input {
         }
         Ok(project)
     }
+}
+
+/// Returns the folder for downloaded charts. A relative path would lead into the checked repository.
+fn find_cache() -> Option<PathBuf> {
+    let read = |name: &str| env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
+    Some(read("XDG_CACHE_HOME").or_else(|| Some(read("HOME")?.join(".cache")))?.join("plimsoll/charts"))
 }
 
 fn canonicalize_all<'a>(files: impl IntoIterator<Item = &'a PathBuf>) -> BTreeSet<PathBuf> {

@@ -11,7 +11,7 @@ use toml::Spanned;
 
 use super::text_file;
 use crate::cli::failure::Failure;
-use crate::manifests::{BaseCheckout, Boundary, ChartValues, Excludes, normalize};
+use crate::manifests::{BaseCheckout, Boundary, Capabilities, ChartValues, Excludes, normalize};
 use crate::policy::{Policies, Ruleset};
 use crate::yaml::Position;
 
@@ -29,6 +29,9 @@ pub(crate) struct SettingsFile {
     pub(crate) require_workloads: bool,
     pub(crate) baseline: Option<PathBuf>,
     pub(crate) no_render: bool,
+    /// The folders of `--charts`.
+    pub(crate) chart_folders: Vec<PathBuf>,
+    pub(crate) capabilities: Capabilities,
     /// By the canonical folder of the chart.
     pub(crate) charts: Vec<(PathBuf, ChartValues)>,
 }
@@ -66,7 +69,17 @@ struct Written {
     require_workloads: bool,
     baseline: Option<Spanned<String>>,
     render: Option<bool>,
+    charts: Option<Spanned<Folders>>,
+    kube_version: Option<Spanned<String>>,
+    api_versions: Vec<String>,
     chart: Vec<WrittenChart>,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged, expecting = "expected a folder, or a list of folders")]
+enum Folders {
+    One(String),
+    Many(Vec<String>),
 }
 
 #[derive(Deserialize)]
@@ -79,6 +92,9 @@ struct WrittenChart {
     set: Vec<String>,
     release_name: Option<String>,
     namespace: Option<String>,
+    kube_version: Option<Spanned<String>>,
+    #[serde(default)]
+    api_versions: Vec<String>,
 }
 
 /// A message, and the bytes of the file that it is about.
@@ -127,7 +143,9 @@ impl SettingsFile {
                 return Err((chart.path.span(), format!("{} is not a folder with a Chart.yaml", chart.path.get_ref())));
             };
             let (files, release) = (reach.resolve_all(&chart.values, None)?, chart.release_name);
-            charts.push((real, ChartValues { files, set: chart.set, release, namespace: chart.namespace }));
+            let capabilities = check_capabilities(chart.kube_version.as_ref(), chart.api_versions)?;
+            charts
+                .push((real, ChartValues { files, set: chart.set, release, namespace: chart.namespace, capabilities }));
         }
         Ok(Self {
             paths: reach.resolve_all(&written.paths, None)?,
@@ -141,6 +159,8 @@ impl SettingsFile {
             require_workloads: written.require_workloads,
             baseline: written.baseline.map(|file| reach.resolve(&file)).transpose()?,
             no_render: written.render == Some(false),
+            chart_folders: reach.resolve_all(&written.charts.map(list_folders).unwrap_or_default(), None)?,
+            capabilities: check_capabilities(written.kube_version.as_ref(), written.api_versions)?,
             charts,
         })
     }
@@ -156,6 +176,21 @@ fn parse(text: &str) -> Result<Written, Mistake> {
         };
         (error.span().unwrap_or_default(), message.replace("expected a sequence", "expected a list in [brackets]"))
     })
+}
+
+fn list_folders(written: Spanned<Folders>) -> Vec<Spanned<String>> {
+    let span = written.span();
+    let folders = match written.into_inner() {
+        Folders::One(folder) => vec![folder],
+        Folders::Many(folders) => folders,
+    };
+    folders.into_iter().map(|folder| Spanned::new(span.clone(), folder)).collect()
+}
+
+fn check_capabilities(version: Option<&Spanned<String>>, api_versions: Vec<String>) -> Result<Capabilities, Mistake> {
+    let checked =
+        version.map(|text| Capabilities::check_kube_version(text.get_ref()).map_err(|why| (text.span(), why)));
+    Ok(Capabilities { kube_version: checked.transpose()?, api_versions })
 }
 
 fn parse_ruleset(ruleset: &Spanned<String>) -> Result<Ruleset, Mistake> {

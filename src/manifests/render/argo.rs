@@ -1,14 +1,15 @@
-//! Reads Argo CD's Application and ApplicationSet. Of the generators, only `list` can be expanded without a cluster.
+//! Reads Argo CD's Application.
 
 use serde_json::Value;
 
 use super::chart::ChartSource;
+use super::file_pattern::{find_matching, split_pattern};
 use super::layer::{Layer, scalar};
 use super::obstacle::Obstacle;
+use super::paths::Named;
 use super::plan::{Plan, Values};
 use super::release::{Installer, Release};
-use super::signs::Sign;
-use super::tools::RemoteChart;
+use super::remote_chart::RemoteChart;
 use crate::manifests::files::CHART;
 
 /// Returns a release for each source that is a chart, or is elsewhere and may be one.
@@ -29,54 +30,15 @@ pub(super) fn read_application(installer: &Installer, application: &Layer) -> Ve
             (chart, false) => chart.to_owned(),
         };
         let values: Vec<Layer> = inline_values(&source).into_iter().collect();
-        let mut release = Release::new(&name, &values, plan_source(installer, application, &source));
-        // A release whose values can't be read is named by what its chart holds.
-        if release.plan.is_err()
-            && let Ok(ChartSource::Local(chart)) = installer.find_chart(&path)
-        {
-            release.sign = release.sign.max(chart.sign());
-        }
-        releases.push(release);
-    }
-    releases
-}
-
-pub(super) fn read_application_set(installer: &Installer) -> Vec<Release> {
-    let Some(template) = installer.object.below("spec/template") else { return Vec::new() };
-    let generators = installer.object.items("spec/generators");
-    let is_patched = installer.object.below("spec/templatePatch").is_some();
-    let mut applications = Vec::new();
-    let mut has_other_generators = generators.is_empty();
-    for generator in &generators {
-        let elements = generator.items("list/elements");
-        has_other_generators |= elements.is_empty();
-        applications.extend(elements.iter().map(|element| (fill(&template.value, &element.value), element.clone())));
-    }
-    if has_other_generators {
-        let all = installer.object.below("spec/generators").unwrap_or_else(|| template.clone());
-        applications.push(((*template.value).clone(), all));
-    }
-    let mut releases = Vec::new();
-    for (application, parameters) in applications {
-        let application = template.with_value(application);
-        let sources = list_sources(&application);
-        let is_open = is_patched || sources.iter().any(|source| has_parameter(&source.value));
-        let names_chart = !sources.iter().any(|source| (source.text("chart") + &source.text("path")).contains("{{"));
-        for mut release in read_application(installer, &application) {
-            if is_open {
-                release.plan = Err(Obstacle::Unsupported("its template is filled in by Argo CD".to_owned()));
-            }
-            if !names_chart {
-                release.sign = release.sign.max(sign_of_parameters(&parameters.value));
-            }
-            releases.push(release);
-        }
+        let chart = find_chart(installer, &source);
+        let plan = chart.clone().and_then(|chart| plan_source(installer, application, &source, chart));
+        releases.push(Release::new(&name, &values, plan).with_chart(chart.ok()));
     }
     releases
 }
 
 /// `sources` replaces `source`.
-fn list_sources(application: &Layer) -> Vec<Layer> {
+pub(super) fn list_sources(application: &Layer) -> Vec<Layer> {
     let sources = application.items("spec/sources");
     if sources.is_empty() { application.below("spec/source").into_iter().collect() } else { sources }
 }
@@ -86,95 +48,154 @@ fn inline_values(source: &Layer) -> Option<Layer> {
     source.below("helm/valuesObject").or_else(|| source.below("helm/values"))
 }
 
-fn plan_source(installer: &Installer, application: &Layer, source: &Layer) -> Result<Plan, Obstacle> {
-    if source.below("plugin").is_some() || source.below("helm/fileParameters").is_some() {
-        return Err(Obstacle::Unsupported("plugins and fileParameters are not supported".to_owned()));
-    }
+fn find_chart(installer: &Installer, source: &Layer) -> Result<ChartSource, Obstacle> {
     let (repository, name) = (source.text("repoURL"), source.text("chart"));
-    let chart = if name.is_empty() && !repository.starts_with("oci://") {
-        installer.find_chart(&source.text("path"))?
-    } else {
-        let version = source.text("targetRevision");
-        ChartSource::Remote(RemoteChart { repository, name, version, is_plain_http: false })
-    };
-    let names = [source.text("helm/releaseName"), application.text("metadata/name"), installer.name.name.clone()];
-    let release = names.into_iter().find(|name| is_written(name)).unwrap_or_default();
-    let namespace = Some(application.text("spec/destination/namespace")).filter(|name| is_written(name));
-    let mut plan = Plan::new(chart, &release, &namespace.unwrap_or_default());
-    let is_optional = source.text("helm/ignoreMissingValueFiles") == "true";
-    for file in source.items("helm/valueFiles") {
-        let path = file.value.as_str().unwrap_or_default();
-        let found = match (path.strip_prefix('$').and_then(|path| path.split_once('/')), plan.local_chart()) {
-            // `$values/…` starts at the top of another source, which is usually this repository.
-            (Some((_, path)), _) => installer.find_path(path),
-            (None, Some(_)) if path.starts_with('/') => installer.find_path(path),
-            (None, Some(_)) => installer.find_path(&format!("{}/{path}", source.text("path"))),
-            (None, None) if path.contains("://") => None,
-            (None, None) => {
-                plan.values.push(Values::InChart(path.to_owned(), is_optional));
-                continue;
-            }
-        };
-        match found {
-            Some(file) => plan.values.push(Values::File(file)),
-            None if is_optional && !path.contains("://") => {}
-            None => {
-                let name = path.rsplit('@').next().unwrap_or_default();
-                return Err(Obstacle::Unsupported(format!("the values file {name} is not in this repository")));
+    if name.is_empty() && !repository.starts_with("oci://") {
+        return installer.find_chart(&source.text("path"));
+    }
+    let version = source.text("targetRevision");
+    Ok(ChartSource::Remote(RemoteChart { repository, name, version, is_plain_http: false }))
+}
+
+/// A source with the files in its chart's folder that override it. A later one wins.
+struct Overridden(Vec<Layer>);
+
+impl Overridden {
+    fn new(source: &Layer, chart: &ChartSource, application: &str) -> Self {
+        let mut layers = vec![source.clone()];
+        if let ChartSource::Local(chart) = chart {
+            for name in [".argocd-source.yaml".to_owned(), format!(".argocd-source-{application}.yaml")] {
+                layers.extend(chart.folder.join_inside(&name).iter().flat_map(Layer::of_file));
             }
         }
+        Self(layers)
     }
-    plan.values.extend(inline_values(source).map(Values::Inline));
-    for parameter in source.items("helm/parameters") {
-        let is_string = parameter.text("forceString") == "true";
-        let value = parameter.below("value");
-        plan.values.extend(value.map(|value| Values::assignment(&parameter.text("name"), value, is_string)));
+
+    fn below(&self, path: &str) -> Option<Layer> {
+        self.0.iter().rev().find_map(|layer| layer.below(path))
+    }
+
+    fn text(&self, path: &str) -> String {
+        self.below(path).and_then(|layer| scalar(&layer.value)).unwrap_or_default()
+    }
+
+    fn items(&self, path: &str) -> Vec<Layer> {
+        self.0.iter().rev().find(|layer| layer.below(path).is_some()).map(|layer| layer.items(path)).unwrap_or_default()
+    }
+
+    /// Maps are merged, and replace the text of `values`.
+    fn inline_values(&self) -> Vec<Layer> {
+        let maps: Vec<Layer> = self.0.iter().filter_map(|layer| layer.below("helm/valuesObject")).collect();
+        if maps.is_empty() { self.below("helm/values").into_iter().collect() } else { maps }
+    }
+}
+
+fn plan_source(
+    installer: &Installer,
+    application: &Layer,
+    source: &Layer,
+    chart: ChartSource,
+) -> Result<Plan, Obstacle> {
+    let (name, destination) = (application.text("metadata/name"), application.text("spec/destination/namespace"));
+    let fields = Overridden::new(source, &chart, &name);
+    if let Some(field) = ["plugin", "helm/fileParameters"].into_iter().find(|field| fields.below(field).is_some()) {
+        return Err(Obstacle::Unsupported(format!("its `{}` can't be applied", field.replace('/', "."))));
+    }
+    let names = [fields.text("helm/releaseName"), name.clone(), installer.name.name.clone()];
+    let release = names.into_iter().find(|name| is_written(name)).unwrap_or_default();
+    let namespace = [fields.text("helm/namespace"), destination.clone()].into_iter().find(|name| is_written(name));
+    let mut plan = Plan::new(chart, &release, &namespace.unwrap_or_default());
+    plan.capabilities.kube_version = Some(fields.text("helm/kubeVersion")).filter(|version| is_written(version));
+    plan.capabilities.api_versions =
+        fields.items("helm/apiVersions").iter().filter_map(|it| scalar(&it.value)).collect();
+    let variables = [
+        ("ARGOCD_APP_NAMESPACE", destination),
+        ("ARGOCD_APP_NAME", name),
+        ("ARGOCD_APP_PROJECT_NAME", application.text("spec/project")),
+        ("ARGOCD_APP_SOURCE_PATH", source.text("path")),
+        ("ARGOCD_APP_SOURCE_TARGET_REVISION", source.text("targetRevision")),
+    ];
+    let is_optional = fields.text("helm/ignoreMissingValueFiles") == "true";
+    let files = fields.items("helm/valueFiles");
+    let paths: Vec<String> =
+        files.iter().map(|file| expand(file.value.as_str().unwrap_or_default(), &variables)).collect();
+    for path in &paths {
+        let mut found = find_values_files(installer, source, &plan, path, is_optional)?;
+        if split_pattern(path).is_some() {
+            // A file that is also named by itself keeps that place in the order.
+            let named: Vec<Named> = paths.iter().filter_map(|path| find_values_path(installer, source, path)).collect();
+            found.retain(|values| !matches!(values, Values::File(file) if named.iter().any(|it| it.real == file.real)));
+        }
+        plan.values.extend(found);
+    }
+    plan.values.extend(fields.inline_values().into_iter().map(Values::Inline));
+    for parameter in fields.items("helm/parameters") {
+        let Some(mut value) = parameter.below("value") else { continue };
+        if let Some(expanded) = value.value.as_str().map(|text| expand(text, &variables)) {
+            value = value.with_value(Value::from(expanded));
+        }
+        plan.values.push(Values::assignment(&parameter.text("name"), value, parameter.text("forceString") == "true"));
     }
     Ok(plan)
 }
 
+/// Resolves one entry of `valueFiles`.
+fn find_values_files(
+    installer: &Installer,
+    source: &Layer,
+    plan: &Plan,
+    path: &str,
+    is_optional: bool,
+) -> Result<Vec<Values>, Obstacle> {
+    let name = path.rsplit('@').next().unwrap_or_default();
+    let refuse = |why: &str| Err(Obstacle::Unsupported(format!("the values file {name} {why}")));
+    if path.contains("{{") || path.contains("ARGOCD_") {
+        // A pattern of the ApplicationSet that matches no file means none.
+        return if is_optional && path.matches("{{").count() == 1 {
+            Ok(Vec::new())
+        } else {
+            refuse("is filled in by Argo CD")
+        };
+    }
+    if path.contains("://") {
+        return refuse("is not in this repository");
+    }
+    let is_in_download = plan.local_chart().is_none() && !path.starts_with('$');
+    let found: Vec<Named> = match split_pattern(path) {
+        Some(_) if is_in_download => return refuse("is a pattern in a remote chart"),
+        None if is_in_download => return Ok(vec![Values::InChart(path.to_owned(), is_optional)]),
+        Some((folder, pattern)) => {
+            let folder = find_values_path(installer, source, folder);
+            folder.iter().flat_map(|folder| find_matching(folder, pattern)).map(|(_, file)| file).collect()
+        }
+        None => find_values_path(installer, source, path).into_iter().collect(),
+    };
+    if found.is_empty() && !is_optional {
+        return refuse("is not in this repository");
+    }
+    Ok(found.into_iter().map(Values::File).collect())
+}
+
+/// Resolves a path of `valueFiles` in this repository.
+pub(super) fn find_values_path(installer: &Installer, source: &Layer, path: &str) -> Option<Named> {
+    match path.strip_prefix('$').and_then(|path| path.split_once('/')) {
+        // `$values/…` starts at the top of another source, which is usually this repository.
+        Some((_, path)) => installer.find_path(path),
+        None if !source.text("chart").is_empty() => None,
+        None if path.starts_with('/') => installer.find_path(path),
+        None => installer.find_path(&format!("{}/{path}", source.text("path"))),
+    }
+}
+
+/// Replaces the variables of Argo CD's build environment. A name that begins another one must come after it.
+fn expand(text: &str, variables: &[(&str, String)]) -> String {
+    let mut text = text.to_owned();
+    for (name, value) in variables.iter().filter(|(_, value)| is_written(value)) {
+        text = text.replace(&format!("${{{name}}}"), value).replace(&format!("${name}"), value);
+    }
+    text
+}
+
 fn is_written(name: &str) -> bool {
     !name.is_empty() && !name.contains("{{")
-}
-
-fn has_parameter(value: &Value) -> bool {
-    match value {
-        Value::String(text) => text.contains("{{"),
-        Value::Array(items) => items.iter().any(has_parameter),
-        Value::Object(fields) => fields.values().any(has_parameter),
-        _ => false,
-    }
-}
-
-fn sign_of_parameters(value: &Value) -> Sign {
-    match value {
-        Value::String(text) => Sign::of_name(text),
-        Value::Array(items) => items.iter().map(sign_of_parameters).max().unwrap_or_default(),
-        Value::Object(fields) => fields.values().map(sign_of_parameters).max().unwrap_or_default(),
-        _ => Sign::Absent,
-    }
-}
-
-/// Replaces `{{name}}` and `{{ .name }}` by the parameters of one element. Other expressions stay.
-fn fill(template: &Value, element: &Value) -> Value {
-    match template {
-        Value::String(text) => Value::String(fill_text(text, element)),
-        Value::Array(items) => items.iter().map(|item| fill(item, element)).collect(),
-        Value::Object(fields) => fields.iter().map(|(key, value)| (key.clone(), fill(value, element))).collect(),
-        other => other.clone(),
-    }
-}
-
-fn fill_text(mut text: &str, element: &Value) -> String {
-    let mut filled = String::new();
-    while let Some((before, rest)) = text.split_once("{{")
-        && let Some((expression, after)) = rest.split_once("}}")
-    {
-        let name = expression.trim().trim_start_matches('.');
-        let value = element.get(name).or_else(|| element.pointer(&format!("/{}", name.replace('.', "/"))));
-        filled.push_str(before);
-        filled.push_str(&value.and_then(scalar).unwrap_or_else(|| ["{{", expression, "}}"].concat()));
-        text = after;
-    }
-    filled + text
 }

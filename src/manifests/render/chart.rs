@@ -1,14 +1,20 @@
 //! A Helm chart on disk or in a repository. Helm renders a copy, to which missing dependencies are added.
 
+use std::collections::BTreeSet;
 use std::fs;
+use std::io::Write as _;
 use std::path::Path;
 
+use serde_json::Value;
+
+use super::caveats::LeftOut;
 use super::layer::Layer;
 use super::obstacle::Obstacle;
 use super::paths::{Named, NotFound};
+use super::remote_chart::RemoteChart;
 use super::signs::Sign;
-use super::tools::{RemoteChart, Tools};
-use super::vetted_copy::{ChartFile, ChartFiles, Copier};
+use super::tools::Tools;
+use super::vetted_copy::{ChartFile, ChartFiles, Copier, create};
 use crate::manifests::files::CHART;
 
 /// Bounds a chain of dependencies.
@@ -16,7 +22,7 @@ const MAX_DEPTH: usize = 12;
 /// The entries that decide what a chart renders.
 const INPUTS: [&str; 5] = [CHART, "values.yaml", "templates", "charts", "files"];
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) enum ChartSource {
     Local(Chart),
     Remote(RemoteChart),
@@ -27,7 +33,7 @@ impl ChartSource {
     pub(super) fn folder(&self, tools: &Tools) -> Result<Named, Obstacle> {
         match self {
             Self::Local(chart) => Ok(chart.folder.clone()),
-            Self::Remote(chart) => tools.pull(chart),
+            Self::Remote(chart) => Ok(tools.pull(chart)?.folder),
         }
     }
 
@@ -35,8 +41,36 @@ impl ChartSource {
     pub(super) fn copy(&self, tools: &Tools, copier: &mut Copier, to: &Path) -> Result<(), Obstacle> {
         match self {
             Self::Local(chart) => chart.copy(tools, copier, to, MAX_DEPTH),
-            Self::Remote(chart) => copier.copy_chart(&tools.pull(chart)?, to),
+            Self::Remote(chart) => Chart::read(tools.pull(chart)?.folder).copy(tools, copier, to, MAX_DEPTH),
         }
+    }
+
+    pub(super) fn local(&self) -> Option<&Chart> {
+        if let Self::Local(chart) = self { Some(chart) } else { None }
+    }
+
+    pub(super) fn remote(&self) -> Option<&RemoteChart> {
+        if let Self::Remote(chart) = self { Some(chart) } else { None }
+    }
+
+    /// Lists the assumptions about the charts that stand in for this one and for its dependencies.
+    pub(super) fn list_assumptions(&self, tools: &Tools) -> Vec<String> {
+        let (mut assumptions, mut seen, mut waiting) = (Vec::new(), BTreeSet::new(), vec![self.clone()]);
+        while let Some(source) = waiting.pop() {
+            let chart = match source {
+                Self::Local(chart) => chart,
+                Self::Remote(remote) => {
+                    let Ok(pulled) = tools.pull(&remote) else { continue };
+                    assumptions.extend(pulled.assumption);
+                    Chart::read(pulled.folder)
+                }
+            };
+            if seen.insert(chart.folder.real.clone()) {
+                waiting.extend(chart.local_dependencies().into_iter().map(|folder| Self::Local(Chart::read(folder))));
+                waiting.extend(chart.remote_dependencies().cloned().map(Self::Remote));
+            }
+        }
+        assumptions
     }
 }
 
@@ -78,6 +112,21 @@ impl Chart {
         self.dependencies.iter().filter_map(|dependency| self.find_local(dependency).ok()).collect()
     }
 
+    /// Returns the dependencies that are in a repository, and not in `charts/`.
+    pub(super) fn remote_dependencies(&self) -> impl Iterator<Item = &RemoteChart> {
+        self.dependencies.iter().filter(|RemoteChart { name, repository, .. }| {
+            !repository.is_empty() && !repository.starts_with("file://") && !self.has_vendored(name)
+        })
+    }
+
+    /// Returns true if its templates may make releases, as Argo CD's app of apps does.
+    pub(super) fn may_install(&self) -> bool {
+        let templates = ChartFiles::list(&self.folder, &["templates"]).files;
+        let mut texts = templates.iter().filter_map(|template| template.file.read());
+        texts
+            .any(|text| text.contains("argoproj.io/v1") && text.contains("Application") || text.contains("HelmRelease"))
+    }
+
     fn find_local(&self, dependency: &RemoteChart) -> Result<Named, NotFound> {
         let folder = self.folder.find(dependency.repository.strip_prefix("file://").ok_or(NotFound::Absent)?)?;
         folder.find(CHART)?;
@@ -106,6 +155,7 @@ impl Chart {
     }
 
     fn copy(&self, tools: &Tools, copier: &mut Copier, to: &Path, depth: usize) -> Result<(), Obstacle> {
+        let mut pulled = Vec::new();
         for (index, dependency) in self.dependencies.iter().enumerate() {
             let RemoteChart { name, repository, .. } = dependency;
             if self.has_vendored(name) {
@@ -119,10 +169,28 @@ impl Chart {
                 Err(NotFound::Absent) if repository.is_empty() || repository.starts_with("file://") => {
                     return Err(Obstacle::Failed(format!("the dependency {name} does not exist")));
                 }
-                Err(NotFound::Absent) => copier.copy_chart(&tools.pull(dependency)?, &to)?,
+                Err(NotFound::Absent) => pulled.push((dependency, copy_remote(dependency, tools, copier, &to, depth)?)),
             }
         }
-        copier.copy_chart(&self.folder, to)
+        copier.copy_chart(&self.folder, to)?;
+        self.pin_versions(&pulled, to)
+    }
+
+    /// Makes the copy ask for the versions that it got. Helm gives its alias only to a dependency in the wanted range.
+    fn pin_versions(&self, pulled: &[(&RemoteChart, String)], to: &Path) -> Result<(), Obstacle> {
+        for name in [CHART, "requirements.yaml"].into_iter().filter(|_| !pulled.is_empty()) {
+            let Some(file) = self.folder.join(name).and_then(|file| Layer::of_file(&file).pop()) else { continue };
+            let mut fields = (*file.value).clone();
+            for written in fields.get_mut("dependencies").and_then(Value::as_array_mut).into_iter().flatten() {
+                let named = || pulled.iter().filter(|(chart, _)| written["name"] == chart.name);
+                let found = named().find(|(chart, _)| written["version"] == chart.version).or_else(|| named().next());
+                if let Some((_, version)) = found {
+                    written["version"] = version.as_str().into();
+                }
+            }
+            fs::write(to.join(name), fields.to_string())?;
+        }
+        Ok(())
     }
 
     /// Returns true if `charts/` holds a chart of this name, as a folder or an archive.
@@ -139,6 +207,28 @@ impl Chart {
             }
         }
         false
+    }
+}
+
+/// Copies a dependency, or an empty chart in its place, and returns the version of the copy.
+fn copy_remote(
+    dependency: &RemoteChart,
+    tools: &Tools,
+    copier: &mut Copier,
+    to: &Path,
+    depth: usize,
+) -> Result<String, Obstacle> {
+    match tools.pull(dependency) {
+        Ok(_) if depth == 0 => Err(Obstacle::Failed("its dependencies form a cycle".to_owned())),
+        Ok(pulled) => Chart::read(pulled.folder).copy(tools, copier, to, depth - 1).map(|()| pulled.version),
+        Err(obstacle @ Obstacle::Download(_)) if copier.may_leave_out => {
+            for (name, text) in LeftOut::make_empty_chart(&dependency.name, &dependency.title()) {
+                create(&to.join(name))?.write_all(text.as_bytes())?;
+            }
+            copier.left_out.push(obstacle);
+            Ok("0.0.0".to_owned())
+        }
+        Err(obstacle) => Err(obstacle),
     }
 }
 

@@ -1,15 +1,17 @@
 //! Reads Flux's HelmRelease, and the HelmChart of k3s, which has the same parts under other names.
 
+use std::path::Path;
 use std::sync::Arc;
 
 use serde_json::Value;
 
 use super::chart::ChartSource;
-use super::layer::Layer;
+use super::layer::{Layer, find};
 use super::obstacle::Obstacle;
+use super::paths::Named;
 use super::plan::{Plan, Values};
 use super::release::{Installer, Release};
-use super::tools::RemoteChart;
+use super::remote_chart::RemoteChart;
 
 /// Stands for a value from a Secret. The rules take it for unknown.
 const PLACEHOLDER: &str = "${FROM_SECRET}";
@@ -24,15 +26,18 @@ pub(super) fn read_helm_release(installer: &Installer) -> Release {
         None => ["spec/chart", "name", "path"].map(|key| object.text(&format!("spec/chart/{key}"))).concat(),
     };
     let source = reference.map(|(source, _)| source).transpose();
-    let plan = source.and_then(|source| plan_release(installer, source));
-    Release::new(&chart, object.below("spec/values").as_slice(), plan)
+    let found = source.and_then(|source| {
+        let template = source.and_then(|source| source.below("spec")).or_else(|| object.below("spec/chart/spec"));
+        let template = template.or_else(|| object.below("spec/chart"));
+        let template = template.ok_or_else(|| Obstacle::Unsupported("it names no chart".to_owned()))?;
+        Ok((find_chart(installer, &template)?, template))
+    });
+    let plan = found.clone().and_then(|(chart, template)| plan_release(installer, chart, &template));
+    Release::new(&chart, object.below("spec/values").as_slice(), plan).with_chart(found.ok().map(|(chart, _)| chart))
 }
 
-fn plan_release(installer: &Installer, source: Option<Layer>) -> Result<Plan, Obstacle> {
+fn plan_release(installer: &Installer, chart: ChartSource, template: &Layer) -> Result<Plan, Obstacle> {
     let object = &installer.object;
-    let template = source.and_then(|source| source.below("spec")).or_else(|| object.below("spec/chart/spec"));
-    let template = template.or_else(|| object.below("spec/chart"));
-    let template = template.ok_or_else(|| Obstacle::Unsupported("it names no chart".to_owned()))?;
     let (name, target) = (&installer.name.name, object.text("spec/targetNamespace"));
     let release = match object.text("spec/releaseName") {
         given if !given.is_empty() => given,
@@ -40,18 +45,23 @@ fn plan_release(installer: &Installer, source: Option<Layer>) -> Result<Plan, Ob
         _ => format!("{target}-{name}"),
     };
     let namespace = if target.is_empty() { &installer.name.namespace } else { &target };
-    let mut plan = Plan::new(find_chart(installer, &template)?, &release, namespace);
+    let mut plan = Plan::new(chart, &release, namespace);
     let is_optional = template.text("ignoreMissingValuesFiles") == "true";
-    for file in template.items("valuesFiles") {
+    for file in template.below("valuesFile").into_iter().chain(template.items("valuesFiles")) {
+        plan.replaces_defaults = true;
         let path = file.value.as_str().unwrap_or_default();
         // In a git repository the path starts at the top.
         let local = plan.local_chart().and_then(|_| installer.find_path(path));
         plan.values.push(local.map_or_else(|| Values::InChart(path.to_owned(), is_optional), Values::File));
     }
     for reference in object.items("spec/valuesFrom") {
-        plan.values.extend(read_values_from(installer, &reference)?);
+        add_values_from(&mut plan, installer, &reference)?;
     }
     plan.values.extend(object.below("spec/values").map(Values::Inline));
+    drop_overridden(&mut plan.values);
+    if object.below("spec/commonMetadata").is_some() {
+        plan.caveats.notes.push("its `commonMetadata` is not applied".to_owned());
+    }
     for renderer in object.items("spec/postRenderers") {
         // Anything else could name a file to fetch.
         let is_inline = renderer.items("kustomize/patches").iter().all(is_inline_patch);
@@ -85,8 +95,13 @@ fn find_chart(installer: &Installer, spec: &Layer) -> Result<ChartSource, Obstac
         let mut repository = format!("{}{}", spec.text("url"), spec.text("repository"));
         let versions = ["ref/semver", "ref/tag", "version"].map(|key| spec.text(key));
         let mut version = versions.into_iter().find(|version| !version.is_empty()).unwrap_or_default();
-        if !spec.text("ref/digest").is_empty() {
-            (repository, version) = (format!("{repository}@{}", spec.text("ref/digest")), String::new());
+        let digest = spec.text("ref/digest");
+        if !digest.is_empty() {
+            repository = format!("{repository}@{digest}");
+        }
+        // An OCIRepository without `ref` follows the tag `latest`.
+        if version.is_empty() && !spec.text("url").is_empty() {
+            version = if digest.is_empty() { "latest".to_owned() } else { "by its digest".to_owned() };
         }
         let is_plain_http = spec.text("insecure") == "true";
         return Ok(ChartSource::Remote(RemoteChart { repository, name: spec.text("name"), version, is_plain_http }));
@@ -94,36 +109,87 @@ fn find_chart(installer: &Installer, spec: &Layer) -> Result<ChartSource, Obstac
     if reference.text("kind") != "HelmRepository" {
         return installer.find_chart(&spec.text("chart"));
     }
-    let source = find_referenced(installer, &reference)?;
-    Ok(ChartSource::Remote(RemoteChart {
-        repository: source.text("spec/url"),
-        name: spec.text("chart"),
-        version: spec.text("version"),
-        is_plain_http: source.text("spec/insecure") == "true",
+    let (name, version) = (spec.text("chart"), spec.text("version"));
+    Ok(ChartSource::Remote(match find_referenced(installer, &reference) {
+        Ok(source) => {
+            let is_plain_http = source.text("spec/insecure") == "true";
+            RemoteChart { repository: source.text("spec/url"), name, version, is_plain_http }
+        }
+        Err(_) => RemoteChart::of_unread_source(&format!("HelmRepository {}", reference.text("name")), name, version),
     }))
 }
 
-/// Reads one entry of `valuesFrom`. Secrets are never read.
-fn read_values_from(installer: &Installer, reference: &Layer) -> Result<Option<Values>, Obstacle> {
+/// Adds one entry of `valuesFrom`. Secrets are never read.
+fn add_values_from(plan: &mut Plan, installer: &Installer, reference: &Layer) -> Result<(), Obstacle> {
     let (kind, name, target) = (reference.text("kind"), reference.text("name"), reference.text("targetPath"));
     let key = Some(reference.text("valuesKey")).filter(|key| !key.is_empty()).unwrap_or_else(|| "values.yaml".into());
-    let config_map = (kind == "ConfigMap").then(|| installer.find(&kind, "", &name)).flatten();
-    match config_map.and_then(|found| found.below_keys(&["data".to_owned(), key])) {
-        Some(values) if target.is_empty() => Ok(Some(Values::Inline(values))),
-        Some(value) => Ok(Some(Values::assignment(&target, value, false))),
-        None if !target.is_empty() => {
-            Ok(Some(Values::assignment(&target, Layer::new(Arc::new(Value::from(PLACEHOLDER)), None), true)))
+    let is_config_map = kind == "ConfigMap";
+    let config_map = is_config_map.then(|| installer.find(&kind, "", &name)).flatten();
+    let generated = (is_config_map && config_map.is_none()).then(|| installer.find_generated(&name, &key)).flatten();
+    let unwritten = |text: &str| Layer::new(Arc::new(Value::from(text)), None);
+    let is_optional = reference.text("optional") == "true";
+    let values = match (config_map.as_ref().and_then(|found| found.below_keys(&["data".to_owned(), key])), generated) {
+        (Some(values), _) if target.is_empty() => Values::Inline(values),
+        (Some(value), _) => assign(&target, value),
+        (None, Some(file)) if target.is_empty() => Values::File(file),
+        (None, Some(file)) => assign(&target, unwritten(file.read().unwrap_or_default().trim_end())),
+        (None, None) if is_optional && config_map.is_some() => return Ok(()),
+        (None, None) if !target.is_empty() => Values::assignment(&target, unwritten(PLACEHOLDER), true),
+        (None, None) if is_optional && !is_among_files(installer, &kind, &name) => {
+            plan.caveats.assumptions.push(format!("that the optional {kind} {name} does not exist"));
+            return Ok(());
         }
-        None if reference.text("optional") == "true" => Ok(None),
-        None => Err(Obstacle::Unsupported(format!("its values come from {kind} {name}, which was not read"))),
+        (None, None) => {
+            return Err(Obstacle::Unsupported(format!("its values come from {kind} {name}, which was not read")));
+        }
+    };
+    plan.values.push(values);
+    Ok(())
+}
+
+/// Returns true if an object is in a rendering, or in the release's own file. Plain sets keep no Secrets.
+fn is_among_files(installer: &Installer, kind: &str, name: &str) -> bool {
+    let file = Named::new(Path::new(&*installer.location.file), installer.boundary);
+    let mut objects = file.iter().flat_map(Layer::of_file);
+    objects.any(|object| object.text("kind") == kind && object.text("metadata/name") == name)
+        || installer.find(kind, "", name).is_some()
+}
+
+/// Makes the assignment of a `targetPath`. Flux takes the quotes off a value, which is then a string.
+fn assign(target: &str, value: Layer) -> Values {
+    let text = value.value.as_str().unwrap_or_default();
+    match ['\'', '"'].into_iter().find_map(|quote| text.strip_prefix(quote)?.strip_suffix(quote)) {
+        Some(bare) => Values::assignment(target, value.with_value(Value::from(bare)), true),
+        None => Values::assignment(target, value, false),
+    }
+}
+
+/// Removes the assignments that later values replace. Helm would let them win over every file.
+fn drop_overridden(values: &mut Vec<Values>) {
+    let mut later: Vec<Layer> = Vec::new();
+    let has_assignments = values.iter().any(|one| matches!(one, Values::Set(..)));
+    for index in (0..values.len()).rev().filter(|_| has_assignments) {
+        match values.get(index) {
+            Some(Values::Set(_, _, set)) if later.iter().any(|layer| find(&layer.value, &set.target).is_some()) => {
+                values.remove(index);
+            }
+            Some(Values::Inline(layer)) => later.extend(layer.embedded().into_iter().chain([layer.clone()])),
+            Some(Values::File(file)) => later.extend(Layer::of_file(file)),
+            _ => {}
+        }
     }
 }
 
 pub(super) fn read_k3s_chart(installer: &Installer) -> Release {
     let object = &installer.object;
     let (chart, repository) = (object.text("spec/chart"), object.text("spec/repo"));
-    let values: Vec<Layer> = ["spec/valuesContent", "spec/values"].iter().filter_map(|key| object.below(key)).collect();
-    if object.below("spec/valuesSecrets").is_some() || (repository.is_empty() && !chart.contains("://")) {
+    // A HelmChartConfig of the same name overrides the values.
+    let config = installer.find("HelmChartConfig", "", &installer.name.name);
+    let holders = || std::iter::once(object).chain(&config);
+    let values: Vec<Layer> =
+        holders().flat_map(|it| [it.below("spec/valuesContent"), it.below("spec/values")]).flatten().collect();
+    if holders().any(|it| it.below("spec/valuesSecrets").is_some()) || (repository.is_empty() && !chart.contains("://"))
+    {
         let why = "its chart or values are only in the cluster".to_owned();
         return Release::new(&chart, &values, Err(Obstacle::Unsupported(why)));
     }

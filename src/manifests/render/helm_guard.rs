@@ -11,6 +11,8 @@ use super::confine::{find_program, spawn_offline};
 
 /// The variable that makes this program the guard. It names the temporary folder of the run.
 pub(super) const GUARD: &str = "PLIMSOLL_HELM_GUARD";
+/// The variable with the options that describe the cluster, one a line.
+pub(super) const CAPABILITIES: &str = "PLIMSOLL_HELM_CAPABILITIES";
 /// The arguments that every rendering begins with. Validation fetches the schemas that values.schema.json refers to.
 pub(super) const TEMPLATE: [&str; 2] = ["template", "--skip-schema-validation"];
 
@@ -38,7 +40,10 @@ fn run(arguments: &[String], scratch: &Path) -> Result<ExitCode, String> {
         _ => return Err("Helm is only run for a chart that is already there".to_owned()),
     };
     let mut command = Command::new(find_program("helm").ok_or("helm was not found on PATH")?);
-    command.args(TEMPLATE).args(vetted).env("HELM_PLUGINS", scratch.join("no-plugins"));
+    let capabilities = std::env::var(CAPABILITIES).unwrap_or_default();
+    let capabilities =
+        capabilities.lines().filter(|line| line.split_once('=').is_some_and(|it| WITH_VALUE.contains(&it.0)));
+    command.args(TEMPLATE).args(capabilities).args(vetted).env("HELM_PLUGINS", scratch.join("no-plugins"));
     match spawn_offline(&mut command, scratch, &[]).and_then(|mut helm| helm.wait()) {
         Ok(status) => Ok(ExitCode::from(u8::from(!status.success()))),
         Err(error) => Err(format!("helm can't be started: {error}")),

@@ -11,7 +11,7 @@ use super::chart::{Chart, ChartSource};
 use super::layer::{Layer, scalar};
 use super::obstacle::{Obstacle, hide_quoted};
 use super::paths::{Named, NotFound, normalize};
-use super::tools::RemoteChart;
+use super::remote_chart::RemoteChart;
 use crate::manifests::boundary::join_by_text;
 use crate::manifests::files::KUSTOMIZATIONS;
 use crate::yaml::read_documents;
@@ -83,7 +83,7 @@ pub(super) struct Scan {
     pub(super) inputs: Vec<Input>,
     /// The charts of `helmCharts` that are on disk.
     pub(super) charts: Vec<Named>,
-    /// The remote bases, files and charts.
+    /// The remote bases and files.
     pub(super) remote: Vec<String>,
     /// The resources that don't exist.
     pub(super) missing: Vec<String>,
@@ -328,7 +328,6 @@ impl Scan {
                 return self.refuse(Obstacle::Failed(format!("the chart {path} does not exist, and has no repo")));
             }
             Err(NotFound::Absent) => {
-                self.remote.push(format!("chart {name} {version}").trim().to_owned());
                 // The values may be a file of the download.
                 if let Some(file) = take_text(chart, "valuesfile") {
                     chart.insert("valuesFile".to_owned(), file.replacen(&path, &own_path, 1).into());

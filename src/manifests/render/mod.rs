@@ -4,9 +4,14 @@
 //! `sources` finds what can be rendered, `project` renders it, `origin` traces. The files are not trusted: `paths` keeps
 //! to the boundary, `tools` run on a `vetted_copy` under `confine`, and Kustomize reaches Helm through `helm_guard`.
 
+mod application_set;
+mod archive;
 mod argo;
+mod capabilities;
+mod caveats;
 mod chart;
 mod confine;
+mod file_pattern;
 mod flux;
 mod helm_guard;
 mod kustomization;
@@ -20,15 +25,20 @@ mod paths;
 mod plan;
 mod project;
 mod release;
+mod remote_chart;
 mod signs;
 mod sources;
+mod store;
 mod tools;
 mod unrendered;
+mod version;
 mod vetted_copy;
 
+pub(crate) use self::capabilities::Capabilities;
 pub(crate) use self::helm_guard::answer_as_helm;
 pub(super) use self::origin::Origin;
 pub(crate) use self::paths::normalize;
 pub(crate) use self::project::{ChartValues, Project, RenderOptions};
 pub(super) use self::signs::describes_release;
 pub(crate) use self::sources::{Sources, find_sources, list_sources};
+pub(crate) use self::store::ChartStore;

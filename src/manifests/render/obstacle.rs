@@ -6,6 +6,8 @@ use std::path::Path;
 use regex::Regex;
 
 const MAX_MESSAGE: usize = 300;
+/// Begins Helm's error for a template that calls `required` or `fail`.
+pub(super) const CHART_REFUSES: &str = "execution error at (";
 /// The parts of a tool's error that may quote a Secret or a password, with their replacements.
 const QUOTED: [(&str, &str); 4] = [
     ("`[^`]*\n[^`]*`", "`…`"),
@@ -64,6 +66,8 @@ pub(super) fn summarize(stderr: &str) -> String {
     let line = error.split_whitespace().collect::<Vec<_>>().join(" ");
     match line.chars().count().saturating_sub(MAX_MESSAGE) {
         0 => line,
+        // A chart's own message says first what it lacks.
+        _ if line.starts_with(CHART_REFUSES) => format!("{}…", line.chars().take(MAX_MESSAGE).collect::<String>()),
         excess => format!("…{}", line.chars().skip(excess).collect::<String>()),
     }
 }

@@ -3,7 +3,7 @@
 use std::io::Write as _;
 use std::path::{Component, Path, PathBuf};
 
-use super::chart::Chart;
+use super::chart::{Chart, ChartSource};
 use super::kustomization::{Input, Role, Scan};
 use super::layer::Layer;
 use super::obstacle::{Obstacle, hide_quoted};
@@ -47,6 +47,9 @@ impl Overlay {
         let has_unread = !remote.is_empty() || !missing.is_empty() || matches!(refusal, Some(Obstacle::Outside(_)));
         if has_unread || !charts.is_empty() {
             sign = sign.max(Sign::Faint);
+        }
+        for chart in self.scan.copy.charts.values().filter_map(ChartSource::remote) {
+            sign = sign.max(Sign::of_name(&chart.name)).max(Sign::Faint);
         }
         for text in inputs.iter().filter_map(|input| input.file.read()) {
             sign = sign.max(Sign::of_text(&text));

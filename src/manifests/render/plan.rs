@@ -1,15 +1,18 @@
 //! One run of `helm template`: a chart, a release name and values.
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
+use super::capabilities::Capabilities;
+use super::caveats::Caveats;
 use super::chart::{Chart, ChartSource};
 use super::helm_guard::name_values;
 use super::layer::{Layer, scalar};
-use super::obstacle::Obstacle;
+use super::obstacle::{CHART_REFUSES, Obstacle};
 use super::origin::Origin;
 use super::paths::Named;
 use super::signs::Sign;
@@ -39,19 +42,33 @@ pub(super) struct Plan {
     pub(super) values: Vec<Values>,
     /// Flux's post-renderers: each is the `patches` and `images` of a kustomization.
     pub(super) post_renderers: Vec<Layer>,
+    /// True if the values files take the place of the chart's `values.yaml`, as Flux's do.
+    pub(super) replaces_defaults: bool,
+    pub(super) capabilities: Capabilities,
+    /// The placeholders in the values, each with the name of the parameter that it stands for.
+    pub(super) placeholders: BTreeMap<String, String>,
+    /// Those that are known before rendering.
+    pub(super) caveats: Caveats,
 }
 
 impl Plan {
     pub(super) fn new(chart: ChartSource, release: &str, namespace: &str) -> Self {
         let namespace = if namespace.is_empty() { "default" } else { namespace }.to_owned();
-        Self { chart, release: to_release_name(release), namespace, values: Vec::new(), post_renderers: Vec::new() }
+        Self {
+            chart,
+            release: to_release_name(release),
+            namespace,
+            values: Vec::new(),
+            post_renderers: Vec::new(),
+            replaces_defaults: false,
+            capabilities: Capabilities::default(),
+            placeholders: BTreeMap::new(),
+            caveats: Caveats::default(),
+        }
     }
 
     pub(super) fn local_chart(&self) -> Option<&Chart> {
-        match &self.chart {
-            ChartSource::Local(chart) => Some(chart),
-            ChartSource::Remote(_) => None,
-        }
+        self.chart.local()
     }
 
     /// Guesses from the user's own chart and values files whether the rendering holds Redis.
@@ -71,9 +88,11 @@ impl Plan {
             for layer in layers {
                 sign = sign.max(Sign::of_values(&layer.value));
                 // A generic chart may take its image under any key.
-                if self.local_chart().is_some() {
-                    sign = sign.max(Sign::of_text(&layer.value.to_string()).min(Sign::Mention));
-                }
+                sign = sign.max(match Sign::of_text(&layer.value.to_string()) {
+                    of_text if self.local_chart().is_some() => of_text.min(Sign::Mention),
+                    Sign::Server => Sign::Faint,
+                    _ => Sign::Absent,
+                });
             }
         }
         sign
@@ -98,12 +117,52 @@ impl Plan {
         inputs
     }
 
+    /// Returns a text that is equal for two plans only if they render the same.
+    pub(super) fn identify(&self) -> String {
+        let mut parts = vec![self.release.clone(), self.namespace.clone(), self.replaces_defaults.to_string()];
+        parts.push(match &self.chart {
+            ChartSource::Local(chart) => chart.folder.real.display().to_string(),
+            ChartSource::Remote(chart) => format!("{chart:?}"),
+        });
+        parts.extend(self.capabilities.arguments());
+        parts.extend(self.values.iter().map(|values| match values {
+            Values::File(file) => format!("file {}", file.real.display()),
+            Values::InChart(path, is_optional) => format!("in chart {is_optional} {path}"),
+            Values::Inline(layer) => format!("inline {}", layer.value),
+            Values::Set(assignment, is_string, _) => format!("set {is_string} {assignment}"),
+        }));
+        parts.extend(self.post_renderers.iter().map(|renderer| renderer.value.to_string()));
+        Value::from(parts).to_string()
+    }
+
+    /// Lists the ways in which its rendering may differ from the cluster's.
+    pub(super) fn list_caveats(&self, tools: &Tools, rendering: &str) -> Caveats {
+        let mut caveats = self.caveats.clone();
+        caveats.assumptions.extend(self.chart.list_assumptions(tools));
+        // A chart may have tested the others, or computed with them. It only encodes a password.
+        let is_secret = |name: &str| ["PASS", "SECRET", "TOKEN"].iter().any(|word| name.contains(word));
+        let hidden = self.placeholders.iter().filter(|(name, _)| !rendering.contains(*name) && !is_secret(name));
+        let names: Vec<&str> = hidden.map(|(_, parameter)| parameter.as_str()).collect();
+        if !names.is_empty() {
+            caveats.assumptions.push(format!("that Argo CD's value for {} changes nothing", names.join(", ")));
+        }
+        caveats
+    }
+
+    /// Renders the chart. Dependencies that must be downloaded are left out, and the text names them.
     pub(super) fn render(&self, tools: &Tools) -> Result<String, Obstacle> {
         let temporary = tools.new_folder()?;
         let (scratch, copy) = (temporary.path(), temporary.path().join("chart"));
-        self.chart.copy(tools, &mut Copier::default(), &copy)?;
+        let mut copier = Copier::default();
+        // Kustomize drops the comments that name them.
+        copier.may_leave_out = self.post_renderers.is_empty();
+        self.chart.copy(tools, &mut copier, &copy)?;
         let folder = self.chart.folder(tools)?;
         let mut arguments: Vec<OsString> = vec![format!("--namespace={}", self.namespace).into()];
+        arguments.extend(self.capabilities.arguments().into_iter().map(OsString::from));
+        if self.replaces_defaults {
+            fs::write(copy.join("values.yaml"), "")?;
+        }
         for (index, values) in self.values.iter().enumerate() {
             let text = match values {
                 Values::Set(assignment, is_string, _) => {
@@ -122,8 +181,9 @@ impl Plan {
             arguments.push(name_values(&file));
         }
         arguments.extend(["--".into(), self.release.as_str().into(), copy.into()]);
-        let mut text =
-            tools.helm_template(&arguments).map_err(|obstacle| self.name_files(obstacle, scratch, &folder))?;
+        let mut text = tools.helm_template(&arguments).map_err(|obstacle| {
+            self.explain(tools, self.name_files(obstacle, scratch, &folder), copier.left_out.first())
+        })?;
         for renderer in &self.post_renderers {
             let mut kustomization = json!({"resources": ["rendered.yaml"]});
             for field in ["patches", "images"] {
@@ -139,6 +199,23 @@ impl Plan {
             })?;
         }
         Ok(text)
+    }
+
+    /// Blames an error of Helm on the part that was not the real one, if there is such a part.
+    fn explain(&self, tools: &Tools, obstacle: Obstacle, left_out: Option<&Obstacle>) -> Obstacle {
+        let Obstacle::Failed(error) = &obstacle else { return obstacle };
+        if let Some(left_out) = left_out.filter(|_| !error.contains(CHART_REFUSES) && !error.contains("kubeVersion")) {
+            return left_out.clone();
+        }
+        if let Some(assumption) = self.chart.list_assumptions(tools).first() {
+            return Obstacle::Download(format!("assuming {assumption} failed ({error}), so that chart"));
+        }
+        if !self.placeholders.is_empty() {
+            return Obstacle::Unsupported(format!(
+                "its template is filled in by Argo CD, and placeholders fail: {error}"
+            ));
+        }
+        obstacle
     }
 
     /// Replaces the names of temporary copies in an error.
@@ -169,7 +246,7 @@ impl Plan {
                 Values::InChart(path, _) => files.extend(read_in_chart(origin.chart.as_ref(), path)),
             }
         }
-        files.extend(read_in_chart(origin.chart.as_ref(), "values.yaml"));
+        files.extend(read_in_chart(origin.chart.as_ref().filter(|_| !self.replaces_defaults), "values.yaml"));
         origin.values.extend(files);
         origin
     }

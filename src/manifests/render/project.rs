@@ -1,23 +1,28 @@
 //! Reads the plain manifests of a run and renders the rest. Each rendering is a set of its own, since two overlays may
 //! give one name to different objects.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::capabilities::Capabilities;
+use super::caveats::{Caveats, LeftOut};
 use super::chart::{Chart, ChartSource};
-use super::obstacle::Obstacle;
+use super::kustomization::Role;
+use super::obstacle::{CHART_REFUSES, Obstacle};
 use super::origin::layer_of;
 use super::overlay::Overlay;
 use super::patches::Patches;
 use super::paths::Named;
 use super::plan::{Plan, Values};
 use super::release::{Installer, Release};
+use super::remote_chart::RemoteChart;
 use super::signs::Sign;
 use super::sources::{Sources, list_resources};
+use super::store::ChartStore;
 use super::tools::Tools;
 use super::unrendered::{Gaps, Unrendered};
-use super::{argo, flux};
+use super::{application_set, argo, flux};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::boundary::Boundary;
 use crate::manifests::document::Document;
@@ -27,6 +32,7 @@ use crate::yaml::{Location, Position, Span};
 
 /// The levels of releases that other releases install, as in Argo CD's app of apps.
 const MAX_NESTING: usize = 4;
+const CHART_TITLE: &str = "the chart";
 const INSTALLERS: [&str; 4] = ["HelmRelease", "HelmChart", "Application", "ApplicationSet"];
 
 /// The values that a chart is rendered with.
@@ -37,6 +43,7 @@ pub(crate) struct ChartValues {
     pub(crate) set: Vec<String>,
     pub(crate) release: Option<String>,
     pub(crate) namespace: Option<String>,
+    pub(crate) capabilities: Capabilities,
 }
 
 #[derive(Debug, Default)]
@@ -45,6 +52,9 @@ pub(crate) struct RenderOptions {
     pub(crate) namespace: Option<String>,
     pub(crate) boundary: Boundary,
     pub(crate) allows_download: bool,
+    pub(crate) store: ChartStore,
+    /// The canonical folders whose charts are only there for releases and dependencies.
+    pub(crate) vendored: Vec<PathBuf>,
     /// True if no program may be started.
     pub(crate) is_off: bool,
     /// From the command line, for every chart.
@@ -56,6 +66,10 @@ pub(crate) struct RenderOptions {
 }
 
 impl RenderOptions {
+    pub(super) fn tools(&self) -> Tools {
+        Tools::new(self.allows_download, self.store.clone(), self.typed.capabilities.clone())
+    }
+
     /// Returns true if a file, or anything in a folder, counts as changed.
     pub(crate) fn is_changed(&self, path: &Path) -> bool {
         let Some(changed) = &self.changed else { return true };
@@ -86,22 +100,23 @@ impl Project {
         plain.absent = absent;
         let mut run = Run {
             options,
-            tools: Tools::new(options.allows_download),
+            tools: options.tools(),
             plain,
             renderings: Vec::new(),
             unrendered: Vec::new(),
             installed: BTreeSet::new(),
             installers: HashSet::new(),
+            unbuilt: list_kustomizations(unrelated.iter().map(|(overlay, _)| *overlay)),
+            texts: BTreeMap::new(),
         };
         run.build_overlays(&related);
         // Releases come first: a chart that one installs is not rendered with its defaults too.
-        let mut next = run.renderings.len() + 1;
-        run.render_releases(0);
-        run.render_charts(&charts);
-        for _ in 0..MAX_NESTING {
-            let first = std::mem::replace(&mut next, run.renderings.len() + 1);
-            run.render_releases(first);
-        }
+        let next = run.render_nested(0);
+        let (installing, others): (Vec<Chart>, Vec<Chart>) = charts.into_iter().partition(Chart::may_install);
+        run.render_installing(&installing);
+        let next = run.render_nested(next);
+        run.render(run.list_jobs(&others));
+        run.render_nested(next);
         let sets = std::iter::once(&run.plain).chain(run.renderings.iter().map(|(set, _)| set));
         let patches = Patches::read(sets, &options.boundary);
         let affected = run.renderings.into_iter().filter(|(_, is_affected)| *is_affected);
@@ -141,13 +156,21 @@ struct Run<'a> {
     installed: BTreeSet<PathBuf>,
     /// The releases of earlier levels: an app of apps may list itself.
     installers: HashSet<ObjectRef>,
+    /// The kustomizations that are not built, and may still generate the values of a release.
+    unbuilt: Vec<Named>,
+    /// The output of Helm for each plan so far.
+    texts: BTreeMap<String, Result<String, Obstacle>>,
 }
 
 impl Run<'_> {
     fn build_overlays(&mut self, overlays: &[(&Overlay, Sign)]) {
         let (tools, namespace) = (&self.tools, self.options.namespace.as_deref());
         let built = map_in_batches(overlays, 1, |(overlay, _)| {
-            overlay.build(tools).map(|text| ManifestSet::of_rendering(&text, overlay.origin(), namespace))
+            let mut set = ManifestSet::of_rendering(&overlay.build(tools)?, overlay.origin(), namespace);
+            let assumptions =
+                overlay.scan.copy.charts.values().flat_map(|chart| chart.list_assumptions(tools)).collect();
+            Caveats { assumptions, notes: Vec::new() }.add_to(&mut set, "the overlay", &overlay.file.start());
+            Ok(set)
         });
         for ((overlay, sign), result) in overlays.iter().zip(built) {
             let mut inputs = overlay.scan.inputs.iter().map(|input| &input.file).chain(&overlay.scan.charts);
@@ -163,6 +186,16 @@ impl Run<'_> {
         }
     }
 
+    /// Renders the releases in the sets from `first` on, and those that they install. Returns the number of the next set.
+    fn render_nested(&mut self, mut first: usize) -> usize {
+        for _ in 0..=MAX_NESTING {
+            let next = self.renderings.len() + 1;
+            self.render_releases(first);
+            first = next;
+        }
+        first
+    }
+
     /// Renders the releases in the sets from `first` on. The plain set is number 0.
     fn render_releases(&mut self, first: usize) {
         let rendered = self.renderings.iter().map(|(set, is_affected)| (set, *is_affected));
@@ -174,8 +207,8 @@ impl Run<'_> {
                 let nearest: Vec<&ManifestSet> =
                     std::iter::once(*set).chain(sets.iter().map(|(set, _)| *set)).collect();
                 names.push(document.name.clone());
-                for job in read_releases(document, set, &nearest, &self.options.boundary) {
-                    let chart = job.release.plan.as_ref().ok().and_then(Plan::local_chart);
+                for job in self.read_releases(document, set, &nearest) {
+                    let chart = job.release.chart.as_ref().and_then(ChartSource::local);
                     self.installed.extend(chart.map(|chart| chart.folder.real.clone()));
                     if *is_affected || is_changed(self.options, &job) {
                         jobs.push(job);
@@ -187,7 +220,34 @@ impl Run<'_> {
         self.render(jobs);
     }
 
-    fn render_charts(&mut self, charts: &[Chart]) {
+    /// Renders charts that may make releases. One that another of them installs is left to that release.
+    fn render_installing(&mut self, charts: &[Chart]) {
+        let mut jobs = self.list_jobs(charts);
+        for job in &mut jobs {
+            job.release.sign = job.release.sign.max(Sign::Faint);
+        }
+        if jobs.len() > 1 {
+            self.run_helm(&jobs);
+            let mut installed = BTreeSet::new();
+            for job in &jobs {
+                let own = folder_of_job(job);
+                let Some(Ok(set)) = own.filter(|own| !installed.contains(*own)).map(|_| self.read_rendering(job))
+                else {
+                    continue;
+                };
+                for document in INSTALLERS.iter().flat_map(|kind| set.documents_of_kind(kind)) {
+                    let releases = self.read_releases(document, &set, &[&set, &self.plain]);
+                    installed.extend(releases.iter().filter_map(folder_of_job).filter(|it| Some(*it) != own).cloned());
+                }
+            }
+            self.installed.extend(installed);
+            let wanted: Vec<PathBuf> = self.list_jobs(charts).iter().filter_map(folder_of_job).cloned().collect();
+            jobs.retain(|job| folder_of_job(job).is_some_and(|folder| wanted.contains(folder)));
+        }
+        self.render(jobs);
+    }
+
+    fn list_jobs(&self, charts: &[Chart]) -> Vec<Job> {
         let mut jobs = Vec::new();
         for chart in charts.iter().filter(|chart| !chart.is_library) {
             for values in self.list_values(chart) {
@@ -197,12 +257,13 @@ impl Run<'_> {
                 let files = values.files.iter().filter_map(|file| Named::new(file, &self.options.boundary));
                 plan.values.extend(files.map(Values::File));
                 plan.values.extend(values.set.iter().map(|assignment| Values::of_flag(assignment)));
+                plan.capabilities = values.capabilities;
                 let release = Release::new("", &[], Ok(plan));
-                jobs.push(Job { title: "the chart".to_owned(), location: chart.file().start(), release });
+                jobs.push(Job { title: CHART_TITLE.to_owned(), location: chart.file().start(), release });
             }
         }
         jobs.retain(|job| is_changed(self.options, job));
-        self.render(jobs);
+        jobs
     }
 
     /// Lists the sets of values that a chart is rendered with. `--values` replaces the settings; `--set` adds to them.
@@ -210,6 +271,9 @@ impl Run<'_> {
         let typed = &self.options.typed;
         let written = self.options.charts.iter().filter(|(folder, _)| *folder == chart.folder.real);
         let mut all: Vec<ChartValues> = written.map(|(_, values)| values.clone()).collect();
+        if all.is_empty() && self.options.vendored.iter().any(|folder| chart.folder.real.starts_with(folder)) {
+            return all;
+        }
         let is_installed = self.installed.contains(&chart.folder.real);
         if !typed.files.is_empty() || (all.is_empty() && (!is_installed || !typed.set.is_empty())) {
             all = vec![ChartValues { files: typed.files.clone(), ..ChartValues::default() }];
@@ -223,28 +287,120 @@ impl Run<'_> {
     }
 
     fn render(&mut self, mut jobs: Vec<Job>) {
-        // Only a download can show that somebody else's chart holds no Redis.
-        jobs.retain(|job| job.release.sign > Sign::Absent || (is_external(job) && self.options.allows_download));
-        let (tools, is_off) = (&self.tools, self.options.is_off);
-        let rendered = map_in_batches(&jobs, 1, |job| -> Result<ManifestSet, Obstacle> {
-            let plan = job.release.plan.as_ref().map_err(Obstacle::clone)?;
-            if is_off {
-                return Err(Obstacle::Unsupported("rendering is turned off".to_owned()));
-            }
-            let text = plan.render(tools)?;
-            Ok(ManifestSet::of_rendering(&text, plan.origin(job.location.clone()), Some(&plan.namespace)))
-        });
+        self.add_signs_of_remote_charts(&mut jobs);
+        jobs.retain(|job| job.release.sign > Sign::Absent);
+        self.run_helm(&jobs);
+        let rendered = map_in_batches(&jobs, 1, |job| self.read_rendering(job));
         for (job, result) in jobs.into_iter().zip(rendered) {
-            match result {
-                Ok(set) => self.renderings.push((set, true)),
-                Err(obstacle) => {
-                    let (is_external, sign) = (is_off || is_external(&job), job.release.sign);
-                    let Job { title, location, .. } = job;
-                    self.unrendered.push(Unrendered { title, location, sign, obstacle, is_external });
+            let (is_external, mut sign) = (self.options.is_off || is_external(&job), job.release.sign);
+            let obstacle = match result {
+                Ok(set) => {
+                    self.renderings.push((set, true));
+                    // The rest is judged, but a dependency that was left out may be a Redis too.
+                    let left_out = self.text_of(&job).map(|text| LeftOut::list(text)).unwrap_or_default();
+                    let Some(first) = left_out.first().filter(|first| first.sign == Sign::Server) else { continue };
+                    sign = first.sign;
+                    Obstacle::Download(format!("chart {}", first.title))
                 }
-            }
+                Err(obstacle) => advise(obstacle, &job),
+            };
+            let Job { title, location, .. } = job;
+            self.unrendered.push(Unrendered { title, location, sign, obstacle, is_external });
         }
     }
+
+    /// Raises the signs of the jobs whose chart, or one of its dependencies, is at hand and bundles a Redis.
+    fn add_signs_of_remote_charts(&self, jobs: &mut [Job]) {
+        let is_open = |job: &&mut Job| job.release.sign < Sign::Mention && !self.options.is_off;
+        let mut open: Vec<&mut Job> = jobs.iter_mut().filter(is_open).collect();
+        let charts: BTreeSet<RemoteChart> = open.iter().flat_map(|job| list_remote_charts(job)).collect();
+        let charts: Vec<RemoteChart> = charts.into_iter().collect();
+        let signs = map_in_batches(&charts, 1, |chart| match self.tools.pull(chart) {
+            Ok(pulled) if Chart::read(pulled.folder.clone()).sign() == Sign::Server => Sign::Mention,
+            // Only a rendering shows that it has no Redis, or reports the failed download.
+            Ok(_) | Err(Obstacle::Failed(_)) if self.options.allows_download => Sign::Faint,
+            _ => Sign::Absent,
+        });
+        let signs: BTreeMap<&RemoteChart, Sign> = charts.iter().zip(signs).collect();
+        for job in &mut open {
+            let own = list_remote_charts(job).iter().filter_map(|chart| signs.get(chart).copied()).max();
+            job.release.sign = job.release.sign.max(own.unwrap_or_default());
+        }
+    }
+
+    /// Renders the plans that no earlier job had, side by side.
+    fn run_helm(&mut self, jobs: &[Job]) {
+        let plans = jobs.iter().filter_map(|job| job.release.plan.as_ref().ok()).filter(|_| !self.options.is_off);
+        let mut plans: BTreeMap<String, &Plan> = plans.map(|plan| (plan.identify(), plan)).collect();
+        plans.retain(|key, _| !self.texts.contains_key(key));
+        let plans: Vec<(String, &Plan)> = plans.into_iter().collect();
+        let tools = &self.tools;
+        self.texts.extend(map_in_batches(&plans, 1, |(key, plan)| (key.clone(), plan.render(tools))));
+    }
+
+    fn text_of(&self, job: &Job) -> Result<&String, Obstacle> {
+        let plan = job.release.plan.as_ref().map_err(Obstacle::clone)?;
+        let text = self.texts.get(&plan.identify());
+        text.ok_or_else(|| Obstacle::Unsupported("rendering is turned off".to_owned()))?
+            .as_ref()
+            .map_err(Obstacle::clone)
+    }
+
+    fn read_rendering(&self, job: &Job) -> Result<ManifestSet, Obstacle> {
+        let (text, plan) = (self.text_of(job)?, job.release.plan.as_ref().map_err(Obstacle::clone)?);
+        let mut set = ManifestSet::of_rendering(text, plan.origin(job.location.clone()), Some(&plan.namespace));
+        let mut caveats = plan.list_caveats(&self.tools, text);
+        let left_out = LeftOut::list(text);
+        if let Some(first) = left_out.first() {
+            let has_releases = INSTALLERS.iter().any(|kind| set.documents_of_kind(kind).next().is_some());
+            if !has_releases && set.workloads().is_empty() {
+                return Err(Obstacle::Download(format!("chart {}", first.title)));
+            }
+            let titles: Vec<&str> = left_out.iter().map(|one| one.title.as_str()).collect();
+            caveats
+                .notes
+                .push(format!("it is judged without {}; pass --charts or --allow-download", titles.join(", ")));
+        }
+        caveats.add_to(&mut set, &job.title, &job.location);
+        Ok(set)
+    }
+
+    fn read_releases(&self, document: &Document, set: &ManifestSet, sets: &[&ManifestSet]) -> Vec<Job> {
+        read_releases(document, set, sets, &self.options.boundary, &self.unbuilt)
+    }
+}
+
+fn list_kustomizations<'a>(overlays: impl Iterator<Item = &'a Overlay>) -> Vec<Named> {
+    let inputs = overlays.flat_map(|overlay| &overlay.scan.inputs).filter(|input| input.role == Role::Kustomization);
+    let by_path: BTreeMap<&PathBuf, &Named> = inputs.map(|input| (&input.file.real, &input.file)).collect();
+    by_path.into_values().cloned().collect()
+}
+
+fn list_remote_charts(job: &Job) -> Vec<RemoteChart> {
+    match &job.release.chart {
+        Some(ChartSource::Remote(chart)) => vec![chart.clone()],
+        Some(ChartSource::Local(chart)) => chart.remote_dependencies().cloned().collect(),
+        None => Vec::new(),
+    }
+}
+
+/// Adds to an error of Helm the option that mends it.
+fn advise(obstacle: Obstacle, job: &Job) -> Obstacle {
+    let Obstacle::Failed(error) = &obstacle else { return obstacle };
+    let advice = if error.contains("requires kubeVersion") {
+        "name your cluster's version with --kube-version"
+    } else if !error.contains(CHART_REFUSES) && !error.contains("nil pointer evaluating") {
+        return obstacle;
+    } else if job.title == CHART_TITLE {
+        "give it values with --set KEY=VALUE, --values FILE or [[chart]] in plimsoll.toml, and APIs with --api-versions"
+    } else {
+        "give it values in the release, or check the chart's folder with --set KEY=VALUE; give it APIs with --api-versions"
+    };
+    Obstacle::Failed(format!("{}; {advice}", error.trim_end_matches('.')))
+}
+
+fn folder_of_job(job: &Job) -> Option<&PathBuf> {
+    Some(&job.release.chart.as_ref()?.local()?.folder.real)
 }
 
 fn is_external(job: &Job) -> bool {
@@ -257,17 +413,23 @@ fn is_changed(options: &RenderOptions, job: &Job) -> bool {
 }
 
 /// Reads the charts that an object installs; none if it is of another API group.
-fn read_releases(document: &Document, set: &ManifestSet, sets: &[&ManifestSet], boundary: &Boundary) -> Vec<Job> {
+fn read_releases(
+    document: &Document,
+    set: &ManifestSet,
+    sets: &[&ManifestSet],
+    boundary: &Boundary,
+    unbuilt: &[Named],
+) -> Vec<Job> {
     let object = layer_of(document, set.origin());
     let start = Position { line: document.line, ..Position::START };
     let traced = set.origin().and_then(|_| object.locate(&["kind".to_owned()], None));
     let location = traced.unwrap_or_else(|| Location { file: document.file.clone(), span: Span::at(start) });
-    let installer = Installer { name: &document.name, object, location, sets, boundary };
+    let installer = Installer { name: &document.name, object, location, sets, boundary, unbuilt };
     let releases = match (document.name.group(), document.name.kind.as_str()) {
         ("helm.toolkit.fluxcd.io" | "helm.fluxcd.io", "HelmRelease") => vec![flux::read_helm_release(&installer)],
         ("helm.cattle.io", "HelmChart") => vec![flux::read_k3s_chart(&installer)],
         ("argoproj.io", "Application") => argo::read_application(&installer, &installer.object),
-        ("argoproj.io", "ApplicationSet") => argo::read_application_set(&installer),
+        ("argoproj.io", "ApplicationSet") => application_set::read_application_set(&installer),
         _ => Vec::new(),
     };
     let mut jobs = Vec::with_capacity(releases.len());

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::chart::{Chart, ChartSource};
-use super::layer::Layer;
+use super::layer::{Layer, scalar};
 use super::obstacle::Obstacle;
 use super::origin::layer_of;
 use super::paths::Named;
@@ -19,6 +19,8 @@ use crate::yaml::Location;
 pub(super) struct Release {
     pub(super) sign: Sign,
     pub(super) plan: Result<Plan, Obstacle>,
+    /// Known also if the values are not.
+    pub(super) chart: Option<ChartSource>,
 }
 
 impl Release {
@@ -32,7 +34,16 @@ impl Release {
         if let Ok(plan) = &plan {
             sign = sign.max(plan.sign());
         }
-        Self { sign, plan }
+        Self { sign, chart: plan.as_ref().ok().map(|plan| plan.chart.clone()), plan }
+    }
+
+    /// Sets the chart of a release that may have no plan. The release is then named by what its chart holds.
+    pub(super) fn with_chart(mut self, chart: Option<ChartSource>) -> Self {
+        if self.plan.is_err() {
+            self.sign = self.sign.max(chart.as_ref().and_then(ChartSource::local).map(Chart::sign).unwrap_or_default());
+            self.chart = chart;
+        }
+        self
     }
 }
 
@@ -44,6 +55,8 @@ pub(super) struct Installer<'a> {
     /// The object's own set first.
     pub(super) sets: &'a [&'a ManifestSet],
     pub(super) boundary: &'a Boundary,
+    /// The kustomizations that were not built.
+    pub(super) unbuilt: &'a [Named],
 }
 
 impl Installer<'_> {
@@ -61,6 +74,35 @@ impl Installer<'_> {
             }
         }
         None
+    }
+
+    /// Finds the file from which a kustomization that was not built generates a key of a ConfigMap.
+    pub(super) fn find_generated(&self, name: &str, key: &str) -> Option<Named> {
+        let mut found = Vec::new();
+        for file in self.unbuilt.iter().filter(|file| file.read().is_some_and(|text| text.contains(name))) {
+            let (fields, folder) = (Layer::of_file(file).pop(), Named::new(&folder_of(&file.name), self.boundary));
+            let Some((fields, folder)) = fields.zip(folder) else { continue };
+            for generator in fields.items("configMapGenerator").iter().filter(|it| it.text("name") == name) {
+                let namespace =
+                    [fields.text("namespace"), generator.text("namespace")].into_iter().find(|it| !it.is_empty());
+                if namespace
+                    .is_some_and(|namespace| !self.name.namespace.is_empty() && namespace != self.name.namespace)
+                {
+                    continue;
+                }
+                for entry in generator.items("files").iter().filter_map(|entry| scalar(&entry.value)) {
+                    let own = entry.split_once('=').or_else(|| Some((entry.rsplit('/').next()?, &entry)));
+                    found.extend(own.filter(|(own, _)| *own == key).and_then(|(_, path)| folder.join(path)));
+                }
+            }
+        }
+        // Of several that are as near, none is known to be this cluster's.
+        let nearness = |file: &Named| count_shared(&file.label(), &self.location.file);
+        let nearest = found.iter().max_by_key(|file| nearness(file))?;
+        found
+            .iter()
+            .all(|file| file.real == nearest.real || nearness(file) < nearness(nearest))
+            .then(|| nearest.clone())
     }
 
     /// Resolves a path in the repository that holds the object.

@@ -8,16 +8,21 @@ use std::fs::{self, File};
 use std::io::{self, Read as _, Seek as _};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
+use super::archive;
+use super::capabilities::Capabilities;
 use super::confine::{find_program, spawn_offline};
-use super::helm_guard::{GUARD, TEMPLATE};
-use super::obstacle::{Obstacle, hide_quoted, summarize};
+use super::helm_guard::{CAPABILITIES, GUARD, TEMPLATE};
+use super::obstacle::{Obstacle, summarize};
 use super::paths::Named;
+use super::remote_chart::RemoteChart;
+use super::store::{ChartStore, Choice, Fit, StoredChart, describe_bad_archive, list_archives};
+use super::version::Range;
 use crate::manifests::boundary::Boundary;
 
 /// Long enough to clone a large remote base.
@@ -25,16 +30,17 @@ const TIME_LIMIT: Duration = Duration::from_mins(5);
 const POLL: Duration = Duration::from_millis(5);
 const MAX_OUTPUT: u64 = 256 << 20;
 
-/// A chart in a repository or registry.
-#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct RemoteChart {
-    pub(super) repository: String,
-    /// Empty if `repository` is the chart's whole address.
-    pub(super) name: String,
-    /// Empty for the newest.
+/// A remote chart on this machine.
+#[derive(Debug, Clone)]
+pub(super) struct Pulled {
+    pub(super) folder: Named,
     pub(super) version: String,
-    pub(super) is_plain_http: bool,
+    /// `None` if it is the wanted chart. Completes "assuming …".
+    pub(super) assumption: Option<String>,
 }
+
+/// The results of slow work, each made once while other threads wait for it.
+type Once<K, V> = Mutex<BTreeMap<K, Arc<OnceLock<Result<V, Obstacle>>>>>;
 
 /// The reach of a program.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,13 +64,17 @@ pub(super) struct Build<'a> {
 #[derive(Default)]
 pub(super) struct Tools {
     pub(super) allows_download: bool,
+    store: ChartStore,
+    /// For every chart, unless its release says otherwise.
+    capabilities: Capabilities,
     scratch: OnceLock<io::Result<TempDir>>,
-    pulled: Mutex<BTreeMap<RemoteChart, Result<Named, Obstacle>>>,
+    pulled: Once<RemoteChart, Pulled>,
+    unpacked: Once<PathBuf, Named>,
 }
 
 impl Tools {
-    pub(super) fn new(allows_download: bool) -> Self {
-        Self { allows_download, ..Self::default() }
+    pub(super) fn new(allows_download: bool, store: ChartStore, capabilities: Capabilities) -> Self {
+        Self { allows_download, store, capabilities, ..Self::default() }
     }
 
     /// Returns the canonical folder of all temporary files, which only this user can read.
@@ -96,33 +106,84 @@ impl Tools {
             let guard =
                 env::current_exe().map_err(|error| Obstacle::Failed(format!("plimsoll can't find itself: {error}")))?;
             command.args(["--enable-helm", "--helm-command"]).arg(guard).env(GUARD, self.scratch()?);
+            command.env(CAPABILITIES, self.capabilities.arguments().join("\n"));
         }
         self.run(&mut command, build.access, &others)
     }
 
     /// Runs `helm template` with these arguments.
     pub(super) fn helm_template(&self, arguments: &[OsString]) -> Result<String, Obstacle> {
-        self.run(Command::new(find_helm()?).args(TEMPLATE).arg("--skip-tests").args(arguments), Access::Offline, &[])
+        let mut command = Command::new(find_helm()?);
+        command.args(TEMPLATE).arg("--skip-tests").args(self.capabilities.arguments()).args(arguments);
+        self.run(&mut command, Access::Offline, &[])
     }
 
-    /// Downloads and unpacks a chart, once in a run.
-    pub(super) fn pull(&self, chart: &RemoteChart) -> Result<Named, Obstacle> {
-        if !self.allows_download {
-            return Err(Obstacle::Download(format!("chart {}", chart.title())));
+    /// Finds a chart among those at hand, or downloads it; once in a run.
+    pub(super) fn pull(&self, wanted: &RemoteChart) -> Result<Pulled, Obstacle> {
+        make_once(&self.pulled, wanted.clone(), || {
+            let Choice { chart, fit, .. } = self.choose(wanted)?;
+            let (title, version) = (wanted.title(), chart.version.to_string());
+            let assumption = match fit {
+                Fit::Wanted | Fit::Anonymous => None,
+                Fit::OtherVersion | Fit::AnonymousOtherVersion => {
+                    Some(format!("that chart {title} renders like version {version}"))
+                }
+                Fit::OtherPublisher => {
+                    Some(format!("that chart {title} is {}, which names another publisher", chart.place.label()))
+                }
+                Fit::Namesake => {
+                    let namesake = chart.place.label();
+                    return Err(Obstacle::Download(format!("{namesake} is from another publisher, so chart {title}")));
+                }
+            };
+            Ok(Pulled { folder: self.unpack(&chart.place)?, version, assumption })
+        })
+    }
+
+    fn choose(&self, wanted: &RemoteChart) -> Result<Choice, Obstacle> {
+        let choice = self.store.choose(wanted);
+        if let Some(source) = wanted.unread_source() {
+            let usable = choice.filter(|choice| choice.fit != Fit::Namesake);
+            return usable.ok_or_else(|| Obstacle::MissingSource(source.to_owned()));
         }
-        let mut pulled = self.pulled.lock().unwrap_or_else(PoisonError::into_inner);
-        pulled.entry(chart.clone()).or_insert_with(|| self.download(chart)).clone()
+        if !self.allows_download {
+            return choice.ok_or_else(|| Obstacle::Download(format!("chart {}", wanted.title())));
+        }
+        let range = Range::parse(&wanted.version);
+        // A range may mean a newer chart than the last download.
+        let is_fixed = wanted.has_digest() || range.as_ref().is_some_and(Range::is_exact);
+        if let Some(choice) = choice.filter(|it| it.fit <= Fit::Anonymous && (is_fixed || !it.is_cached)) {
+            return Ok(choice);
+        }
+        let fit = if range.is_some() || is_fixed { Fit::Wanted } else { Fit::OtherVersion };
+        Ok(Choice { chart: self.download(wanted)?, fit, is_cached: false })
     }
 
-    fn download(&self, chart: &RemoteChart) -> Result<Named, Obstacle> {
+    fn download(&self, wanted: &RemoteChart) -> Result<StoredChart, Obstacle> {
         let folder = self.new_folder()?.keep();
         let mut command = Command::new(find_helm()?);
-        command.args(["pull", "--untar", "--destination"]).arg(&folder).args(chart.arguments());
+        command.args(["pull", "--destination"]).arg(&folder).args(wanted.arguments());
         self.run(&mut command, Access::Download, &[])?;
-        let mut unpacked = fs::read_dir(&folder)?.flatten().map(|entry| entry.path());
-        let found = unpacked.find(|path| path.join("Chart.yaml").is_file());
-        let found = found.and_then(|path| Named::new(&path, &Boundary::of_folder(folder)));
-        found.ok_or_else(|| Obstacle::Failed(format!("helm: the download of {} holds no chart", chart.title())))
+        let found = list_archives(&folder).pop();
+        let chart = found
+            .ok_or_else(|| Obstacle::Failed(format!("helm: the download of {} holds no chart", wanted.title())))?;
+        self.unpack(&chart.place)?;
+        let _ = self.store.keep(wanted, &chart); // A run needs no cache, and a home may be read-only.
+        Ok(chart)
+    }
+
+    /// Returns the folder of a chart that may be packaged.
+    fn unpack(&self, place: &Named) -> Result<Named, Obstacle> {
+        if place.real.is_dir() {
+            return Ok(place.clone());
+        }
+        make_once(&self.unpacked, place.real.clone(), || {
+            let folder = self.new_folder()?.keep();
+            let failed = |error| Obstacle::Failed(format!("{}: {}", place.label(), describe_bad_archive(&error)));
+            archive::unpack(&place.real, &folder).map_err(failed)?;
+            let unpacked = Named::new(&folder, &Boundary::of_folder(folder.clone()));
+            unpacked.ok_or_else(|| failed(io::ErrorKind::NotFound.into()))
+        })
     }
 
     /// Returns the output of a command. `others` are the programs that it will start itself.
@@ -164,37 +225,13 @@ fn find_helm() -> Result<PathBuf, Obstacle> {
     find_program("helm").ok_or(Obstacle::MissingTool("helm"))
 }
 
-impl RemoteChart {
-    pub(super) fn title(&self) -> String {
-        let name = if self.name.is_empty() { &self.repository } else { &self.name };
-        hide_quoted(format!("{name} {}", self.version).trim())
-    }
-
-    /// Returns the arguments of `helm pull` that name it.
-    fn arguments(&self) -> Vec<String> {
-        let mut arguments = Vec::new();
-        if !self.version.is_empty() {
-            arguments.push(format!("--version={}", self.version));
-        }
-        if self.is_plain_http {
-            arguments.push("--plain-http".to_owned());
-        }
-        let repository = self.repository.trim_end_matches('/');
-        let alias = repository.strip_prefix('@').or_else(|| repository.strip_prefix("alias:"));
-        let reference = match (alias, repository.split_once("://")) {
-            _ if self.name.is_empty() => repository.to_owned(),
-            (Some(alias), _) => format!("{alias}/{}", self.name),
-            (None, Some(("oci", _))) => format!("{repository}/{}", self.name),
-            // Argo CD writes registries without a scheme.
-            (None, None) => format!("oci://{repository}/{}", self.name),
-            (None, Some(_)) => {
-                arguments.push(format!("--repo={repository}"));
-                self.name.clone()
-            }
-        };
-        arguments.extend(["--".to_owned(), reference]);
-        arguments
-    }
+fn make_once<K: Ord, V: Clone>(
+    results: &Once<K, V>,
+    key: K,
+    make: impl FnOnce() -> Result<V, Obstacle>,
+) -> Result<V, Obstacle> {
+    let result = Arc::clone(results.lock().unwrap_or_else(PoisonError::into_inner).entry(key).or_default());
+    result.get_or_init(make).clone()
 }
 
 /// Waits for a program, and ends it if it runs too long or prints too much.

@@ -89,6 +89,10 @@ fn read_helmignore(chart: &Named) -> Gitignore {
 /// Writes the files of one rendering.
 #[derive(Default)]
 pub(super) struct Copier {
+    /// True if an empty chart may take the place of a dependency that must be downloaded.
+    pub(super) may_leave_out: bool,
+    /// The reasons for those.
+    pub(super) left_out: Vec<Obstacle>,
     entries: usize,
     bytes: u64,
 }

@@ -2,6 +2,7 @@
 
 mod audit;
 mod cases;
+mod chart_store;
 mod check;
 mod difference;
 mod excerpts;
@@ -22,6 +23,7 @@ mod page;
 mod policy;
 mod reading;
 mod receivers;
+mod release_values;
 mod releases;
 mod render;
 mod report;

@@ -10,7 +10,7 @@ use super::render::{CHART, TOO_HIGH};
 use crate::support::control_plane::tool;
 use crate::support::repository::{REDIS, Repository, answer};
 
-const FLUX: &str = "\
+pub(super) const FLUX: &str = "\
 apiVersion: helm.toolkit.fluxcd.io/v2
 kind: HelmRelease
 metadata: {name: jobs, namespace: queue}
@@ -63,7 +63,7 @@ spec:
 ";
 
 /// Serves the test chart and a manifest. Returns the address and the number of requests.
-fn serve() -> (String, Arc<AtomicUsize>) {
+pub(super) fn serve() -> (String, Arc<AtomicUsize>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     let site = Repository::new(&CHART);
@@ -163,6 +163,9 @@ fn only_releases_that_may_run_redis_are_named() {
         assert_eq!((answer.code == 1, answer.err.contains("HelmRelease queue/jobs")), (is_named, is_named), "{chart}");
     }
     let generated = ARGO_SET.replace("list: {elements: [{team: a, size: 64mb}, {team: b, size: 4gb}]}", "clusters: {}");
+    let generated = generated
+        .replace("{{size}}", "{{ if .big }}4gb{{ end }}")
+        .replace("  generators:", "  goTemplate: true\n  generators:");
     let answer = Repository::new(&[("a.yaml", &generated)]).check(". --strict");
     assert!(answer.code == 1 && answer.err.contains("filled in by Argo CD"), "{}", answer.err);
 }

@@ -103,7 +103,7 @@ fn remote_parts_wait_for_the_flag() {
         overlay(&format!("resources: [pod.yaml]\n{rest}")).is_refused("must be downloaded");
     }
     let case = Case::new(&[]);
-    case.chart("c").write("c/requirements.yaml", "dependencies: [{name: d, version: 1.0.0, repository: URL}]");
+    case.chart("c").write("c/requirements.yaml", "dependencies: [{name: redis, version: 1.0.0, repository: URL}]");
     case.is_refused("must be downloaded");
 }
 

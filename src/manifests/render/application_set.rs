@@ -1,0 +1,242 @@
+//! Reads Argo CD's ApplicationSet. A parameter that only the cluster knows becomes a placeholder.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Map, Value};
+
+use super::argo::{find_values_path, list_sources, read_application};
+use super::file_pattern::{find_matching, split_pattern};
+use super::layer::{Layer, scalar};
+use super::obstacle::Obstacle;
+use super::release::{Installer, Release};
+use super::signs::Sign;
+
+/// Bounds the product of a `matrix` generator.
+const MAX_APPLICATIONS: usize = 1000;
+/// Words of expressions that may add or remove whole keys.
+const STRUCTURAL: [&str; 11] =
+    ["if", "else", "end", "range", "with", "template", "toYaml", "toJson", "indent", "nindent", ":="];
+/// The beginnings of expressions that are meant for the chart's `tpl`.
+const OF_HELM: [&str; 5] = [".Release.", ".Values.", ".Chart.", "include ", "template "];
+
+type Parameters = Map<String, Value>;
+
+pub(super) fn read_application_set(installer: &Installer) -> Vec<Release> {
+    let Some(shared) = installer.object.below("spec/template") else { return Vec::new() };
+    let mut generators = installer.object.items("spec/generators");
+    if generators.is_empty() {
+        generators.push(shared.with_value(Value::Null));
+    }
+    let mut releases = Vec::new();
+    for generator in &generators {
+        let mut template = (*shared.value).clone();
+        for own in generator.value.as_object().into_iter().flatten().filter_map(|(_, fields)| fields.get("template")) {
+            merge(&mut template, own);
+        }
+        for parameters in generate(generator) {
+            let application = shared.with_value(fill(&template, &parameters));
+            let hint = if parameters.is_empty() { (*generator.value).clone() } else { Value::Object(parameters) };
+            for application in fill_from_files(installer, application) {
+                releases.extend(read_filled(installer, &application, &hint));
+            }
+        }
+    }
+    releases
+}
+
+/// Reads one Application. `hint` is all that is known of its parameters.
+fn read_filled(installer: &Installer, application: &Layer, hint: &Value) -> Vec<Release> {
+    let is_go = installer.object.text("spec/goTemplate") == "true";
+    let mut open = OpenParts { is_go, ..OpenParts::default() };
+    let mut value = (*application.value).clone();
+    if let Some(source) = value.pointer_mut("/spec/source") {
+        open.replace_in_source(source);
+    }
+    for source in value.pointer_mut("/spec/sources").and_then(Value::as_array_mut).into_iter().flatten() {
+        open.replace_in_source(source);
+    }
+    let sources = list_sources(application);
+    let names_chart = !sources.iter().any(|source| (source.text("chart") + &source.text("path")).contains("{{"));
+    let is_patched = installer.object.below("spec/templatePatch").is_some_and(|patch| {
+        // Most patches only set labels or the sync policy.
+        patch.value.as_str().is_none_or(|text| ["source", "toYaml", "toJson"].iter().any(|word| text.contains(word)))
+    });
+    let mut releases = read_application(installer, &application.with_value(value));
+    for release in &mut releases {
+        if is_patched || open.is_structural || !names_chart {
+            release.plan = Err(Obstacle::Unsupported("its template is filled in by Argo CD".to_owned()));
+        }
+        if let Ok(plan) = &mut release.plan {
+            plan.placeholders.clone_from(&open.placeholders);
+        }
+        if !names_chart {
+            release.sign = release.sign.max(sign_of_parameters(hint));
+        }
+    }
+    releases
+}
+
+/// Lists the parameters of each Application. A generator that asks the cluster or another server gives one empty set.
+fn generate(generator: &Layer) -> Vec<Parameters> {
+    let mut all: Vec<Parameters> = Vec::new();
+    all.extend(generator.items("list/elements").iter().filter_map(|element| element.value.as_object().cloned()));
+    if let [first, second] = generator.items("matrix/generators").as_slice() {
+        let others = generate(second);
+        for one in generate(first) {
+            let room = MAX_APPLICATIONS.saturating_sub(all.len());
+            all.extend(others.iter().take(room).map(|other| other.clone().into_iter().chain(one.clone()).collect()));
+        }
+    }
+    if all.is_empty() {
+        all.push(Parameters::new());
+    }
+    all
+}
+
+/// Makes an Application for each file that a name such as `values-{{env}}.yaml` may mean.
+fn fill_from_files(installer: &Installer, application: Layer) -> Vec<Layer> {
+    for source in list_sources(&application) {
+        for path in source.items("helm/valueFiles").iter().filter_map(|file| scalar(&file.value)) {
+            let Some((before, expression, after)) = split_expression(&path) else { continue };
+            let pattern = format!("{before}*{after}");
+            let Some((folder, rest)) = split_pattern(&pattern).filter(|_| !after.contains("{{")) else { continue };
+            let found = find_values_path(installer, &source, folder).map(|folder| find_matching(&folder, rest));
+            let mut filled = Vec::new();
+            for (name, _) in found.unwrap_or_default() {
+                let name = format!("{folder}{name}");
+                let Some(value) = name.strip_prefix(before).and_then(|name| name.strip_suffix(after)) else { continue };
+                let parameters = Parameters::from_iter([(name_of(expression).to_owned(), Value::from(value))]);
+                filled.push(application.with_value(fill(&application.value, &parameters)));
+            }
+            if !filled.is_empty() {
+                return filled;
+            }
+        }
+    }
+    vec![application]
+}
+
+/// Lays a generator's template over the shared one. Its empty values are only there because the schema demands them.
+fn merge(below: &mut Value, above: &Value) {
+    match (below, above) {
+        (Value::Object(below), Value::Object(above)) => {
+            for (key, value) in above {
+                merge(below.entry(key).or_insert(Value::Null), value);
+            }
+        }
+        (_, Value::Null) => {}
+        (_, Value::String(text)) if text.is_empty() => {}
+        (below, above) => below.clone_from(above),
+    }
+}
+
+/// The expressions that are left in the values of an Application.
+#[derive(Default)]
+struct OpenParts {
+    is_go: bool,
+    /// Each placeholder with the name of its parameter.
+    placeholders: BTreeMap<String, String>,
+    /// True if one of them may stand for more than a scalar.
+    is_structural: bool,
+}
+
+impl OpenParts {
+    fn replace_in_source(&mut self, source: &mut Value) {
+        for field in ["/helm/values", "/helm/valuesObject", "/helm/parameters"] {
+            let Some(value) = source.pointer_mut(field) else { continue };
+            // An expression alone on a line of YAML is a whole block.
+            let mut lines = value.as_str().unwrap_or_default().lines().map(str::trim);
+            self.is_structural |= lines.any(|line| split_expression(line).is_some_and(|parts| self.is_block(parts)));
+            *value = map_expressions(value, &mut |expression| self.replace(expression));
+        }
+    }
+
+    fn is_block(&self, (before, expression, after): (&str, &str, &str)) -> bool {
+        before.is_empty() && after.is_empty() && !self.is_for_helm(expression) && read_literal(expression).is_none()
+    }
+
+    fn is_for_helm(&self, expression: &str) -> bool {
+        !self.is_go && (expression.contains(' ') || OF_HELM.iter().any(|start| expression.starts_with(start)))
+    }
+
+    fn replace(&mut self, expression: &str) -> Option<String> {
+        if self.is_for_helm(expression) {
+            return None;
+        }
+        if let Some(literal) = read_literal(expression) {
+            return Some(literal.to_owned());
+        }
+        self.is_structural |= expression.split([' ', '(', '|']).any(|word| STRUCTURAL.contains(&word));
+        let first = expression.split([' ', '|']).find(|word| word.starts_with('.')).unwrap_or(expression);
+        let words: Vec<&str> = first.split(|c: char| !c.is_ascii_alphanumeric()).filter(|w| !w.is_empty()).collect();
+        // This form is a plain scalar anywhere in YAML, and means nothing to Helm's `tpl`.
+        let placeholder = format!("__{}__", words.join("_").to_ascii_uppercase());
+        self.placeholders.insert(placeholder.clone(), words.join("_"));
+        Some(placeholder)
+    }
+}
+
+/// Returns the text of an expression that only quotes it, which is how braces are passed on to Helm.
+fn read_literal(expression: &str) -> Option<&str> {
+    let between =
+        |quote: char| expression.strip_prefix(quote)?.strip_suffix(quote).filter(|text| !text.contains(quote));
+    between('`').or_else(|| between('"'))
+}
+
+fn sign_of_parameters(value: &Value) -> Sign {
+    match value {
+        Value::String(text) => Sign::of_name(text),
+        Value::Array(items) => items.iter().map(sign_of_parameters).max().unwrap_or_default(),
+        Value::Object(fields) => fields.values().map(sign_of_parameters).max().unwrap_or_default(),
+        _ => Sign::Absent,
+    }
+}
+
+/// Replaces `{{name}}` and `{{ .name }}` by the parameters of one Application. Other expressions stay.
+fn fill(template: &Value, parameters: &Parameters) -> Value {
+    map_expressions(template, &mut |expression| {
+        let name = name_of(expression);
+        let nested = || {
+            let (first, rest) = name.split_once('.')?;
+            parameters.get(first)?.pointer(&format!("/{}", rest.replace('.', "/")))
+        };
+        parameters.get(name).or_else(nested).and_then(scalar)
+    })
+}
+
+fn name_of(expression: &str) -> &str {
+    expression.trim_start_matches('.')
+}
+
+/// Replaces the expressions in all strings; one stays if `replace` returns `None`.
+fn map_expressions(value: &Value, replace: &mut dyn FnMut(&str) -> Option<String>) -> Value {
+    match value {
+        Value::String(text) => {
+            let (mut filled, mut text) = (String::new(), text.as_str());
+            while let Some((before, expression, after)) = split_expression(text) {
+                match replace(expression) {
+                    Some(value) => filled.extend([before, &value]),
+                    None => filled.push_str(text.strip_suffix(after).unwrap_or(text)),
+                }
+                text = after;
+            }
+            Value::String(filled + text)
+        }
+        Value::Array(items) => items.iter().map(|item| map_expressions(item, replace)).collect(),
+        Value::Object(fields) => {
+            fields.iter().map(|(key, value)| (key.clone(), map_expressions(value, replace))).collect()
+        }
+        other => other.clone(),
+    }
+}
+
+/// Returns the text before the first expression, the expression without its braces, and the text after it.
+fn split_expression(text: &str) -> Option<(&str, &str, &str)> {
+    let (before, rest) = text.split_once("{{")?;
+    let rest = rest.trim_start_matches([' ', '-']);
+    // Braces in a quoted text end nothing.
+    let quote = rest.chars().next().filter(|first| ['`', '"'].contains(first));
+    let quoted = quote.and_then(|quote| Some(rest.get(1..)?.find(quote)? + 1)).unwrap_or(0);
+    let (expression, after) = rest.split_at(quoted + rest.get(quoted..)?.find("}}")?);
+    Some((before, expression.trim_end_matches([' ', '-']), after.strip_prefix("}}")?))
+}

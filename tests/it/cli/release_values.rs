@@ -1,0 +1,184 @@
+//! A release is rendered with the values that Flux or Argo CD would give it, or it is named as not judged.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+
+use crate::support::control_plane::tool;
+use crate::support::repository::Repository;
+
+const POD: &str = "\
+apiVersion: v1
+kind: Pod
+metadata: {name: {{ .Release.Name }}, annotations: {host: '{{ tpl (.Values.host | default \"\") . }}'}}
+spec:
+  containers:
+    - name: redis
+      image: redis:7.4.6
+      args: [--maxmemory, {{ .Values.maxmemory | default \"9gb\" }}]
+      resources: {limits: {memory: 64Mi}}
+";
+
+/// Every maxmemory is too high for it, so that a finding shows the value. Its name gives no sign of Redis.
+const CHART: [(&str, &str); 6] = [
+    ("chart/Chart.yaml", "apiVersion: v2\nname: cache\nversion: 1.0.0\n"),
+    ("chart/values.yaml", "maxmemory: 1gb\n"),
+    ("chart/templates/pod.yaml", POD),
+    ("chart/envs/a.yaml", "maxmemory: 2gb\n"),
+    ("chart/envs/b.yaml", "maxmemory: 3gb\n"),
+    ("chart/empty.yaml", "other: 1\n"),
+];
+
+const MAPS: &str = "\
+{apiVersion: v1, kind: ConfigMap, metadata: {name: one, namespace: shop}, data: {size: \"'4gb'\"}}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: all, namespace: shop}, data: {values.yaml: 'maxmemory: 5gb'}}
+";
+
+fn flux(chart: &str, spec: &str) -> String {
+    format!(
+        "apiVersion: helm.toolkit.fluxcd.io/v2\nkind: HelmRelease\nmetadata: {{name: a, namespace: shop}}\nspec:\n  \
+         chart: {{spec: {{chart: chart, sourceRef: {{kind: GitRepository, name: ours}}, {chart}}}}}\n  {spec}\n"
+    )
+}
+
+fn argo(helm: &str) -> String {
+    format!(
+        "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {{name: a}}\n\
+         spec: {{destination: {{namespace: shop}}, source: {{path: chart, helm: {{{helm}}}}}}}\n"
+    )
+}
+
+fn argo_set(generator: &str, helm: &str) -> String {
+    format!(
+        "apiVersion: argoproj.io/v1alpha1\nkind: ApplicationSet\nmetadata: {{name: all}}\nspec:\n  goTemplate: true\n  \
+         generators: [{generator}]\n  template:\n    metadata: {{name: '{{{{ .name }}}}'}}\n    \
+         spec: {{destination: {{namespace: shop}}, source: {{path: chart, helm: {{{helm}}}}}}}\n"
+    )
+}
+
+/// Returns `namespace/name maxmemory` for each workload.
+#[track_caller]
+fn judge(repository: &Repository, arguments: &str) -> Vec<String> {
+    let report = repository.check(&format!("{arguments} -o json")).json();
+    let mut judged = Vec::new();
+    for found in report["findings"].as_array().unwrap().iter().filter(|it| it["rule"] == "maxmemory-above-ratio") {
+        let size = found["message"].as_str().unwrap().split(' ').find(|word| word.ends_with("gb")).unwrap();
+        let [namespace, name] = ["namespace", "name"].map(|key| found["workload"][key].as_str().unwrap());
+        judged.push(format!("{namespace}/{name} {size}"));
+    }
+    judged
+}
+
+#[test]
+fn flux_values_are_merged_as_flux_does() {
+    let Some(repository) = Repository::with_tools("release_values::flux", &CHART) else { return };
+    repository.write("maps.yaml", MAPS);
+    repository.write("other/kustomization.yaml", "configMapGenerator: [{name: made, files: [values.yaml=b.yaml]}]\n");
+    repository.write("other/b.yaml", "maxmemory: 6gb\n");
+    let one = "{kind: ConfigMap, name: one, valuesKey: size, targetPath: maxmemory}";
+    for (release, size) in [
+        (flux("valuesFiles: [chart/empty.yaml]", ""), "9gb"),
+        (flux("", &format!("valuesFrom: [{{kind: ConfigMap, name: all}}, {one}]")), "4gb"),
+        (flux("", &format!("valuesFrom: [{one}, {{kind: ConfigMap, name: all}}]")), "5gb"),
+        (flux("", "valuesFrom: [{kind: ConfigMap, name: made}]"), "6gb"),
+    ] {
+        repository.write("release.yaml", &release);
+        assert_eq!(judge(&repository, "."), [format!("shop/a {size}")], "{release}");
+    }
+}
+
+#[test]
+fn argo_cd_values_are_merged_as_argo_cd_does() {
+    let Some(repository) = Repository::with_tools("release_values::argo", &CHART) else { return };
+    let own =
+        "{list: {elements: [{name: b}], template: {spec: {source: {path: '', helm: {valueFiles: [envs/b.yaml]}}}}}}";
+    for (release, expected) in [
+        (argo("valueFiles: ['envs/*.yaml']"), "shop/a 3gb"),
+        (argo("valueFiles: ['envs/$ARGOCD_APP_NAME.yaml'], ignoreMissingValueFiles: true"), "shop/a 2gb"),
+        (argo("namespace: other"), "other/a 1gb"),
+        (argo_set(own, ""), "shop/b 3gb"),
+        (argo_set("{clusters: {}}", "values: 'host: {{ .name }}.example'"), "shop/all 1gb"),
+        (argo_set("{clusters: {}}", "valueFiles: ['envs/{{ .name }}.yaml']"), "shop/a 2gb, shop/b 3gb"),
+    ] {
+        repository.write("release.yaml", &release);
+        assert_eq!(judge(&repository, ".").join(", "), expected, "{release}");
+    }
+    repository.write("release.yaml", &argo(""));
+    repository.write("chart/.argocd-source.yaml", "helm: {parameters: [{name: maxmemory, value: 7gb}]}");
+    assert_eq!(judge(&repository, "."), ["shop/a 7gb"]);
+}
+
+#[test]
+fn a_release_whose_values_are_unknown_is_named_and_its_chart_is_not_judged_instead() {
+    let Some(repository) = Repository::with_tools("release_values::unknown", &CHART) else { return };
+    let secret = "---\n{apiVersion: v1, kind: Secret, metadata: {name: extra}}\n";
+    for (release, reason) in [
+        (flux("", "valuesFrom: [{kind: Secret, name: extra, optional: true}]") + secret, "Secret extra"),
+        (argo("fileParameters: [{name: a, path: a}]"), "helm.fileParameters"),
+        (argo("valueFiles: ['absent/*.yaml']"), "absent/*.yaml"),
+        (argo_set("{clusters: {}}", "values: '{{ toYaml .values }}'"), "filled in by Argo CD"),
+    ] {
+        repository.write("release.yaml", &release);
+        let answer = repository.check(". --strict -o json");
+        assert!(answer.code == 1 && answer.err.contains(reason), "{release}: {}", answer.err);
+        assert_eq!(answer.json()["summary"]["workloads"], 0, "{release}");
+    }
+}
+
+#[test]
+fn a_chart_is_told_its_cluster_and_its_errors_name_the_option() {
+    let Some(repository) = Repository::with_tools("release_values::cluster", &CHART) else { return };
+    repository.write("chart/Chart.yaml", &format!("{}kubeVersion: 1.19.x\n", CHART[0].1));
+    let needs = "{{ if not (.Capabilities.APIVersions.Has \"a.example/v1\") }}{{ fail \"no operator\" }}{{ end }}";
+    repository.write("chart/templates/needs.yaml", needs);
+    for (arguments, option) in [(".", "--kube-version"), (". --kube-version 1.19.0", "--set KEY=VALUE")] {
+        let answer = repository.check(arguments);
+        assert!(answer.code == 1 && answer.err.contains(option), "{}", answer.err);
+    }
+    assert_eq!(repository.check(". --kube-version new").code, 2);
+    let options = "--kube-version 1.19.0 --api-versions a.example/v1";
+    assert_eq!(judge(&repository, &format!(". {options}")), ["default/cache 1gb"]);
+    repository.write(
+        "overlay/kustomization.yaml",
+        "helmGlobals: {chartHome: ..}\nhelmCharts: [{name: chart, releaseName: b}]\nnamespace: b",
+    );
+    assert_eq!(judge(&repository, &format!("overlay {options}")).len(), 1);
+    repository
+        .write("own.toml", "[[chart]]\npath = 'chart'\nkube-version = '1.19.0'\napi-versions = ['a.example/v1']\n");
+    assert_eq!(judge(&repository, "chart --config own.toml"), ["default/cache 1gb"]);
+    repository.write("release.yaml", &argo("kubeVersion: 1.19.0, apiVersions: [a.example/v1]"));
+    assert_eq!(judge(&repository, "release.yaml --kube-version 1.30.0"), ["shop/a 1gb"]);
+}
+
+#[test]
+fn a_missing_dependency_is_left_out_and_fails_the_run_only_if_it_is_a_redis() {
+    let Some(repository) = Repository::with_tools("release_values::dependency", &CHART) else { return };
+    for (name, is_on, code, is_named) in
+        [("mailer", true, 14, true), ("redis", false, 14, false), ("redis", true, 1, true)]
+    {
+        let dependency =
+            format!("{{name: {name}, version: 2.0.0, repository: 'https://charts.example', condition: wanted}}");
+        repository.write("chart/Chart.yaml", &format!("{}dependencies: [{dependency}]\n", CHART[0].1));
+        let answer = repository.check(&format!(". --set wanted={is_on} -o json"));
+        assert_eq!((answer.code, answer.err.contains(&format!("{name} 2.0.0"))), (code, is_named), "{}", answer.err);
+        assert_eq!(answer.json()["summary"]["workloads"], 1);
+    }
+}
+
+#[test]
+fn helm_runs_once_for_equal_releases_and_never_with_unused_defaults() {
+    let Some(mut repository) = Repository::with_tools("release_values::once", &CHART) else { return };
+    repository.write("apps/Chart.yaml", "apiVersion: v2\nname: apps\nversion: 1.0.0\n");
+    let release = argo("valueFiles: [envs/a.yaml], releaseName: a");
+    repository
+        .write("apps/templates/apps.yaml", &format!("{release}---\n{}", release.replace("{name: a}", "{name: b}")));
+    let (log, helm) = (repository.root().join("../helm.log"), repository.root().join("../bin/helm"));
+    let script = format!("#!/bin/sh\necho >>{}\nexec {} \"$@\"\n", log.display(), tool("helm").unwrap().display());
+    repository.write("../bin/helm", &script);
+    fs::set_permissions(&helm, fs::Permissions::from_mode(0o755)).unwrap();
+    repository.path = helm.parent().unwrap().display().to_string();
+    let mut judged = judge(&repository, ".");
+    judged.dedup();
+    assert_eq!(judged, ["shop/a 2gb"]);
+    assert_eq!(fs::read_to_string(log).unwrap().lines().count(), 2);
+}
