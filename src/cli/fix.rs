@@ -123,7 +123,7 @@ fn fix_paths(
 ) -> Result<(Outcome, bool), Failure> {
     let _progress = Progress::start();
     progress::stage("Reading manifests");
-    let (mut project, bases) = input.read_to_edit(settings)?;
+    let (mut project, editable) = input.read_to_edit(settings)?;
     if project.plain.absent {
         return Err(Failure::Usage("nothing was fixed, since a path can't be read".to_owned()));
     }
@@ -131,7 +131,7 @@ fn fix_paths(
     let has_unread = !project.gaps.errors.is_empty() || project.sets().any(|set| set.unread_redis > 0);
     progress::stage("Finding fixes");
     let waiting = find_waiting(project.sets(), &policies, selection);
-    let outcome = fix_project(&mut project, bases, &policies, selection);
+    let outcome = fix_project(&mut project, &editable, &policies, selection);
     Ok((Outcome { waiting, ..outcome }, has_unread))
 }
 

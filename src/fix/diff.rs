@@ -2,6 +2,7 @@
 
 use std::io;
 use std::ops::Range;
+use std::path::Path;
 
 use anstyle::{AnsiColor, Style};
 use serde_json::Value;
@@ -19,6 +20,8 @@ const HUNK: Style = AnsiColor::Cyan.on_default();
 const ADDED: Style = AnsiColor::Green.on_default();
 const REMOVED: Style = AnsiColor::Red.on_default();
 
+const ENDINGS: [&str; 3] = ["yaml", "yml", "json"];
+
 /// Lines of context around a change.
 const CONTEXT: usize = 3;
 
@@ -27,12 +30,16 @@ pub(crate) fn write_diff(page: &mut Page<'_>, file: &EditedFile) -> io::Result<(
     let [old, new] = [&file.old_text, &file.new_text].map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
     let hunks = group_diff_ops(capture_diff_slices(Algorithm::Myers, &old, &new), CONTEXT);
     let operations = hunks.iter().flatten();
+    // A generated ConfigMap may take any file, such as a redis.conf.
+    let is_yaml = Path::new(&*file.name).extension().is_none_or(|ending| ENDINGS.iter().any(|known| ending == *known));
+    let redact = if is_yaml { redact } else { redact_file };
     let old_shown = redact(&file.old_text, &operations.clone().map(DiffOp::old_range).collect::<Vec<_>>());
     let added = operations.filter(|operation| !matches!(operation, DiffOp::Equal { .. }));
     let new_shown = redact(&file.new_text, &added.map(DiffOp::new_range).collect::<Vec<_>>());
     let [old_shown, new_shown] = [&old_shown, &new_shown].map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
     let name = printable(&file.name);
-    writeln!(page.out, "{FILE}--- {name}{FILE:#}\n{FILE}+++ {name}{FILE:#}")?;
+    let old_name = if file.old_bytes.is_empty() { "/dev/null" } else { name.as_str() };
+    writeln!(page.out, "{FILE}--- {old_name}{FILE:#}\n{FILE}+++ {name}{FILE:#}")?;
     for hunk in &hunks {
         writeln!(page.out, "{HUNK}{}{HUNK:#}", UnifiedHunkHeader::new(hunk))?;
         for change in hunk.iter().flat_map(|operation| operation.iter_changes(&old, &new)) {
@@ -78,6 +85,13 @@ fn redact(text: &str, shown: &[Range<usize>]) -> String {
     redacted + text.get(copied..).unwrap_or_default()
 }
 
+/// Redacts a text as the file of a ConfigMap.
+fn redact_file(text: &str, _: &[Range<usize>]) -> String {
+    let shown = Redacted::object(&Value::from(text)).into_value();
+    let shown = shown.as_str().filter(|shown| shown.lines().count() == text.lines().count());
+    shown.map_or_else(|| hide_lines(text), str::to_owned)
+}
+
 /// Hides what can't be parsed, except for separators and comments.
 fn hide_lines(text: &str) -> String {
     let is_harmless = |line: &str| matches!(line.trim(), "" | "---") || line.trim_start().starts_with('#');
@@ -90,15 +104,28 @@ fn hide_passwords(document: &Value) -> Value {
     shown
 }
 
-/// Hides all data of Secrets, also in Lists.
+/// Hides all data of Secrets, also in Lists, generators and inline patches.
 fn hide_secret_data(value: &mut Value, is_secret: bool) {
     let is_secret = is_secret || value.get("kind").is_some_and(|kind| kind == "Secret" || kind == "SecretList");
+    let is_secret = is_secret || value.pointer("/target/kind").is_some_and(|kind| kind == "Secret");
     match value {
         Value::Array(items) => items.iter_mut().for_each(|item| hide_secret_data(item, is_secret)),
         Value::Object(map) => {
             for (key, member) in map {
                 match key.as_str() {
-                    "items" => hide_secret_data(member, is_secret),
+                    "items" | "spec" | "source" | "sources" | "kustomize" | "patches" => {
+                        hide_secret_data(member, is_secret)
+                    }
+                    "secretGenerator" => *member = Value::Null,
+                    "patch" => *member = hide_patch(member, is_secret),
+                    "patchesJson6902" | "patchesStrategicMerge" => {
+                        for entry in member.as_array_mut().into_iter().flatten() {
+                            hide_secret_data(entry, is_secret);
+                            if entry.as_str().is_some_and(|text| text.contains('\n')) {
+                                *entry = hide_patch(entry, is_secret);
+                            }
+                        }
+                    }
                     "data" | "stringData" if is_secret => *member = Value::Null,
                     _ => {}
                 }
@@ -106,6 +133,13 @@ fn hide_secret_data(value: &mut Value, is_secret: bool) {
         }
         _ => {}
     }
+}
+
+fn hide_patch(patch: &Value, is_of_secret: bool) -> Value {
+    let text = patch.as_str().filter(|_| !is_of_secret);
+    text.map_or(Value::Null, |text| {
+        mask_document(text, HIDDEN, hide_passwords).unwrap_or_else(|| hide_lines(text)).into()
+    })
 }
 
 /// Hides a password that was commented out.

@@ -7,15 +7,17 @@
 //! | `file` | writes the changed objects into the text of their file, and parses the result again |
 //! | `sealed` | refuses the files that another tool seals or generates |
 //! | `run` | plans again without the files that are refused |
-//! | `project` | decides which bases of overlays are edited, and lists the fixes of renderings |
 //! | `proof` | compares a rendering before and after an edit of its sources |
 //! | `waiting` | finds the servers that wait for a memory limit |
+//! | `project` | fixes the plain manifests and the overlays of a repository, and lists the fixes that are left |
+//! | `overlays`, `unproved_patch` | edits bases and patches and adds patches, or prints one to paste |
 //! | `replace` | replaces a file on disk |
 //! | `diff`, `summary` | the output |
 
 mod diff;
 mod directive;
 mod file;
+mod overlays;
 mod plan;
 mod project;
 mod proof;
@@ -24,12 +26,13 @@ mod round;
 mod run;
 mod sealed;
 mod summary;
+mod unproved_patch;
 mod waiting;
 mod words;
 
 pub(crate) use self::diff::write_diff;
 pub(crate) use self::plan::Selection;
-pub(crate) use self::project::{Bases, fix_project};
+pub(crate) use self::project::fix_project;
 pub(crate) use self::run::{Outcome, fix_manifests};
 pub(crate) use self::summary::{Tense, write_summary};
 pub(crate) use self::waiting::find_waiting;

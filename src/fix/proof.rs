@@ -246,7 +246,7 @@ fn is_derived_from_content(at: &Pointer, old: &str, new: &str) -> bool {
     at.as_str().ends_with("/name") && strip_hash(old).is_some_and(|stem| strip_hash(new) == Some(stem))
 }
 
-fn strip_hash(name: &str) -> Option<&str> {
+pub(super) fn strip_hash(name: &str) -> Option<&str> {
     let (stem, hash) = name.rsplit_once('-')?;
     (hash.len() == HASH_LENGTH && hash.bytes().all(|byte| b"2456789bcdfghkmt".contains(&byte))).then_some(stem)
 }

@@ -7,6 +7,9 @@ use super::file::{CHANGED_MEANWHILE, EditedFile};
 
 /// Writes the new bytes beside the file that the name leads to, and renames them over it. A symbolic link stays one.
 pub(super) fn replace_file(file: &EditedFile) -> io::Result<()> {
+    if file.old_bytes.is_empty() && fs::symlink_metadata(&*file.name).is_err() {
+        return fs::File::create_new(&*file.name)?.write_all(&file.new_bytes);
+    }
     let real = fs::canonicalize(&*file.name)?;
     let metadata = fs::metadata(&real)?;
     let mut new = tempfile::Builder::new().prefix(".plimsoll-").tempfile_in(real.parent().unwrap_or(&real))?;

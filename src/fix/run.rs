@@ -12,6 +12,7 @@ use super::file::{Changed, EditedFile, edit_file, refuse};
 use super::plan::{Applied, Plan, Selection};
 use super::replace::replace_file;
 use super::sealed::find_owner;
+use super::unproved_patch::UnprovedPatch;
 use super::waiting::Waiting;
 use crate::manifests::{ManifestSet, STDIN, map_in_parallel, read_file};
 use crate::policy::Policies;
@@ -28,6 +29,8 @@ pub(crate) struct Outcome {
     pub(crate) by_hand: Vec<Applied>,
     /// The fixes of objects that Flux or Argo CD may patch. Their values ignore those patches.
     pub(crate) patched: Vec<Applied>,
+    /// The patches that would make the fixes of overlays in `by_hand`.
+    pub(crate) unproved_patches: Vec<UnprovedPatch>,
     /// The fixes that would have changed a refused file.
     pub(crate) in_refused: Vec<Applied>,
     /// The files and fixes that were refused.
@@ -48,6 +51,7 @@ impl Outcome {
         self.applied.extend(other.applied);
         self.by_hand.extend(other.by_hand);
         self.patched.extend(other.patched);
+        self.unproved_patches.extend(other.unproved_patches);
         self.in_refused.extend(other.in_refused);
         self.refused.extend(other.refused);
         self.unsafe_left += other.unsafe_left;

@@ -34,6 +34,7 @@ pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense
     for fixes in by_hand.chunk_by(is_of_one_workload) {
         write_workload(page, fixes, "not fixed: rendered from ")?;
     }
+    outcome.unproved_patches.iter().try_for_each(|patch| patch.write(page))?;
     for fixes in patched.chunk_by(is_of_one_workload) {
         write_workload(page, fixes, "not fixed: patched at deployment, from ")?;
     }

@@ -38,9 +38,10 @@ pub(crate) use self::files::folder_of;
 pub(crate) use self::labels::{find_missing_labels, namespace_labels, with_name_label};
 pub(crate) use self::locate::locate_places;
 pub(crate) use self::misplaced::find_misplaced;
-pub(crate) use self::parallel::{count_parallel_work, map_in_parallel};
+pub(crate) use self::parallel::{count_parallel_work, map_in_batches, map_in_parallel};
 pub(crate) use self::read::{Manifests, STDIN};
 pub(crate) use self::read_bounded::{read_file, read_stdin, set_max_file_size};
+pub(crate) use self::render::{Address, Drafts, Form, Hop, Overlay, PatchList, Piece, Pieces, is_deployer};
 pub(crate) use self::render::{
     Capabilities, ChartStore, ChartValues, Project, RenderOptions, Sources, answer_as_helm, find_sources, list_sources,
     normalize,

@@ -24,7 +24,7 @@ pub(crate) fn map_in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -
 }
 
 /// The same, with a thread taking `size` items at once: 1 for slow work.
-pub(super) fn map_in_batches<T: Sync, R: Send>(items: &[T], size: usize, work: impl Fn(&T) -> R + Sync) -> Vec<R> {
+pub(crate) fn map_in_batches<T: Sync, R: Send>(items: &[T], size: usize, work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     TAKEN.fetch_add(items.len(), Ordering::Relaxed);
     let next = AtomicUsize::new(0);
     let threads = thread::available_parallelism().map_or(1, usize::from).min(items.len().div_ceil(size));

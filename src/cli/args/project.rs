@@ -15,10 +15,9 @@ use super::settings::{Settings, SettingsArgs};
 use super::text_file;
 use crate::cli::failure::Failure;
 use crate::cli::progress;
-use crate::fix::Bases;
 use crate::manifests::{
-    Boundary, Capabilities, ChartStore, ChartValues, ManifestSet, Project, RenderOptions, Sources, find_sources,
-    folder_of, list_sources,
+    Boundary, Capabilities, ChartStore, ChartValues, Project, RenderOptions, Sources, find_sources, folder_of,
+    list_sources,
 };
 use crate::yaml::Diagnostic;
 
@@ -173,25 +172,24 @@ impl Input {
         &self.paths
     }
 
-    /// Reads as [`Self::read`] does, and the bases of overlays too. Patches and templates are never taken for manifests,
-    /// also if nothing is rendered.
-    pub(crate) fn read_to_edit(&self, settings: &Settings) -> Result<(Project, Option<Bases>), Failure> {
+    /// Reads as [`Self::read`] does, and lists the canonical files that may be edited. Patches and templates are never
+    /// taken for manifests, also if nothing is rendered.
+    pub(crate) fn read_to_edit(&self, settings: &Settings) -> Result<(Project, BTreeSet<PathBuf>), Failure> {
         let mut sources = find_sources(&self.paths, &settings.excludes, &self.options.boundary);
         if self.options.is_off && !(sources.overlays.is_empty() && sources.charts.is_empty()) {
             let message = "overlays and charts are skipped, since rendering is off".to_owned();
             print_diagnostics(&[Diagnostic { message, ..Diagnostic::default() }]);
             sources.overlays.clear();
+            sources.inner.clear();
             sources.charts.clear();
         }
-        let mut files = sources.bases();
         let project = self.read_sources(sources)?;
-        if files.is_empty() || project.renderings.is_empty() {
-            return Ok((project, None));
+        if project.renderings.is_empty() {
+            return Ok((project, BTreeSet::new()));
         }
-        let set = ManifestSet::read(&files, self.options.namespace.as_deref());
-        let named = canonicalize_all(&list_sources(&self.paths, &settings.excludes, &self.options.boundary).files);
-        files.retain(|file| !fs::canonicalize(file).is_ok_and(|real| named.contains(&real)));
-        Ok((project, Some(Bases { set, foreign: files })))
+        let mut named = canonicalize_all(&list_sources(&self.paths, &settings.excludes, &self.options.boundary).files);
+        named.extend(project.overlays.list_other_files(&canonicalize_all(&self.paths), &settings.excludes));
+        Ok((project, named))
     }
 
     fn read_sources(&self, mut sources: Sources) -> Result<Project, Failure> {
@@ -207,6 +205,7 @@ impl Input {
             project.plain.keep_notes(|file| self.options.is_changed(file.as_ref()));
         }
         project.sets().for_each(print_notes);
+        print_diagnostics(&project.overlays.notes);
         print_diagnostics(&project.patches.describe(project.sets()));
         print_diagnostics(&project.gaps.notes);
         print_diagnostics(&project.gaps.errors);

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Map, Value, json};
 
 use super::chart::{Chart, ChartSource};
+use super::kustomize_options::{merge, take};
 use super::layer::{Layer, scalar};
 use super::obstacle::{Obstacle, hide_quoted};
 use super::paths::{Named, NotFound, normalize};
@@ -44,6 +45,9 @@ const PLAIN_FIELDS: [&str; 5] = ["apiversion", "kind", "metadata", "resources", 
 const CHART_HOME: &str = ".plimsoll-charts";
 /// Bounds a chain of kustomizations.
 const MAX_DEPTH: usize = 64;
+
+/// The texts that files would have after a fix, by canonical path. A file may be new.
+pub(crate) type Drafts = BTreeMap<PathBuf, String>;
 
 /// The use that a kustomization makes of a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -94,6 +98,9 @@ pub(super) struct Scan {
     /// True if a file lies outside the folder of the kustomization that names it.
     pub(super) has_outside_file: bool,
     pub(super) copy: CopyPlan,
+    pub(super) drafts: Drafts,
+    /// The prefix and the suffix that the outermost kustomization adds to names.
+    pub(super) affixes: [String; 2],
     /// Each folder with its namespace and the user of its plugins.
     entered: BTreeSet<(PathBuf, String, Option<PathBuf>)>,
 }
@@ -109,13 +116,20 @@ struct Scope<'a> {
 }
 
 impl Scan {
-    pub(super) fn of_folder(folder: &Named) -> Self {
-        let mut scan = Self::default();
-        scan.add_folder(Scope { folder, namespace: "", plugins_of: None, depth: 0 });
+    /// Scans a folder's kustomization with these fields added. If they have `resources`, the folder needs none.
+    pub(super) fn of_folder(folder: &Named, added: Map<String, Value>, drafts: Drafts) -> Self {
+        let mut scan = Self { drafts, ..Self::default() };
+        let scope = Scope { folder, namespace: "", plugins_of: None, depth: 0 };
+        if added.contains_key("resources") {
+            let namespace = added.get("namespace").and_then(scalar).unwrap_or_default();
+            scan.add_kustomization(added, Scope { namespace: &namespace, depth: 1, ..scope });
+        } else {
+            scan.add_folder(scope, added);
+        }
         scan
     }
 
-    fn add_folder(&mut self, outer: Scope) {
+    fn add_folder(&mut self, outer: Scope, added: Map<String, Value>) {
         let Some(file) = KUSTOMIZATIONS.iter().find_map(|name| outer.folder.join(name)) else {
             return self.refuse(Obstacle::Failed(format!("{} has no kustomization.yaml", outer.folder.label())));
         };
@@ -126,19 +140,28 @@ impl Scan {
         if !self.entered.insert((outer.folder.real.clone(), outer.namespace.to_owned(), user)) {
             return;
         }
-        let first = Layer::of_file(&file).into_iter().next();
-        let own = first.as_ref().map(|first| first.text("namespace")).unwrap_or_default();
+        let text = self.drafts.get(&file.real).cloned().or_else(|| file.read()).unwrap_or_default();
+        let first = Layer::of_text(&text, file.label()).into_iter().next();
+        let fields = first.and_then(|first| first.value.as_object().cloned()).map(|fields| merge(fields, added));
+        let own = fields.as_ref().and_then(|fields| scalar(fields.get("namespace")?)).unwrap_or_default();
         let namespace = if outer.namespace.is_empty() { own.as_str() } else { outer.namespace };
         let scope = Scope { namespace, depth: outer.depth + 1, ..outer };
         self.inputs.push(Input { file: file.clone(), role: Role::Kustomization, namespace: namespace.to_owned() });
-        let Some(mut fields) = first.and_then(|first| first.value.as_object().cloned()) else {
+        let Some(fields) = fields else {
             self.refuse(Obstacle::Failed(format!("{} is empty or is not valid YAML", file.label())));
             // Its words still show which files it was meant to use.
-            for word in file.read().unwrap_or_default().split(|c: char| c.is_whitespace() || "[]{},\"'".contains(c)) {
+            for word in text.split(|c: char| c.is_whitespace() || "[]{},\"'".contains(c)) {
                 self.add_guess(word, scope);
             }
             return;
         };
+        self.add_kustomization(fields, scope);
+    }
+
+    fn add_kustomization(&mut self, mut fields: Map<String, Value>, scope: Scope) {
+        if scope.depth == 1 {
+            self.affixes = ["namePrefix", "nameSuffix"].map(|key| fields.get(key).and_then(scalar).unwrap_or_default());
+        }
         self.add_fields(&mut fields, scope);
         self.copy.rewritten.insert(scope.folder.real.join(KUSTOMIZATIONS[0]), Value::Object(fields).to_string());
     }
@@ -238,7 +261,7 @@ impl Scan {
             Ok(file) if file.real.is_file() => self.add_file(file, path, role, scope),
             Ok(folder) if is_built => {
                 let plugins_of = (role == Role::Plugin).then(|| scope.plugins_of.unwrap_or(scope.folder));
-                self.add_folder(Scope { folder: &folder, plugins_of, ..scope });
+                self.add_folder(Scope { folder: &folder, plugins_of, ..scope }, Map::new());
                 // The copy has no links, and Kustomize would clone a folder that is named like a repository.
                 return scope.folder.path_to(&folder);
             }
@@ -343,19 +366,6 @@ impl Scan {
     fn refuse(&mut self, obstacle: Obstacle) {
         self.refusal.get_or_insert(obstacle);
     }
-}
-
-/// Removes a field in every spelling of its name, and returns its last value.
-fn take(fields: &mut Map<String, Value>, name: &str) -> Option<Value> {
-    let mut taken = None;
-    fields.retain(|key, value| {
-        let is_match = key.eq_ignore_ascii_case(name);
-        if is_match {
-            taken = Some(value.take());
-        }
-        !is_match
-    });
-    taken
 }
 
 fn take_text(fields: &mut Map<String, Value>, name: &str) -> Option<String> {

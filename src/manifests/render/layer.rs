@@ -37,6 +37,11 @@ impl Layer {
         file.read().map(|text| parse(&text, &Holder::File(file.label()))).unwrap_or_default()
     }
 
+    /// Reads the documents of a file's text, or of a draft of it.
+    pub(super) fn of_text(text: &str, file: Arc<str>) -> Vec<Self> {
+        parse(text, &Holder::File(file))
+    }
+
     /// Reads the YAML inside this string; empty if it is no string.
     pub(super) fn embedded(&self) -> Vec<Self> {
         self.value.as_str().map(|text| parse(text, &Holder::String(self.clone()))).unwrap_or_default()

@@ -3,8 +3,11 @@
 use std::io::Write as _;
 use std::path::{Component, Path, PathBuf};
 
+use serde_json::{Map, Value};
+
 use super::chart::{Chart, ChartSource};
-use super::kustomization::{Input, Role, Scan};
+use super::deployer::Deployer;
+use super::kustomization::{Drafts, Input, Role, Scan};
 use super::layer::Layer;
 use super::obstacle::{Obstacle, hide_quoted};
 use super::origin::{Origin, SourceObject};
@@ -15,12 +18,19 @@ use super::vetted_copy::{Copier, create};
 use crate::kubernetes::{ObjectRef, text};
 use crate::manifests::boundary::Boundary;
 use crate::manifests::files::folder_of;
+use crate::yaml::Location;
 
 /// A kustomization with its inputs.
-#[derive(Debug)]
 pub(crate) struct Overlay {
+    /// The kustomization, or the file of a deployer that generates one.
     pub(super) file: Named,
-    folder: Named,
+    pub(super) folder: Named,
+    /// The place that stands for the whole build.
+    pub(super) anchor: Location,
+    /// The object whose options are added to the kustomization.
+    pub(super) deployer: Option<Deployer>,
+    /// The resources of a generated kustomization.
+    listed: Vec<String>,
     pub(super) is_component: bool,
     pub(super) scan: Scan,
 }
@@ -34,7 +44,42 @@ impl Overlay {
         if !version.is_empty() && !kind.is_empty() && !version.starts_with("kustomize.config.k8s.io/") {
             return None;
         }
-        Some(Self { scan: Scan::of_folder(&folder), file, folder, is_component: kind == "Component" })
+        let (scan, is_component) = (Scan::of_folder(&folder, Map::new(), Drafts::new()), kind == "Component");
+        Some(Self { anchor: file.start(), file, folder, deployer: None, listed: Vec::new(), is_component, scan })
+    }
+
+    /// Reads a folder with the options of its deployer. `listed` is empty if the folder has a kustomization.
+    pub(super) fn deployed(deployer: &Deployer, file: &Named, anchor: Location, listed: Vec<String>) -> Self {
+        let scan = scan_deployed(deployer, &listed, Drafts::new());
+        let (file, folder, deployer) = (file.clone(), deployer.folder.clone(), Some(deployer.clone()));
+        Self { file, folder, anchor, deployer, listed, is_component: false, scan }
+    }
+
+    /// Reads it again, as if the drafts were written.
+    pub(super) fn with_drafts(&self, drafts: Drafts) -> Self {
+        let deployer = self.deployer.as_ref().map(|deployer| deployer.with_drafts(&drafts));
+        let scan = match &deployer {
+            Some(deployer) => scan_deployed(deployer, &self.listed, drafts),
+            None => Scan::of_folder(&self.folder, Map::new(), drafts),
+        };
+        let (file, folder, anchor) = (self.file.clone(), self.folder.clone(), self.anchor.clone());
+        Self { file, folder, anchor, deployer, listed: self.listed.clone(), is_component: false, scan }
+    }
+
+    /// Returns the name of the file that stands for it in messages.
+    pub(crate) fn name(&self) -> &str {
+        &self.anchor.file
+    }
+
+    pub(crate) fn uses_charts(&self) -> bool {
+        !self.scan.copy.charts.is_empty()
+    }
+
+    /// Lists the files and the folders of charts that the build depends on.
+    pub(crate) fn list_inputs(&self) -> impl Iterator<Item = &Path> {
+        let inputs = self.scan.inputs.iter().map(|input| &input.file).chain(&self.scan.charts);
+        let deployer = self.deployer.iter().flat_map(|one| one.variable_files.iter().chain([&one.file.real]));
+        inputs.map(|input| &input.real).chain(deployer).map(PathBuf::as_path)
     }
 
     /// Guesses whether the build holds Redis. A release in it counts if `wants_releases`.
@@ -51,7 +96,10 @@ impl Overlay {
         for chart in self.scan.copy.charts.values().filter_map(ChartSource::remote) {
             sign = sign.max(Sign::of_name(&chart.name)).max(Sign::Faint);
         }
-        for text in inputs.iter().filter_map(|input| input.file.read()) {
+        let variables = self.deployer.as_ref().and_then(Deployer::variables);
+        let options = self.deployer.as_ref().map(|deployer| Value::from(deployer.fields()).to_string());
+        for text in inputs.iter().filter_map(|input| input.file.read()).chain(options) {
+            let text = variables.as_ref().and_then(|variables| variables.substitute(&text).ok()).unwrap_or(text);
             sign = sign.max(Sign::of_text(&text));
             if wants_releases && ["kind: HelmRelease", "kind: Application"].iter().any(|kind| text.contains(kind)) {
                 sign = sign.max(Sign::Faint);
@@ -61,7 +109,7 @@ impl Overlay {
     }
 
     pub(super) fn build(&self, tools: &Tools) -> Result<String, Obstacle> {
-        let Scan { refusal, remote, copy, has_outside_file, .. } = &self.scan;
+        let Scan { refusal, remote, copy, has_outside_file, drafts, .. } = &self.scan;
         if let Some(refusal) = refusal {
             // Without Kustomize, a broken overlay is one of many that are not built.
             if !self.scan.missing.is_empty() {
@@ -80,7 +128,13 @@ impl Overlay {
             chart.copy(tools, &mut copier, &mirror(root.path(), place))?;
         }
         for (place, file) in &copy.files {
-            copier.copy_file(file, &mirror(root.path(), place))?;
+            match drafts.get(&file.real) {
+                Some(text) => create(&mirror(root.path(), place))?.write_all(text.as_bytes())?,
+                None => copier.copy_file(file, &mirror(root.path(), place))?,
+            }
+        }
+        for (place, text) in drafts.iter().filter(|(place, _)| !place.exists()) {
+            create(&mirror(root.path(), place))?.write_all(text.as_bytes())?;
         }
         // These come last: a file that was copied as it is may have the same place.
         for (place, text) in &copy.rewritten {
@@ -93,12 +147,24 @@ impl Overlay {
             // Flux builds this way. It is safe while every input is known.
             may_leave_folder: *has_outside_file && access == Access::Offline,
         };
-        tools.kustomize(&build).map_err(|obstacle| obstacle.rename(root.path(), ""))
+        let text = tools.kustomize(&build).map_err(|obstacle| obstacle.rename(root.path(), ""))?;
+        match self.deployer.as_ref().and_then(Deployer::variables) {
+            Some(variables) => variables.substitute(&text),
+            None => Ok(text),
+        }
     }
 
     /// Reads the inputs that findings may point at.
     pub(super) fn origin(&self) -> Origin {
-        let mut origin = Origin::new(self.file.start());
+        let mut origin = Origin::new(self.anchor.clone());
+        if let Some(Deployer { options, file, .. }) = &self.deployer {
+            add_fields(
+                &mut origin,
+                options,
+                &Input { file: file.clone(), role: Role::Patch, namespace: String::new() },
+            );
+            origin.values.extend(options.below("postBuild/substitute"));
+        }
         for input in &self.scan.inputs {
             match input.role {
                 Role::Kustomization => {
@@ -116,6 +182,14 @@ impl Overlay {
         origin.values.extend(defaults.flat_map(|file| Layer::of_file(&file)));
         origin
     }
+}
+
+fn scan_deployed(deployer: &Deployer, listed: &[String], drafts: Drafts) -> Scan {
+    let mut fields = deployer.fields();
+    if !listed.is_empty() {
+        fields.insert("resources".to_owned(), listed.into());
+    }
+    Scan::of_folder(&deployer.folder, fields, drafts)
 }
 
 /// Adds the values that a kustomization sets itself.

@@ -1,5 +1,5 @@
-//! The patches and components that Flux or Argo CD add to a folder of this repository. They are not applied; this only
-//! finds the objects that they may change.
+//! The options of Flux or Argo CD that could not be applied to a folder of this repository, as without Kustomize or in an
+//! ApplicationSet. This finds the objects that they may change.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use regex::Regex;
 
+use super::kustomize_options::{ARGO_OPTIONS, FLUX_OPTIONS, list_set};
 use super::layer::Layer;
 use super::paths::Named;
 use super::sources::find_sources;
@@ -24,7 +25,10 @@ use crate::yaml::Diagnostic;
 /// The last two are those of Flux before `v1`.
 const PATCH_FIELDS: [&str; 3] = ["patches", "patchesJson6902", "patchesStrategicMerge"];
 
-/// The patches of all Flux Kustomizations and Argo CD Applications of a run.
+/// The objects whose options are applied, each with its canonical folder.
+type Applied = BTreeSet<(ObjectRef, PathBuf)>;
+
+/// The options that are not applied, of all Flux Kustomizations and Argo CD Applications of a run.
 #[derive(Default)]
 pub(crate) struct Patches(Vec<PatchedFolder>);
 
@@ -34,6 +38,8 @@ struct PatchedFolder {
     /// The canonical paths of the folder, its components, and the bases that they use.
     paths: BTreeSet<PathBuf>,
     targets: Vec<Target>,
+    /// The names of its other options, which change no value that a fix depends on.
+    others: Vec<String>,
 }
 
 /// The objects that a patch selects. An empty field selects all.
@@ -45,11 +51,16 @@ struct Target {
 }
 
 impl Patches {
-    pub(super) fn read<'a>(sets: impl Iterator<Item = &'a ManifestSet>, boundary: &Boundary) -> Self {
+    pub(super) fn read<'a>(
+        sets: impl Iterator<Item = &'a ManifestSet>,
+        applied: &Applied,
+        boundary: &Boundary,
+    ) -> Self {
         let mut folders = Vec::new();
         for set in sets {
             for kind in ["Kustomization", "Application", "ApplicationSet"] {
-                folders.extend(set.documents_of_kind(kind).flat_map(|document| read_folders(document, boundary)));
+                folders
+                    .extend(set.documents_of_kind(kind).flat_map(|document| read_folders(document, applied, boundary)));
             }
         }
         Self(folders)
@@ -84,7 +95,8 @@ impl Patches {
         for set in sets {
             for workload in set.workloads().iter().filter(|workload| workload.is_first()) {
                 for (index, folder) in self.0.iter().enumerate() {
-                    if folder.may_change_workload(set, workload) {
+                    let is_held = || set.find_id(workload, workload.name()).is_some_and(|id| folder.holds(set, id));
+                    if folder.may_change_workload(set, workload) || !folder.others.is_empty() && is_held() {
                         changed.entry(index).or_default().push(workload.name().to_string());
                     }
                 }
@@ -95,7 +107,10 @@ impl Patches {
             let (Some(folder), Some((first, others))) = (self.0.get(index), names.split_first()) else { continue };
             let more = if others.is_empty() { String::new() } else { format!(" (and {} more)", others.len()) };
             let owner = &folder.owner.name;
-            let message = format!("{owner}: its patches or components may change {first}{more}, and are not applied");
+            let patches = (!folder.targets.is_empty()).then(|| "patches or components".to_owned());
+            let others = (!folder.others.is_empty()).then(|| format!("options ({})", folder.others.join(", ")));
+            let what = patches.into_iter().chain(others).collect::<Vec<_>>().join(" and ");
+            let message = format!("{owner}: its {what} may change {first}{more}, and are not applied");
             notes.push(folder.owner.diagnostic(message).with_help("pipe the patched manifests to `plimsoll check -`"));
         }
         notes
@@ -103,19 +118,21 @@ impl Patches {
 }
 
 /// Reads the folders that an object patches; none if it is of another API group.
-fn read_folders(document: &Document, boundary: &Boundary) -> Vec<PatchedFolder> {
+fn read_folders(document: &Document, applied: &Applied, boundary: &Boundary) -> Vec<PatchedFolder> {
     let object = Layer::new(document.value().clone(), None);
     let mut folders = Vec::new();
     match document.name.group() {
         "kustomize.toolkit.fluxcd.io" => {
             let spec = object.below("spec");
-            folders.extend(spec.and_then(|spec| PatchedFolder::read(document, &spec.text("path"), &spec, boundary)));
+            folders.extend(
+                spec.and_then(|spec| PatchedFolder::read(document, &spec.text("path"), &spec, applied, boundary)),
+            );
         }
         "argoproj.io" => {
             let application = object.below("spec/template").unwrap_or(object);
             for source in application.items("spec/sources").into_iter().chain(application.below("spec/source")) {
                 let Some(fields) = source.below("kustomize") else { continue };
-                folders.extend(PatchedFolder::read(document, &source.text("path"), &fields, boundary));
+                folders.extend(PatchedFolder::read(document, &source.text("path"), &fields, applied, boundary));
             }
         }
         _ => {}
@@ -124,14 +141,17 @@ fn read_folders(document: &Document, boundary: &Boundary) -> Vec<PatchedFolder> 
 }
 
 impl PatchedFolder {
-    /// Returns `None` if `fields` hold no patch or component, or the path is not in this repository.
-    fn read(owner: &Document, path: &str, fields: &Layer, boundary: &Boundary) -> Option<Self> {
+    /// Returns `None` if `fields` hold no option that is left, or the path is not in this repository.
+    fn read(owner: &Document, path: &str, fields: &Layer, applied: &Applied, boundary: &Boundary) -> Option<Self> {
         let components = fields.items("components");
         let mut targets: Vec<Target> = components.iter().map(|_| Target::default()).collect();
         for patch in PATCH_FIELDS.iter().flat_map(|field| fields.items(field)) {
             targets.extend(Target::of_patch(&patch));
         }
-        if targets.is_empty() {
+        let is_option = |key: &&str| FLUX_OPTIONS.contains(key) || ARGO_OPTIONS.contains(key);
+        let others = list_set(&fields.value).filter(|key| *key != "components" && !PATCH_FIELDS.contains(key));
+        let others: Vec<String> = others.filter(is_option).map(str::to_owned).collect();
+        if targets.is_empty() && others.is_empty() {
             return None;
         }
         // A placeholder may stand for any folder below the written part.
@@ -140,12 +160,17 @@ impl PatchedFolder {
             None => path,
         };
         let folder = Named::new(&folder_of(Path::new(&*owner.file)), boundary)?.find_in_repository(known)?;
+        // Every repository has a top, so that path may be another's.
+        let is_top = known.trim_matches(['.', '/']).is_empty();
+        if applied.contains(&(owner.name.clone(), folder.real.clone())) || is_top && targets.is_empty() {
+            return None;
+        }
         let components = components.iter().filter_map(|component| folder.join(component.value.as_str()?));
         let mut paths: Vec<PathBuf> = components.map(|component| component.real).collect();
         paths.push(folder.real);
         let bases = find_sources(&paths, &Excludes::default(), boundary).bases();
         paths.extend(bases.iter().filter_map(|file| fs::canonicalize(file).ok()));
-        Some(Self { owner: owner.clone(), paths: paths.into_iter().collect(), targets })
+        Some(Self { owner: owner.clone(), paths: paths.into_iter().collect(), targets, others })
     }
 
     /// Returns true if a patch may select the workload, a ConfigMap that it reads, or its governing Service.
@@ -211,7 +236,7 @@ impl Target {
 }
 
 /// Kustomize takes kinds and names for regular expressions that match the whole text.
-fn may_match(pattern: &str, text: &str) -> bool {
+pub(super) fn may_match(pattern: &str, text: &str) -> bool {
     if pattern.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-') && !text.contains('$') {
         return pattern.is_empty() || pattern == text;
     }
@@ -221,7 +246,7 @@ fn may_match(pattern: &str, text: &str) -> bool {
 }
 
 /// Returns false only if a `key=value` of the selector is certainly not among the labels.
-fn may_select(selector: &str, labels: &BTreeMap<String, String>) -> bool {
+pub(super) fn may_select(selector: &str, labels: &BTreeMap<String, String>) -> bool {
     let mut required = selector.split(',').filter(|term| !term.contains("!=")).filter_map(|term| term.split_once('='));
     is_to_be_filled_in(selector)
         || required.all(|(key, wanted)| {

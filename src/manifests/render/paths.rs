@@ -6,7 +6,7 @@ use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
 use crate::manifests::boundary::{Boundary, find_repository, join_by_text};
-use crate::manifests::files::{CHART, KUSTOMIZATIONS};
+use crate::manifests::files::{CHART, KUSTOMIZATIONS, folder_of};
 use crate::manifests::read_bounded::read_file;
 use crate::yaml::{Location, Position, Span, decode};
 
@@ -66,6 +66,11 @@ impl Named {
     /// Resolves a path relative to this folder; `None` if it does not exist or leads outside.
     pub(super) fn join(&self, entry: impl AsRef<Path>) -> Option<Self> {
         self.find(entry).ok()
+    }
+
+    /// Returns the folder that holds this file's name.
+    pub(super) fn folder(&self) -> Option<Self> {
+        Self::new(&folder_of(&self.name), &self.boundary)
     }
 
     /// Resolves a path that must stay inside this folder.

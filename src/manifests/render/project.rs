@@ -5,10 +5,12 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::builds::{Builder, Found};
+use super::built::{Built, Overlays};
 use super::capabilities::Capabilities;
-use super::caveats::{Caveats, LeftOut};
+use super::caveats::LeftOut;
 use super::chart::{Chart, ChartSource};
-use super::kustomization::Role;
+use super::kustomization::{Drafts, Role};
 use super::obstacle::{CHART_REFUSES, Obstacle};
 use super::origin::layer_of;
 use super::overlay::Overlay;
@@ -18,7 +20,7 @@ use super::plan::{Plan, Values};
 use super::release::{Installer, Release};
 use super::remote_chart::RemoteChart;
 use super::signs::Sign;
-use super::sources::{Sources, list_resources};
+use super::sources::Sources;
 use super::store::ChartStore;
 use super::tools::Tools;
 use super::unrendered::{Gaps, Unrendered};
@@ -83,33 +85,38 @@ pub(crate) struct Project {
     pub(crate) renderings: Vec<ManifestSet>,
     pub(crate) gaps: Gaps,
     pub(crate) patches: Patches,
+    pub(crate) overlays: Overlays,
+    tools: Tools,
     /// True if there were overlays or charts, rendered or not.
     pub(crate) has_sources: bool,
 }
 
 impl Project {
     pub(crate) fn read(sources: Sources, options: &RenderOptions) -> Self {
-        let Sources { mut files, overlays, charts, errors, mut links_out, absent } = sources;
+        let Sources { files, overlays, inner, charts, errors, mut links_out, absent } = sources;
         let has_sources = !overlays.is_empty() || !charts.is_empty();
-        let signs = map_in_batches(&overlays, 1, |overlay| overlay.sign(options.allows_download));
-        let (unrelated, related): (Vec<_>, Vec<_>) =
-            overlays.iter().zip(signs).partition(|(_, sign)| *sign == Sign::Absent);
-        // They need no build, but may hold a Namespace or a HelmRepository that others depend on.
-        files.extend(list_resources(unrelated.iter().map(|(overlay, _)| *overlay)));
-        let mut plain = ManifestSet::read_listed(&files, errors, options.namespace.as_deref());
+        let tools = options.tools();
+        let builder = Builder {
+            tools: &tools,
+            namespace: options.namespace.as_deref(),
+            boundary: &options.boundary,
+            wants_releases: options.allows_download,
+            is_off: options.is_off,
+        };
+        let (mut plain, built, overlays) = builder.build(Found { files, errors, outermost: overlays, inner });
         plain.absent = absent;
         let mut run = Run {
             options,
-            tools: options.tools(),
+            tools,
             plain,
             renderings: Vec::new(),
             unrendered: Vec::new(),
             installed: BTreeSet::new(),
             installers: HashSet::new(),
-            unbuilt: list_kustomizations(unrelated.iter().map(|(overlay, _)| *overlay)),
+            unbuilt: list_kustomizations(overlays.skipped.iter().map(|overlay| &**overlay)),
             texts: BTreeMap::new(),
         };
-        run.build_overlays(&related);
+        run.add_overlays(built);
         // Releases come first: a chart that one installs is not rendered with its defaults too.
         let next = run.render_nested(0);
         let (installing, others): (Vec<Chart>, Vec<Chart>) = charts.into_iter().partition(Chart::may_install);
@@ -118,13 +125,21 @@ impl Project {
         run.render(run.list_jobs(&others));
         run.render_nested(next);
         let sets = std::iter::once(&run.plain).chain(run.renderings.iter().map(|(set, _)| set));
-        let patches = Patches::read(sets, &options.boundary);
+        let patches = Patches::read(sets, &overlays.applied, &options.boundary);
         let affected = run.renderings.into_iter().filter(|(_, is_affected)| *is_affected);
         let renderings = affected.map(|(set, _)| set).collect();
         let mut gaps = Gaps::new(&run.unrendered);
         links_out.retain(|link| link.file.as_deref().is_some_and(|file| options.is_changed(Path::new(file))));
         gaps.errors.extend(links_out);
-        Self { plain: run.plain, renderings, gaps, patches, has_sources }
+        Self { plain: run.plain, renderings, gaps, patches, overlays, tools: run.tools, has_sources }
+    }
+
+    /// Builds an overlay as if the drafts were written. The error is a sentence.
+    pub(crate) fn build_again(&self, overlay: &Overlay, drafts: Drafts) -> Result<String, String> {
+        overlay.with_drafts(drafts).build(&self.tools).map_err(|obstacle| match obstacle {
+            Obstacle::Failed(why) | Obstacle::Unsupported(why) => why,
+            _ => "an input is missing".to_owned(),
+        })
     }
 
     /// Lists the plain set, then the renderings.
@@ -163,23 +178,14 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
-    fn build_overlays(&mut self, overlays: &[(&Overlay, Sign)]) {
-        let (tools, namespace) = (&self.tools, self.options.namespace.as_deref());
-        let built = map_in_batches(overlays, 1, |(overlay, _)| {
-            let mut set = ManifestSet::of_rendering(&overlay.build(tools)?, overlay.origin(), namespace);
-            let assumptions =
-                overlay.scan.copy.charts.values().flat_map(|chart| chart.list_assumptions(tools)).collect();
-            Caveats { assumptions, notes: Vec::new() }.add_to(&mut set, "the overlay", &overlay.file.start());
-            Ok(set)
-        });
-        for ((overlay, sign), result) in overlays.iter().zip(built) {
-            let mut inputs = overlay.scan.inputs.iter().map(|input| &input.file).chain(&overlay.scan.charts);
-            let is_affected = inputs.any(|input| self.options.is_changed(&input.real));
+    fn add_overlays(&mut self, built: Vec<Built>) {
+        for Built { overlay, sign, result } in built {
+            let is_affected = overlay.list_inputs().any(|input| self.options.is_changed(input));
             match result {
                 Ok(set) => self.renderings.push((set, is_affected)),
                 Err(obstacle) if is_affected => {
-                    let (title, location) = ("the overlay".to_owned(), overlay.file.start());
-                    self.unrendered.push(Unrendered { title, location, sign: *sign, obstacle, is_external: false });
+                    let (title, location) = ("the overlay".to_owned(), overlay.anchor.clone());
+                    self.unrendered.push(Unrendered { title, location, sign, obstacle, is_external: false });
                 }
                 Err(_) => {}
             }

@@ -13,13 +13,18 @@ use crate::manifests::excludes::Excludes;
 use crate::manifests::files::{KUSTOMIZATIONS, Listing, folder_of, search};
 use crate::yaml::Diagnostic;
 
+/// The words in the names of folders that exist only to be built on.
+const SHARED_FOLDERS: [&str; 6] = ["base", "bases", "common", "shared", "template", "core"];
+
 /// The inputs of a run.
 #[derive(Default)]
 pub(crate) struct Sources {
     /// Plain manifests, and `-` for standard input.
     pub(crate) files: Vec<PathBuf>,
-    /// The kustomizations that no other one uses.
+    /// The kustomizations that no other one uses, or that look like an environment of their own.
     pub(crate) overlays: Vec<Overlay>,
+    /// The others. Flux or Argo CD may deploy them too.
+    pub(crate) inner: Vec<Overlay>,
     /// The charts that are no dependency of another chart or of an overlay.
     pub(crate) charts: Vec<Chart>,
     pub(crate) errors: Vec<Diagnostic>,
@@ -68,7 +73,7 @@ pub(crate) fn find_sources(paths: &[PathBuf], excludes: &Excludes, boundary: &Bo
     }
     sources.leave_out(&used);
     sources.charts = charts.into_iter().filter(|chart| used.insert(chart.folder.real.clone())).collect();
-    sources.overlays = keep_outermost(overlays);
+    (sources.overlays, sources.inner) = split_outermost(overlays);
     sources
 }
 
@@ -86,16 +91,21 @@ impl Sources {
 
     /// Removes plain files by their canonical paths.
     pub(crate) fn leave_out(&mut self, files: &BTreeSet<PathBuf>) {
-        if files.is_empty() {
-            return;
-        }
-        // Resolving a path is slow, and there may be very many.
-        let names: HashSet<_> = files.iter().map(|file| file.file_name()).collect();
-        self.files.retain(|file| {
-            let may_be_listed = names.contains(&file.file_name()) || file.is_symlink();
-            !may_be_listed || !fs::canonicalize(file).is_ok_and(|real| files.contains(&real))
-        });
+        leave_out(&mut self.files, files);
     }
+}
+
+/// Removes files by their canonical paths.
+pub(super) fn leave_out(files: &mut Vec<PathBuf>, unwanted: &BTreeSet<PathBuf>) {
+    if unwanted.is_empty() {
+        return;
+    }
+    // Resolving a path is slow, and there may be very many.
+    let names: HashSet<_> = unwanted.iter().map(|file| file.file_name()).collect();
+    files.retain(|file| {
+        let may_be_listed = names.contains(&file.file_name()) || file.is_symlink();
+        !may_be_listed || !fs::canonicalize(file).is_ok_and(|real| unwanted.contains(&real))
+    });
 }
 
 /// Lists the resource files of overlays, each once.
@@ -149,8 +159,9 @@ fn find_owners_of_patches(paths: &[PathBuf], files: &[PathBuf], boundary: &Bound
     owners
 }
 
-/// Keeps the overlays that no other one uses. Of those in a cycle one stays, so that Kustomize reports it.
-fn keep_outermost(mut overlays: Vec<Overlay>) -> Vec<Overlay> {
+/// Separates the overlays that are built from those that only others use. Of those in a cycle one is built, so that
+/// Kustomize reports it.
+fn split_outermost(mut overlays: Vec<Overlay>) -> (Vec<Overlay>, Vec<Overlay>) {
     overlays.retain(|overlay| !overlay.is_component);
     let mut used = BTreeSet::new();
     for overlay in &overlays {
@@ -159,6 +170,32 @@ fn keep_outermost(mut overlays: Vec<Overlay>) -> Vec<Overlay> {
             used.extend(others.map(|input| input.file.real.clone()));
         }
     }
-    overlays.retain(|overlay| !used.contains(&overlay.file.real));
-    overlays
+    let outermost: Vec<&Overlay> = overlays.iter().filter(|overlay| !used.contains(&overlay.file.real)).collect();
+    for overlay in &overlays {
+        if used.contains(&overlay.file.real) && is_environment(overlay, &outermost) {
+            used.remove(&overlay.file.real);
+        }
+    }
+    overlays.into_iter().partition(|overlay| !used.contains(&overlay.file.real))
+}
+
+/// Returns true for an overlay such as `prod` under `dev`: it builds on a base elsewhere, and its user lies beside it or
+/// replaces its namespace.
+fn is_environment(overlay: &Overlay, outermost: &[&Overlay]) -> bool {
+    let (folder, inputs) = (&overlay.folder.real, &overlay.scan.inputs);
+    let name = folder.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
+    let is_shared = name.split(['-', '_', '.']).any(|word| SHARED_FOLDERS.contains(&word))
+        || folder.parent().is_some_and(|above| above.ends_with("base") || above.ends_with("bases"));
+    let bases = || inputs.iter().filter(|input| input.role == Role::Resource);
+    if is_shared || bases().all(|input| input.file.real.starts_with(folder)) {
+        return false;
+    }
+    let own = inputs.first().map_or("", |input| input.namespace.as_str());
+    outermost.iter().any(|user| {
+        let mut uses = user.scan.inputs.iter().filter(|input| input.file.real == overlay.file.real);
+        // Two that include each other are a cycle, which one build reports.
+        !inputs.iter().any(|input| input.file.real == user.file.real)
+            && uses
+                .any(|input| user.folder.real.parent() == folder.parent() || !own.is_empty() && input.namespace != own)
+    })
 }

@@ -108,6 +108,12 @@ impl Layout {
     }
 }
 
+/// Prints a value in block style, without a final line break. `dash_indent` indents a list under its key.
+pub(crate) fn print_block(value: &Value, dash_indent: usize) -> String {
+    let layout = Layout { is_json: false, is_spaced: true, step: "  ".to_owned(), dash_indent };
+    layout.block(value, ScalarStyle::Plain, Lines { newline: "\n", indent: "", allows_block: true })
+}
+
 /// Returns true for a mapping or sequence that is not empty.
 pub(super) fn has_members(value: &Value) -> bool {
     value.as_object().is_some_and(|map| !map.is_empty()) || value.as_array().is_some_and(|items| !items.is_empty())

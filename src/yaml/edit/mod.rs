@@ -13,4 +13,5 @@ mod string;
 
 pub(crate) use self::editor::{Change, edit_document};
 pub(crate) use self::error::EditError;
+pub(crate) use self::layout::print_block;
 pub(crate) use self::mask::mask_document;

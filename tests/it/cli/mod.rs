@@ -26,6 +26,7 @@ mod receivers;
 mod release_values;
 mod releases;
 mod render;
+mod rendered_by_deployers;
 mod report;
 mod rulesets;
 mod serve;

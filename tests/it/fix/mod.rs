@@ -6,6 +6,7 @@ mod helm;
 mod laws;
 mod layouts;
 mod memory;
+mod overlays;
 mod repository;
 mod sealed;
 

@@ -6,14 +6,6 @@ use super::{CACHE, fixed};
 use crate::support::command::Answer;
 use crate::support::repository::{Repository, answer};
 
-/// It raises the limit. Taken for a workload, it would get a request and a maxmemory.
-const PATCH: &str = "\
-apiVersion: apps/v1
-kind: Deployment
-metadata: {name: cache, namespace: shop}
-spec: {template: {spec: {containers: [{name: redis, image: 'redis:7.4.6', resources: {limits: {memory: 4Gi}}}]}}}
-";
-
 const OVERLAYS: [(&str, &str); 3] = [
     ("base/kustomization.yaml", "resources: [cache.yaml]\n"),
     ("base/cache.yaml", CACHE),
@@ -26,30 +18,6 @@ fn fix(repository: &Repository, arguments: &str) -> Answer {
 
 fn read(repository: &Repository, name: &str) -> String {
     fs::read_to_string(repository.root().join(name)).unwrap()
-}
-
-#[test]
-fn a_base_is_fixed_if_it_is_named_and_no_overlay_changes_it() {
-    let Some(repository) = Repository::with_tools("fix::a_base_is_fixed", &OVERLAYS) else { return };
-    let answer = fix(&repository, "test");
-    assert!(answer.out.contains("Deployment test/test-cache  not fixed: rendered from"), "{}", answer.out);
-    assert_eq!(read(&repository, "base/cache.yaml"), CACHE);
-    let answer = fix(&repository, ".");
-    assert!(answer.code == 0 && !answer.out.contains("not fixed"), "{}{}", answer.out, answer.err);
-    assert_eq!(read(&repository, "base/cache.yaml"), fixed(CACHE));
-}
-
-#[test]
-fn a_patched_base_and_its_patch_stay() {
-    let Some(repository) = Repository::with_tools("fix::a_patched_base", &OVERLAYS) else { return };
-    repository.write("prod/kustomization.yaml", "resources: [../base]\npatches: [{path: large.yaml}]\n");
-    repository.write("prod/large.yaml", PATCH);
-    let answer = fix(&repository, ".");
-    assert!(answer.out.contains("--maxmemory 3072mb") && answer.out.contains("--maxmemory 768mb"), "{}", answer.out);
-    for arguments in ["prod/large.yaml", ". --no-render"] {
-        fix(&repository, arguments);
-    }
-    assert_eq!([read(&repository, "base/cache.yaml"), read(&repository, "prod/large.yaml")], [CACHE, PATCH]);
 }
 
 #[test]
@@ -123,32 +91,6 @@ fn a_workload_that_flux_or_argo_may_patch_stays() {
             assert_eq!(read(&repository, "app/cache.yaml"), expected, "{owner}");
         }
     }
-}
-
-#[test]
-fn a_base_stays_if_flux_patches_its_overlay() {
-    let Some(repository) = Repository::with_tools("fix::a_base_stays_if_flux", &OVERLAYS) else { return };
-    for name in ["cache", "test-cache"] {
-        repository.write("sync.yaml", &flux("./test", &format!("patches: [{{target: {{name: {name}}}}}]")));
-        let answer = fix(&repository, ".");
-        assert!(answer.out.contains("test/test-cache  not fixed: patched"), "{}{}", answer.out, answer.err);
-        assert_eq!(read(&repository, "base/cache.yaml"), CACHE);
-    }
-}
-
-#[test]
-fn a_fix_that_the_base_cannot_take_is_listed() {
-    let mounts = "args: [redis-server, /conf/redis.conf]\n          volumeMounts: [{name: conf, mountPath: /conf}]";
-    let cache =
-        CACHE.replace("args: [--save, \"\"]", mounts) + "      volumes: [{name: conf, configMap: {name: conf}}]\n";
-    let generator =
-        "namespace: shop\nresources: [cache.yaml]\nconfigMapGenerator: [{name: conf, files: [redis.conf]}]\n";
-    let files = [("cache.yaml", cache.as_str()), ("kustomization.yaml", generator), ("redis.conf", "maxmemory 0\n")];
-    let Some(repository) = Repository::with_tools("fix::a_fix_that_the_base", &files) else { return };
-    let answer = fix(&repository, ".");
-    let (_, left) = answer.out.split_once("not fixed: rendered from").expect(&answer.out);
-    assert!(left.contains("maxmemory-missing") && !left.contains("memory-request-below-limit"), "{left}");
-    assert_eq!(read(&repository, "cache.yaml"), cache.replace("256Mi", "1Gi"));
 }
 
 #[test]

@@ -1,0 +1,88 @@
+//! Turns proved edits into files, and into the fixes that the summary lists.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+
+use super::attempt::{Edits, Placed};
+use super::difference::overlaps;
+use super::locks::Locks;
+use super::subject::Subject;
+use crate::fix::file::EditedFile;
+use crate::fix::plan::Applied;
+use crate::kubernetes::ObjectRef;
+use crate::manifests::read_file;
+use crate::rules::Edit;
+use crate::yaml;
+
+/// Returns `None` if a file can no longer be read, or its encoding can't hold the edit.
+pub(super) fn list_files(edits: &Edits) -> Option<Vec<EditedFile>> {
+    edits.drafts.iter().map(|(file, text)| make_file(file, edits.names.get(file)?, text)).collect()
+}
+
+fn make_file(file: &Path, name: &Arc<str>, text: &str) -> Option<EditedFile> {
+    let old_bytes = if file.exists() { read_file(file).ok()? } else { Vec::new() };
+    let (old_text, encoding) = yaml::decode(old_bytes.clone()).ok()?;
+    let new_bytes = yaml::encode(text, encoding)?;
+    Some(EditedFile { name: Arc::clone(name), old_bytes, new_bytes, old_text, new_text: text.to_owned() })
+}
+
+/// Lists the fixes with their files. One that several overlays share is listed once, under the name of its base.
+pub(super) fn list_applied(subjects: Vec<Subject>, edits: &Edits, locks: &Locks) -> Vec<Applied> {
+    let mut listed: Vec<Applied> = Vec::new();
+    let mut positions = BTreeMap::new();
+    for (index, Subject { fixes, pieces, .. }) in subjects.into_iter().enumerate() {
+        let placed: Vec<&Placed> = edits.placed.iter().filter(|placed| placed.subject == index).collect();
+        for mut applied in fixes.applied.into_values() {
+            let owner = fixes.changed.iter().find(|changed| changed.id == applied.owner);
+            let owner = owner.map_or(&applied.fixable.finding.workload, |owner| &owner.name).clone();
+            // An overlay that this one builds on has the fix.
+            let Some(place) = find_place(&placed, &owner, &applied) else { continue };
+            let base = pieces.find_base(&owner);
+            applied.changed_file = Arc::clone(&place.file);
+            if let Some(base) = base {
+                applied.file = Arc::clone(&base.address.name);
+            }
+            if place.is_new {
+                applied.description.push_str(", by a new patch");
+            }
+            let finding = &applied.fixable.finding;
+            let name = base.map_or_else(|| owner.clone(), |base| base.name());
+            let subject = finding.subject.replace(&owner.name, &name.name);
+            let key = (Arc::clone(&place.file), name.clone(), finding.rule.to_string(), subject);
+            let position = *positions.entry(key).or_insert(listed.len());
+            if let Some(first) = listed.get_mut(position) {
+                first.fixable.finding.workload = name;
+                continue;
+            }
+            let lock = base.and_then(|base| locks.explain(&base.address));
+            if applied.note.is_none()
+                && listed.last().is_none_or(|last| last.fixable.finding.workload != finding.workload)
+            {
+                applied.note = lock;
+            }
+            listed.push(applied);
+        }
+    }
+    listed.sort_by_cached_key(|applied| (Arc::clone(&applied.file), applied.fixable.finding.workload.clone()));
+    listed
+}
+
+/// Finds the change that a fix consists of.
+fn find_place<'a>(placed: &[&'a Placed], owner: &ObjectRef, applied: &Applied) -> Option<&'a Placed> {
+    let of_owner = placed.iter().filter(|placed| placed.object == *owner);
+    let edit = applied.fixable.finding.fix.as_ref().and_then(|fix| fix.edits.first());
+    let found = match edit.filter(|_| applied.fixable.fields.is_empty()) {
+        Some(Edit::Set { object, at, .. }) => {
+            let object = object.as_ref().unwrap_or(owner);
+            placed.iter().rfind(|placed| placed.object == *object && overlaps(&placed.at, at))
+        }
+        Some(Edit::Directive { .. }) => {
+            let is_of_start = |key: String| ["args", "command", "env", "volumes"].contains(&key.as_str());
+            let named = placed.iter().rfind(|placed| applied.description.contains(&placed.object.to_string()));
+            named.or_else(|| of_owner.clone().rfind(|placed| placed.at.segments().any(is_of_start)))
+        }
+        None => of_owner.clone().next_back(),
+    };
+    found.copied()
+}

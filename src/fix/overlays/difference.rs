@@ -1,0 +1,109 @@
+//! The differences between two states of an object, with list items named as a merge patch names them.
+
+use serde_json::Value;
+
+use crate::kubernetes::Pointer;
+
+/// The lists whose items Kustomize merges by `name`.
+const NAMED_LISTS: [&str; 4] = ["containers", "initContainers", "env", "volumes"];
+/// The fields whose fixes are the same under any memory limit.
+const INDEPENDENT: [&str; 5] = ["livenessProbe", "readinessProbe", "cpu", "affinity", "replicas"];
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Step {
+    Key(String),
+    Item { name: String, index: usize },
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Difference {
+    pub(super) path: Vec<Step>,
+    /// Null if there was no value.
+    pub(super) old: Value,
+    /// Null if the value is removed.
+    pub(super) new: Value,
+}
+
+impl Step {
+    pub(super) fn key(&self) -> String {
+        match self {
+            Self::Key(key) => key.clone(),
+            Self::Item { index, .. } => index.to_string(),
+        }
+    }
+
+    pub(super) fn is(&self, name: &str) -> bool {
+        matches!(self, Self::Key(key) if key == name)
+    }
+}
+
+impl Difference {
+    pub(super) fn pointer(&self) -> Pointer {
+        to_pointer(&self.path)
+    }
+
+    pub(super) fn may_depend_on_limit(&self) -> bool {
+        !self.path.iter().any(|step| INDEPENDENT.iter().any(|field| step.is(field)))
+    }
+
+    /// Returns the items that are added to a list which keeps its own.
+    pub(super) fn appended(&self) -> Option<&[Value]> {
+        let old = self.old.as_array().filter(|old| !old.is_empty())?;
+        self.new.as_array()?.strip_prefix(old.as_slice())
+    }
+
+    /// Splits new `resources` into their single values, since overlays may agree on some only.
+    pub(super) fn split(self) -> Vec<Self> {
+        let is_new = self.old.is_null() && self.path.iter().any(|step| step.is("resources"));
+        let Some(members) = self.new.as_object().filter(|_| is_new) else { return vec![self] };
+        let mut parts = Vec::new();
+        for (key, new) in members {
+            let path = [self.path.as_slice(), &[Step::Key(key.clone())]].concat();
+            parts.extend(Self { path, old: Value::Null, new: new.clone() }.split());
+        }
+        parts
+    }
+}
+
+pub(super) fn to_pointer(path: &[Step]) -> Pointer {
+    path.iter().fold(Pointer::root(), |at, step| at.key(step.key()))
+}
+
+/// Returns true if one place lies in the other, whatever the order of lists.
+pub(super) fn overlaps(one: &Pointer, other: &Pointer) -> bool {
+    let is_field = |key: &String| key.parse::<usize>().is_err();
+    one.segments().filter(is_field).zip(other.segments().filter(is_field)).all(|(one, other)| one == other)
+}
+
+pub(super) fn compare(old: &Value, new: &Value) -> Vec<Difference> {
+    let mut differences = Vec::new();
+    add_differences(&mut differences, &mut Vec::new(), old, new);
+    differences
+}
+
+fn add_differences(differences: &mut Vec<Difference>, path: &mut Vec<Step>, old: &Value, new: &Value) {
+    if old == new {
+        return;
+    }
+    let is_named = path.last().is_some_and(|last| NAMED_LISTS.iter().any(|list| last.is(list)));
+    let steps: Vec<(Step, &Value, &Value)> = match (old, new) {
+        (Value::Object(old_fields), Value::Object(new_fields)) => {
+            let keys = new_fields.keys().chain(old_fields.keys().filter(|key| !new_fields.contains_key(*key)));
+            keys.map(|key| (Step::Key(key.clone()), &old[key], &new[key])).collect()
+        }
+        (Value::Array(old), Value::Array(new)) if is_named && old.iter().map(name_of).eq(new.iter().map(name_of)) => {
+            let pairs = old.iter().zip(new).enumerate();
+            pairs.map(|(index, (old, new))| (Step::Item { name: name_of(old).to_owned(), index }, old, new)).collect()
+        }
+        _ => return differences.push(Difference { path: path.clone(), old: old.clone(), new: new.clone() }),
+    };
+    for (step, old, new) in steps {
+        path.push(step);
+        add_differences(differences, path, old, new);
+        path.pop();
+    }
+}
+
+pub(super) fn name_of(item: &Value) -> &str {
+    item["name"].as_str().unwrap_or_default()
+}

@@ -1,0 +1,151 @@
+//! Chooses the place in the user's files that takes a changed value of a rendered object.
+//!
+//! That is the patch or base that writes the value. A value that depends on the memory limit goes no deeper than the patch
+//! that sets the limit.
+
+use serde_json::Value;
+
+use super::difference::{Difference, Step, name_of};
+use super::locks::Locks;
+use crate::kubernetes::{Pointer, plain, text};
+use crate::manifests::{Address, Form, Piece, Pieces};
+
+/// A value for a place in a file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Write {
+    pub(super) address: Address,
+    pub(super) value: Value,
+}
+
+/// A place in one piece.
+struct Reached<'a> {
+    keys: Vec<String>,
+    /// Null if nothing is written there.
+    written: &'a Value,
+}
+
+/// Returns `None` if the change needs a new patch. `object` is the rendered one, without the change.
+pub(super) fn find_place(pieces: &Pieces, locks: &Locks, object: &Value, difference: &Difference) -> Option<Write> {
+    let is_open = |write: &Write| locks.explain(&write.address).is_none();
+    // A patch of the object can take the value if its own place is locked.
+    let mut spare = None;
+    for piece in pieces.list_sources(object) {
+        if let Some(write) = write_item(piece, difference) {
+            return Some(write).filter(is_open);
+        }
+        let reached = reach(piece, &difference.path);
+        let is_home = match &reached {
+            Some(reached) if !reached.written.is_null() || piece.form != Form::MergePatch => true,
+            _ => piece.form == Form::Resource || difference.may_depend_on_limit() && sets_limit(piece, difference),
+        };
+        let write = reached.as_ref().and_then(|Reached { keys, written }| {
+            let value = transfer(written, difference);
+            let write = value.map(|value| Write { address: piece.address.below(keys), value });
+            write.or_else(|| write_variable(pieces, written, difference))
+        });
+        match write {
+            Some(write) if is_home => return Some(write).filter(is_open).or(spare),
+            None if is_home => return None,
+            write => spare = write.filter(is_open).or(spare),
+        }
+    }
+    let mut texts = pieces.of_form(Form::Text).filter(|piece| *piece.value == difference.old);
+    let write = texts.next().map(|piece| Write { address: piece.address.clone(), value: difference.new.clone() });
+    write.filter(is_open).or(spare)
+}
+
+/// Follows a path of the rendered object in a piece; `None` if it has no such list item, or is about another place.
+fn reach<'a>(piece: &'a Piece, path: &[Step]) -> Option<Reached<'a>> {
+    let (mut keys, mut written, mut rest) = (Vec::new(), &*piece.value, path);
+    if piece.form == Form::Operation {
+        let own: Vec<String> = read_path(piece)?;
+        let (start, end) = path.split_at_checked(own.len())?;
+        if !start.iter().map(Step::key).eq(own) {
+            return None;
+        }
+        (keys, written, rest) = (vec!["value".to_owned()], &written["value"], end);
+    }
+    for step in rest {
+        let (key, below) = match step {
+            Step::Key(key) => (key.clone(), &written[key]),
+            Step::Item { name, .. } => {
+                let (index, item) = written.as_array()?.iter().enumerate().find(|(_, item)| name_of(item) == name)?;
+                (index.to_string(), item)
+            }
+        };
+        keys.push(key);
+        written = below;
+    }
+    Some(Reached { keys, written })
+}
+
+/// Returns the keys of an operation that writes a value.
+fn read_path(operation: &Piece) -> Option<Vec<String>> {
+    let writes = matches!(text(&operation.value, "/op"), "add" | "replace");
+    writes.then(|| Pointer::new(text(&operation.value, "/path")).segments().collect())
+}
+
+/// Changes an operation that writes the one item of a list that differs.
+fn write_item(piece: &Piece, difference: &Difference) -> Option<Write> {
+    let (old, new) = (difference.old.as_array()?, difference.new.as_array()?);
+    let mut changed = old.iter().zip(new).filter(|(old, new)| old != new);
+    let (item, value) = changed.next().filter(|_| changed.next().is_none() && old.len() == new.len())?;
+    let path = read_path(piece)?;
+    let is_in_list = difference.path.iter().map(Step::key).eq(path.split_last()?.1.iter().cloned());
+    (is_in_list && piece.value["value"] == *item)
+        .then(|| Write { address: piece.address.below(&["value"]), value: value.clone() })
+}
+
+/// Returns true if a patch sets the memory limit of the container that a change is in, or of any if it is in none.
+fn sets_limit(piece: &Piece, difference: &Difference) -> bool {
+    let is_in_container =
+        difference.path.windows(2).position(|pair| pair.first().is_some_and(|it| it.is("containers")));
+    let scope = is_in_container.and_then(|at| difference.path.get(..at + 2)).unwrap_or_default();
+    if piece.form != Form::Operation {
+        return reach(piece, scope).is_some_and(|reached| has_limit(reached.written));
+    }
+    let Some(path) = read_path(piece) else { return false };
+    let nested = path.iter().rev().fold(piece.value["value"].clone(), |value, key| serde_json::json!({key: value}));
+    scope.iter().zip(&path).all(|(step, key)| step.key() == *key) && has_limit(&nested)
+}
+
+fn has_limit(value: &Value) -> bool {
+    match value {
+        Value::Object(fields) => !value["limits"]["memory"].is_null() || fields.values().any(has_limit),
+        Value::Array(items) => items.iter().any(has_limit),
+        _ => false,
+    }
+}
+
+/// Makes a change to a value as it is written. Items that Kustomize or Flux have filled in stay as they are.
+fn transfer(written: &Value, difference: &Difference) -> Option<Value> {
+    let Difference { old, new, .. } = difference;
+    match (written, old, new) {
+        (_, _, Value::Null) => None,
+        _ if written == old => Some(new.clone()),
+        // To override a list or a file, a patch would have to repeat it.
+        (Value::Null, _, Value::Number(_)) => Some(new.clone()),
+        (Value::Null, _, Value::String(text)) if !text.contains('\n') => Some(new.clone()),
+        (Value::Array(written), Value::Array(old), Value::Array(new)) if written.len() == old.len() => {
+            let mut items = Vec::with_capacity(new.len());
+            for ((written, old), new) in written.iter().zip(old).zip(new) {
+                if old != new && written != old {
+                    return None;
+                }
+                items.push(Value::clone(if old == new { written } else { new }));
+            }
+            items.extend(new.get(old.len()..)?.iter().cloned());
+            Some(items.into())
+        }
+        _ => None,
+    }
+}
+
+/// Changes the variable of Flux that a whole value comes from.
+fn write_variable(pieces: &Pieces, written: &Value, difference: &Difference) -> Option<Write> {
+    let name = written.as_str()?.strip_prefix("${")?.strip_suffix('}')?.split([':', '=']).next()?;
+    let variables = pieces.of_form(Form::Variables).next()?;
+    let is_source = variables.value.get(name).is_some_and(|value| plain(value) == plain(&difference.old));
+    let value = Value::from(plain(&difference.new));
+    is_source.then(|| Write { address: variables.address.below(&[name]), value })
+}

@@ -1,0 +1,95 @@
+//! Writes a value into the text of a file, also inside an inline patch, and parses the result again.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+
+use crate::manifests::{Hop, read_file};
+use crate::yaml::{self, Change, read_part, split_parts};
+
+/// The key that appends to a list, as in a JSON patch.
+pub(super) const APPEND: &str = "-";
+/// The marker for the end of a document. Before it, the editor prints a text as a block.
+const END: &str = "...\n";
+
+pub(super) fn read_text(file: &Path) -> Option<String> {
+    yaml::decode(read_file(file).ok()?).ok().map(|(text, _)| text)
+}
+
+/// Returns a text with a value at the end of the hops; `None` if its layout or an anchor forbids that.
+pub(super) fn write_value(text: &str, hops: &[Hop], value: &Value) -> Option<String> {
+    let Some((hop, inner)) = hops.split_first() else { return value.as_str().map(str::to_owned) };
+    let unnamed = Arc::from("");
+    let mut index = hop.document;
+    for part in split_parts(text.as_bytes()) {
+        let items = read_part(&unnamed, text.as_bytes(), part).items;
+        let Some(item) = items.get(index) else {
+            index -= items.len();
+            continue;
+        };
+        let written = text.get(part.start..part.end)?;
+        let mut expected: Vec<Value> = items.iter().map(|item| item.value.clone()).collect();
+        let slot = hop.keys.iter().try_fold(expected.get_mut(index)?, |value, key| enter(value, key))?;
+        let mut candidates = Vec::new();
+        *slot = match slot.as_str().filter(|_| !inner.is_empty()) {
+            Some(old) => {
+                let new = write_value(old, inner, value)?;
+                candidates = replace_block(written, old, &new);
+                new.into()
+            }
+            None => value.clone(),
+        };
+        let change = [Change { keys: item.path.keys(), old: &item.value, new: expected.get(index)? }];
+        let with_end = written.ends_with('\n').then(|| yaml::edit_document(&format!("{written}{END}"), &change));
+        candidates.extend(with_end.and_then(|edited| Some(edited.ok()?.strip_suffix(END)?.to_owned())));
+        candidates.extend(yaml::edit_document(written, &change));
+        let edited = candidates.into_iter().find(|edited| read_values(edited) == expected)?;
+        return Some([text.get(..part.start)?, &edited, text.get(part.end..)?].concat());
+    }
+    None
+}
+
+/// Returns the value under a key, which is added if it is absent.
+fn enter<'a>(value: &'a mut Value, key: &str) -> Option<&'a mut Value> {
+    if value.is_null() {
+        *value = if key == APPEND { json!([]) } else { json!({}) };
+    }
+    match value {
+        Value::Object(fields) => Some(fields.entry(key).or_insert(Value::Null)),
+        Value::Array(items) => {
+            if key != APPEND {
+                return items.get_mut(key.parse::<usize>().ok()?);
+            }
+            items.push(Value::Null);
+            items.last_mut()
+        }
+        _ => None,
+    }
+}
+
+fn read_values(text: &str) -> Vec<Value> {
+    let (unnamed, parts) = (Arc::from(""), split_parts(text.as_bytes()).into_iter());
+    parts.flat_map(|part| read_part(&unnamed, text.as_bytes(), part).items).map(|item| item.value).collect()
+}
+
+/// Returns the document once for each block that reads `old`, with `new` in its place.
+fn replace_block(document: &str, old: &str, new: &str) -> Vec<String> {
+    let (old, new) = (old.trim_matches('\n'), new.trim_matches('\n'));
+    let lines: Vec<&str> = document.split_inclusive('\n').collect();
+    let (count, first) = (old.lines().count(), old.lines().next().unwrap_or_default());
+    let mut candidates = Vec::new();
+    for (start, block) in lines.windows(count.max(1)).enumerate() {
+        let indent = block.first().and_then(|line| line.trim_end_matches(['\r', '\n']).strip_suffix(first));
+        let is_same = block.iter().map(|line| line.trim()).eq(old.lines().map(str::trim));
+        let (Some(indent), Some(last)) = (indent.filter(|_| is_same), block.last()) else { continue };
+        let indented: Vec<String> =
+            new.lines().map(|line| if line.is_empty() { String::new() } else { format!("{indent}{line}") }).collect();
+        let mut edited: String = lines.iter().take(start).copied().collect();
+        edited.push_str(&indented.join(if document.contains("\r\n") { "\r\n" } else { "\n" }));
+        edited.push_str(last.get(last.trim_end_matches(['\r', '\n']).len()..).unwrap_or_default());
+        edited.extend(lines.iter().skip(start + count).copied());
+        candidates.push(edited);
+    }
+    candidates
+}

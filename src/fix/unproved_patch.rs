@@ -1,0 +1,28 @@
+//! A Kustomize patch that was not written, to be pasted.
+
+use std::io;
+
+use serde_json::{Value, json};
+
+use crate::kubernetes::printable;
+use crate::redis::Redacted;
+use crate::report::Page;
+use crate::yaml::print_block;
+
+pub(crate) struct UnprovedPatch {
+    /// The file of the overlay or of its deployer.
+    pub(super) file: String,
+    pub(super) target: Value,
+    pub(super) content: Value,
+}
+
+impl UnprovedPatch {
+    pub(super) fn write(&self, page: &mut Page<'_>) -> io::Result<()> {
+        page.wrapped(&format!("To paste into the `patches` of {}, though no build has proved it:", self.file), 0)?;
+        let patch = print_block(Redacted::object(&self.content).value(), 2) + "\n";
+        for line in print_block(&json!([{"target": self.target, "patch": patch}]), 2).lines() {
+            writeln!(page.out, "  {}", printable(line))?;
+        }
+        writeln!(page.out)
+    }
+}

@@ -1,0 +1,86 @@
+//! The overlays of a run after their builds, and the notes on the options that those did not apply.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use super::deployer::Deployer;
+use super::kustomization::{Input, Role};
+use super::obstacle::Obstacle;
+use super::origin::Origin;
+use super::overlay::Overlay;
+use super::signs::Sign;
+use crate::kubernetes::ObjectRef;
+use crate::manifests::excludes::Excludes;
+use crate::manifests::set::ManifestSet;
+use crate::yaml::Diagnostic;
+
+/// An overlay that was run through Kustomize.
+pub(super) struct Built {
+    pub(super) overlay: Arc<Overlay>,
+    pub(super) sign: Sign,
+    pub(super) result: Result<ManifestSet, Obstacle>,
+}
+
+/// The overlays of a run, after their builds.
+#[derive(Default)]
+pub(crate) struct Overlays {
+    pub(super) rendered: Vec<(Arc<Overlay>, Arc<Origin>)>,
+    pub(crate) failed: Vec<Arc<Overlay>>,
+    /// Those without a sign of Redis. Their resources are among the plain manifests.
+    pub(super) skipped: Vec<Arc<Overlay>>,
+    /// The deployers whose options are applied, each with its canonical folder.
+    pub(super) applied: BTreeSet<(ObjectRef, PathBuf)>,
+    /// The options that are not applied, and why.
+    pub(crate) notes: Vec<Diagnostic>,
+    pub(super) namespace: Option<String>,
+}
+
+impl Overlays {
+    /// Lists the inputs under canonical paths that a search skips only for their endings, such as a `redis.conf`.
+    pub(crate) fn list_other_files(&self, roots: &BTreeSet<PathBuf>, excludes: &Excludes) -> Vec<PathBuf> {
+        let mut files = Vec::new();
+        for Input { file, role, .. } in self.rendered.iter().flat_map(|(overlay, _)| &overlay.scan.inputs) {
+            let is_named = roots.iter().filter(|root| file.real.starts_with(root)).any(|root| {
+                let mut entries = file.real.ancestors().take_while(|entry| entry != root);
+                entries.all(|entry| !excludes.has(root, entry, entry.is_dir()))
+            });
+            if is_named && (*role == Role::Text || file.real.extension().is_none()) {
+                files.push(file.real.clone());
+            }
+        }
+        files
+    }
+
+    /// Reads the output of another build of an overlay.
+    pub(crate) fn read_build(&self, overlay: &Overlay, text: &str) -> ManifestSet {
+        ManifestSet::of_rendering(text, Origin::new(overlay.anchor.clone()), self.namespace.as_deref())
+    }
+
+    /// Returns the overlay that a set was built from.
+    pub(crate) fn find(&self, set: &ManifestSet) -> Option<&Arc<Overlay>> {
+        let origin = set.origin()?;
+        self.rendered.iter().find(|(_, own)| Arc::ptr_eq(own, origin)).map(|(overlay, _)| overlay)
+    }
+}
+
+pub(super) fn name_unapplied(deployer: &Deployer, set: &ManifestSet) -> Option<Diagnostic> {
+    let fields = deployer.list_unapplied();
+    let is_wanted = !fields.is_empty() && !set.workloads().is_empty();
+    is_wanted.then(|| remark(deployer, &format!("these fields are not applied: {}", fields.join(", "))))
+}
+
+pub(super) fn explain(deployer: &Deployer, obstacle: &Obstacle) -> Option<Diagnostic> {
+    let why = match obstacle {
+        Obstacle::Failed(why) | Obstacle::Unsupported(why) => why.clone(),
+        Obstacle::Outside(what) => format!("{what} leads out of the repository"),
+        Obstacle::Download(what) => format!("{what} must be downloaded"),
+        _ => return None,
+    };
+    Some(remark(deployer, &format!("{} can't be built with its options: {why}", deployer.folder.label())))
+}
+
+fn remark(deployer: &Deployer, text: &str) -> Diagnostic {
+    let diagnostic = Diagnostic { message: format!("{}: {text}", deployer.owner), ..Diagnostic::default() };
+    diagnostic.with_location(&deployer.location.file, deployer.location.span)
+}
