@@ -7,6 +7,7 @@
 
 mod base_checkout;
 mod boundary;
+mod definitions;
 mod document;
 mod excludes;
 mod files;

@@ -106,9 +106,12 @@ impl Manifests {
         read.unwrap_or_else(|error| Self::failed(file, files::explain(&error)))
     }
 
-    /// Gives objects without a namespace that of their rendering, with a note.
-    pub(crate) fn infer_namespaces(&mut self) {
-        self.notes.extend(infer_namespaces(&mut self.documents));
+    /// Gives objects without a namespace this one, or else that of their rendering, with a note.
+    pub(crate) fn fill_namespaces(&mut self, namespace: Option<&str>) {
+        match namespace {
+            Some(namespace) => self.documents.iter_mut().for_each(|document| document.put_into(namespace)),
+            None => self.notes.extend(infer_namespaces(&mut self.documents)),
+        }
     }
 
     /// Takes the notes. The errors of other files are among them only if they may explain why nothing was read.

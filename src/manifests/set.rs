@@ -7,6 +7,7 @@ use std::sync::{Arc, OnceLock};
 
 use serde_json::Value;
 
+use super::definitions::drop_schemas;
 use super::document::{Document, Source};
 use super::labels::namespace_labels;
 use super::name_index::{NameIndex, NamesakeIndex};
@@ -64,10 +65,7 @@ impl ManifestSet {
     }
 
     fn new(mut manifests: Manifests, namespace: Option<&str>) -> Self {
-        match namespace {
-            Some(namespace) => manifests.documents.iter_mut().for_each(|document| document.put_into(namespace)),
-            None => manifests.infer_namespaces(),
-        }
+        manifests.fill_namespaces(namespace);
         Self::index(manifests)
     }
 
@@ -118,7 +116,7 @@ impl ManifestSet {
     /// Reads the output of Kustomize or Helm. Its lines mean nothing to the user, so messages point at the anchor.
     pub(super) fn of_rendering(text: &str, origin: Origin, namespace: Option<&str>) -> Self {
         let anchor = origin.anchor();
-        let mut manifests = Manifests::parse(&anchor.file, text);
+        let mut manifests = Manifests::parse(&anchor.file, &drop_schemas(text));
         manifests.documents.iter_mut().for_each(|document| document.line = anchor.span.start.line);
         manifests.unjudged.iter_mut().for_each(|unjudged| unjudged.line = anchor.span.start.line);
         for diagnostic in manifests.diagnostics.iter_mut().chain(&mut manifests.notes).chain(&mut manifests.skipped) {
@@ -129,6 +127,12 @@ impl ManifestSet {
 
     pub(super) fn origin(&self) -> Option<&Arc<Origin>> {
         self.origin.as_ref()
+    }
+
+    /// Returns the objects that were kept, which for a rendering are all, and the messages about them.
+    pub(crate) fn into_manifests(self) -> Manifests {
+        let Self { documents, diagnostics, notes, unjudged, objects, .. } = self;
+        Manifests { documents, diagnostics, notes, unjudged, objects, ..Manifests::default() }
     }
 
     /// The documents of a kind, in the order of the files.

@@ -16,8 +16,8 @@ use super::text_file;
 use crate::cli::failure::Failure;
 use crate::cli::progress;
 use crate::manifests::{
-    Boundary, Capabilities, ChartStore, ChartValues, Project, RenderOptions, Sources, find_sources, folder_of,
-    list_sources,
+    Boundary, Capabilities, ChartStore, ChartValues, Manifests, Project, RenderOptions, Sources, find_sources,
+    folder_of, list_sources,
 };
 use crate::yaml::Diagnostic;
 
@@ -65,6 +65,10 @@ pub(crate) struct Input {
 }
 
 impl ProjectArgs {
+    pub(crate) fn names_paths(&self) -> bool {
+        !self.manifests.paths().is_empty()
+    }
+
     pub(crate) fn load_settings(&self) -> Result<Settings, Failure> {
         self.settings.load(self.manifests.paths())
     }
@@ -192,13 +196,31 @@ impl Input {
         Ok((project, named))
     }
 
-    fn read_sources(&self, mut sources: Sources) -> Result<Project, Failure> {
+    /// Reads as [`Self::read`] does but prints nothing, and returns every plain object too.
+    pub(crate) fn read_to_apply(&self, settings: &Settings) -> Result<(Project, Manifests), Failure> {
+        let find = if self.options.is_off { list_sources } else { find_sources };
+        let mut sources = find(&self.paths, &settings.excludes, &self.options.boundary);
+        self.check_values(&sources)?;
+        sources.leave_out(&self.own_files);
+        let mut plain = Manifests::read(&sources.files);
+        plain.diagnostics.append(&mut sources.errors);
+        // Standard input can be read only once.
+        sources.files.retain(|file| file.as_os_str() != "-");
+        Ok((Project::read(sources, &self.options), plain))
+    }
+
+    fn check_values(&self, sources: &Sources) -> Result<(), Failure> {
         let typed = &self.options.typed;
         if sources.charts.is_empty() && !sources.absent && !(typed.files.is_empty() && typed.set.is_empty()) {
             return Err(Failure::Usage(
                 "--values and --set are for Helm charts, but no Chart.yaml was found".to_owned(),
             ));
         }
+        Ok(())
+    }
+
+    fn read_sources(&self, mut sources: Sources) -> Result<Project, Failure> {
+        self.check_values(&sources)?;
         sources.leave_out(&self.own_files);
         let mut project = Project::read(sources, &self.options);
         if self.options.changed.is_some() {

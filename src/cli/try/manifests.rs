@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::rendered::Group;
 use super::tally::Tally;
 use super::verdict;
 use crate::kubernetes::{ObjectRef, Snapshot};
-use crate::manifests::{self, Document, ManifestSet, Manifests};
+use crate::manifests::{self, Document, ManifestSet};
 use crate::policy::Policies;
 use crate::report::{Trial, TrialCounts, TrialEvent, TrialInput, TrialStage};
 use crate::sandbox::{AppliedObject, Cluster, SandboxError, helm_order};
@@ -22,49 +23,60 @@ const QUIET: usize = 12;
 type Tried = (Arc<str>, AppliedObject);
 
 /// Tries them. False where there was nothing to read.
-pub(crate) async fn try_manifests(
+pub(super) async fn try_manifests(
     trial: &mut Trial,
     policies: Policies,
     by: &str,
-    mut manifests: Manifests,
+    groups: Vec<Group>,
 ) -> Result<bool, SandboxError> {
-    manifests.infer_namespaces();
-    for diagnostic in manifests.take_notes().into_iter().chain(find_refused(&manifests.documents)) {
-        trial.add(TrialEvent::Problem(diagnostic));
+    let mut sorted = Vec::new();
+    for Group { mut manifests, source } in groups {
+        for diagnostic in manifests.take_notes().into_iter().chain(find_refused(&manifests.documents)) {
+            trial.add(TrialEvent::Problem(diagnostic));
+        }
+        for diagnostic in manifests.diagnostics.into_iter().chain(manifests::name_unjudged(&manifests.unjudged)) {
+            trial.add(TrialEvent::Problem(diagnostic));
+        }
+        sorted.push((source, sort_objects(manifests.documents)));
     }
-    for diagnostic in manifests.diagnostics.into_iter().chain(manifests::name_unjudged(&manifests.unjudged)) {
-        trial.add(TrialEvent::Problem(diagnostic));
-    }
-    let objects = sort_objects(manifests.documents);
-    if objects.is_empty() {
+    sorted.retain(|(_, objects)| !objects.is_empty());
+    if sorted.is_empty() {
         trial.add(TrialEvent::NothingToTry);
         return Ok(false);
     }
-    let namespaces: BTreeMap<_, _> =
-        objects.iter().filter_map(|(_, object)| manifests::namespace_labels(object)).collect();
-    for diagnostic in find_missing_labels(&policies.clone().with_namespaces(namespaces.clone()), &objects) {
+    let objects = sorted.iter().flat_map(|(_, objects)| objects);
+    let namespaces: BTreeMap<_, _> = objects.filter_map(|(_, object)| manifests::namespace_labels(object)).collect();
+    let labelled = policies.clone().with_namespaces(namespaces.clone());
+    for diagnostic in sorted.iter().flat_map(|(_, objects)| find_missing_labels(&labelled, objects)) {
         trial.add(TrialEvent::Problem(diagnostic));
     }
-    let mut cluster = Cluster::start(policies, namespaces).await?;
-    trial.add(TrialEvent::WebhookStarted(cluster.address()));
-    trial.add(TrialEvent::Stage(TrialStage::Manifests(by.to_owned())));
-    let (mut tally, mut tried) = (Tally::default(), Vec::new());
+    let (mut tally, mut all) = (Tally::default(), Vec::new());
     // Only kept, so that the webhook can look them up.
     let mut aside = BTreeMap::new();
-    for (file, object) in objects {
-        let name = ObjectRef::of(&object);
-        if cluster.asks_about(&name) {
-            tried.push((file, tally.apply(&mut cluster, &object).await?));
-        } else {
-            *aside.entry(name.kind).or_insert(0) += 1;
-            cluster.keep(object);
+    for (index, (source, objects)) in sorted.into_iter().enumerate() {
+        let mut cluster = Cluster::start(policies.clone(), namespaces.clone()).await?;
+        if index == 0 {
+            trial.add(TrialEvent::WebhookStarted(cluster.address()));
         }
+        let about = source.map_or_else(|| by.to_owned(), |file| format!("rendered from {file}, {by}"));
+        trial.add(TrialEvent::Stage(TrialStage::Manifests(about)));
+        let mut tried = Vec::new();
+        for (file, object) in objects {
+            let name = ObjectRef::of(&object);
+            if cluster.asks_about(&name) {
+                tried.push((file, tally.apply(&mut cluster, &object).await?));
+            } else {
+                *aside.entry(name.kind).or_insert(0) += 1;
+                cluster.keep(object);
+            }
+        }
+        add_verdicts(trial, &tried);
+        all.extend(tried);
     }
-    add_verdicts(trial, &tried);
     if !aside.is_empty() {
         trial.add(TrialEvent::NotReviewed(aside));
     }
-    trial.add(TrialEvent::Counted(count_results(&tried)));
+    trial.add(TrialEvent::Counted(count_results(&all)));
     trial.add(tally.end(TrialInput::Manifests));
     Ok(true)
 }

@@ -3,30 +3,32 @@
 
 mod demo;
 mod manifests;
+mod rendered;
 mod tally;
 mod verdict;
 
 use std::io::{self, Write as _};
-use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Args;
 
 use super::args::policies::PolicyArgs;
+use super::args::project::ProjectArgs;
 use super::failure::Failure;
 use super::output::print_text;
-use crate::manifests::Manifests;
 use crate::report::Trial;
 
 /// The exit code where there is nothing to try.
 const NOTHING: u8 = 3;
+const PATHS_HELP: &str =
+    "Manifests, overlays and charts to try instead of the built-in release: files, folders, or `-` for standard input";
 
 /// What to try.
 #[derive(Debug, Args)]
+#[command(mut_arg("paths", |paths| paths.help(PATHS_HELP)))]
 pub(crate) struct Try {
-    /// Manifests to try instead of the built-in release: files, folders, or `-` for standard input.
-    #[arg(value_name = "PATH")]
-    paths: Vec<PathBuf>,
+    #[command(flatten)]
+    input: ProjectArgs,
     #[command(flatten)]
     policies: PolicyArgs,
 }
@@ -36,11 +38,12 @@ impl Try {
     pub(crate) fn run(self) -> Result<ExitCode, Failure> {
         let policies = self.policies.load()?;
         let by = self.policies.name();
-        let manifests = (!self.paths.is_empty()).then(|| Manifests::read(&self.paths));
+        let mut trial = Trial::default();
+        let manifests =
+            self.input.names_paths().then(|| rendered::read_groups(&mut trial, &self.input, &policies)).transpose()?;
         hide_panic_messages();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(|error| Failure::Run(format!("can't start threads: {error}")))?;
-        let mut trial = Trial::default();
         let tried = runtime.block_on(async {
             match manifests {
                 Some(manifests) => manifests::try_manifests(&mut trial, policies, &by, manifests).await,

@@ -2,24 +2,22 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use super::argo::{find_values_path, list_sources, read_application};
-use super::file_pattern::{find_matching, split_pattern};
+use super::file_pattern::{Wanted, find_matching, split_pattern};
+use super::generators::{Parameters, generate};
 use super::layer::{Layer, scalar};
 use super::obstacle::Obstacle;
 use super::release::{Installer, Release};
 use super::signs::Sign;
+use crate::manifests::files::CHART;
 
-/// Bounds the product of a `matrix` generator.
-const MAX_APPLICATIONS: usize = 1000;
 /// Words of expressions that may add or remove whole keys.
 const STRUCTURAL: [&str; 11] =
     ["if", "else", "end", "range", "with", "template", "toYaml", "toJson", "indent", "nindent", ":="];
 /// The beginnings of expressions that are meant for the chart's `tpl`.
 const OF_HELM: [&str; 5] = [".Release.", ".Values.", ".Chart.", "include ", "template "];
-
-type Parameters = Map<String, Value>;
 
 pub(super) fn read_application_set(installer: &Installer) -> Vec<Release> {
     let Some(shared) = installer.object.below("spec/template") else { return Vec::new() };
@@ -33,11 +31,21 @@ pub(super) fn read_application_set(installer: &Installer) -> Vec<Release> {
         for own in generator.value.as_object().into_iter().flatten().filter_map(|(_, fields)| fields.get("template")) {
             merge(&mut template, own);
         }
-        for parameters in generate(generator) {
+        // Without values of its own, a folder that git generators find is rendered as the search finds it.
+        let sources = list_sources(&shared.with_value(template.clone()));
+        let searches_files = sources.iter().any(|it| it.below("helm").is_some() || it.below("chart").is_some());
+        let first = releases.len();
+        for parameters in generate(installer, generator, searches_files) {
             let application = shared.with_value(fill(&template, &parameters));
             let hint = if parameters.is_empty() { (*generator.value).clone() } else { Value::Object(parameters) };
             for application in fill_from_files(installer, application) {
                 releases.extend(read_filled(installer, &application, &hint));
+            }
+        }
+        // One ApplicationSet for many charts would be the place of all their findings.
+        if sources.iter().any(|source| source.text("path").contains("{{")) {
+            for plan in releases.iter_mut().skip(first).filter_map(|release| release.plan.as_mut().ok()) {
+                plan.anchor = plan.local_chart().map(|chart| chart.file().start());
             }
         }
     }
@@ -76,33 +84,20 @@ fn read_filled(installer: &Installer, application: &Layer, hint: &Value) -> Vec<
     releases
 }
 
-/// Lists the parameters of each Application. A generator that asks the cluster or another server gives one empty set.
-fn generate(generator: &Layer) -> Vec<Parameters> {
-    let mut all: Vec<Parameters> = Vec::new();
-    all.extend(generator.items("list/elements").iter().filter_map(|element| element.value.as_object().cloned()));
-    if let [first, second] = generator.items("matrix/generators").as_slice() {
-        let others = generate(second);
-        for one in generate(first) {
-            let room = MAX_APPLICATIONS.saturating_sub(all.len());
-            all.extend(others.iter().take(room).map(|other| other.clone().into_iter().chain(one.clone()).collect()));
-        }
-    }
-    if all.is_empty() {
-        all.push(Parameters::new());
-    }
-    all
-}
-
 /// Makes an Application for each file that a name such as `values-{{env}}.yaml` may mean.
 fn fill_from_files(installer: &Installer, application: Layer) -> Vec<Layer> {
     for source in list_sources(&application) {
         for path in source.items("helm/valueFiles").iter().filter_map(|file| scalar(&file.value)) {
             let Some((before, expression, after)) = split_expression(&path) else { continue };
             let pattern = format!("{before}*{after}");
-            let Some((folder, rest)) = split_pattern(&pattern).filter(|_| !after.contains("{{")) else { continue };
-            let found = find_values_path(installer, &source, folder).map(|folder| find_matching(&folder, rest));
+            let Some((folder, rest)) = split_pattern(&pattern).filter(|_| !after.is_empty() && !after.contains("{{"))
+            else {
+                continue;
+            };
+            let found =
+                find_values_path(installer, &source, folder).map(|folder| find_matching(&folder, rest, Wanted::Files));
             let mut filled = Vec::new();
-            for (name, _) in found.unwrap_or_default() {
+            for (name, _) in found.into_iter().flatten().filter(|(name, _)| name != CHART) {
                 let name = format!("{folder}{name}");
                 let Some(value) = name.strip_prefix(before).and_then(|name| name.strip_suffix(after)) else { continue };
                 let parameters = Parameters::from_iter([(name_of(expression).to_owned(), Value::from(value))]);

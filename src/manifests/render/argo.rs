@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::chart::ChartSource;
-use super::file_pattern::{find_matching, split_pattern};
+use super::file_pattern::{Wanted, find_matching, split_pattern};
 use super::layer::{Layer, scalar};
 use super::obstacle::Obstacle;
 use super::paths::Named;
@@ -166,7 +166,11 @@ fn find_values_files(
         None if is_in_download => return Ok(vec![Values::InChart(path.to_owned(), is_optional)]),
         Some((folder, pattern)) => {
             let folder = find_values_path(installer, source, folder);
-            folder.iter().flat_map(|folder| find_matching(folder, pattern)).map(|(_, file)| file).collect()
+            folder
+                .iter()
+                .flat_map(|folder| find_matching(folder, pattern, Wanted::Files))
+                .map(|(_, file)| file)
+                .collect()
         }
         None => find_values_path(installer, source, path).into_iter().collect(),
     };

@@ -123,8 +123,9 @@ impl Chart {
     pub(super) fn may_install(&self) -> bool {
         let templates = ChartFiles::list(&self.folder, &["templates"]).files;
         let mut texts = templates.iter().filter_map(|template| template.file.read());
-        texts
-            .any(|text| text.contains("argoproj.io/v1") && text.contains("Application") || text.contains("HelmRelease"))
+        texts.any(|text| {
+            (text.contains("argoproj.io/v1") && text.contains("Application")) || text.contains("HelmRelease")
+        })
     }
 
     fn find_local(&self, dependency: &RemoteChart) -> Result<Named, NotFound> {

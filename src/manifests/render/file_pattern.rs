@@ -1,4 +1,4 @@
-//! Patterns for the names of values files, as Argo CD expands them: `*`, `?`, `[a-z]`, `{a,b}` and `**`.
+//! Patterns for the names of files and folders, as Argo CD expands them: `*`, `?`, `[a-z]`, `{a,b}` and `**`.
 
 use std::fs;
 use std::path::Path;
@@ -11,14 +11,20 @@ const WILDCARDS: [char; 4] = ['*', '?', '[', '{'];
 /// Bounds a search: a few links can repeat a folder without end.
 const MAX_ENTRIES: usize = 100_000;
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Wanted {
+    Files,
+    Folders,
+}
+
 /// Splits a pattern into the folder before its first wildcard, and the rest; `None` for a plain path.
 pub(super) fn split_pattern(path: &str) -> Option<(&str, &str)> {
     let first = path.find(WILDCARDS)?;
     Some(path.split_at(path.get(..first)?.rfind('/').map_or(0, |slash| slash + 1)))
 }
 
-/// Lists the files below a folder that match, each with its path from there, in lexical order.
-pub(super) fn find_matching(folder: &Named, pattern: &str) -> Vec<(String, Named)> {
+/// Lists the entries below a folder that match, each with its path from there, in lexical order.
+pub(super) fn find_matching(folder: &Named, pattern: &str, wanted: Wanted) -> Vec<(String, Named)> {
     let mut builder = GitignoreBuilder::new(".");
     let _ = builder.add_line(None, &format!("/{pattern}"));
     let Ok(matcher) = builder.build() else { return Vec::new() };
@@ -29,10 +35,11 @@ pub(super) fn find_matching(folder: &Named, pattern: &str) -> Vec<(String, Named
             entries += 1;
             let path = format!("{above}{}", entry.file_name().to_string_lossy());
             let Some(below) = folder.join(entry.file_name()) else { continue };
-            if below.real.is_file() && matcher.matched(Path::new(&path), false).is_ignore() {
-                found.push((path, below));
-            } else if below.real.is_dir() && above.matches('/').count() < depth && !folder.real.starts_with(&below.real)
-            {
+            let is_folder = below.real.is_dir();
+            if is_folder == (wanted == Wanted::Folders) && matcher.matched(Path::new(&path), is_folder).is_ignore() {
+                found.push((path.clone(), below.clone()));
+            }
+            if is_folder && above.matches('/').count() < depth && !folder.real.starts_with(&below.real) {
                 waiting.push((format!("{path}/"), below));
             }
         }

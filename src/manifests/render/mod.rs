@@ -16,6 +16,7 @@ mod confine;
 mod deployer;
 mod file_pattern;
 mod flux;
+mod generators;
 mod helm_guard;
 mod kustomization;
 mod kustomize_options;

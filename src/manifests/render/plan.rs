@@ -47,6 +47,8 @@ pub(super) struct Plan {
     pub(super) capabilities: Capabilities,
     /// The placeholders in the values, each with the name of the parameter that it stands for.
     pub(super) placeholders: BTreeMap<String, String>,
+    /// The place of findings that have no better one, if it is not the release.
+    pub(super) anchor: Option<Location>,
     /// Those that are known before rendering.
     pub(super) caveats: Caveats,
 }
@@ -63,6 +65,7 @@ impl Plan {
             replaces_defaults: false,
             capabilities: Capabilities::default(),
             placeholders: BTreeMap::new(),
+            anchor: None,
             caveats: Caveats::default(),
         }
     }
@@ -234,7 +237,7 @@ impl Plan {
     /// Reads the inputs that findings may point at.
     pub(super) fn origin(&self, anchor: Location) -> Origin {
         let chart = self.local_chart().map(|chart| chart.folder.clone());
-        let mut origin = Origin { chart, ..Origin::new(anchor) };
+        let mut origin = Origin { chart, ..Origin::new(self.anchor.clone().unwrap_or(anchor)) };
         let mut files = Vec::new();
         for values in self.values.iter().rev() {
             match values {

@@ -229,9 +229,6 @@ impl Run<'_> {
     /// Renders charts that may make releases. One that another of them installs is left to that release.
     fn render_installing(&mut self, charts: &[Chart]) {
         let mut jobs = self.list_jobs(charts);
-        for job in &mut jobs {
-            job.release.sign = job.release.sign.max(Sign::Faint);
-        }
         if jobs.len() > 1 {
             self.run_helm(&jobs);
             let mut installed = BTreeSet::new();
@@ -315,7 +312,8 @@ impl Run<'_> {
         }
     }
 
-    /// Raises the signs of the jobs whose chart, or one of its dependencies, is at hand and bundles a Redis.
+    /// Raises the signs of the jobs whose chart, or one of its dependencies, is at hand and bundles a Redis, and of
+    /// those whose chart makes releases.
     fn add_signs_of_remote_charts(&self, jobs: &mut [Job]) {
         let is_open = |job: &&mut Job| job.release.sign < Sign::Mention && !self.options.is_off;
         let mut open: Vec<&mut Job> = jobs.iter_mut().filter(is_open).collect();
@@ -331,6 +329,9 @@ impl Run<'_> {
         for job in &mut open {
             let own = list_remote_charts(job).iter().filter_map(|chart| signs.get(chart).copied()).max();
             job.release.sign = job.release.sign.max(own.unwrap_or_default());
+            if job.release.sign == Sign::Absent && may_install(job) {
+                job.release.sign = Sign::Faint;
+            }
         }
     }
 
@@ -403,6 +404,10 @@ fn advise(obstacle: Obstacle, job: &Job) -> Obstacle {
         "give it values in the release, or check the chart's folder with --set KEY=VALUE; give it APIs with --api-versions"
     };
     Obstacle::Failed(format!("{}; {advice}", error.trim_end_matches('.')))
+}
+
+fn may_install(job: &Job) -> bool {
+    job.release.chart.as_ref().and_then(ChartSource::local).is_some_and(Chart::may_install)
 }
 
 fn folder_of_job(job: &Job) -> Option<&PathBuf> {

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
 use crate::support::control_plane::tool;
-use crate::support::repository::Repository;
+use crate::support::repository::{Repository, answer};
 
 const POD: &str = "\
 apiVersion: v1
@@ -14,7 +14,7 @@ spec:
   containers:
     - name: redis
       image: redis:7.4.6
-      args: [--maxmemory, {{ .Values.maxmemory | default \"9gb\" }}]
+      args: [--maxmemory, {{ .Values.size | default .Values.maxmemory | default \"9gb\" }}]
       resources: {limits: {memory: 64Mi}}
 ";
 
@@ -74,7 +74,7 @@ fn flux_values_are_merged_as_flux_does() {
     let Some(repository) = Repository::with_tools("release_values::flux", &CHART) else { return };
     repository.write("maps.yaml", MAPS);
     repository.write("other/kustomization.yaml", "configMapGenerator: [{name: made, files: [values.yaml=b.yaml]}]\n");
-    repository.write("other/b.yaml", "maxmemory: 6gb\n");
+    repository.write("other/b.yaml", "size: 6gb\n");
     let one = "{kind: ConfigMap, name: one, valuesKey: size, targetPath: maxmemory}";
     for (release, size) in [
         (flux("valuesFiles: [chart/empty.yaml]", ""), "9gb"),
@@ -103,6 +103,10 @@ fn argo_cd_values_are_merged_as_argo_cd_does() {
         repository.write("release.yaml", &release);
         assert_eq!(judge(&repository, ".").join(", "), expected, "{release}");
     }
+    let folders = "{git: {directories: [{path: 'ch*'}]}}";
+    let by_folder = argo_set(folders, "valueFiles: [envs/b.yaml]").replace("path: chart", "path: '{{ .path.path }}'");
+    repository.write("release.yaml", &by_folder.replace(".name", ".path.basename"));
+    assert_eq!(judge(&repository, "."), ["shop/chart 3gb"]);
     repository.write("release.yaml", &argo(""));
     repository.write("chart/.argocd-source.yaml", "helm: {parameters: [{name: maxmemory, value: 7gb}]}");
     assert_eq!(judge(&repository, "."), ["shop/a 7gb"]);
@@ -181,4 +185,12 @@ fn helm_runs_once_for_equal_releases_and_never_with_unused_defaults() {
     judged.dedup();
     assert_eq!(judged, ["shop/a 2gb"]);
     assert_eq!(fs::read_to_string(log).unwrap().lines().count(), 2);
+}
+
+#[test]
+fn try_renders_as_check_does() {
+    let Some(repository) = Repository::with_tools("release_values::try", &CHART) else { return };
+    repository.write("release.yaml", &argo("valueFiles: [envs/a.yaml]"));
+    let told = answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["try", "."]));
+    assert!(told.code == 0 && told.out.contains("pod/a ") && told.out.contains("2gb"), "{}{}", told.out, told.err);
 }

@@ -102,7 +102,8 @@ fn the_values_file_of_a_release_stays_inside() {
     for file in ["../../outside/private.yaml", "/.git/config", "../link"] {
         let case = Case::new(&[PRINT_VALUE, (".git/config", &format!("a: {PRIVATE}"))]);
         case.chart("c").write("app.yaml", &application.replace("FILE", file)).link("link", "../outside/private.yaml");
-        case.is_refused("Application a may run Redis and is not judged: the values file");
+        case.write("plimsoll.toml", "strict = true")
+            .is_refused("Application a may run Redis and is not judged: the values file");
     }
 }
 

@@ -1,0 +1,37 @@
+//! The user's files as `check` reads them: the plain manifests, and each overlay, chart or release that holds a Redis.
+
+use std::sync::Arc;
+
+use crate::cli::args::project::ProjectArgs;
+use crate::cli::failure::Failure;
+use crate::manifests::{ManifestSet, Manifests};
+use crate::policy::Policies;
+use crate::report::{Trial, TrialEvent};
+
+/// Objects that are applied to one cluster. Two overlays may give one name to different objects.
+pub(super) struct Group {
+    pub(super) manifests: Manifests,
+    /// The file of the overlay, chart or release; `None` for the plain manifests.
+    pub(super) source: Option<Arc<str>>,
+}
+
+/// Reads and renders the named paths, and adds to the trial what could not be rendered.
+pub(super) fn read_groups(trial: &mut Trial, args: &ProjectArgs, policies: &Policies) -> Result<Vec<Group>, Failure> {
+    let settings = args.load_settings()?;
+    let input = args.resolve(&settings)?;
+    let (project, mut plain) = input.read_to_apply(&settings)?;
+    let patches = project.patches.describe(project.sets());
+    for diagnostic in
+        [&project.overlays.notes, &patches, &project.gaps.notes, &project.gaps.errors].into_iter().flatten()
+    {
+        trial.add(TrialEvent::Problem(diagnostic.clone()));
+    }
+    plain.fill_namespaces(input.options.namespace.as_deref());
+    let mut groups = vec![Group { manifests: plain, source: None }];
+    let with_redis = project.renderings.into_iter().filter(|set| !set.workloads_under(Some(policies)).is_empty());
+    for manifests in with_redis.map(ManifestSet::into_manifests) {
+        let source = manifests.documents.first().map(|document| Arc::clone(&document.file));
+        groups.push(Group { manifests, source });
+    }
+    Ok(groups)
+}
