@@ -33,6 +33,7 @@
 //! ```
 
 pub mod admission;
+mod adopt;
 mod audit;
 pub mod budget;
 mod cel;

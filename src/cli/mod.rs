@@ -1,5 +1,6 @@
 //! The commands.
 
+mod adopt;
 pub(crate) mod args;
 mod audit;
 mod baseline;
@@ -84,8 +85,14 @@ enum Command {
     ///
     /// It also says what enforcing the policies would do to each workload. Its findings and exit codes are those of
     /// `check`; policies and exceptions of the cluster count as at
-    /// admission. Secrets are never read; `plimsoll generate rbac` prints the permissions that it requires.
+    /// admission. No Secret is read without `--live-secrets`; `plimsoll generate rbac` prints the permissions that it requires.
     Audit(Box<audit::Audit>),
+    /// Give running servers a maxmemory where their data fits, without a restart.
+    ///
+    /// It asks each server for its data, and prints the next step for each workload. Nothing is changed without `--apply`
+    /// or `--undo` (docs/adopt.md). The exit code is 1 if a change failed or not all workloads could be listed; 2 for wrong
+    /// arguments; else 0, also if servers are left alone.
+    Adopt(Box<adopt::Adopt>),
     /// Show saved findings again, or what is new between two reports.
     ///
     /// `plimsoll audit -A -o json=FILE` saves them, and `plimsoll audit --watch` keeps them in the cluster.
@@ -155,6 +162,7 @@ fn run_command() -> Result<ExitCode, Failure> {
         Command::Check(check) => check.run(),
         Command::Fix(fix) => fix.run(),
         Command::Audit(audit) => audit.run(),
+        Command::Adopt(adopt) => adopt.run(),
         Command::Report(report) => report.run(),
         Command::Inspect(inspect) => inspect.run(),
         Command::Size(size) => size.run(),

@@ -3,10 +3,11 @@
 use json_patch::PatchOperation;
 use kube::api::{Patch, PatchParams};
 use kube::core::response::{Status, StatusCause};
+use serde_json::Value;
 
 use super::lists::{ClusterReader, innermost};
 use super::paths::{collection, is_name};
-use crate::kubernetes::{Kind, ObjectRef};
+use crate::kubernetes::{Kind, ObjectRef, parse_object};
 
 /// The field manager of these dry runs, by which the webhook tells them from those of an apply.
 pub(crate) const AUDIT_MANAGER: &str = "plimsoll-audit-dry-run";
@@ -37,24 +38,51 @@ impl ClusterReader {
     /// # Errors
     /// The words with which it is refused, or why nobody answered.
     pub async fn try_patch(&self, object: &ObjectRef, patch: &[PatchOperation]) -> Result<(), DryRunError> {
+        // kube has its own version of json-patch, so the operations get there as JSON.
+        let patch = serde_json::to_value(patch).and_then(serde_json::from_value);
+        let patch = Patch::Json(patch.map_err(|error| DryRunError::Failed(error.to_string()))?);
+        self.send_patch(object, &dry_run(), &patch).await.map(drop)
+    }
+
+    /// Tries a merge patch in a dry run, and returns the object as it would be stored.
+    pub(crate) async fn try_merge(&self, object: &ObjectRef, patch: &Value) -> Result<Value, DryRunError> {
+        self.merge(object, &dry_run(), patch).await
+    }
+
+    pub(super) async fn merge(
+        &self,
+        object: &ObjectRef,
+        params: &PatchParams,
+        patch: &Value,
+    ) -> Result<Value, DryRunError> {
+        let text = self.send_patch(object, params, &Patch::Merge(patch)).await?;
+        parse_object(&text).map_err(|error| DryRunError::Failed(error.to_string()))
+    }
+
+    async fn send_patch(
+        &self,
+        object: &ObjectRef,
+        params: &PatchParams,
+        patch: &Patch<&Value>,
+    ) -> Result<String, DryRunError> {
         let kind = Kind::of(object).filter(|_| is_name(&object.name));
         let requests = kind.and_then(|kind| collection(kind, &object.api_version, &object.namespace));
         let requests = requests.ok_or_else(|| DryRunError::NotPatchable(object.clone()))?;
-        // kube has its own version of json-patch, so the operations get there as JSON.
-        let patch = serde_json::to_value(patch).and_then(serde_json::from_value);
-        let patch = Patch::<()>::Json(patch.map_err(|error| DryRunError::Failed(error.to_string()))?);
-        let params = PatchParams { field_manager: Some(AUDIT_MANAGER.to_owned()), ..PatchParams::default() };
-        let request = requests.patch(&object.name, &params.dry_run(), &patch);
+        let request = requests.patch(&object.name, params, patch);
         let answer = self.client.request_text(request.map_err(|error| DryRunError::Failed(error.to_string()))?);
         let answer = match self.timeout {
             Some(timeout) => tokio::time::timeout(timeout, answer).await.map_err(|_| DryRunError::Late)?,
             None => answer.await,
         };
-        answer.map(drop).map_err(|error| match error {
+        answer.map_err(|error| match error {
             kube::Error::Api(status) => DryRunError::Refused(words_of(&status)),
             error => DryRunError::Failed(innermost(&error)),
         })
     }
+}
+
+fn dry_run() -> PatchParams {
+    PatchParams { field_manager: Some(AUDIT_MANAGER.to_owned()), ..PatchParams::default() }.dry_run()
 }
 
 /// What a refusal says. Of an object that is invalid an API server may quote all, passwords too: then only where it is wrong.

@@ -168,7 +168,7 @@ impl ClusterReader {
         }
     }
 
-    async fn read(&self, request: BuiltRequest) -> Result<String, ReadError> {
+    pub(super) async fn read(&self, request: BuiltRequest) -> Result<String, ReadError> {
         let mut request = request.map_err(|error| ReadError::Unreachable(error.to_string()))?;
         request.headers_mut().insert(ACCEPT, HeaderValue::from_static("application/json"));
         let answer = self.client.request_text(request);

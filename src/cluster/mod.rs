@@ -1,6 +1,7 @@
 //! A live cluster: how it is reached, look-ups and lists, kinds and policies watched, their status written, and Leases.
 
 mod active_policies;
+mod annotations;
 mod answers;
 mod api_error;
 mod conditions;
@@ -17,12 +18,14 @@ mod policy_watch;
 mod port_forward;
 mod quota_watch;
 mod resources;
+mod secrets;
 mod series;
 mod status_writer;
 mod watched_object;
 
 pub use self::active_policies::PolicyCounts;
 pub(crate) use self::active_policies::{ActivePolicies, ClusterState};
+pub(crate) use self::annotations::Annotator;
 pub(crate) use self::api_error::{ApiError, answer_within};
 pub use self::connection::{Connection, ConnectionError};
 pub(crate) use self::dry_run::AUDIT_MANAGER;

@@ -10,7 +10,7 @@ use crate::kubernetes::Kind;
 pub(super) type BuiltRequest = Result<hyper::Request<Vec<u8>>, kube::core::request::Error>;
 
 /// Requests for a kind, in any version of its group, in a namespace; without one, in all. Nothing for what is not a
-/// name. (Secrets are not in the table of kinds, and so are never read.)
+/// name. (Secrets are not in the table of kinds, so this never leads to one.)
 pub(crate) fn collection(kind: &Kind, version: &str, namespace: &str) -> Option<Request> {
     let is_version = version.split('/').count() <= 2 && version.split('/').all(is_name);
     let namespace = (!namespace.is_empty()).then_some(namespace);

@@ -45,6 +45,7 @@ pub(crate) use self::judge::resource::{ResourcePart, is_of_running_server, judge
 pub use self::judge::workload::judge;
 pub(crate) use self::message::quotes::Quotes;
 pub use self::message::{ReportedFinding, group_findings};
+pub(crate) use self::request::intent::{OPT_OUT, is_opted_out};
 pub(crate) use self::request::maker::as_its_maker_leaves_it;
 pub use self::request::maker::{Maker, usual_user};
 pub(crate) use self::request::sender::Sender;

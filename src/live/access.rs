@@ -13,7 +13,7 @@ pub(crate) struct Password(String);
 impl Password {
     /// Takes the first line of a file: editors end it, and no password does.
     pub(crate) fn of_file(text: &str) -> Self {
-        Self(text.lines().next().unwrap_or_default().to_owned())
+        Self(text.trim_start_matches('\u{feff}').lines().next().unwrap_or_default().to_owned())
     }
 
     pub(super) fn as_bytes(&self) -> &[u8] {

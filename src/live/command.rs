@@ -1,4 +1,4 @@
-//! All that is ever sent to a running server. Nothing else can be: a session takes a [`Command`] and no text.
+//! All that a query sends to a running server. Nothing else can be: a session takes a [`Command`] and no text.
 
 use super::access::Password;
 

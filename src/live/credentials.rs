@@ -23,6 +23,8 @@ pub(crate) struct Credentials {
     entries: Vec<Entry>,
     /// The login of the servers that no entry matches.
     default: Login,
+    /// Whether a server that refuses its login gets the password from the Secret that its Pod names.
+    pub(crate) reads_secrets: bool,
 }
 
 /// A login, with the conditions that a server must meet to get it.
@@ -83,7 +85,7 @@ fn describe_line(line: Option<u64>) -> String {
 impl Credentials {
     /// Gives all servers the same login.
     pub(crate) fn shared(default: Login) -> Self {
-        Self { entries: Vec::new(), default }
+        Self { entries: Vec::new(), default, reads_secrets: false }
     }
 
     /// Reads a credentials file. `default` is for the servers that it does not list.
@@ -99,7 +101,7 @@ impl Credentials {
         for (index, entry) in servers.ok_or(CredentialsError::Shape)?.iter().enumerate() {
             entries.push(Entry::parse(entry, read_file).map_err(|error| CredentialsError::Entry(index + 1, error))?);
         }
-        Ok(Self { entries, default })
+        Ok(Self { entries, default, reads_secrets: false })
     }
 
     /// Returns the login of the first entry that matches a server. `address` is `None` for a port-forward.

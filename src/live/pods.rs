@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::query::WorkloadQuery;
+use super::secrets::{SecretKey, find_password_keys};
 use crate::cluster::{ClusterReader, ListScope, ReadError, item_of_list};
 use crate::kubernetes::{Kind, ObjectRef, Quantity, controller, list, owning_workloads, plain, text};
 
@@ -13,6 +14,19 @@ pub(super) struct RunningPod {
     pub(super) name: ObjectRef,
     /// The memory limits of its containers in bytes.
     limits: BTreeMap<String, u64>,
+    restarts: BTreeMap<String, Restarts>,
+    /// For each server and Sentinel, the keys that may hold its password.
+    password_keys: BTreeMap<String, Vec<SecretKey>>,
+}
+
+/// The restarts of a container.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Restarts {
+    pub(crate) count: u64,
+    /// True if it has ended, or waits for its start.
+    pub(crate) is_down: bool,
+    /// True if it was OOM-killed when it last ended.
+    pub(crate) was_oom_killed: bool,
 }
 
 /// The running Pods of workloads, by the index of each workload's query.
@@ -33,7 +47,7 @@ impl RunningPods {
         let mut pods = Self::default();
         let Some(kind) = Kind::find("", "Pod").filter(|_| !names.is_empty()) else { return Ok(pods) };
         let scope = ListScope { namespace: common_namespace(names.keys()), selector: String::new() };
-        for (index, pod) in reader.list(kind, &scope, |item| read_running(kind, item, &names)).await? {
+        for (index, pod) in reader.list(kind, &scope, |item| read_running(kind, item, &names, queries)).await? {
             pods.0.entry(index).or_default().push(pod);
         }
         Ok(pods)
@@ -45,14 +59,24 @@ impl RunningPods {
 }
 
 /// Reads a running Pod of one of these workloads, with the index of its workload. A terminating Pod is left out.
-fn read_running(kind: &Kind, item: &str, names: &BTreeMap<ObjectRef, usize>) -> Option<(usize, RunningPod)> {
+fn read_running(
+    kind: &Kind,
+    item: &str,
+    names: &BTreeMap<ObjectRef, usize>,
+    queries: &[WorkloadQuery],
+) -> Option<(usize, RunningPod)> {
     let pod = item_of_list(kind, item)?;
     if text(&pod, "/status/phase") != "Running" || !text(&pod, "/metadata/deletionTimestamp").is_empty() {
         return None;
     }
     let workloads = controller(&pod).map_or_else(|| vec![ObjectRef::of(&pod)], |owner| owning_workloads(&owner));
     let index = *workloads.iter().find_map(|workload| names.get(workload))?;
-    Some((index, RunningPod::read(&pod)))
+    let mut running = RunningPod::read(&pod);
+    for container in queries.get(index).iter().flat_map(|query| &query.containers) {
+        let keys = find_password_keys(&pod, &container.name, container.is_sentinel);
+        running.password_keys.insert(container.name.clone(), keys);
+    }
+    Some((index, running))
 }
 
 /// Returns the namespace of all of these; empty if there are several.
@@ -73,7 +97,19 @@ impl RunningPod {
                 }
             }
         }
-        Self { name: ObjectRef::of(pod), limits }
+        let mut restarts = BTreeMap::new();
+        for status in list(pod, "/status/containerStatuses").iter().chain(list(pod, "/status/initContainerStatuses")) {
+            restarts.insert(text(status, "/name").to_owned(), Restarts::read(status));
+        }
+        Self { name: ObjectRef::of(pod), limits, restarts, password_keys: BTreeMap::new() }
+    }
+
+    pub(super) fn restarts(&self, container: &str) -> Restarts {
+        self.restarts.get(container).copied().unwrap_or_default()
+    }
+
+    pub(super) fn password_keys(&self, container: &str) -> &[SecretKey] {
+        self.password_keys.get(container).map(Vec::as_slice).unwrap_or_default()
     }
 
     pub(super) fn limit(&self, container: &str) -> Option<u64> {
@@ -84,6 +120,17 @@ impl RunningPod {
     pub(super) fn common_limit(pods: &[Self], container: &str) -> Option<u64> {
         let limit = pods.first()?.limit(container)?;
         pods.iter().all(|pod| pod.limit(container) == Some(limit)).then_some(limit)
+    }
+}
+
+impl Restarts {
+    fn read(status: &Value) -> Self {
+        let ended = status.pointer("/state/terminated").or(status.pointer("/lastState/terminated"));
+        Self {
+            count: status["restartCount"].as_u64().unwrap_or(0),
+            is_down: ["/state/waiting", "/state/terminated"].iter().any(|at| status.pointer(at).is_some()),
+            was_oom_killed: ended.is_some_and(|ended| text(ended, "/reason") == "OOMKilled"),
+        }
     }
 }
 
@@ -105,7 +152,7 @@ mod tests {
             let owner = json!({"apiVersion": "apps/v1", "kind": kind, "name": name, "controller": !kind.is_empty()});
             let metadata = json!({"name": "a", "namespace": "shop", "ownerReferences": [owner]});
             let pod = json!({"metadata": metadata, "status": {"phase": "Running"}});
-            read_running(Kind::named("po").unwrap(), &pod.to_string(), &names).map(|(index, _)| index)
+            read_running(Kind::named("po").unwrap(), &pod.to_string(), &names, &[]).map(|(index, _)| index)
         };
         assert_eq!(of("StatefulSet", "cache"), Some(0));
         assert_eq!(of("ReplicaSet", "cache-5d9c"), Some(1));

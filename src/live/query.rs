@@ -79,6 +79,15 @@ impl WorkloadQuery {
     pub(crate) fn in_resource(self, resource: &ObjectRef, is_first: bool) -> Self {
         Self { resource: resource.clone(), is_first, ..self }
     }
+
+    /// Leaves out the Sentinels, and asks the servers for this directive alone.
+    pub(crate) fn of_servers(mut self, directive: &str) -> Self {
+        self.containers.retain(|container| !container.is_sentinel);
+        for container in &mut self.containers {
+            container.directives = vec![directive.to_owned()];
+        }
+        self
+    }
 }
 
 impl ContainerQuery {

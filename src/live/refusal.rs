@@ -10,6 +10,8 @@ pub(crate) enum Refusal {
     NoPassword,
     /// WRONGPASS, or NOAUTH in spite of a password.
     WrongPassword,
+    /// `--live-secrets` found no password, with the reason.
+    NoSecret(String),
     /// NOPERM.
     NotPermitted(&'static str),
     /// An unknown command.
@@ -36,7 +38,7 @@ pub(crate) enum Refusal {
 
 impl Refusal {
     /// Classifies an error reply. Its text is never kept: it may repeat the arguments of `AUTH`.
-    pub(super) fn of_error(error: &str, command: &'static str, has_password: bool) -> Self {
+    pub(crate) fn of_error(error: &str, command: &'static str, has_password: bool) -> Self {
         let starts = |words: &[&str]| words.iter().any(|words| error.starts_with(words));
         match error.split(' ').next().unwrap_or_default() {
             "NOAUTH" if !has_password => Self::NoPassword,
@@ -66,6 +68,7 @@ impl Refusal {
                 format!("a password for {servers} (--live-password-file FILE, or an entry in --live-credentials FILE)")
             }
             Self::WrongPassword => format!("a valid user and password for {servers} (authentication failed)"),
+            Self::NoSecret(why) => format!("a password for {servers} (--live-secrets: {why})"),
             Self::NotPermitted(command) => format!("an ACL user that may run {command} on {servers}"),
             Self::UnknownCommand(command) => {
                 format!("the command {command}, which is renamed or disabled on {servers}")

@@ -13,7 +13,7 @@ const MAX_DEPTH: usize = 6;
 
 /// One reply.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Reply {
+pub(crate) enum Reply {
     Text(String),
     Error(String),
     List(Vec<Reply>),
@@ -21,23 +21,23 @@ pub(super) enum Reply {
 }
 
 impl Reply {
-    pub(super) fn text(&self) -> Option<&str> {
+    pub(crate) fn text(&self) -> Option<&str> {
         if let Self::Text(text) = self { Some(text) } else { None }
     }
 
-    pub(super) fn list(&self) -> &[Self] {
+    pub(crate) fn list(&self) -> &[Self] {
         if let Self::List(list) = self { list } else { &[] }
     }
 
     /// The value behind a name in a flat list of names and values.
-    pub(super) fn get(&self, name: &str) -> Option<&Self> {
+    pub(crate) fn get(&self, name: &str) -> Option<&Self> {
         let pairs = self.list().chunks_exact(2);
         pairs.filter_map(|pair| pair.split_first()).find(|(key, _)| key.text() == Some(name))?.1.first()
     }
 }
 
 /// Reads one reply.
-pub(super) async fn read_reply(stream: &mut (impl AsyncBufRead + Unpin + Send)) -> Result<Reply, Refusal> {
+pub(crate) async fn read_reply(stream: &mut (impl AsyncBufRead + Unpin + Send)) -> Result<Reply, Refusal> {
     Reader { stream, left: MAX_BYTES }.read(0).await
 }
 

@@ -5,13 +5,16 @@ use std::time::Duration;
 
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
+use tokio::io::BufReader;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
 use super::access::{Access, Login};
-use super::answers::ask_server;
+use super::answers::{ask_server, read_info};
+use super::command::Command;
 use super::refusal::Refusal;
 use super::replication;
+use super::secrets::{SecretKey, read_login};
 use super::session::{Session, Stream};
 use crate::cluster::{ClusterReader, ReadError};
 use crate::workload::Answers;
@@ -30,8 +33,16 @@ pub(crate) enum Route {
 pub(crate) struct ServerToAsk<'a> {
     pub(crate) route: Route,
     pub(crate) login: &'a Login,
+    /// The keys that its Pod names, for when it refuses the login; `None` if no Secret may be read.
+    pub(crate) secrets: Option<&'a [SecretKey]>,
     /// The directives whose values are wanted.
     pub(crate) directives: &'a [String],
+}
+
+/// A connection that is logged in, and the `INFO` that the server has just sent over it.
+pub(crate) struct OpenServer {
+    pub(crate) stream: BufReader<Box<dyn Stream>>,
+    pub(crate) answers: Answers,
 }
 
 /// Queries servers.
@@ -44,7 +55,14 @@ pub(crate) struct Asker {
 impl Asker {
     /// Queries one server, and returns its answers with whatever it refused.
     pub(crate) async fn ask(&self, target: &ServerToAsk<'_>) -> (Answers, Vec<Refusal>) {
-        match self.try_to_ask(target).await {
+        let mut asked = self.try_to_ask(target, target.login).await;
+        if target.needs_secret(asked.as_ref().err()) {
+            asked = match self.read_secret(target).await {
+                Ok(login) => self.try_to_ask(target, &login).await,
+                Err(refusal) => Err(refusal),
+            };
+        }
+        match asked {
             Ok(answered) => answered,
             Err(Refusal::OutOfConnections) => (Answers::out_of_connections(), vec![Refusal::OutOfConnections]),
             Err(Refusal::Closed) if self.access.tls.is_some() => (Answers::default(), vec![Refusal::ClosedTls]),
@@ -52,9 +70,35 @@ impl Asker {
         }
     }
 
-    async fn try_to_ask(&self, target: &ServerToAsk<'_>) -> Result<(Answers, Vec<Refusal>), Refusal> {
+    pub(super) async fn open(&self, target: &ServerToAsk<'_>) -> Result<OpenServer, Refusal> {
+        let opened = self.try_to_open(&target.route, target.login).await;
+        if !target.needs_secret(opened.as_ref().err()) {
+            return opened;
+        }
+        let login = self.read_secret(target).await?;
+        self.try_to_open(&target.route, &login).await
+    }
+
+    /// Only a port-forward leads to the Pod that names the Secret, so an address never gets its password.
+    async fn read_secret(&self, target: &ServerToAsk<'_>) -> Result<Login, Refusal> {
+        match (&target.route, &self.cluster, target.secrets) {
+            (Route::Pod { namespace, .. }, Some(cluster), Some(keys)) => read_login(cluster, namespace, keys).await,
+            _ => Err(Refusal::NoPassword),
+        }
+    }
+
+    async fn try_to_open(&self, route: &Route, login: &Login) -> Result<OpenServer, Refusal> {
+        let open = async {
+            let mut session = Session::open(self.connect(route).await?, login).await?;
+            let info = read_info(&session.ask(Command::Info).await?);
+            Ok(OpenServer { stream: session.into_stream(), answers: Answers { info, ..Answers::default() } })
+        };
+        within(self.access.timeout, open).await
+    }
+
+    async fn try_to_ask(&self, target: &ServerToAsk<'_>, login: &Login) -> Result<(Answers, Vec<Refusal>), Refusal> {
         let first = async {
-            let mut session = Session::open(self.connect(&target.route).await?, target.login).await?;
+            let mut session = Session::open(self.connect(&target.route).await?, login).await?;
             let answered = ask_server(&mut session, target.directives).await?;
             Ok((session, answered))
         };
@@ -84,6 +128,12 @@ impl Asker {
     }
 }
 
+impl ServerToAsk<'_> {
+    fn needs_secret(&self, refusal: Option<&Refusal>) -> bool {
+        self.secrets.is_some() && matches!(refusal, Some(Refusal::NoPassword | Refusal::WrongPassword))
+    }
+}
+
 fn describe_forward_error(error: &ReadError) -> String {
     match error {
         ReadError::Forbidden => {
@@ -94,7 +144,11 @@ fn describe_forward_error(error: &ReadError) -> String {
     }
 }
 
-async fn within<T>(timeout: Option<Duration>, work: impl Future<Output = Result<T, Refusal>>) -> Result<T, Refusal> {
+/// Gives a server so much time for some work.
+pub(crate) async fn within<T>(
+    timeout: Option<Duration>,
+    work: impl Future<Output = Result<T, Refusal>>,
+) -> Result<T, Refusal> {
     match timeout {
         Some(timeout) => tokio::time::timeout(timeout, work).await.unwrap_or(Err(Refusal::Late(timeout))),
         None => work.await,

@@ -8,7 +8,7 @@ use super::refusal::Refusal;
 use super::reply::{Reply, read_reply};
 
 /// Any connection.
-pub(super) trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
+pub(crate) trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
 pub(super) struct Session<'a> {
@@ -51,6 +51,11 @@ impl<'a> Session<'a> {
             let _ = self.stream.flush().await;
         }
         read_reply(&mut self.stream).await
+    }
+
+    /// Gives up the connection, which stays logged in.
+    pub(super) fn into_stream(self) -> BufReader<Box<dyn Stream>> {
+        self.stream
     }
 
     async fn authenticate(&mut self) -> Result<(), Refusal> {

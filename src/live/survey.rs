@@ -6,14 +6,15 @@ use futures_util::{StreamExt as _, stream};
 
 use super::credentials::Credentials;
 use super::pods::{RunningPod, RunningPods};
-use super::query::{Observation, WorkloadQuery};
+use super::query::{ContainerQuery, Observation, WorkloadQuery};
 use super::refusal::Refusal;
 use super::route::{Asker, Route, ServerToAsk};
+use super::secrets::SecretKey;
 use crate::cluster::ReadError;
 use crate::workload::LiveServer;
 
 /// Servers that are queried at the same time.
-const AT_ONCE: usize = 8;
+pub(crate) const AT_ONCE: usize = 8;
 
 /// Queries the servers of workloads.
 pub(crate) struct Survey {
@@ -63,7 +64,7 @@ impl Survey {
         Ok(observations)
     }
 
-    async fn list_pods(&self, queries: &[WorkloadQuery]) -> Result<RunningPods, ReadError> {
+    pub(super) async fn list_pods(&self, queries: &[WorkloadQuery]) -> Result<RunningPods, ReadError> {
         let Some(reader) = &self.asker.cluster else { return Ok(RunningPods::default()) };
         match RunningPods::list(reader, queries).await {
             // For addresses the Pods only give the current limits; the declared ones will do.
@@ -78,19 +79,27 @@ impl Survey {
         (index, server, refused)
     }
 
-    fn find_targets<'a>(&'a self, query: &'a WorkloadQuery, pods: &[RunningPod]) -> Vec<Target<'a>> {
+    fn find_targets<'a>(&'a self, query: &'a WorkloadQuery, pods: &'a [RunningPod]) -> Vec<Target<'a>> {
         let mut targets: Vec<Target> =
             query.addresses.iter().map(|address| self.at_address(query, pods, address)).collect();
         for pod in pods.iter().filter(|_| self.forwards) {
             for container in &query.containers {
-                let port = if self.asker.access.tls.is_some() { container.tls_port } else { container.port };
+                let (port, secrets) = (self.port_of(container), self.secrets_of(pod, container));
                 let route = Route::Pod { namespace: pod.name.namespace.clone(), name: pod.name.name.clone(), port };
                 let login = self.credentials.login_for(query, &container.name, None);
                 let server = describe_server(&pod.name.name, &container.name, pod.limit(&container.name));
-                targets.push((server, ServerToAsk { route, login, directives: &container.directives }));
+                targets.push((server, ServerToAsk { route, login, secrets, directives: &container.directives }));
             }
         }
         targets
+    }
+
+    pub(super) fn port_of(&self, container: &ContainerQuery) -> u16 {
+        if self.asker.access.tls.is_some() { container.tls_port } else { container.port }
+    }
+
+    pub(super) fn secrets_of<'a>(&self, pod: &'a RunningPod, container: &ContainerQuery) -> Option<&'a [SecretKey]> {
+        self.credentials.reads_secrets.then(|| pod.password_keys(&container.name))
     }
 
     /// An address stands for the workload's first server, or else its first Sentinel.
@@ -100,6 +109,7 @@ impl Survey {
         let target = ServerToAsk {
             route: Route::Address(address.to_owned()),
             login: self.credentials.login_for(query, name, Some(address)),
+            secrets: None,
             directives: container.map(|container| container.directives.as_slice()).unwrap_or_default(),
         };
         (describe_server(address, name, RunningPod::common_limit(pods, name)), target)
@@ -107,7 +117,7 @@ impl Survey {
 }
 
 /// Numbers an answer, so that a slow server holds up one slot and not the order of all.
-async fn keep_place<F: Future>((place, question): (usize, F)) -> (usize, F::Output) {
+pub(super) async fn keep_place<F: Future>((place, question): (usize, F)) -> (usize, F::Output) {
     (place, question.await)
 }
 

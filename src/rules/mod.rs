@@ -18,6 +18,7 @@ mod info;
 mod live;
 mod live_check;
 pub(crate) mod maxmemory;
+mod measurement;
 mod memory;
 mod monitoring;
 mod network;
@@ -55,6 +56,7 @@ pub use self::maxmemory::derivation::Derivation;
 pub use self::maxmemory::existing::Existing;
 pub use self::maxmemory::headroom::{Demand, Peak, Writes};
 pub use self::maxmemory::ratio::Ratio;
+pub(crate) use self::measurement::{MEASURED, Measurement, SetMaxmemory};
 pub(crate) use self::memory::memory_limit_missing::give_first_limit;
 pub use self::notice::{
     EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, IGNORE_UNUSED, NOTICES, Notice, UNKNOWN_FACT, notice,

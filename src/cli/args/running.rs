@@ -25,6 +25,9 @@ pub(crate) struct RunningArgs {
     /// Also query the running servers and Sentinels, through port-forwards to their Pods. It changes nothing on them.
     #[arg(long, conflicts_with = "from_dump")]
     live: bool,
+    /// Read a server's password from the Secret that its Pod names, and send it to that Pod alone.
+    #[arg(long, requires = "live", conflicts_with = "watch")]
+    live_secrets: bool,
     /// Query the server at this address; may be repeated. `shop/cart=localhost:6379` names its workload.
     #[arg(long, value_name = "HOST:PORT")]
     live_address: Vec<String>,
@@ -90,7 +93,8 @@ impl RunningArgs {
         if !self.is_wanted() {
             return Ok(Vec::new());
         }
-        let ((access, credentials), addresses) = (self.access.read()?, self.addresses()?);
+        let ((access, mut credentials), addresses) = (self.access.read()?, self.addresses()?);
+        credentials.reads_secrets = self.live_secrets;
         let mut queries: Vec<WorkloadQuery> = workloads.iter().map(prepare_query).collect();
         for address in &addresses {
             address.assign(&mut queries).map_err(|error| Failure::Usage(format!("--live-address: {error}")))?;
@@ -157,7 +161,8 @@ impl AccessArgs {
         let (access, credentials) = self.read()?;
         let directives: Vec<String> = directives.iter().map(|name| (*name).to_owned()).collect();
         let route = Route::Address(address.to_owned());
-        let target = ServerToAsk { route, login: credentials.login_at(address), directives: &directives };
+        let target =
+            ServerToAsk { route, login: credentials.login_at(address), secrets: None, directives: &directives };
         let asker = Asker { access, cluster: None };
         let (answers, refusals) = block_on(async { Ok(asker.ask(&target).await) })?;
         match refusals.first() {
@@ -169,7 +174,7 @@ impl AccessArgs {
         }
     }
 
-    fn read(&self) -> Result<(Access, Credentials), Failure> {
+    pub(crate) fn read(&self) -> Result<(Access, Credentials), Failure> {
         Ok((Access { tls: self.tls()?, timeout: self.live_timeout.0 }, self.credentials()?))
     }
 

@@ -39,7 +39,7 @@ pub(crate) struct GivenWorkload {
 }
 
 /// A workload as it is named on the command line: `sts/redis-node`.
-struct WorkloadName {
+pub(crate) struct WorkloadName {
     kind: &'static Kind,
     name: String,
 }
@@ -78,7 +78,7 @@ impl WorkloadArgs {
     }
 
     fn is_meant(&self, name: Option<&WorkloadName>, object: &ObjectRef) -> bool {
-        name.is_none_or(|name| Kind::of(object) == Some(name.kind) && name.name == object.name)
+        name.is_none_or(|name| name.matches(object))
             && self.namespace.as_ref().is_none_or(|namespace| *namespace == object.namespace)
     }
 
@@ -128,13 +128,17 @@ async fn read_with_surroundings(cluster: &Cluster, object: &Value) -> Option<Wor
 }
 
 impl WorkloadName {
-    fn parse(text: &str) -> Result<Self, Failure> {
+    pub(crate) fn parse(text: &str) -> Result<Self, Failure> {
         let parts = text.split_once('/').and_then(|(kind, name)| Some((Kind::named(kind)?, name)));
         let Some((kind, name)) = parts else {
             let what = "does not name a workload; write sts/NAME, deploy/NAME, ds/NAME or pod/NAME";
             return Err(Failure::Usage(format!("`{text}` {what}")));
         };
         Ok(Self { kind, name: name.to_owned() })
+    }
+
+    pub(crate) fn matches(&self, object: &ObjectRef) -> bool {
+        Kind::of(object) == Some(self.kind) && self.name == object.name
     }
 }
 

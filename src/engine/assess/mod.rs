@@ -4,6 +4,7 @@
 pub(super) mod assessment;
 pub(super) mod assessor;
 mod history;
+mod measured;
 
 use std::sync::Arc;
 
@@ -59,6 +60,7 @@ impl<'p> Assessor<'p, '_> {
         };
         self.keep_requests(&mut found, resource, part);
         for one in &mut found {
+            self.keep_measured_data(one, resource, part);
             if let Some(bounds) = self.bounds {
                 bounds.adjust_fix(one, &part.model);
             }

@@ -146,7 +146,8 @@ fn apply_fixes<'p>(
     let mark = write_mark(&mut rollout, model.as_deref(), review)?;
     let mut fixed = fixed.applied;
     fixed.retain(|finding| !restores_previous(finding, &rollout.object, &rollout.carried, &mark));
-    Some(Mutation { fixed, left, ..Mutation::storing(rollout.object) })
+    let warnings = assessor.warn_of_unmeasured(&fixed, &review.request.object);
+    Some(Mutation { fixed, left, warnings, ..Mutation::storing(rollout.object) })
 }
 
 /// The model once these findings were fixed. Most fixes change what no configuration depends on: then nothing is read again.

@@ -109,6 +109,7 @@ fn warn_of_side_effects(policies: &Policies, review: &Review, judged: &[Judged])
     }
     let mut warnings = Vec::from_iter(review.assessor(policies).warn_of_early_raise(&review.request.object));
     warnings.extend(warn_of_shortage(policies, review));
+    warnings.extend(review.assessor(policies).warn_of_adoption(&review.request.object));
     warnings
 }
 

@@ -14,6 +14,7 @@ mod kinds;
 mod listening;
 mod lives;
 mod looked_up;
+mod measured;
 mod old_data;
 mod operators;
 mod pods;

@@ -12,7 +12,7 @@ use plimsoll::kubernetes::{Kind, KindRole};
 use self::source::{SourceFile, read_all, rust_files};
 
 /// A room, and the rooms that it may import.
-const MAY_IMPORT: [(&str, &[&str]); 25] = [
+const MAY_IMPORT: [(&str, &[&str]); 26] = [
     ("trust", &[]),
     ("budget", &[]),
     ("redis", &[]),
@@ -35,6 +35,7 @@ const MAY_IMPORT: [(&str, &[&str]); 25] = [
         "audit",
         &["operators", "report", "engine", "policy", "rules", "manifests", "cluster", "live", "workload", "kubernetes"],
     ),
+    ("adopt", &["report", "engine", "policy", "rules", "manifests", "cluster", "live", "workload", "kubernetes"]),
     ("live", &["cluster", "rules", "workload", "redis", "kubernetes", "trust"]),
     ("sandbox", &["engine", "policy", "manifests", "kubernetes", "cel", "admission", "cluster"]),
     ("impact", &["operators", "engine", "policy", "manifests", "kubernetes", "cel"]),
@@ -57,6 +58,7 @@ const MAY_IMPORT: [(&str, &[&str]); 25] = [
             "cluster",
             "admission",
             "audit",
+            "adopt",
             "live",
             "sandbox",
             "impact",
@@ -203,6 +205,17 @@ fn the_core_does_no_input_or_output() {
             let found = IO.iter().find(|name| file.code.contains(**name) && !is_allowed(name));
             assert_eq!(found, None, "{}", file.path.display());
         }
+    }
+}
+
+/// `audit` and `live` may not import `adopt`, so they reach neither the commands that write nor the annotations.
+#[test]
+fn only_adopt_writes_to_servers_and_workloads() {
+    for (module, file) in read_all() {
+        let is_allowed = ["adopt::apply", "adopt::undo", "adopt::write"].contains(&module.as_str());
+        let is_offered = ["live", "live::route", "live::pod_servers", "cluster", "cluster::annotations"];
+        let writes = ["OpenServer", "Annotator"].iter().any(|name| file.code.contains(name));
+        assert!(!writes || is_allowed || is_offered.contains(&module.as_str()), "{module}");
     }
 }
 

@@ -3,6 +3,7 @@
 //! Needs root, Linux and a few Debian packages; the scripts are in tests/node/. The node has a control plane of its
 //! own, since a scheduler would start the Pods of all the other tests too.
 
+mod adopt;
 mod charts;
 mod guard;
 #[cfg(target_os = "linux")]

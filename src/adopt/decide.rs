@@ -1,0 +1,283 @@
+//! The one next step for a workload, from its configuration and the numbers of its servers. It does no I/O.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::rollout::Outlook;
+use super::server::{Sample, Server};
+use super::subject::{Subject, configured_maxmemory};
+use crate::kubernetes::Quantity;
+use crate::report::counted;
+use crate::rules::is_unbounded;
+use crate::rules::maxmemory::size;
+
+/// Limits are advised in multiples of this.
+const LIMIT_STEP: u64 = 32 << 20;
+/// No limit is searched above 1Pi: a server may report any size.
+const HIGHEST_LIMIT: u64 = 1 << 50;
+/// A container is in a crash loop after so many restarts, until the kubelet resets its back-off.
+const LOOP_RESTARTS: u64 = 3;
+const LOOP_SECONDS: u64 = 10 * 60;
+/// For so long after an OOM kill, the data counts as still growing back.
+const REFILL_SECONDS: u64 = 24 * 60 * 60;
+
+/// A next step, in the order in which they are printed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Step {
+    AdoptNow,
+    /// It fits, but its servers refuse `CONFIG`.
+    AdoptAtRollout,
+    /// It is marked, and a server still runs without its maxmemory.
+    RollOut,
+    RaiseLimit,
+    NeedsLimit,
+    /// Only its owner can write the maxmemory.
+    Configure,
+    CannotAsk,
+    Excluded,
+    /// Its servers run with the maxmemory of an adoption.
+    Adopted,
+    /// Its servers run with a maxmemory of their own.
+    Bounded,
+}
+
+/// The decision on a workload.
+#[derive(Debug, Clone)]
+pub(super) struct Decision {
+    pub(super) step: Step,
+    pub(super) message: String,
+    /// The limit that it needs, in bytes.
+    pub(super) limit: Option<u64>,
+    /// For each container, the maxmemory that its limit gives, in bytes.
+    pub(super) targets: BTreeMap<String, u64>,
+}
+
+/// A server that has answered.
+#[derive(Clone, Copy)]
+struct Asked<'a> {
+    server: &'a Server,
+    sample: &'a Sample,
+    target: Option<u64>,
+}
+
+impl Step {
+    /// Returns its name in JSON.
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::AdoptNow => "adopt-now",
+            Self::AdoptAtRollout => "adopt-at-rollout",
+            Self::RollOut => "roll-out",
+            Self::RaiseLimit => "raise-limit",
+            Self::NeedsLimit => "needs-limit",
+            Self::Configure => "configure",
+            Self::CannotAsk => "cannot-ask",
+            Self::Excluded => "excluded",
+            Self::Adopted => "adopted",
+            Self::Bounded => "bounded",
+        }
+    }
+
+    /// Returns true if every server has answered, and its data fits.
+    pub(super) fn fits(self) -> bool {
+        matches!(self, Self::AdoptNow | Self::AdoptAtRollout | Self::RollOut | Self::Adopted)
+    }
+}
+
+impl Decision {
+    fn new(step: Step, message: String) -> Self {
+        Self { step, message, limit: None, targets: BTreeMap::new() }
+    }
+
+    fn cannot_ask(why: &str) -> Self {
+        Self::new(Step::CannotAsk, format!("can't be asked: {why}"))
+    }
+}
+
+pub(super) fn decide(subject: &Subject, servers: &[Server]) -> Decision {
+    let mut targets = BTreeMap::new();
+    for container in subject.workload.servers() {
+        targets.extend(subject.target(&container.name, servers).map(|target| (container.name.clone(), target)));
+    }
+    let mut asked = Vec::new();
+    for server in servers {
+        let target = targets.get(&server.container).copied();
+        asked.extend(server.sample.as_ref().ok().map(|sample| Asked { server, sample, target }));
+    }
+    let decision = find_exclusion(subject)
+        .or_else(|| find_oom_kill(subject, servers))
+        .or_else(|| find_unmeasured(subject, servers))
+        .or_else(|| judge_own_values(subject, &asked))
+        .or_else(|| find_misfit(subject, &asked))
+        .unwrap_or_else(|| choose_adoption(subject, &asked));
+    Decision { targets, ..decision }
+}
+
+fn find_exclusion(subject: &Subject) -> Option<Decision> {
+    subject.exclusion.as_ref().map(|why| Decision::new(Step::Excluded, format!("left alone: {why}")))
+}
+
+/// A server that was killed for its size restarts small, so its present data proves nothing.
+fn find_oom_kill(subject: &Subject, servers: &[Server]) -> Option<Decision> {
+    for server in servers.iter().filter(|server| server.restarts.was_oom_killed) {
+        let is_refilling = server
+            .sample
+            .as_ref()
+            .is_ok_and(|sample| sample.maxmemory == 0 && !sample.evicts && sample.uptime_seconds < REFILL_SECONDS);
+        let Some(limit) = server.limit.filter(|_| server.restarts.is_down || is_refilling) else { continue };
+        let reason = format!("{} was OOM-killed at {}", server.pod, Quantity::of_bytes(limit));
+        return Some(advise_limit(subject, server, find_limit(subject, server, limit), &reason));
+    }
+    None
+}
+
+fn find_unmeasured(subject: &Subject, servers: &[Server]) -> Option<Decision> {
+    if subject.workload.servers().next().is_none() {
+        return Some(Decision::cannot_ask("it is unknown whether it runs a server; `plimsoll inspect` says why"));
+    }
+    let mut runs = BTreeSet::new();
+    for server in servers {
+        let (pod, restarts) = (&server.pod, server.restarts);
+        let is_young = server.sample.as_ref().is_ok_and(|sample| sample.uptime_seconds < LOOP_SECONDS);
+        let why = match &server.sample {
+            _ if restarts.is_down || (is_young && restarts.count >= LOOP_RESTARTS) => format!(
+                "{pod} keeps ending ({}); see `kubectl logs -n {} {pod} -c {} --previous`",
+                counted(usize::try_from(restarts.count).unwrap_or(usize::MAX), "restart"),
+                subject.name().namespace,
+                server.container
+            ),
+            Err(requirement) => format!("it requires {requirement}"),
+            Ok(sample) if sample.is_loading => format!("{pod} has not loaded all its data yet"),
+            Ok(sample) if !runs.insert(&sample.run) => format!("the port of container {} is unknown", server.container),
+            Ok(_) => continue,
+        };
+        return Some(Decision::cannot_ask(&why));
+    }
+    let pods: BTreeSet<&str> = servers.iter().map(|server| server.pod.as_str()).collect();
+    match (u64::try_from(pods.len()).unwrap_or(u64::MAX), subject.expected_pods()) {
+        (0, 0) => Some(Decision::cannot_ask("it is scaled to zero")),
+        (running, expected) if running < expected => {
+            Some(Decision::cannot_ask(&format!("only {running} of its {expected} Pods run")))
+        }
+        _ => None,
+    }
+}
+
+/// Decides on a workload in which every server runs with a maxmemory that this command may not replace.
+fn judge_own_values(subject: &Subject, asked: &[Asked]) -> Option<Decision> {
+    let is_unconfigured = |one: &Asked| subject.container(&one.server.container).is_some_and(is_unbounded);
+    // A value that was set by hand needs only the mark, if the webhook would write the same.
+    let is_markable = |one: &Asked| is_unconfigured(one) && one.target == Some(one.sample.maxmemory);
+    if asked.iter().any(|one| subject.may_set(one.sample) || (is_markable(one) && subject.resource.is_none())) {
+        return None;
+    }
+    for one in asked {
+        let (pod, runs) = (&one.server.pod, size::directive(one.sample.maxmemory));
+        let needed = subject.derivation.limit_for(one.sample.maxmemory);
+        let reason = format!("{pod} runs with maxmemory {runs}");
+        match subject.limit_of(one.server) {
+            None => return Some(advise_limit(subject, one.server, needed, &reason)),
+            Some(limit) if one.sample.maxmemory >= limit => {
+                return Some(advise_limit(
+                    subject,
+                    one.server,
+                    needed,
+                    &format!("{reason}, which its limit can't hold"),
+                ));
+            }
+            Some(_) if is_unconfigured(one) && subject.resource.is_none() => {
+                let fix = subject.describe_fix(&one.server.container, one.sample.maxmemory);
+                return Some(Decision::new(Step::Configure, format!("{fix}: {reason}, which a restart loses")));
+            }
+            Some(_) => {}
+        }
+    }
+    Some(Decision::new(Step::Bounded, "nothing to do: it runs with a maxmemory".to_owned()))
+}
+
+/// Finds the server that needs the highest limit, among those whose data does not fit.
+fn find_misfit(subject: &Subject, asked: &[Asked]) -> Option<Decision> {
+    let misfits = asked.iter().filter(|one| one.target.is_none_or(|target| one.needs() > target));
+    let one = misfits.max_by_key(|one| one.needs())?;
+    let Asked { server, sample, target } = *one;
+    let mut reason = format!("{} holds {}", server.pod, size::about(sample.data));
+    if one.needs() == sample.peak && sample.peak > sample.data {
+        reason = format!("{reason}, and {} at its peak", size::about(sample.peak));
+    }
+    let mut limit = find_limit(subject, server, one.needs());
+    let Some((target, now)) = target.zip(subject.limit_of(server)) else {
+        return Some(advise_limit(subject, server, limit, &reason));
+    };
+    reason = format!("{reason}; maxmemory {} leaves no room to grow", size::directive(target));
+    if subject.container(&server.container).and_then(configured_maxmemory) == Some(target) && limit <= now {
+        return Some(Decision::new(Step::Configure, format!("raise the maxmemory in its configuration: {reason}")));
+    }
+    // The webhook's policy may give a smaller share than the one that is known here.
+    let scaled = u128::from(now) * u128::from(one.needs()) / u128::from(target);
+    if limit <= now {
+        limit = round_up(u64::try_from(scaled).unwrap_or(u64::MAX).max(now.saturating_add(1)));
+    }
+    Some(advise_limit(subject, server, limit, &reason))
+}
+
+/// Chooses the step for a workload whose data fits.
+fn choose_adoption(subject: &Subject, asked: &[Asked]) -> Decision {
+    let due: Vec<&Asked> =
+        asked.iter().filter(|one| subject.may_set(one.sample) && one.target != Some(one.sample.maxmemory)).collect();
+    let is_marked = subject.is_adopted && subject.measurement.is_some();
+    let Some(first) = due.first() else {
+        return if is_marked {
+            Decision::new(Step::Adopted, "adopted".to_owned())
+        } else {
+            Decision::new(Step::AdoptNow, "adopt now".to_owned())
+        };
+    };
+    let fix = subject.describe_fix(&first.server.container, first.target.unwrap_or(0));
+    if let Some(resource) = &subject.resource {
+        return Decision::new(Step::Configure, format!("{fix}: its data fits, and {resource} decides its settings"));
+    }
+    let refusing = format!("{} refuses CONFIG", first.server.pod);
+    let (step, message) = match (due.iter().any(|one| one.server.takes_config), is_marked) {
+        (true, false) => (Step::AdoptNow, "adopt now".to_owned()),
+        (true, true) => (Step::RollOut, "adopted; set its maxmemory with --apply --now, or roll it out".to_owned()),
+        (false, _) if matches!(subject.rollout.outlook, Outlook::Lost(_)) => {
+            (Step::Configure, format!("{fix}: its data fits, but {refusing}"))
+        }
+        (false, false) => (Step::AdoptAtRollout, format!("adopt, then roll it out: {refusing}")),
+        (false, true) => (Step::RollOut, format!("adopted; roll it out: {refusing}")),
+    };
+    Decision::new(step, message)
+}
+
+impl Asked<'_> {
+    /// Returns the maxmemory that the server needs, in bytes.
+    fn needs(&self) -> u64 {
+        // A cache that runs with this maxmemory is meant to be full.
+        let is_full_cache = self.sample.evicts && self.target == Some(self.sample.maxmemory);
+        if is_full_cache { 0 } else { self.sample.lowest_maxmemory() }
+    }
+}
+
+fn advise_limit(subject: &Subject, server: &Server, limit: u64, reason: &str) -> Decision {
+    let amount = Quantity::of_bytes(limit);
+    let decision = if subject.limit_of(server).is_some() {
+        Decision::new(Step::RaiseLimit, format!("raise the limit to {amount} first: {reason}"))
+    } else {
+        Decision::new(Step::NeedsLimit, format!("needs a limit of {amount}: {reason}"))
+    };
+    Decision { limit: Some(limit), ..decision }
+}
+
+/// Finds a round limit from which the policy derives at least this maxmemory.
+fn find_limit(subject: &Subject, server: &Server, maxmemory: u64) -> u64 {
+    let mut limit = round_up(subject.derivation.limit_for(maxmemory));
+    let Some(container) = subject.container(&server.container) else { return limit };
+    while limit < HIGHEST_LIMIT
+        && subject.derivation.maxmemory_for(&subject.workload, container, limit) < Some(maxmemory)
+    {
+        limit = round_up(limit + limit / 32);
+    }
+    limit
+}
+
+fn round_up(limit: u64) -> u64 {
+    limit.div_ceil(LIMIT_STEP).saturating_mul(LIMIT_STEP)
+}

@@ -1,0 +1,225 @@
+//! The plan's decisions, on servers that are given as numbers. `tests/it/node/adopt.rs` runs it on real ones.
+
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
+use super::apply::Timing;
+use super::decide::Step;
+use super::plan::Entry;
+use super::rollout::Outlook;
+use super::server::{Sample, Server};
+use super::subject::Subject;
+use crate::kubernetes::Snapshot;
+use crate::live::{Contact, Restarts, WorkloadQuery};
+use crate::rules::{ADOPT, Derivation};
+use crate::workload::Workload;
+
+const MIB: u64 = 1 << 20;
+
+fn set(replicas: usize) -> Value {
+    let container = json!({"name": "redis", "image": "redis:7.4", "resources": {"limits": {"memory": "128Mi"}}});
+    json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "a", "namespace": "shop"},
+        "spec": {"replicas": replicas, "template": {"spec": {"containers": [container]}}}})
+}
+
+fn set_with(field: &str, value: Value) -> Value {
+    let mut set = set(1);
+    set["spec"]["template"]["spec"]["containers"][0][field] = value;
+    set
+}
+
+/// A master without maxmemory that holds so many MiB.
+fn server(index: usize, data: u64) -> Server {
+    let sample = Sample {
+        run: format!("run{index}"),
+        data: data * MIB,
+        peak: data * MIB,
+        maxmemory: 0,
+        uptime_seconds: 100_000,
+        is_replica: false,
+        evicts: false,
+        is_loading: false,
+    };
+    Server {
+        pod: format!("a-{index}"),
+        container: "redis".to_owned(),
+        limit: Some(128 * MIB),
+        restarts: Restarts::default(),
+        sample: Ok(sample),
+        takes_config: true,
+        contact: Contact::default(),
+    }
+}
+
+fn with(mut server: Server, change: impl FnOnce(&mut Sample)) -> Server {
+    change(server.sample.as_mut().unwrap());
+    server
+}
+
+fn plan(object: Value, servers: Vec<Server>) -> Entry {
+    let workload = Workload::read(&object, &Snapshot::complete([])).unwrap();
+    let subject = Subject::new(workload, Arc::new(object), Derivation::default());
+    let mut entry = Entry { servers, ..Entry::new(subject, WorkloadQuery::of_address("a:1")) };
+    entry.decide();
+    entry
+}
+
+/// Records an adoption with `--now`, and leaves these servers running.
+fn after_apply(mut entry: Entry, servers: Vec<Server>) -> Entry {
+    entry.subject.measurement = Some(entry.to_record(Timing::Now, Timestamp::UNIX_EPOCH));
+    entry.subject.is_adopted = true;
+    entry.servers = servers;
+    entry.decide();
+    entry
+}
+
+#[track_caller]
+fn is_left_alone(entry: &Entry, step: Step, words: &str) {
+    assert_eq!(entry.decision.step, step, "{}", entry.decision.message);
+    assert!(entry.decision.message.contains(words), "{}", entry.decision.message);
+    assert!(!entry.is_due() && entry.list_to_set(Timing::Now).is_empty());
+}
+
+#[test]
+fn data_fits_up_to_four_fifths_of_the_maxmemory() {
+    let fitting = plan(set(1), vec![server(0, 76)]);
+    assert_eq!((fitting.decision.step, fitting.list_to_set(Timing::Now)), (Step::AdoptNow, vec![(0, 96 * MIB)]));
+    assert!(fitting.is_due() && fitting.list_to_set(Timing::AtRollout).is_empty());
+    is_left_alone(&plan(set(1), vec![server(0, 77)]), Step::RaiseLimit, "raise the limit to 160Mi first");
+    let peaked = with(server(0, 10), |sample| sample.peak = 100 * MIB);
+    is_left_alone(&plan(set(1), vec![peaked]), Step::RaiseLimit, "100mb at its peak");
+}
+
+#[test]
+fn the_advised_limit_holds_the_data() {
+    for data in [1, 30, 143, 1000, 70_000] {
+        let unlimited = plan(set_with("resources", json!({})), vec![Server { limit: None, ..server(0, data) }]);
+        is_left_alone(&unlimited, Step::NeedsLimit, "needs a limit of");
+        let limit = unlimited.decision.limit.unwrap();
+        assert!(limit <= data * MIB * 2 + 32 * MIB, "{data}: {limit}");
+        let limited = set_with("resources", json!({"limits": {"memory": limit.to_string()}}));
+        let entry = plan(limited, vec![Server { limit: Some(limit), ..server(0, data) }]);
+        assert_eq!(entry.decision.step, Step::AdoptNow, "{data}");
+    }
+}
+
+#[test]
+fn every_pod_must_answer_and_fit() {
+    let silent = Server { sample: Err("a password for a-1".to_owned()), ..server(1, 1) };
+    let looping = Server { restarts: Restarts { count: 5, ..Restarts::default() }, ..server(1, 1) };
+    for (others, step, words) in [
+        (vec![server(1, 90)], Step::RaiseLimit, "a-1 holds 90mb"),
+        (vec![silent], Step::CannotAsk, "a password for a-1"),
+        (vec![], Step::CannotAsk, "only 1 of its 2 Pods"),
+        (vec![with(server(1, 1), |sample| sample.is_loading = true)], Step::CannotAsk, "has not loaded"),
+        (vec![with(looping, |sample| sample.uptime_seconds = 5)], Step::CannotAsk, "a-1 keeps ending (5 restarts)"),
+    ] {
+        is_left_alone(&plan(set(2), [vec![server(0, 1)], others].concat()), step, words);
+    }
+}
+
+#[test]
+fn a_server_that_was_oom_killed_is_small_only_for_now() {
+    let killed = Server { restarts: Restarts { count: 1, is_down: false, was_oom_killed: true }, ..server(0, 1) };
+    assert_eq!(plan(set(1), vec![killed.clone()]).decision.step, Step::AdoptNow, "it was long ago");
+    let recent = with(killed, |sample| sample.uptime_seconds = 60);
+    is_left_alone(&plan(set(1), vec![recent.clone()]), Step::RaiseLimit, "a-0 was OOM-killed at 128Mi");
+    let cache = with(recent, |sample| sample.evicts = true);
+    assert_eq!(plan(set(1), vec![cache]).decision.step, Step::AdoptNow);
+}
+
+#[test]
+fn replicas_come_first_and_a_running_value_of_the_user_stays() {
+    let replica = |index| with(server(index, 1), |sample| sample.is_replica = true);
+    let own = with(replica(2), |sample| sample.maxmemory = 50 * MIB);
+    let entry = plan(set(3), vec![server(0, 1), replica(1), own.clone()]);
+    assert_eq!(entry.list_to_set(Timing::Now), [(1, 96 * MIB), (0, 96 * MIB)]);
+    is_left_alone(&plan(set(1), vec![own.clone()]), Step::Configure, "maxmemory 50mb, which a restart loses");
+    is_left_alone(&plan(set_with("args", json!(["--maxmemory", "50mb"])), vec![own]), Step::Bounded, "nothing to do");
+    let above = with(server(0, 1), |sample| sample.maxmemory = 1024 * MIB);
+    is_left_alone(&plan(set(1), vec![above]), Step::RaiseLimit, "its limit can't hold");
+}
+
+#[test]
+fn the_lower_of_the_running_and_the_next_limit_decides() {
+    for (running, maxmemory) in [(64, 48), (256, 96)] {
+        let mut entry = plan(set(1), vec![Server { limit: Some(running * MIB), ..server(0, 1) }]);
+        entry.subject.rollout.maxmemory.insert("redis".to_owned(), 96 * MIB);
+        entry.decide();
+        assert_eq!(entry.list_to_set(Timing::Now), [(0, maxmemory * MIB)]);
+    }
+}
+
+#[test]
+fn the_value_of_the_webhook_wins_over_the_policy_that_is_known_here() {
+    let mut entry = plan(set(1), vec![server(0, 60)]);
+    entry.subject.rollout.maxmemory.insert("redis".to_owned(), 64 * MIB);
+    entry.decide();
+    is_left_alone(&entry, Step::RaiseLimit, "raise the limit to 160Mi first: a-0 holds 60mb; maxmemory 64mb");
+}
+
+#[test]
+fn a_server_that_refuses_config_waits_for_a_rollout_that_helps() {
+    let mut entry = plan(set(1), vec![Server { takes_config: false, ..server(0, 1) }]);
+    assert_eq!((entry.decision.step, entry.list_to_set(Timing::Now)), (Step::AdoptAtRollout, vec![]));
+    entry.subject.rollout.outlook = Outlook::Lost("no webhook");
+    entry.decide();
+    is_left_alone(&entry, Step::Configure, "set `maxmemory 96mb`");
+}
+
+#[test]
+fn an_owner_or_an_operator_decides() {
+    for (name, value) in [(ADOPT, "false"), ("plimsoll.dev/opt-out", "true")] {
+        let mut set = set(1);
+        set["metadata"]["annotations"] = json!({name: value});
+        is_left_alone(&plan(set, vec![server(0, 1)]), Step::Excluded, name);
+    }
+    for maxmemory in [0, 96 * MIB] {
+        let mut entry = plan(set(2), vec![server(0, 1), with(server(1, 1), |sample| sample.maxmemory = maxmemory)]);
+        entry.subject.resource = Some("Redis shop/a".to_owned());
+        entry.decide();
+        is_left_alone(&entry, Step::Configure, "Redis shop/a decides");
+    }
+}
+
+#[test]
+fn a_workload_from_git_gets_the_line_for_its_repository() {
+    assert_eq!(plan(set(1), vec![server(0, 1)]).lines_for_repository(), [""; 0]);
+    let mut tracked = set(1);
+    tracked["metadata"]["labels"] = json!({"kustomize.toolkit.fluxcd.io/name": "shop"});
+    assert!(plan(tracked, vec![server(0, 1)]).lines_for_repository()[0].contains("maxmemory 96mb"));
+}
+
+#[test]
+fn an_interrupted_run_is_finished_or_undone() {
+    let before = plan(set(2), vec![server(0, 1), server(1, 1)]);
+    let entry = after_apply(before, vec![with(server(0, 1), |sample| sample.maxmemory = 96 * MIB), server(1, 1)]);
+    assert_eq!(entry.list_to_set(Timing::Now), [(1, 96 * MIB)]);
+    assert_eq!(entry.list_to_unset(), [0]);
+    let again = entry.to_record(Timing::Now, Timestamp::UNIX_EPOCH);
+    assert_eq!((again.annotated, again.set.len()), (true, 2));
+}
+
+#[test]
+fn undo_leaves_what_somebody_else_has_set() {
+    let mut by_hand = set(2);
+    by_hand["metadata"]["annotations"] = json!({ADOPT: "true"});
+    let changed = with(server(0, 1), |sample| sample.maxmemory = 90 * MIB);
+    let restarted = with(server(1, 1), |sample| (sample.run, sample.maxmemory) = ("new".to_owned(), 96 * MIB));
+    let entry = after_apply(plan(by_hand, vec![server(0, 1), server(1, 1)]), vec![changed, restarted]);
+    assert!(entry.list_to_unset().is_empty());
+    assert!(!entry.subject.measurement.unwrap().annotated);
+}
+
+#[test]
+fn an_adopted_server_that_has_grown_gets_only_a_new_measurement() {
+    for (maxmemory, recorded) in [(0, 97), (96, 96)] {
+        let grown = with(server(0, 97), |sample| sample.maxmemory = maxmemory * MIB);
+        let entry = after_apply(plan(set(1), vec![server(0, 1)]), vec![grown]);
+        assert_eq!(entry.decision.step, Step::RaiseLimit);
+        assert!(entry.is_due() && entry.list_to_set(Timing::Now).is_empty());
+        assert_eq!(entry.to_record(Timing::Now, Timestamp::UNIX_EPOCH).data["redis"], recorded * MIB);
+    }
+}

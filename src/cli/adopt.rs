@@ -1,0 +1,152 @@
+//! `plimsoll adopt`: the plan that gives running servers a maxmemory, and the one command that writes to them.
+
+use std::io::{self, IsTerminal as _, Write as _};
+use std::process::ExitCode;
+
+use clap::Args;
+
+use super::args::cluster::{ClusterArgs, block_on};
+use super::args::live::{LiveObjects, LiveScope, add_policies_of};
+use super::args::policies::PolicyArgs;
+use super::args::running::AccessArgs;
+use super::args::workload::WorkloadName;
+use super::failure::Failure;
+use super::output::print_report;
+use super::progress::{self, Progress};
+use crate::adopt::{Plan, Timing};
+use crate::cluster::{ClusterReader, ReadError};
+use crate::kubernetes::printable;
+use crate::live::{Access, Asker, Credentials, Survey};
+use crate::report::{Format, Page, ToText as _};
+
+/// The arguments.
+#[derive(Debug, Args)]
+#[expect(clippy::struct_excessive_bools, reason = "the fields are flags")]
+pub(crate) struct Adopt {
+    /// One workload, such as `sts/cache`; without it all of the namespace.
+    #[arg(value_name = "KIND/NAME", conflicts_with = "all_namespaces")]
+    target: Option<String>,
+    /// The namespace; without one that of the context.
+    #[arg(short, long, value_name = "NAMESPACE", conflicts_with = "all_namespaces")]
+    namespace: Option<String>,
+    /// All namespaces.
+    #[arg(short = 'A', long)]
+    all_namespaces: bool,
+    /// Only workloads with these labels, such as app=redis,tier!=test.
+    #[arg(short = 'l', long, value_name = "LABELS", default_value = "", hide_default_value = true)]
+    selector: String,
+    /// Mark the workloads whose data fits, so that their next rollout gives them a maxmemory. It restarts nothing.
+    #[arg(long)]
+    apply: bool,
+    /// With --apply, also set maxmemory on the running servers.
+    #[arg(long, requires = "apply")]
+    now: bool,
+    /// Take back the annotations and the running values that --apply has written.
+    #[arg(long)]
+    undo: bool,
+    /// Write without asking first.
+    #[arg(short, long)]
+    yes: bool,
+    /// How the plan is printed.
+    #[arg(short, long, value_name = "FORMAT", value_enum, default_value_t = Format::Text)]
+    output: Format,
+    #[command(flatten)]
+    policies: PolicyArgs,
+    /// Read a server's password from the Secret that its Pod names, and send it to that Pod alone.
+    #[arg(long, help_heading = "Running servers")]
+    live_secrets: bool,
+    #[command(flatten)]
+    access: AccessArgs,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+}
+
+impl Adopt {
+    /// Makes the plan, acts on it if asked to, and prints the state that the servers are left in.
+    pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
+        let writes = self.apply || self.undo;
+        if writes && !self.yes && !(io::stdin().is_terminal() && io::stderr().is_terminal()) {
+            let flag = if self.undo { "--undo" } else { "--apply" };
+            return Err(Failure::Usage(format!(
+                "{flag} asks before it writes, and there is no terminal; read the plan without {flag}, then add --yes"
+            )));
+        }
+        let (access, mut credentials) = self.access.read()?;
+        credentials.reads_secrets = self.live_secrets;
+        let (mut plan, is_whole) = self.make_plan(&access, &credentials)?;
+        let timing = if self.now { Timing::Now } else { Timing::AtRollout };
+        let change = if self.undo { plan.describe_undo() } else { plan.describe_apply(timing) };
+        if let Some(change) = change.filter(|_| writes) {
+            if self.yes {
+                print_progress(&format!("{change}:"));
+            } else if !confirm(&plan, &change).map_err(|error| Failure::Run(format!("can't ask: {error}")))? {
+                return Err(Failure::Run("nothing was changed".to_owned()));
+            }
+            block_on(async {
+                let (survey, reader) = self.connect(&access, &credentials).await?;
+                if self.undo {
+                    plan.undo(&survey, &reader, &print_progress).await;
+                    return Ok(());
+                }
+                plan.apply(&survey, &reader, timing, &print_progress).await.map_err(|error| pods_unlisted(&error))
+            })?;
+        }
+        print_report(self.output, &plan)?;
+        Ok(if is_whole && !plan.has_failures() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    }
+
+    /// Returns the plan, and whether all kinds of workloads could be listed.
+    fn make_plan(&self, access: &Access, credentials: &Credentials) -> Result<(Plan, bool), Failure> {
+        let name = self.target.as_deref().map(WorkloadName::parse).transpose()?;
+        let policies = self.policies.load()?;
+        let _progress = Progress::start();
+        let scope = LiveScope {
+            namespace: self.namespace.clone(),
+            all_namespaces: self.all_namespaces,
+            selector: self.selector.clone(),
+        };
+        let LiveObjects { set, is_whole, namespace, .. } = LiveObjects::read(&self.cluster, scope)?;
+        let policies = if self.policies.are_files() { policies } else { add_policies_of(&set, &policies) };
+        let policies = policies.with_namespaces(set.namespaces());
+        progress::stage("Reading workloads");
+        let mut workloads = set.workloads_under(Some(&policies));
+        if let (Some(name), Some(target)) = (name, &self.target) {
+            workloads.retain(|workload| name.matches(workload.name()) || name.matches(&workload.workload.object));
+            if workloads.is_empty() {
+                let namespace = namespace.unwrap_or_default();
+                return Err(Failure::Usage(format!("namespace {namespace} has no Redis workload {target}")));
+            }
+        }
+        progress::stage("Querying servers");
+        let plan = block_on(async {
+            let (survey, reader) = self.connect(access, credentials).await?;
+            Plan::make(&survey, &reader, &policies, workloads).await.map_err(|error| pods_unlisted(&error))
+        })?;
+        Ok((if self.undo { plan.into_undo() } else { plan }, is_whole))
+    }
+
+    async fn connect(&self, access: &Access, credentials: &Credentials) -> Result<(Survey, ClusterReader), Failure> {
+        let reader = self.cluster.connect().await?.reader;
+        let asker = Asker { access: access.clone(), cluster: Some(reader.clone()) };
+        Ok((Survey { asker, credentials: credentials.clone(), forwards: true }, reader))
+    }
+}
+
+/// Shows the plan on the terminal, and asks whether to make the change.
+fn confirm(plan: &Plan, change: &str) -> io::Result<bool> {
+    let mut terminal = anstream::AutoStream::auto(io::stderr());
+    plan.write_text(&mut Page::new(&mut terminal, Some(textwrap::termwidth())))?;
+    write!(terminal, "\n{change}? [y/N] ")?;
+    terminal.flush()?;
+    let mut answer = String::new();
+    io::stdin().read_line(&mut answer)?;
+    Ok(["y", "yes"].contains(&answer.trim().to_lowercase().as_str()))
+}
+
+fn print_progress(line: &str) {
+    let _ = writeln!(io::stderr(), "{}", printable(line));
+}
+
+fn pods_unlisted(error: &ReadError) -> Failure {
+    Failure::Run(format!("can't list Pods: {error}"))
+}

@@ -1,0 +1,56 @@
+//! Changes the annotations of a workload, and nothing else of it.
+
+use kube::api::PatchParams;
+use serde_json::{Map, Value, json};
+
+use super::dry_run::DryRunError;
+use super::lists::{ClusterReader, ReadError};
+use crate::kubernetes::{Kind, ObjectRef};
+
+/// A field manager of their own keeps the annotations through a server-side apply.
+const MANAGER: &str = "plimsoll-adopt";
+/// Attempts to patch an object whose status keeps changing.
+const ATTEMPTS: usize = 3;
+
+/// Writes annotations with the rights of a reader's client.
+pub(crate) struct Annotator(pub(crate) ClusterReader);
+
+/// Why annotations were not written.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum AnnotateError {
+    #[error("it has changed since it was read")]
+    Changed,
+    #[error(transparent)]
+    Read(#[from] ReadError),
+    #[error(transparent)]
+    Patch(#[from] DryRunError),
+}
+
+impl Annotator {
+    /// Sets annotations, and removes those that are `null`.
+    ///
+    /// # Errors
+    /// When the patch is refused, or the object's spec or these annotations are no longer those of `seen`.
+    pub(crate) async fn annotate(&self, seen: &Value, annotations: &Map<String, Value>) -> Result<(), AnnotateError> {
+        let object = ObjectRef::of(seen);
+        let kind = Kind::of(&object).ok_or(ReadError::NotFound)?;
+        let params = PatchParams { field_manager: Some(MANAGER.to_owned()), ..PatchParams::default() };
+        let mut attempt = 1;
+        loop {
+            let stored = self.0.get(kind, &object.namespace, &object.name).await?;
+            let (before, now) = (&seen["metadata"], &stored["metadata"]);
+            if ["uid", "generation"].iter().any(|name| before[name] != now[name])
+                || annotations.keys().any(|name| before["annotations"][name] != now["annotations"][name])
+            {
+                return Err(AnnotateError::Changed);
+            }
+            let patch = json!({"metadata": {"resourceVersion": now["resourceVersion"], "annotations": annotations}});
+            match self.0.merge(&object, &params, &patch).await {
+                Err(DryRunError::Refused(why)) if why.contains("has been modified") && attempt < ATTEMPTS => {
+                    attempt += 1
+                }
+                answer => return Ok(answer.map(drop)?),
+            }
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! The first maxmemory of an adopted server respects the data that `plimsoll adopt` has measured.
+
+use serde_json::Value;
+
+use super::assessment::Assessment;
+use super::assessor::Assessor;
+use crate::engine::mutate::bounds::bound_of;
+use crate::engine::resource::{Part, find_part};
+use crate::kubernetes::field;
+use crate::patch::ownership;
+use crate::policy::Mode;
+use crate::rules::maxmemory::size::{self, MAXMEMORY};
+use crate::rules::{ADOPT, Edit, Finding, Measurement, is_unbounded};
+
+impl Assessor<'_, '_> {
+    /// Withholds a first maxmemory that is below the measured data.
+    pub(super) fn keep_measured_data(&self, one: &mut Assessment, resource: &Value, part: &Part) {
+        let Some((container, bytes)) = self.find_first_bound(&one.finding, part) else { return };
+        let Some(measurement) = self.find_measurement(resource) else { return };
+        let Some(data) = measurement.data.get(container).filter(|data| **data > bytes) else { return };
+        let why = format!(
+            "it held {} on {}; raise the limit, or measure again with `plimsoll adopt --apply`",
+            size::about(*data),
+            measurement.time.strftime("%Y-%m-%d")
+        );
+        one.withhold(&why, false);
+    }
+
+    /// Warns of each first maxmemory that an adopted workload gets without a recent measurement.
+    pub(crate) fn warn_of_unmeasured(&self, fixed: &[Finding], resource: &Value) -> Vec<String> {
+        let (Some(old), true) = (self.old.first(), is_adopted(resource) && self.revision.is_none()) else {
+            return Vec::new();
+        };
+        let measurement = self.find_measurement(resource);
+        let mut warnings = Vec::new();
+        for (container, bytes) in fixed.iter().filter_map(|finding| self.find_first_bound(finding, old)) {
+            let doubt = match measurement.as_ref().filter(|measurement| measurement.data.contains_key(container)) {
+                Some(measurement) => match self.policies.now.and_then(|now| measurement.days_if_old(now)) {
+                    Some(days) => format!("its data was measured {days} days ago"),
+                    None => continue,
+                },
+                None => "its data was not measured".to_owned(),
+            };
+            warnings.push(format!(
+                "container {container} gets its first maxmemory, {}, but {doubt}: if it holds more, it evicts keys or \
+                 refuses writes. `plimsoll adopt` measures it; `kubectl rollout undo` goes back",
+                size::directive(bytes)
+            ));
+        }
+        warnings
+    }
+
+    /// Warns of an update that adopts a server by hand, while there is still time to measure it.
+    pub(crate) fn warn_of_adoption(&self, resource: &Value) -> Option<String> {
+        let (stored, old) = (self.stored?, self.old.first().filter(|old| old.expanded.is_none())?);
+        let is_blind = is_adopted(resource)
+            && !is_adopted(stored)
+            && Measurement::of(resource).is_none()
+            && old.model.servers().any(is_unbounded)
+            && ownership::same_template(stored, resource)
+            && self.policies.mode(self.policy_of(resource, old)) != Mode::Observe;
+        is_blind.then(|| {
+            format!(
+                "{ADOPT} takes effect at the next change of the Pod template, not when a Pod restarts. The data was not \
+                 measured: `plimsoll adopt` says whether it fits"
+            )
+        })
+    }
+
+    /// Returns the container and the bytes of a fix that gives maxmemory to a running server that has none.
+    fn find_first_bound<'f>(&self, finding: &'f Finding, part: &Part) -> Option<(&'f str, u64)> {
+        let (container, bytes) = finding.fix.as_ref()?.edits.iter().find_map(|edit| match edit {
+            Edit::Directive { container, name, value, .. } if name == MAXMEMORY => {
+                Some((container.as_str(), size::of_directive(value)?))
+            }
+            _ => None,
+        })?;
+        let old = find_part(self.old, part.name()).map(|old| &*old.model);
+        let is_owned = self.stored.is_some_and(|stored| ownership::owned_values(stored).contains(container, MAXMEMORY));
+        (!self.is_new() && !is_owned && bound_of(old, container).is_none()).then_some((container, bytes))
+    }
+
+    /// Falls back on the stored object, because `kubectl replace` drops the annotation.
+    fn find_measurement(&self, resource: &Value) -> Option<Measurement> {
+        Measurement::of(resource).or_else(|| Measurement::of(self.stored?))
+    }
+}
+
+fn is_adopted(object: &Value) -> bool {
+    field(object, "/metadata/annotations", ADOPT) == Some("true")
+}

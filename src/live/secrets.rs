@@ -1,0 +1,189 @@
+//! The Secret keys from which a Pod takes the password of its server.
+
+use serde_json::Value;
+
+use super::access::{Login, Password};
+use super::refusal::Refusal;
+use crate::cluster::{ClusterReader, ReadError};
+use crate::kubernetes::{list, text, words};
+
+/// The variables in which images, charts and operators keep a server's password, the likeliest first.
+const VARIABLES: [&str; 8] = [
+    "REDIS_PASSWORD",
+    "VALKEY_PASSWORD",
+    "KEYDB_PASSWORD",
+    "REDISCLI_AUTH",
+    "VALKEYCLI_AUTH",
+    "REDIS_AUTH",
+    "REDIS_PASS",
+    "AUTH",
+];
+const SENTINEL_VARIABLES: [&str; 3] = ["REDIS_SENTINEL_PASSWORD", "VALKEY_SENTINEL_PASSWORD", "SENTINELAUTH"];
+/// Keys that are tried for one server. With `envFrom`, only reading a Secret tells which variables it has.
+const MAX_KEYS: usize = 24;
+
+/// A key of a Secret in the Pod's namespace.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct SecretKey {
+    secret: String,
+    key: String,
+    /// True if the Pod mounts it. Start scripts drop a file's last line break, but not a variable's.
+    is_file: bool,
+}
+
+/// Lists the keys that may hold the password of a container's server, the likeliest first.
+pub(super) fn find_password_keys(pod: &Value, name: &str, is_sentinel: bool) -> Vec<SecretKey> {
+    let mut containers: Vec<&Value> = list(pod, "/spec/containers").iter().collect();
+    containers.extend(list(pod, "/spec/initContainers"));
+    // An init container may write the password into a file, and an exporter needs it too.
+    containers.sort_by_key(|container| text(container, "/name") != name);
+    let mut keys = Vec::new();
+    for container in containers {
+        let mut variables = find_password_variables(container);
+        variables.extend(SENTINEL_VARIABLES.iter().filter(|_| is_sentinel).map(|name| (*name).to_owned()));
+        variables.extend(VARIABLES.map(str::to_owned));
+        let mut possible = Vec::new();
+        for variable in &variables {
+            keys.extend(key_of_variable(container, variable));
+            let file = find_variable(container, &format!("{variable}_FILE"));
+            keys.extend(file.and_then(|file| key_of_file(pod, container, text(file, "/value"))));
+            possible.extend(keys_of_env_from(container, variable));
+        }
+        keys.extend(possible);
+    }
+    keys.truncate(MAX_KEYS);
+    keys
+}
+
+/// Reads the first of these keys that exists.
+pub(super) async fn read_login(cluster: &ClusterReader, namespace: &str, keys: &[SecretKey]) -> Result<Login, Refusal> {
+    for SecretKey { secret, key, is_file } in keys {
+        let value = match cluster.secret_value(namespace, secret, key).await {
+            Ok(value) => value,
+            Err(ReadError::NotFound) => continue,
+            Err(ReadError::Forbidden) => return Err(Refusal::NoSecret(format!("Secret {secret} is forbidden"))),
+            Err(error) => return Err(Refusal::NoSecret(format!("Secret {secret}: {error}"))),
+        };
+        let value = String::from_utf8(value).map_err(|_| Refusal::NoSecret("it is not UTF-8".to_owned()))?;
+        let password = if *is_file { Password::of_file(&value) } else { Password::from(value) };
+        return Ok(Login { user: None, password: Some(password) });
+    }
+    Err(Refusal::NoSecret("the Pod names no Secret key that holds one; use --live-credentials FILE".to_owned()))
+}
+
+/// Lists the variables that follow `requirepass` in a command line, a script or a variable of flags.
+fn find_password_variables(container: &Value) -> Vec<String> {
+    let mut line = [words(container, "/command"), words(container, "/args")].concat();
+    line.extend(list(container, "/env").iter().map(|entry| text(entry, "/value").to_owned()));
+    let mut variables = Vec::new();
+    for rest in line.join(" ").split("requirepass").skip(1) {
+        let Some(name) = rest.trim_start_matches([' ', '\\', '\n', '"', '\'']).strip_prefix('$') else { continue };
+        let letters = name.trim_start_matches(['$', '(', '{']).chars();
+        variables.push(letters.take_while(|letter| letter.is_ascii_alphanumeric() || *letter == '_').collect());
+    }
+    variables
+}
+
+fn find_variable<'a>(container: &'a Value, name: &str) -> Option<&'a Value> {
+    list(container, "/env").iter().rfind(|entry| text(entry, "/name") == name)
+}
+
+fn key_of_variable(container: &Value, name: &str) -> Option<SecretKey> {
+    let reference = find_variable(container, name)?.pointer("/valueFrom/secretKeyRef")?;
+    let [secret, key] = ["/name", "/key"].map(|at| text(reference, at).to_owned());
+    Some(SecretKey { secret, key, is_file: false })
+}
+
+fn keys_of_env_from(container: &Value, name: &str) -> Vec<SecretKey> {
+    let mut keys = Vec::new();
+    // A later source wins over an earlier one.
+    for source in list(container, "/envFrom").iter().rev() {
+        let secret = text(source, "/secretRef/name");
+        if let Some(key) = name.strip_prefix(text(source, "/prefix")).filter(|_| !secret.is_empty()) {
+            keys.push(SecretKey { secret: secret.to_owned(), key: key.to_owned(), is_file: false });
+        }
+    }
+    keys
+}
+
+/// Finds the key that is mounted at a path.
+fn key_of_file(pod: &Value, container: &Value, path: &str) -> Option<SecretKey> {
+    let mut mounts = Vec::new();
+    for mount in list(container, "/volumeMounts") {
+        let rest = path.strip_prefix(text(mount, "/mountPath").trim_end_matches('/'));
+        mounts.extend(rest.filter(|rest| rest.is_empty() || rest.starts_with('/')).map(|rest| (mount, rest)));
+    }
+    let (mount, rest) = mounts.into_iter().min_by_key(|(_, rest)| rest.len())?;
+    let file = format!("{}{rest}", text(mount, "/subPath"));
+    let file = file.trim_start_matches('/');
+    let volume = list(pod, "/spec/volumes").iter().find(|volume| volume["name"] == mount["name"])?;
+    let sources = list(volume, "/projected/sources").iter().chain([volume]);
+    for source in sources.filter_map(|source| source.get("secret")) {
+        let key = match list(source, "/items") {
+            [] => Some(file),
+            items => items.iter().find(|item| text(item, "/path") == file).map(|item| text(item, "/key")),
+        };
+        if let Some(key) = key {
+            let secret = source.get("secretName").or(source.get("name"))?.as_str()?;
+            return Some(SecretKey { secret: secret.to_owned(), key: key.to_owned(), is_file: true });
+        }
+    }
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn keys(spec: &str, is_sentinel: bool) -> Vec<String> {
+        let pod: Value = serde_saphyr::from_str(&format!("{{spec: {spec}}}")).unwrap();
+        let keys = find_password_keys(&pod, "redis", is_sentinel).into_iter();
+        keys.map(|key| format!("{}/{}", key.secret, key.key)).collect()
+    }
+
+    fn variable(name: &str, key: &str) -> String {
+        format!("{{name: {name}, valueFrom: {{secretKeyRef: {{name: s, key: {key}}}}}}}")
+    }
+
+    #[test]
+    fn the_variable_behind_requirepass_comes_first_and_others_are_left_alone() {
+        let env =
+            [variable("DB_PASSWORD", "db"), variable("REDIS_PASSWORD", "usual"), variable("PW", "own")].join(", ");
+        for args in ["[--requirepass, $(PW)]", r#"[sh, -c, 'redis-server --requirepass "${PW}" --save ""']"#] {
+            let spec = format!("{{containers: [{{name: redis, args: {args}, env: [{env}]}}]}}");
+            assert_eq!(keys(&spec, false), ["s/own", "s/usual"], "{args}");
+        }
+    }
+
+    #[test]
+    fn a_container_has_its_own_password_before_that_of_another() {
+        let (usual, own) = (variable("REDIS_PASSWORD", "usual"), variable("REDIS_SENTINEL_PASSWORD", "sentinel"));
+        let exporter = variable("REDIS_PASSWORD", "exporter");
+        let spec = format!("{{containers: [{{name: a, env: [{exporter}]}}, {{name: redis, env: [{usual}, {own}]}}]}}");
+        assert_eq!(keys(&spec, false), ["s/usual", "s/exporter"]);
+        assert_eq!(keys(&spec, true), ["s/sentinel", "s/usual", "s/exporter"]);
+    }
+
+    #[test]
+    fn a_password_file_leads_to_the_key_that_is_mounted_there() {
+        for (mount, volume, found) in [
+            ("mountPath: /secrets/", "secret: {secretName: s}", &["s/pw"][..]),
+            ("mountPath: /secrets", "secret: {secretName: s, items: [{key: k, path: pw}]}", &["s/k"]),
+            ("mountPath: /secrets/pw, subPath: k", "projected: {sources: [{secret: {name: s}}]}", &["s/k"]),
+            ("mountPath: /secrets", "secret: {secretName: s, items: [{key: pw, path: other}]}", &[]),
+            ("mountPath: /secret", "secret: {secretName: s}", &[]),
+            ("mountPath: /secrets", "emptyDir: {}", &[]),
+        ] {
+            let env = "[{name: REDIS_PASSWORD_FILE, value: /secrets/pw}]";
+            let container = format!("{{name: redis, env: {env}, volumeMounts: [{{name: v, {mount}}}]}}");
+            let spec = format!("{{containers: [{container}], volumes: [{{name: v, {volume}}}]}}");
+            assert_eq!(keys(&spec, false), found, "{mount} {volume}");
+        }
+    }
+
+    #[test]
+    fn env_from_is_searched_under_its_prefix() {
+        let spec = "{containers: [{name: redis, envFrom: [{prefix: VALKEY_, secretRef: {name: s}}, {configMapRef: {name: c}}]}]}";
+        assert_eq!(keys(spec, false), ["s/PASSWORD"]);
+    }
+}
