@@ -18,6 +18,7 @@ mod file_pattern;
 mod flux;
 mod generators;
 mod helm_guard;
+mod job;
 mod kustomization;
 mod kustomize_options;
 mod layer;

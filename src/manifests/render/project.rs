@@ -10,31 +10,30 @@ use super::built::{Built, Overlays};
 use super::capabilities::Capabilities;
 use super::caveats::LeftOut;
 use super::chart::{Chart, ChartSource};
+use super::job::{
+    CHART_TITLE, Job, advise, folder_of_job, is_external, list_remote_charts, may_install, read_releases,
+};
 use super::kustomization::{Drafts, Role};
-use super::obstacle::{CHART_REFUSES, Obstacle};
-use super::origin::layer_of;
+use super::obstacle::Obstacle;
 use super::overlay::Overlay;
 use super::patches::Patches;
 use super::paths::Named;
 use super::plan::{Plan, Values};
-use super::release::{Installer, Release};
+use super::release::Release;
 use super::remote_chart::RemoteChart;
 use super::signs::Sign;
 use super::sources::Sources;
 use super::store::ChartStore;
 use super::tools::Tools;
 use super::unrendered::{Gaps, Unrendered};
-use super::{application_set, argo, flux};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::boundary::Boundary;
 use crate::manifests::document::Document;
 use crate::manifests::parallel::map_in_batches;
 use crate::manifests::set::ManifestSet;
-use crate::yaml::{Location, Position, Span};
 
 /// The levels of releases that other releases install, as in Argo CD's app of apps.
 const MAX_NESTING: usize = 4;
-const CHART_TITLE: &str = "the chart";
 const INSTALLERS: [&str; 4] = ["HelmRelease", "HelmChart", "Application", "ApplicationSet"];
 
 /// The values that a chart is rendered with.
@@ -151,13 +150,6 @@ impl Project {
     pub(crate) fn objects(&self) -> usize {
         self.sets().map(|set| set.objects).sum()
     }
-}
-
-/// A chart to render.
-struct Job {
-    title: String,
-    location: Location,
-    release: Release,
 }
 
 struct Run<'a> {
@@ -383,69 +375,7 @@ fn list_kustomizations<'a>(overlays: impl Iterator<Item = &'a Overlay>) -> Vec<N
     by_path.into_values().cloned().collect()
 }
 
-fn list_remote_charts(job: &Job) -> Vec<RemoteChart> {
-    match &job.release.chart {
-        Some(ChartSource::Remote(chart)) => vec![chart.clone()],
-        Some(ChartSource::Local(chart)) => chart.remote_dependencies().cloned().collect(),
-        None => Vec::new(),
-    }
-}
-
-/// Adds to an error of Helm the option that mends it.
-fn advise(obstacle: Obstacle, job: &Job) -> Obstacle {
-    let Obstacle::Failed(error) = &obstacle else { return obstacle };
-    let advice = if error.contains("requires kubeVersion") {
-        "name your cluster's version with --kube-version"
-    } else if !error.contains(CHART_REFUSES) && !error.contains("nil pointer evaluating") {
-        return obstacle;
-    } else if job.title == CHART_TITLE {
-        "give it values with --set KEY=VALUE, --values FILE or [[chart]] in plimsoll.toml, and APIs with --api-versions"
-    } else {
-        "give it values in the release, or check the chart's folder with --set KEY=VALUE; give it APIs with --api-versions"
-    };
-    Obstacle::Failed(format!("{}; {advice}", error.trim_end_matches('.')))
-}
-
-fn may_install(job: &Job) -> bool {
-    job.release.chart.as_ref().and_then(ChartSource::local).is_some_and(Chart::may_install)
-}
-
-fn folder_of_job(job: &Job) -> Option<&PathBuf> {
-    Some(&job.release.chart.as_ref()?.local()?.folder.real)
-}
-
-fn is_external(job: &Job) -> bool {
-    job.release.plan.as_ref().ok().and_then(Plan::local_chart).is_none()
-}
-
 fn is_changed(options: &RenderOptions, job: &Job) -> bool {
     options.is_changed(Path::new(&*job.location.file))
         || job.release.plan.as_ref().is_ok_and(|plan| plan.inputs().iter().any(|input| options.is_changed(input)))
-}
-
-/// Reads the charts that an object installs; none if it is of another API group.
-fn read_releases(
-    document: &Document,
-    set: &ManifestSet,
-    sets: &[&ManifestSet],
-    boundary: &Boundary,
-    unbuilt: &[Named],
-) -> Vec<Job> {
-    let object = layer_of(document, set.origin());
-    let start = Position { line: document.line, ..Position::START };
-    let traced = set.origin().and_then(|_| object.locate(&["kind".to_owned()], None));
-    let location = traced.unwrap_or_else(|| Location { file: document.file.clone(), span: Span::at(start) });
-    let installer = Installer { name: &document.name, object, location, sets, boundary, unbuilt };
-    let releases = match (document.name.group(), document.name.kind.as_str()) {
-        ("helm.toolkit.fluxcd.io" | "helm.fluxcd.io", "HelmRelease") => vec![flux::read_helm_release(&installer)],
-        ("helm.cattle.io", "HelmChart") => vec![flux::read_k3s_chart(&installer)],
-        ("argoproj.io", "Application") => argo::read_application(&installer, &installer.object),
-        ("argoproj.io", "ApplicationSet") => application_set::read_application_set(&installer),
-        _ => Vec::new(),
-    };
-    let mut jobs = Vec::with_capacity(releases.len());
-    for release in releases {
-        jobs.push(Job { title: document.name.to_string(), location: installer.location.clone(), release });
-    }
-    jobs
 }

@@ -185,6 +185,7 @@ fn helm_runs_once_for_equal_releases_and_never_with_unused_defaults() {
     judged.dedup();
     assert_eq!(judged, ["shop/a 2gb"]);
     assert_eq!(fs::read_to_string(log).unwrap().lines().count(), 2);
+    assert_eq!(repository.check(". -o json").json()["workloads"][0]["file"], "./chart/Chart.yaml");
 }
 
 #[test]
