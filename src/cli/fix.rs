@@ -14,7 +14,9 @@ use super::args::settings::Settings;
 use super::failure::Failure;
 use super::output::{print, print_bytes};
 use super::progress::{self, Progress};
-use crate::fix::{Outcome, Selection, Tense, find_waiting, fix_manifests, fix_project, write_diff, write_summary};
+use crate::fix::{
+    Outcome, Selection, Tense, find_waiting, fix_manifests, fix_project, fix_releases, write_diff, write_summary,
+};
 use crate::kubernetes::Quantity;
 use crate::manifests::{ManifestSet, STDIN, read_stdin};
 use crate::policy::Policies;
@@ -131,7 +133,8 @@ fn fix_paths(
     let has_unread = !project.gaps.errors.is_empty() || project.sets().any(|set| set.unread_redis > 0);
     progress::stage("Finding fixes");
     let waiting = find_waiting(project.sets(), &policies, selection);
-    let outcome = fix_project(&mut project, &editable, &policies, selection);
+    let releases = fix_releases(&mut project, &editable, &policies, selection);
+    let outcome = fix_project(&mut project, &editable, &policies, selection).with_releases(releases);
     Ok((Outcome { waiting, ..outcome }, has_unread))
 }
 

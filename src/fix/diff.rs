@@ -94,8 +94,35 @@ fn redact_file(text: &str, _: &[Range<usize>]) -> String {
 
 /// Hides what can't be parsed, except for separators and comments.
 fn hide_lines(text: &str) -> String {
+    if text.contains("{{") && !text.contains("kind: Secret") && !text.contains("PRIVATE KEY") {
+        return redact_template(text);
+    }
     let is_harmless = |line: &str| matches!(line.trim(), "" | "---") || line.trim_start().starts_with('#');
     text.split('\n').map(|line| if is_harmless(line) { line } else { HIDDEN }).collect::<Vec<_>>().join("\n")
+}
+
+/// Redacts a template, which is no YAML. A line that names a secret also hides the lines that may hold its value.
+fn redact_template(text: &str) -> String {
+    let mut shown = Vec::new();
+    // The indentation of the last line that names a secret, and whether the next value may be that secret.
+    let (mut secret_indent, mut hides_next) = (usize::MAX, false);
+    for line in text.split('\n') {
+        let (indent, words) = line.split_at(line.len() - line.trim_start().len());
+        let is_content = !words.is_empty() && !words.starts_with("{{");
+        let is_hidden = !words.is_empty() && (hides_next || indent.len() > secret_indent);
+        shown.push(if is_hidden { format!("{indent}{HIDDEN}") } else { redact_text(line) });
+        if is_content && indent.len() <= secret_indent {
+            hides_next = redact_text(&format!("{line} value")).ends_with(HIDDEN);
+            secret_indent = if hides_next { indent.len() } else { usize::MAX };
+        } else if is_content {
+            hides_next = false;
+        }
+    }
+    shown.join("\n")
+}
+
+fn redact_text(text: &str) -> String {
+    Redacted::object(&Value::from(text)).value().as_str().unwrap_or(HIDDEN).to_owned()
 }
 
 fn hide_passwords(document: &Value) -> Value {
@@ -145,5 +172,5 @@ fn hide_patch(patch: &Value, is_of_secret: bool) -> Value {
 /// Hides a password that was commented out.
 fn redact_comment(line: &str) -> String {
     let Some((code, comment)) = line.split_once('#') else { return line.to_owned() };
-    format!("{code}#{}", Redacted::object(&Value::from(comment)).value().as_str().unwrap_or(HIDDEN))
+    format!("{code}#{}", redact_text(comment))
 }

@@ -7,6 +7,7 @@
 //! | `file` | writes the changed objects into the text of their file, and parses the result again |
 //! | `sealed` | refuses the files that another tool seals or generates |
 //! | `run` | plans again without the files that are refused |
+//! | `helm/`, `unwritten`, `combine` | edits the values and templates of Helm releases |
 //! | `proof` | compares a rendering before and after an edit of its sources |
 //! | `waiting` | finds the servers that wait for a memory limit |
 //! | `project` | fixes the plain manifests and the overlays of a repository, and lists the fixes that are left |
@@ -14,9 +15,11 @@
 //! | `replace` | replaces a file on disk |
 //! | `diff`, `summary` | the output |
 
+mod combine;
 mod diff;
 mod directive;
 mod file;
+mod helm;
 mod overlays;
 mod plan;
 mod project;
@@ -27,10 +30,12 @@ mod run;
 mod sealed;
 mod summary;
 mod unproved_patch;
+mod unwritten;
 mod waiting;
 mod words;
 
 pub(crate) use self::diff::write_diff;
+pub(crate) use self::helm::fix_releases;
 pub(crate) use self::plan::Selection;
 pub(crate) use self::project::fix_project;
 pub(crate) use self::run::{Outcome, fix_manifests};

@@ -41,6 +41,7 @@ impl Selection {
 pub(super) type Key = (DocumentId, String, String);
 
 /// A fix that was applied.
+#[derive(Clone)]
 pub(crate) struct Applied {
     /// The document of the workload, in its own set.
     pub(super) owner: DocumentId,
@@ -54,8 +55,18 @@ pub(crate) struct Applied {
     pub(crate) note: Option<String>,
 }
 
+/// An object before and after one fix.
+pub(super) struct ObjectChange {
+    pub(super) key: Key,
+    pub(super) document: DocumentId,
+    pub(super) old: Arc<Value>,
+    pub(super) new: Arc<Value>,
+}
+
 #[derive(Default)]
 pub(super) struct Plan {
+    /// In the order in which the fixes were applied.
+    pub(super) changes: Vec<ObjectChange>,
     /// The changed objects as they were read.
     pub(super) originals: BTreeMap<DocumentId, Arc<Value>>,
     pub(super) applied: BTreeMap<Key, Applied>,
@@ -113,11 +124,12 @@ impl Plan {
         needed.into_values().collect()
     }
 
-    fn take_back(&mut self, set: &mut ManifestSet) {
+    pub(super) fn take_back(&mut self, set: &mut ManifestSet) {
         for (document, original) in std::mem::take(&mut self.originals) {
             set.replace(document, original);
         }
         self.applied.clear();
+        self.changes.clear();
     }
 
     fn step(&mut self, set: &ManifestSet, policies: &Policies, selection: &Selection, is_last: bool) -> Step {
@@ -238,6 +250,9 @@ impl Plan {
             note: warn_of_immutable(&changed.name, changed.value(), &edited.object),
             description: edited.description.or(described).unwrap_or_default(),
         };
+        let (old, new) =
+            (Arc::clone(drafts.get(&edited.document).unwrap_or(changed.value())), Arc::clone(&edited.object));
+        self.changes.push(ObjectChange { key: key.clone(), document: edited.document, old, new });
         self.applied.insert(key, applied);
         drafts.insert(edited.document, edited.object);
     }

@@ -90,6 +90,7 @@ pub(super) enum Disproof {
 }
 
 /// The changes that an edit may make to one rendering.
+#[derive(Clone)]
 pub(super) struct Proof {
     pub(super) before: Rendering,
     intended: Rendering,
@@ -117,6 +118,13 @@ impl Proof {
             let places = again.object(name).map_or_else(|| vec![Pointer::root()], |new| list_differences(old, new));
             self.random.extend(places.into_iter().map(|at| (name.clone(), at)));
         }
+    }
+
+    /// Takes over the random places of the proof whose edit led to this one's `before`.
+    pub(super) fn inherit_random(&mut self, earlier: &Self) {
+        self.random.clone_from(&earlier.random);
+        let renamed = self.before.objects.keys().filter(|name| earlier.before.find_counterpart(name).is_none());
+        self.random.extend(renamed.map(|name| (name.clone(), Pointer::root())));
     }
 
     /// Checks that only intended places changed, that no finding is new, and that the findings `gone` are.

@@ -13,6 +13,7 @@ use super::plan::{Applied, Plan, Selection};
 use super::replace::replace_file;
 use super::sealed::find_owner;
 use super::unproved_patch::UnprovedPatch;
+use super::unwritten::Unwritten;
 use super::waiting::Waiting;
 use crate::manifests::{ManifestSet, STDIN, map_in_parallel, read_file};
 use crate::policy::Policies;
@@ -39,6 +40,8 @@ pub(crate) struct Outcome {
     pub(crate) unsafe_left: usize,
     /// The fixes that a quota has no room for, each as a sentence.
     pub(crate) over_quota: Vec<String>,
+    /// The edits of Helm releases that could not be proved or written.
+    pub(crate) unwritten: Vec<Unwritten>,
     /// The servers whose memory limit a person has to choose.
     pub(crate) waiting: Vec<Waiting>,
     /// True if something that may hold Redis was not read or not judged.

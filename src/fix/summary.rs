@@ -38,6 +38,7 @@ pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense
     for fixes in patched.chunk_by(is_of_one_workload) {
         write_workload(page, fixes, "not fixed: patched at deployment, from ")?;
     }
+    outcome.unwritten.iter().try_for_each(|release| release.write(page))?;
     write_waiting(page, &outcome.waiting)?;
     over_quota.iter().try_for_each(|sentence| page.wrapped(sentence, 0))?;
     let verb = if tense == Tense::Fixed { "Fixed" } else { "Would fix" };

@@ -25,6 +25,7 @@ mod resource;
 mod set;
 mod signs;
 mod slips;
+mod subchart;
 mod typos;
 mod unjudged;
 mod unseen;
@@ -47,8 +48,10 @@ pub(crate) use self::render::{
     Capabilities, ChartStore, ChartValues, Project, RenderOptions, Sources, answer_as_helm, find_sources, list_sources,
     normalize,
 };
+pub(crate) use self::render::{ChartFolder, HelmRelease, HelmReleases, ReleaseEdits, ValuesKind, ValuesSource};
 pub(crate) use self::resource::has_resource;
 pub(crate) use self::set::{DocumentId, ManifestSet};
+pub(crate) use self::subchart::list_subcharts;
 pub(crate) use self::unjudged::name_unjudged;
 pub(crate) use self::unseen::Unseen;
 pub(crate) use self::workload::{

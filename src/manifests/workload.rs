@@ -247,6 +247,11 @@ impl<'a> ManifestWorkload<'a> {
         let (resource, component) = (self.resource(), self.component());
         let part = ResourcePart { resource, component, workload: &self.workload, standing: self.standing };
         let mut judged = engine::judge_component(policies, part, &self.inventory);
+        if self.is_rendered() {
+            self.document.complete_keys(judged.iter_mut().flat_map(|Judged { finding, .. }| {
+                finding.fix.iter_mut().map(|fix| &mut fix.description).chain([&mut finding.message])
+            }));
+        }
         for judged in judged.iter_mut().filter(|judged| !self.document.is_served && judged.action == Action::Mutate) {
             judged.action = Action::Warn;
             judged.unapplied = Some(format!("it is applied once the apiVersion is {}", self.document.name.api_version));
@@ -267,7 +272,11 @@ impl<'a> ManifestWorkload<'a> {
         if !self.is_first() {
             return Vec::new();
         }
-        engine::find_fixable(policies, &self.workload, self.resource(), &self.inventory)
+        let mut found = engine::find_fixable(policies, &self.workload, self.resource(), &self.inventory);
+        if self.is_rendered() {
+            self.document.complete_keys(found.iter_mut().filter_map(|fixable| fixable.values.as_mut()));
+        }
+        found
     }
 
     /// The words in its annotation that are not rule ids.

@@ -193,6 +193,8 @@ impl Input {
         }
         let mut named = canonicalize_all(&list_sources(&self.paths, &settings.excludes, &self.options.boundary).files);
         named.extend(project.overlays.list_other_files(&canonicalize_all(&self.paths), &settings.excludes));
+        let values = self.options.charts.iter().map(|(_, values)| values).chain([&self.options.typed]);
+        named.extend(canonicalize_all(values.flat_map(|values| &values.files)));
         Ok((project, named))
     }
 

@@ -70,6 +70,11 @@ impl Layer {
         self.value.pointer(&format!("/{path}")).and_then(scalar).unwrap_or_default()
     }
 
+    /// Returns the keys from the root of its document to the value.
+    pub(super) fn keys(&self) -> &[String] {
+        &self.above
+    }
+
     /// Sets the keys that the value is assigned to.
     pub(super) fn assigned_to(self, path: &str, separator: char) -> Self {
         Self { target: path.split(separator).filter(|key| !key.is_empty()).map(str::to_owned).collect(), ..self }

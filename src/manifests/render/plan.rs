@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use serde_json::{Value, json};
 
@@ -24,6 +25,7 @@ use crate::yaml::Location;
 const MAX_RELEASE_NAME: usize = 53;
 
 /// One source of values.
+#[derive(Clone)]
 pub(super) enum Values {
     File(Named),
     /// A file relative to the chart, and whether it may be absent.
@@ -34,6 +36,7 @@ pub(super) enum Values {
     Set(String, bool, Layer),
 }
 
+#[derive(Clone)]
 pub(super) struct Plan {
     pub(super) chart: ChartSource,
     pub(super) release: String,
@@ -51,6 +54,8 @@ pub(super) struct Plan {
     pub(super) anchor: Option<Location>,
     /// Those that are known before rendering.
     pub(super) caveats: Caveats,
+    /// Texts that take the place of the chart's files, by canonical path.
+    pub(super) edited: BTreeMap<PathBuf, Arc<str>>,
 }
 
 impl Plan {
@@ -67,6 +72,7 @@ impl Plan {
             placeholders: BTreeMap::new(),
             anchor: None,
             caveats: Caveats::default(),
+            edited: BTreeMap::new(),
         }
     }
 
@@ -157,6 +163,7 @@ impl Plan {
         let temporary = tools.new_folder()?;
         let (scratch, copy) = (temporary.path(), temporary.path().join("chart"));
         let mut copier = Copier::default();
+        copier.edited.clone_from(&self.edited);
         // Kustomize drops the comments that name them.
         copier.may_leave_out = self.post_renderers.is_empty();
         self.chart.copy(tools, &mut copier, &copy)?;

@@ -21,6 +21,7 @@ use super::paths::Named;
 use super::plan::{Plan, Values};
 use super::release::Release;
 use super::remote_chart::RemoteChart;
+use super::rendered_again::{HelmRelease, HelmReleases};
 use super::signs::Sign;
 use super::sources::Sources;
 use super::store::ChartStore;
@@ -85,7 +86,7 @@ pub(crate) struct Project {
     pub(crate) gaps: Gaps,
     pub(crate) patches: Patches,
     pub(crate) overlays: Overlays,
-    tools: Tools,
+    pub(crate) releases: HelmReleases,
     /// True if there were overlays or charts, rendered or not.
     pub(crate) has_sources: bool,
 }
@@ -110,6 +111,7 @@ impl Project {
             plain,
             renderings: Vec::new(),
             unrendered: Vec::new(),
+            releases: Vec::new(),
             installed: BTreeSet::new(),
             installers: HashSet::new(),
             unbuilt: list_kustomizations(overlays.skipped.iter().map(|overlay| &**overlay)),
@@ -130,12 +132,13 @@ impl Project {
         let mut gaps = Gaps::new(&run.unrendered);
         links_out.retain(|link| link.file.as_deref().is_some_and(|file| options.is_changed(Path::new(file))));
         gaps.errors.extend(links_out);
-        Self { plain: run.plain, renderings, gaps, patches, overlays, tools: run.tools, has_sources }
+        let releases = HelmReleases { tools: run.tools, all: run.releases, vendored: options.vendored.clone() };
+        Self { plain: run.plain, renderings, gaps, patches, overlays, releases, has_sources }
     }
 
     /// Builds an overlay as if the drafts were written. The error is a sentence.
     pub(crate) fn build_again(&self, overlay: &Overlay, drafts: Drafts) -> Result<String, String> {
-        overlay.with_drafts(drafts).build(&self.tools).map_err(|obstacle| match obstacle {
+        overlay.with_drafts(drafts).build(&self.releases.tools).map_err(|obstacle| match obstacle {
             Obstacle::Failed(why) | Obstacle::Unsupported(why) => why,
             _ => "an input is missing".to_owned(),
         })
@@ -159,6 +162,7 @@ struct Run<'a> {
     /// Each with whether a changed file affects it.
     renderings: Vec<(ManifestSet, bool)>,
     unrendered: Vec<Unrendered>,
+    releases: Vec<HelmRelease>,
     /// The folders of the charts that releases install.
     installed: BTreeSet<PathBuf>,
     /// The releases of earlier levels: an app of apps may list itself.
@@ -283,11 +287,14 @@ impl Run<'_> {
 
     fn render(&mut self, mut jobs: Vec<Job>) {
         self.add_signs_of_remote_charts(&mut jobs);
-        jobs.retain(|job| job.release.sign > Sign::Absent);
+        for job in jobs.extract_if(.., |job| job.release.sign == Sign::Absent) {
+            self.releases.extend(HelmRelease::new(&job.title, &job.location, &job.release, None));
+        }
         self.run_helm(&jobs);
         let rendered = map_in_batches(&jobs, 1, |job| self.read_rendering(job));
         for (job, result) in jobs.into_iter().zip(rendered) {
             let (is_external, mut sign) = (self.options.is_off || is_external(&job), job.release.sign);
+            self.releases.extend(HelmRelease::new(&job.title, &job.location, &job.release, result.as_ref().ok()));
             let obstacle = match result {
                 Ok(set) => {
                     self.renderings.push((set, true));

@@ -1,9 +1,11 @@
 //! The temporary copy that Helm or Kustomize renders. It has no links, and only files from inside the boundary, so a tool
 //! can neither read nor change anything else through it.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
 
@@ -93,6 +95,8 @@ pub(super) struct Copier {
     pub(super) may_leave_out: bool,
     /// The reasons for those.
     pub(super) left_out: Vec<Obstacle>,
+    /// Texts that are written in place of files, by canonical path.
+    pub(super) edited: BTreeMap<PathBuf, Arc<str>>,
     entries: usize,
     bytes: u64,
 }
@@ -111,6 +115,9 @@ impl Copier {
     }
 
     pub(super) fn copy_file(&mut self, file: &Named, to: &Path) -> Result<(), Obstacle> {
+        if let Some(text) = self.edited.get(&file.real) {
+            return Ok(io::Write::write_all(&mut create(to)?, text.as_bytes())?);
+        }
         let opened = fs::File::open(&file.real);
         let mut from = opened.map_err(|error| Obstacle::Failed(format!("{} can't be read: {error}", file.label())))?;
         self.entries += 1;

@@ -2,6 +2,7 @@
 
 mod keys;
 mod named;
+mod prefix;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -10,6 +11,7 @@ use serde_json::Value;
 
 use self::keys::Selector;
 pub(crate) use self::keys::{Chart, Directives, Section};
+pub(crate) use self::prefix::prefix_keys;
 use self::table::CHARTS;
 use crate::kubernetes::{field, json, text};
 
@@ -24,10 +26,24 @@ pub(crate) struct ChartRelease {
 impl ChartRelease {
     /// Recognises the chart of a workload whose server runs in this container.
     pub(crate) fn of(object: &Value, server: &str) -> Option<Self> {
+        Self::find(object, server, None)
+    }
+
+    /// Guesses the chart of a dependency with an alias, which Helm puts in the place of the chart's name.
+    pub(crate) fn of_alias(object: &Value, server: &str, alias: &str) -> Option<Self> {
+        Self::find(object, server, Some(alias))
+    }
+
+    fn find(object: &Value, server: &str, alias: Option<&str>) -> Option<Self> {
         let made_by = label(object, "helm.sh/chart").or_else(|| label(object, "chart"))?;
         let spec = object.get("spec")?;
         for chart in CHARTS {
-            let is_in_range = version_of(made_by, chart.name).is_some_and(|version| version >= chart.since);
+            let product = chart.name.split('-').next().unwrap_or_default();
+            if alias.is_some() && (chart.signs.is_empty() || !json::mentions(spec, product)) {
+                continue;
+            }
+            let is_in_range =
+                version_of(made_by, alias.unwrap_or(chart.name)).is_some_and(|version| version >= chart.since);
             if !is_in_range || !chart.signs.iter().all(|sign| json::mentions(spec, sign)) {
                 continue;
             }

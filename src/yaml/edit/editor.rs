@@ -9,7 +9,7 @@ use super::error::EditError;
 use super::layout::{Layout, Lines, has_members, print_scalar};
 use super::lines::{Splice, after, apply_splices, before, indentation, line_before, line_end, newline_at, starts_line};
 use super::node::{Node, Outline, Shape};
-use super::string::splice_string;
+use super::string::{splice_lines, splice_string};
 
 /// A new state of one object in a document. It may replace values and add members, but not remove any.
 pub(crate) struct Change<'a> {
@@ -21,7 +21,16 @@ pub(crate) struct Change<'a> {
 
 /// Returns the text of a document with the changes.
 pub(crate) fn edit_document(text: &str, changes: &[Change]) -> Result<String, EditError> {
-    let Outline { root, aliased } = Outline::read(text).ok_or(EditError::Layout)?;
+    edit_outline(text, Outline::read(text).ok_or(EditError::Layout)?, changes)
+}
+
+/// Does as [`edit_document`], but also edits a value that has an anchor. Its aliases then change with it.
+pub(crate) fn edit_with_aliases(text: &str, changes: &[Change]) -> Result<String, EditError> {
+    let root = Outline::read(text).ok_or(EditError::Layout)?.root;
+    edit_outline(text, Outline { root, aliased: BTreeSet::new() }, changes)
+}
+
+fn edit_outline(text: &str, Outline { root, aliased }: Outline, changes: &[Change]) -> Result<String, EditError> {
     let mut editor = Editor { text, layout: Layout::of(text, &root), aliased, splices: Vec::new() };
     for change in changes {
         let mut slot = Slot { key: None, node: &root, is_in_flow: false };
@@ -97,7 +106,9 @@ impl<'a> Editor<'a> {
                 Ok(())
             }
             (Shape::Scalar(scalar), Value::String(_), Value::String(text)) => {
-                match splice_string(self.text, slot.node, scalar, text) {
+                match splice_lines(self.text, scalar, text)
+                    .or_else(|| splice_string(self.text, slot.node, scalar, text))
+                {
                     Some(splices) => self.splices.extend(splices),
                     None => self.replace(slot, new)?,
                 }

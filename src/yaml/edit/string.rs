@@ -4,9 +4,10 @@ use std::ops::Range;
 
 use serde_json::Value;
 use serde_saphyr::granit_parser::ScalarStyle;
+use similar::{Algorithm, DiffTag, capture_diff_slices};
 
 use super::layout::{has_plain_letters, is_plain};
-use super::lines::{Splice, after, before, indentation, line_end, newline_at};
+use super::lines::{Splice, after, before, indentation, line_before, line_end, newline_at};
 use super::node::{Node, Scalar};
 
 /// Returns the splices that make a scalar read `new`; `None` if it has to be written anew.
@@ -35,6 +36,35 @@ pub(super) fn splice_string(text: &str, node: &Node, scalar: &Scalar, new: &str)
     }
     if !added.is_empty() {
         splices.push(written.add_lines(start - 1, added)?);
+    }
+    Some(splices)
+}
+
+/// Returns the splices that insert lines into a literal block; `None` for any other scalar, and if all lines are appended.
+pub(super) fn splice_lines(text: &str, scalar: &Scalar, new: &str) -> Option<Vec<Splice>> {
+    let header = scalar.header.as_ref().filter(|_| scalar.style == ScalarStyle::Literal)?;
+    let old = &*scalar.text;
+    let [old_lines, new_lines] = [old, new].map(|text| text.trim_end_matches('\n').split('\n').collect::<Vec<_>>());
+    if old_lines.len() >= new_lines.len() || new_lines.starts_with(&old_lines) {
+        return None;
+    }
+    // The end of the header's line, and of each line of the block.
+    let mut ends = vec![line_end(text, header.end)];
+    for _ in &old_lines {
+        let end = *ends.last()?;
+        ends.push(line_end(text, end + after(text, end).find('\n')? + 1));
+    }
+    let (index, first) = old_lines.iter().enumerate().find(|(_, line)| !line.is_empty())?;
+    let indent = line_before(text, *ends.get(index + 1)?).strip_suffix(*first)?;
+    let newline = newline_at(text, header.end);
+    let mut splices = Vec::new();
+    for operation in capture_diff_slices(Algorithm::Myers, &old_lines, &new_lines) {
+        let (tag, removed, inserted) = operation.as_tag_tuple();
+        if tag != DiffTag::Equal {
+            let lines = new_lines.get(inserted)?.iter();
+            let lines = lines.flat_map(|line| [newline, if line.is_empty() { "" } else { indent }, *line]);
+            splices.push((*ends.get(removed.start)?..*ends.get(removed.end)?, lines.collect()));
+        }
     }
     Some(splices)
 }

@@ -9,10 +9,13 @@ mod memory;
 mod overlays;
 mod repository;
 mod sealed;
+mod templates;
+mod values;
 
 use std::fs;
 
-use crate::support::command::{piped, root};
+use crate::support::command::{Answer, piped, root};
+use crate::support::repository::{Repository, answer};
 
 /// A Deployment whose request is below its limit, and that has no maxmemory.
 const CACHE: &str = "\
@@ -48,6 +51,26 @@ fn split_marks(marked: &str) -> [String; 2] {
         after.extend([new, rest]);
     }
     [before, after]
+}
+
+/// Runs `fix` twice in a repository whose files mark every byte that is to change. Returns the first answer.
+#[track_caller]
+fn fixes_marked(test: &str, arguments: &str, files: &[(&str, &str)]) -> Option<Answer> {
+    let repository = Repository::with_tools(test, &[])?;
+    for (name, marked) in files {
+        repository.write(name, &split_marks(marked)[0]);
+    }
+    let mut first = None;
+    for _ in 0..2 {
+        let mut command = repository.command(env!("CARGO_BIN_EXE_plimsoll"));
+        let answer = answer(command.arg("fix").args(arguments.split_whitespace()));
+        for (name, marked) in files {
+            let text = fs::read_to_string(repository.root().join(name)).unwrap();
+            assert_eq!(text, split_marks(marked)[1], "{name}\n{}{}", answer.out, answer.err);
+        }
+        first.get_or_insert(answer);
+    }
+    first
 }
 
 /// Each file of `tests/fixtures/fix` begins with a line of options, and marks every byte that is to change.

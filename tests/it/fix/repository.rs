@@ -28,14 +28,14 @@ fn a_base_stays_if_its_overlays_cannot_be_built() {
 }
 
 #[test]
-fn the_fixes_of_a_chart_are_listed() {
+fn a_chart_gets_no_literal_that_fits_only_the_given_values() {
     let template = CACHE.replace("1Gi", "{{ .Values.limit }} ");
     let files = [
         ("Chart.yaml", "apiVersion: v2\nname: redis\nversion: 1.0.0\n"),
         ("values.yaml", "limit: 1Gi\n"),
         ("templates/cache.yaml", template.as_str()),
     ];
-    let Some(repository) = Repository::with_tools("fix::the_fixes_of_a_chart", &files) else { return };
+    let Some(repository) = Repository::with_tools("fix::a_chart_gets_no_literal", &files) else { return };
     let answer = fix(&repository, ". --set limit=2Gi");
     assert!(answer.code == 0 && answer.out.contains("--maxmemory 1536mb"), "{}{}", answer.out, answer.err);
     for (name, text) in files {

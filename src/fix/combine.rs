@@ -1,0 +1,45 @@
+//! Combines the edits of Helm releases with those of manifests. One file may hold both, in different documents.
+
+use std::fs;
+
+use super::file::{EditedFile, refuse};
+use super::run::Outcome;
+use crate::yaml::{self, split_parts};
+
+impl Outcome {
+    /// Adds the outcome of [`fix_releases`](super::fix_releases).
+    pub(crate) fn with_releases(mut self, releases: Self) -> Self {
+        self.applied.extend(releases.applied);
+        self.unwritten.extend(releases.unwritten);
+        for file in releases.files {
+            let real = fs::canonicalize(&*file.name).ok();
+            let Some(same) = self.files.iter_mut().find(|other| fs::canonicalize(&*other.name).ok() == real) else {
+                self.files.push(file);
+                continue;
+            };
+            if combine(same, &file).is_none() {
+                self.refused.push(refuse(&file.name, "two fixes change one document of it; run `plimsoll fix` again"));
+            }
+        }
+        self
+    }
+}
+
+/// Takes the documents that `other` changes into `file`; `None` if both change one.
+fn combine(file: &mut EditedFile, other: &EditedFile) -> Option<()> {
+    let [olds, owns, others] = [&file.old_text, &file.new_text, &other.new_text].map(|it| split_parts(it.as_bytes()));
+    if file.old_text != other.old_text || olds.len() != owns.len() || olds.len() != others.len() {
+        return None;
+    }
+    let mut text = file.new_text.clone();
+    for ((old, own), new) in olds.iter().zip(&owns).zip(&others).rev() {
+        let (old, new) = (file.old_text.get(old.start..old.end)?, other.new_text.get(new.start..new.end)?);
+        if old != new {
+            text.get(own.start..own.end).filter(|own| *own == old)?;
+            text.replace_range(own.start..own.end, new);
+        }
+    }
+    let (_, encoding) = yaml::decode(file.old_bytes.clone()).ok()?;
+    (file.new_bytes, file.new_text) = (yaml::encode(&text, encoding)?, text);
+    Some(())
+}

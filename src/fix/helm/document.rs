@@ -1,0 +1,71 @@
+//! Reads and edits the values in a YAML document, also where they are YAML in a string.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::masked::Masked;
+use super::tree::{Assignment, below, find, set};
+use crate::fix::proof::list_differences;
+use crate::kubernetes::Pointer;
+use crate::yaml::{Change, Path, edit_with_aliases, print_block, read_part, split_parts};
+
+/// The columns by which a list is indented in a document that shows no habit.
+const DASH_INDENT: usize = 2;
+
+/// Reads a text of one document; null if it has only comments.
+pub(super) fn parse(text: &str) -> Option<Value> {
+    let mut found = Value::Null;
+    for part in split_parts(text.as_bytes()) {
+        let read = read_part(&Arc::from(""), text.as_bytes(), part);
+        for item in read.items {
+            if !found.is_null() || item.path != Path::default() {
+                return None;
+            }
+            found = item.value;
+        }
+        if !read.errors.is_empty() {
+            return None;
+        }
+    }
+    Some(found)
+}
+
+/// Reads the values at a place of a document; null if there are none yet.
+pub(super) fn read_values(document: &str, at: &Pointer) -> Option<Value> {
+    let masked = Masked::of_values(document)?;
+    let values = match find(&parse(&masked.text)?, at) {
+        Some(Value::String(text)) => parse(text)?,
+        other => other.cloned().unwrap_or_default(),
+    };
+    (values.is_object() || values.is_null()).then(|| masked.unmask_value(&values))
+}
+
+/// Sets values at a place of a document.
+pub(super) fn write_values(document: &str, at: &Pointer, assignments: &[Assignment]) -> Option<String> {
+    let masked = Masked::of_values(document)?;
+    Some(masked.unmask(&edit_yaml(&masked.text, at, assignments)?))
+}
+
+/// Makes assignments below a place, and parses the result again. Aliases below that place follow their anchors.
+pub(super) fn edit_yaml(text: &str, at: &Pointer, assignments: &[Assignment]) -> Option<String> {
+    let old = parse(text)?;
+    let assignments: Vec<Assignment> = match find(&old, at) {
+        Some(Value::String(inner)) => vec![(at.clone(), edit_yaml(inner, &Pointer::root(), assignments)?.into())],
+        _ => assignments.iter().map(|(path, value)| (below(at, path.segments()), value.clone())).collect(),
+    };
+    let mut new = old.clone();
+    for (path, value) in &assignments {
+        set(&mut new, path, value.clone())?;
+    }
+    let edited = if old.is_null() {
+        let gap = if text.is_empty() || text.ends_with('\n') { "" } else { "\n" };
+        format!("{text}{gap}{}\n", print_block(&new, DASH_INDENT))
+    } else {
+        edit_with_aliases(text, &[Change { keys: Vec::new(), old: &old, new: &new }]).ok()?
+    };
+    let read = parse(&edited)?;
+    let is_right = assignments.iter().all(|(path, value)| find(&read, path) == Some(value))
+        && list_differences(&new, &read).iter().all(|place| place.is_within(at));
+    is_right.then_some(edited)
+}

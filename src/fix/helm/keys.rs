@@ -1,0 +1,232 @@
+//! Guesses the keys of a chart's values that make a change: from the table of charts, from the conventions of bjw-s's
+//! library chart, or by finding the rendered value among the values. Only a rendering tells whether a guess is right.
+
+use std::cmp::Reverse;
+
+use serde_json::{Value, json};
+
+use super::state::Step;
+use super::tree::{Assignment, Change, Words, below, find, list_nodes};
+use crate::fix::words::{add_line, replace_value};
+use crate::kubernetes::{Pointer, field, plain};
+use crate::rules::Edit;
+use crate::workload::Directives;
+
+/// The most guesses of one kind: each costs a rendering.
+const MAX_GUESSES: usize = 2;
+const SERVER_NAMES: [&str; 4] = ["redis", "valkey", "keydb", "cache"];
+
+/// One fix of a rendered object, and the values that the object was rendered with.
+pub(super) struct Keys<'a> {
+    pub(super) step: &'a Step,
+    pub(super) merged: &'a Value,
+}
+
+impl Keys<'_> {
+    /// Returns the values that the table of charts has for the whole fix.
+    pub(super) fn find_in_table(&self, changes: &[Change]) -> Option<Vec<Assignment>> {
+        let container = self.step.container.as_ref()?;
+        let section = container.section?;
+        if let [Edit::Directive { name, value, .. }] = self.step.applied.fixable.finding.fix.as_ref()?.edits.as_slice()
+        {
+            return Some(vec![self.set_directive(section.directives?, name, value)?]);
+        }
+        let resources = self.key(section.resources);
+        let mut assignments = Vec::new();
+        for change in changes {
+            match self.in_container(change)?.as_slice() {
+                // Bitnami's charts drop their whole preset once `resources` holds anything.
+                [first, ..] if first == "resources" && container.has_presets && self.is_empty(&resources) => {
+                    assignments.push((resources.clone(), find(&self.step.new, &container.at.key(first))?.clone()));
+                }
+                [first, rest @ ..] if first == "resources" => {
+                    assignments.push((below(&resources, rest), change.new.clone()));
+                }
+                [probe, key] if probe.ends_with("Probe") => {
+                    // The value is the timeout of the probe's command; the chart gives the kubelet a second more.
+                    let seconds = change.new.as_i64()? - i64::from(changes.len() > 1 && key == "timeoutSeconds");
+                    assignments.push((self.key(&format!("{}{probe}.{key}", section.probes?)), seconds.into()));
+                }
+                [probe, exec, ..] if probe.ends_with("Probe") && exec == "exec" => {}
+                _ => return None,
+            }
+        }
+        Some(assignments)
+    }
+
+    fn key(&self, dotted: &str) -> Pointer {
+        below(&self.step.prefix, dotted.split('.'))
+    }
+
+    fn is_empty(&self, at: &Pointer) -> bool {
+        find(self.merged, at).and_then(Value::as_object).is_none_or(serde_json::Map::is_empty)
+    }
+
+    /// Returns the keys of a change below the fix's container.
+    fn in_container(&self, change: &Change) -> Option<Vec<String>> {
+        let container = self.step.container.as_ref().filter(|container| change.at.is_within(&container.at))?;
+        Some(change.at.segments().skip(container.at.segments().count()).collect())
+    }
+
+    fn set_directive(&self, directives: Directives, name: &str, value: &str) -> Option<Assignment> {
+        let (at, line) = (self.key(&directives.key(name)), format!("{name} {value}"));
+        let written = find(self.merged, &at);
+        let added = match directives {
+            Directives::Map(_) => return Some((at, value.into())),
+            Directives::Named { .. } if name == "maxmemory" => return Some((at, value.into())),
+            Directives::Lines(_) => {
+                let text = written.map_or(Some(""), Value::as_str)?;
+                let old = text.lines().rev().find_map(|own| own.trim().strip_prefix(name)?.strip_prefix(' '));
+                let new = match old.and_then(|old| replace_value(text, None, name, (old.trim(), value))) {
+                    Some(replaced) => replaced,
+                    None if text.trim().is_empty() => line,
+                    None => add_line(text, &line),
+                };
+                return Some((at, new.into()));
+            }
+            Directives::LineList(_) | Directives::Named { .. } => vec![line.into()],
+            Directives::MapList(_) => vec![json!({name: value})],
+            Directives::Options(_) => vec![format!("--{name}").into(), value.into()],
+        };
+        let mut items = written.map_or(Some(Vec::new()), |list| list.as_array().cloned())?;
+        let option = items.iter().rposition(|item| *item == format!("--{name}"));
+        if let Some(old) = option.and_then(|index| items.get_mut(index + 1)) {
+            *old = value.into();
+            return Some((at, items.into()));
+        }
+        Some((at, [items, added].concat().into()))
+    }
+
+    /// Makes a change at a place of the values.
+    pub(super) fn assign(&self, at: Pointer, change: &Change) -> Option<Assignment> {
+        let value = change.apply(find(self.merged, &at))?;
+        Some((at, value))
+    }
+
+    /// Finds a container's field in app-template, or in another chart that is built on its library.
+    pub(super) fn find_in_controllers(&self, change: &Change) -> Vec<Assignment> {
+        let label = |key: &str| field(&self.step.old, "/metadata/labels", &format!("app.kubernetes.io/{key}"));
+        let (Some(container), Some(keys)) = (&self.step.container, self.in_container(change)) else {
+            return Vec::new();
+        };
+        let Some(controller) = label("controller").or_else(|| label("component")) else { return Vec::new() };
+        let ending = Pointer::new("/controllers").key(controller);
+        let nodes = list_nodes(self.merged, &self.step.prefix).into_iter().map(|(at, _)| at);
+        let mut found: Vec<Pointer> = nodes.filter(|at| at.as_str().ends_with(ending.as_str())).collect();
+        if let (Some(name), Some(_)) = (label("name"), label("controller")) {
+            found.extend([self.step.prefix.key(name), self.step.prefix.clone()].map(|at| at.join(ending.as_str())));
+        }
+        let roots = found.iter().map(|at| at.key("containers").key(&container.name));
+        let mut roots: Vec<Pointer> = roots.collect();
+        roots.sort_by_key(|at| Reverse((find(self.merged, at).is_some(), self.is_about_server(at))));
+        roots.dedup();
+        roots.iter().take(MAX_GUESSES).filter_map(|root| self.assign_in_container(root, &keys, change)).collect()
+    }
+
+    fn assign_in_container(&self, root: &Pointer, keys: &[String], change: &Change) -> Option<Assignment> {
+        let (first, rest) = keys.split_first()?;
+        if let Some(kind) = first.strip_suffix("Probe") {
+            return self.assign(below(&root.key("probes").key(kind).key("spec"), rest), change);
+        }
+        if first == "env" && !find(self.merged, &root.key(first)).is_some_and(Value::is_array) {
+            let variable = match rest {
+                [] => change.new.as_array()?.last()?,
+                _ => find(&self.step.new, &change.at.parent()?)?,
+            };
+            return Some((root.key(first).key(variable["name"].as_str()?), variable.get("value")?.clone()));
+        }
+        let at = below(root, keys);
+        let value = change.apply(find(self.merged, &at).or(change.old))?;
+        Some((at, value))
+    }
+
+    /// Finds the changed value, or a map or list around it, among the values.
+    pub(super) fn find_rendered(&self, change: &Change) -> Vec<Assignment> {
+        let nodes = list_nodes(self.merged, &self.step.prefix);
+        let keys: Vec<String> = change.at.segments().collect();
+        let outermost = self.step.container.as_ref().map(|it| &it.at).filter(|at| change.at.is_within(at));
+        let mut found = Vec::new();
+        for above in change.at.ancestors().take_while(|above| Some(above) != outermost && above.segments().count() > 1)
+        {
+            let Some(rendered) = find(&self.step.old, &above) else { continue };
+            let depth = above.segments().count();
+            let places = nodes.iter().filter(|(at, value)| is_source(at, value, &above, rendered));
+            for at in self.rank(places.map(|(at, _)| at).collect(), &above) {
+                found.extend(self.assign(below(at, keys.iter().skip(depth)), change));
+            }
+            if !found.is_empty() {
+                return found;
+            }
+        }
+        // One word of a text may be a value, as in `maxmemory {{ .Values.maxmemory }}`.
+        if let Some(words) = change.texts().and_then(|(old, new)| Words::compare(old, new))
+            && let ([old], [new]) = (words.removed.as_slice(), words.inserted.as_slice())
+        {
+            let places = nodes.iter().filter(|(_, value)| plain(value) == *old).map(|(at, _)| at);
+            found.extend(self.rank(places.collect(), &change.at).into_iter().map(|at| (at.clone(), Value::from(*new))));
+        }
+        found
+    }
+
+    /// Guesses the usual keys for what the values don't have yet.
+    pub(super) fn guess(&self, change: &Change) -> Vec<Assignment> {
+        let mut places = Vec::new();
+        if let Some(keys) =
+            self.in_container(change).filter(|_| self.step.container.iter().all(|it| it.section.is_none()))
+        {
+            places.push(below(&self.step.prefix, keys));
+        } else if self.step.old["kind"] == "Service" {
+            let nodes = list_nodes(self.merged, &self.step.prefix);
+            let services = nodes.iter().filter(|(at, value)| is_service(at, value)).map(|(at, _)| at);
+            let keys: Vec<String> = change.at.segments().skip(1).collect();
+            places.extend(self.rank(services.collect(), &change.at).into_iter().map(|at| below(at, &keys)));
+        }
+        places.into_iter().filter_map(|at| self.assign(at, change)).collect()
+    }
+
+    /// Keeps the places that are most likely the source of a rendered one.
+    fn rank<'p>(&self, mut places: Vec<&'p Pointer>, rendered: &Pointer) -> Vec<&'p Pointer> {
+        if places.len() > MAX_GUESSES {
+            places.retain(|at| self.is_about_server(at));
+        }
+        let keys: Vec<String> = rendered.segments().collect();
+        places.sort_by_key(|at| {
+            let own: Vec<String> = at.segments().collect();
+            let shared = own.iter().rev().zip(keys.iter().rev()).take_while(|(one, other)| one == other).count();
+            Reverse((self.is_about_server(at), shared))
+        });
+        places.truncate(MAX_GUESSES);
+        places
+    }
+
+    fn is_about_server(&self, at: &Pointer) -> bool {
+        let path = at.as_str().to_ascii_lowercase();
+        SERVER_NAMES.iter().any(|name| path.contains(name))
+            || at.segments().any(|key| self.step.old["metadata"]["name"] == key)
+    }
+}
+
+/// Returns true if a value may be the one that a rendered value was copied from.
+fn is_source(at: &Pointer, value: &Value, rendered_at: &Pointer, rendered: &Value) -> bool {
+    if let Some(text) = rendered.as_str().map(str::trim).filter(|text| text.contains(char::is_whitespace)) {
+        return value.as_str().is_some_and(|own| own.trim() == text);
+    }
+    let [key, rendered_key] = [at, rendered_at].map(|at| at.segments().last().unwrap_or_default().to_ascii_lowercase());
+    let is_index = rendered_key.parse::<usize>().is_ok();
+    (rendered.is_array() || (!is_index && key.contains(&rendered_key))) && is_part_of(value, rendered)
+}
+
+fn is_part_of(value: &Value, rendered: &Value) -> bool {
+    match value {
+        Value::Object(fields) => !fields.is_empty() && fields.iter().all(|(key, it)| is_part_of(it, &rendered[key])),
+        Value::Array(items) => !items.is_empty() && value == rendered,
+        _ => plain(value) == plain(rendered),
+    }
+}
+
+/// Returns true for `service`, or for one of several under that key.
+fn is_service(at: &Pointer, value: &Value) -> bool {
+    let is_named = |at: &Pointer| at.as_str().ends_with("/service");
+    let has_port = ["port", "ports", "type"].iter().any(|key| value.get(key).is_some());
+    has_port && (is_named(at) || at.parent().is_some_and(|parent| is_named(&parent)))
+}

@@ -1,0 +1,30 @@
+//! Fixes Helm releases where their users write: in values files, in the values of a HelmRelease or an Application, and in
+//! the templates of the repository's own charts.
+//!
+//! The fixes are planned on the rendering. Each is then guessed as an edit of the sources, and kept only if a new
+//! rendering proves it.
+//!
+//! | file | job |
+//! |---|---|
+//! | `run`, `search` | goes through the releases, and through the guesses for each |
+//! | `state` | plans the fixes of one rendering |
+//! | `attempt`, `keys`, `template` | guesses the values or the template's lines that make a fix |
+//! | `prover` | renders every release that reads an edited file |
+//! | `values`, `document`, `drafts` | finds the document that takes a value, and edits its text |
+//! | `outline`, `masked`, `tree` | reads templates and trees of values |
+
+mod attempt;
+mod document;
+mod drafts;
+mod keys;
+mod masked;
+mod outline;
+mod prover;
+mod run;
+mod search;
+mod state;
+mod template;
+mod tree;
+mod values;
+
+pub(crate) use self::run::fix_releases;

@@ -1,0 +1,246 @@
+//! The structure of a chart's template, as far as its indentation shows it. A template is no YAML, so it is read by lines.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use super::masked::{Masked, is_only_actions, list_actions};
+use super::tree::below;
+use crate::kubernetes::Pointer;
+
+const OPENERS: [&str; 5] = ["if", "with", "range", "define", "block"];
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Content {
+    /// Nothing, or a comment.
+    Blank,
+    /// Only actions that print nothing, such as `if` and `end`.
+    Control,
+    /// Only actions, of which one prints.
+    Output,
+    Text,
+}
+
+pub(super) struct Line {
+    /// Its bytes in the masked text, with the line break.
+    pub(super) range: Range<usize>,
+    pub(super) content: Content,
+    /// The column of its first letter; for an output, that which its `nindent` gives.
+    pub(super) indent: usize,
+    /// The column after a dash, else `indent`.
+    pub(super) column: usize,
+    /// The number of `if`, `with` and `range` that are open after it.
+    depth: usize,
+}
+
+/// A key with its value, or an item of a list.
+#[derive(Clone)]
+pub(super) struct Entry {
+    pub(super) lines: Range<usize>,
+    /// The column of the key, or of the dash.
+    pub(super) column: usize,
+    pub(super) is_item: bool,
+}
+
+pub(super) struct Outline {
+    pub(super) masked: Masked,
+    pub(super) lines: Vec<Line>,
+    /// The chart's values that each action reads.
+    references: Vec<Vec<Pointer>>,
+}
+
+impl Outline {
+    pub(super) fn read(template: &str) -> Option<Self> {
+        let masked = Masked::of_template(template)?;
+        let (mut lines, mut references, mut scopes, mut start) = (Vec::new(), Vec::new(), Scopes::default(), 0);
+        for text in masked.text.split_inclusive('\n') {
+            let mut output = None;
+            for action in list_actions(text).into_iter().filter_map(|number| masked.actions.get(number)) {
+                let action = action.trim_matches(['{', '}']).trim_matches('-').trim();
+                references.push(scopes.find_references(action));
+                if scopes.follow(action) {
+                    output = Some(action);
+                }
+            }
+            let words = text.trim_start_matches(' ');
+            let mut indent = text.len() - words.len();
+            let content = match output {
+                _ if words.trim().is_empty() || words.starts_with('#') => Content::Blank,
+                _ if !is_only_actions(text) => Content::Text,
+                Some(action) => {
+                    indent = read_indent(action).unwrap_or(indent);
+                    Content::Output
+                }
+                None => Content::Control,
+            };
+            let item = words.strip_prefix('-').filter(|rest| rest.starts_with(char::is_whitespace));
+            let column = item.map_or(indent, |rest| text.len() - rest.trim_start().len());
+            lines.push(Line { range: start..start + text.len(), content, indent, column, depth: scopes.open.len() });
+            start += text.len();
+        }
+        Some(Self { masked, lines, references })
+    }
+
+    /// Returns the masked text of some lines.
+    pub(super) fn text(&self, lines: Range<usize>) -> &str {
+        self.masked.text.get(self.offset(lines.start)..self.offset(lines.end)).unwrap_or_default()
+    }
+
+    pub(super) fn offset(&self, line: usize) -> usize {
+        self.lines.get(line).map_or(self.masked.text.len(), |line| line.range.start)
+    }
+
+    pub(super) fn numbered(&self, lines: Range<usize>) -> impl Iterator<Item = (usize, &Line)> {
+        self.lines.iter().enumerate().take(lines.end).skip(lines.start)
+    }
+
+    /// Lists the values that the actions in a masked text read.
+    pub(super) fn find_references(&self, text: &str) -> Vec<Pointer> {
+        list_actions(text).into_iter().filter_map(|number| self.references.get(number)).flatten().cloned().collect()
+    }
+
+    /// Returns the lines of each document.
+    pub(super) fn documents(&self) -> Vec<Range<usize>> {
+        let (mut documents, mut start) = (Vec::new(), 0);
+        for index in (0..self.lines.len()).filter(|index| self.text(*index..index + 1).starts_with("---")) {
+            documents.push(start..index);
+            start = index + 1;
+        }
+        documents.push(start..self.lines.len());
+        documents
+    }
+
+    /// Returns the key of an entry, and the rest of its line without a comment. An item has no key.
+    pub(super) fn split(&self, entry: &Entry) -> (&str, &str) {
+        let line = self.text(entry.lines.start..entry.lines.start + 1).get(entry.column..).unwrap_or_default();
+        let line = line.split(" #").next().unwrap_or_default().trim_end();
+        if entry.is_item {
+            return ("", line.get(1..).unwrap_or_default().trim());
+        }
+        let (key, value) = line.split_once(": ").unwrap_or((line.strip_suffix(':').unwrap_or_default(), ""));
+        (key.trim_matches(['"', '\'']), value.trim())
+    }
+
+    /// Returns the lines that hold the members of an entry; `None` if its value is on its own line.
+    pub(super) fn inside(&self, entry: &Entry) -> Option<Range<usize>> {
+        let (_, value) = self.split(entry);
+        if value.is_empty() {
+            return Some(entry.lines.start + 1..entry.lines.end);
+        }
+        let is_map = !value.starts_with(['{', '[', '"', '\'']) && (value.contains(": ") || value.ends_with(':'));
+        (entry.is_item && is_map).then(|| entry.lines.clone())
+    }
+
+    /// Lists the keys of the map in these lines. A key occurs once for each branch of an `if`.
+    pub(super) fn keys(&self, lines: &Range<usize>) -> Vec<Entry> {
+        self.list_entries(lines, false)
+    }
+
+    pub(super) fn items(&self, lines: &Range<usize>) -> Vec<Entry> {
+        self.list_entries(lines, true)
+    }
+
+    fn list_entries(&self, lines: &Range<usize>, is_item: bool) -> Vec<Entry> {
+        let mut entries: Vec<Entry> = Vec::new();
+        for (index, line) in self.numbered(lines.clone()).filter(|(_, line)| line.content == Content::Text) {
+            let column = if is_item { line.indent } else { line.column };
+            let is_next = entries.last().is_none_or(|last| index >= last.lines.end && column == last.column);
+            if is_next && (!is_item || line.column > line.indent) {
+                let mut entry = Entry { lines: index..index + 1, column, is_item };
+                entry.lines.end = self.find_end(&entry, lines.end);
+                entries.push(entry);
+            }
+        }
+        entries
+    }
+
+    /// Returns the line after an entry, and after the `end` of all that it opens.
+    fn find_end(&self, entry: &Entry, limit: usize) -> usize {
+        let mut end = entry.lines.end;
+        // A list may stand at the column of its key.
+        let mut may_be_list = !entry.is_item && self.split(entry).1.is_empty();
+        for (index, line) in self.numbered(end..limit) {
+            if matches!(line.content, Content::Blank | Content::Control) {
+                continue;
+            }
+            let is_listed = line.content == Content::Output || line.column > line.indent;
+            may_be_list &= line.indent == entry.column && is_listed;
+            if line.indent <= entry.column && !may_be_list {
+                break;
+            }
+            end = index + 1;
+        }
+        self.close(entry.lines.start, end)
+    }
+
+    /// Moves the end of some lines past the `end` of all that was opened since the line `start`.
+    pub(super) fn close(&self, start: usize, end: usize) -> usize {
+        let depth = |index: usize| self.lines.get(index).map_or(0, |line| line.depth);
+        let mut closed = end;
+        while depth(closed.saturating_sub(1)) > depth(start) {
+            match self.lines.get(closed).map(|line| line.content) {
+                Some(Content::Blank | Content::Control) => closed += 1,
+                _ => return end,
+            }
+        }
+        closed
+    }
+
+    /// Returns true if no condition around the second line is opened after the first.
+    pub(super) fn is_unconditional(&self, outer: usize, inner: usize) -> bool {
+        self.lines.get(outer).zip(self.lines.get(inner)).is_some_and(|(outer, inner)| inner.depth <= outer.depth)
+    }
+}
+
+/// Reads the number after `indent` or `nindent`.
+fn read_indent(action: &str) -> Option<usize> {
+    action.rsplit_once("indent ")?.1.trim_start().split(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok()
+}
+
+/// The values that the dot and the variables stand for.
+#[derive(Default)]
+struct Scopes {
+    /// The dot in each open action.
+    open: Vec<Option<Pointer>>,
+    variables: BTreeMap<String, Pointer>,
+}
+
+impl Scopes {
+    fn dot(&self) -> Option<Pointer> {
+        self.open.last().cloned().flatten()
+    }
+
+    fn find_references(&self, action: &str) -> Vec<Pointer> {
+        let mut references = Vec::new();
+        for word in action.split([' ', '\t', '\n', '(', ')', '|']).filter(|_| !action.starts_with("/*")) {
+            let (head, path) = word.split_once('.').unwrap_or((word, ""));
+            let (root, path) = match word.split_once(".Values.") {
+                Some((_, path)) => (Some(Pointer::root()), path),
+                None if word.starts_with('.') => (self.dot(), path),
+                None => (self.variables.get(head).cloned(), path),
+            };
+            references.extend(root.map(|root| below(&root, path.split('.').filter(|key| !key.is_empty()))));
+        }
+        references
+    }
+
+    /// Takes in an action, and returns true if it prints.
+    fn follow(&mut self, action: &str) -> bool {
+        let keyword = action.split(|letter: char| !letter.is_ascii_alphabetic()).next().unwrap_or_default();
+        let first = self.find_references(action).into_iter().next();
+        match keyword {
+            "if" => self.open.push(self.dot()),
+            "with" => self.open.push(first),
+            "end" => drop(self.open.pop()),
+            "else" => {}
+            _ if OPENERS.contains(&keyword) => self.open.push(None),
+            _ => {
+                let assigned = action.split_once('=').map(|(name, _)| name.trim_end_matches([':', ' ']));
+                let Some(name) = assigned.filter(|name| name.starts_with('$') && !name.contains(' ')) else {
+                    return !action.starts_with("/*");
+                };
+                self.variables.extend(first.map(|values| (name.to_owned(), values)));
+            }
+        }
+        false
+    }
+}

@@ -1,0 +1,121 @@
+//! Fixes all Helm releases of a project.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::attempt::Sources;
+use super::drafts::SourceFiles;
+use super::prover::{Progress, Prover};
+use super::search::{Made, Search, list_open};
+use super::state::State;
+use super::tree::set;
+use super::values::name_key;
+use crate::fix::plan::{Applied, Selection};
+use crate::fix::run::Outcome;
+use crate::fix::unwritten::Unwritten;
+use crate::manifests::{HelmRelease, Project};
+use crate::policy::Policies;
+use crate::rules::Stage;
+
+/// Computes the edited values and templates, and writes none. Each rendering that they change is replaced in the project.
+/// `named` holds the canonical paths of the files that may be edited.
+pub(crate) fn fix_releases(
+    project: &mut Project,
+    named: &BTreeSet<PathBuf>,
+    policies: &Policies,
+    selection: &Selection,
+) -> Outcome {
+    let (mut progress, mut rendered) = (Progress::default(), BTreeMap::new());
+    for (index, release) in project.releases.list().iter().enumerate() {
+        let Some(position) = project.renderings.iter().position(|set| release.has_made(set)) else { continue };
+        let Some(set) = project.renderings.get_mut(position) else { continue };
+        progress.states.insert(index, Some(State::of(set, policies, selection)));
+        rendered.insert(index, position);
+    }
+    if rendered.keys().all(|index| list_open(&progress, *index).is_empty()) {
+        return Outcome::default();
+    }
+    project.releases.add_assumed();
+    let files = SourceFiles::new(named);
+    let prover = Prover::new(&project.releases, &files, policies, selection);
+    let (made, searches) = search_all(&prover, &mut progress, rendered.keys().copied().collect());
+    let Some(edited) = files.finish(&progress.drafts) else { return Outcome::default() };
+    let mut outcome = Outcome { files: edited, ..Outcome::default() };
+    outcome.applied = made.iter().filter(|made| rendered.contains_key(&made.release)).map(describe).collect();
+    for (index, search) in &searches {
+        let release = project.releases.list().get(*index);
+        outcome.unwritten.extend(release.and_then(|release| find_unwritten(release, search, &progress, *index)));
+    }
+    for (index, set) in progress.sets {
+        let old = rendered.get(&index).and_then(|position| project.renderings.get_mut(*position));
+        if let Some((old, new)) = old.zip(Rc::into_inner(set)) {
+            *old = new;
+        }
+    }
+    outcome
+}
+
+/// Returns the fixes by release, and the last search of each release.
+fn search_all(
+    prover: &Prover,
+    progress: &mut Progress,
+    mut pending: Vec<usize>,
+) -> (Vec<Made>, BTreeMap<usize, Search>) {
+    let (mut made, mut searches) = (Vec::new(), BTreeMap::new());
+    loop {
+        let count = made.len();
+        for index in std::mem::take(&mut pending) {
+            let (Some(release), Some(Some(state))) = (prover.releases.list().get(index), progress.states.get(&index))
+            else {
+                continue;
+            };
+            let Some(values) = state.steps.first().and_then(|_| prover.values(index)) else { continue };
+            let owns_chart = prover.releases.has_own_chart(release) && !state.is_public_chart;
+            let sources =
+                Sources { files: prover.files, values, chart: prover.releases.find_chart(release), owns_chart };
+            let mut search = Search::run(prover, progress, index, &sources);
+            made.append(&mut search.made);
+            pending.extend(search.waits_for_others.then_some(index));
+            searches.insert(index, search);
+        }
+        if made.len() == count {
+            made.sort_by_key(|one| (one.release, one.step.applied.owner, one.step.id.clone()));
+            return (made, searches);
+        }
+    }
+}
+
+fn describe(Made { step, attempt, .. }: &Made) -> Applied {
+    let mut applied = step.applied.clone();
+    applied.fixable.values = None;
+    applied.changed_file = attempt.file.clone().unwrap_or(applied.changed_file);
+    let keys = attempt.values.iter().map(|(at, _)| at);
+    let shared = attempt
+        .values
+        .first()
+        .and_then(|(first, _)| first.ancestors().find(|above| keys.clone().all(|at| at.is_within(above))));
+    if let Some(key) = shared.as_ref().map(name_key).filter(|key| !key.is_empty()) {
+        applied.description = format!("{}, with {key}", applied.description);
+    }
+    if attempt.is_literal && step.stage() == Some(Stage::Maxmemory) {
+        applied.note = Some("this is a literal in the chart: change it whenever values set another limit".to_owned());
+    }
+    applied
+}
+
+fn find_unwritten(release: &HelmRelease, search: &Search, progress: &Progress, index: usize) -> Option<Unwritten> {
+    let (mut reasons, mut values) = (Vec::new(), Value::Null);
+    for step in list_open(progress, index) {
+        let Some(refusal) = search.refusals.get(&step.id) else { continue };
+        reasons.push((step.id.rule.clone(), refusal.why.clone()));
+        for (at, value) in &refusal.values {
+            set(&mut values, at, value.clone());
+        }
+    }
+    let (title, file) = (release.title.clone(), Arc::clone(&release.anchor.file));
+    (!reasons.is_empty()).then_some(Unwritten { title, file, reasons, values })
+}

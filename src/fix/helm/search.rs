@@ -1,0 +1,147 @@
+//! Tries the edits for the fixes of one release. All are tried together, so that one rendering usually proves them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use super::attempt::{Attempt, Sources};
+use super::prover::{Progress, Prover, Rejection};
+use super::state::Step;
+use super::tree::Assignment;
+use crate::fix::proof::FindingId;
+use crate::rules::Stage;
+
+/// The most edits that are tried for one fix.
+const MAX_ATTEMPTS: usize = 6;
+
+/// A fix that was made, in this release or in another that reads the same file.
+pub(super) struct Made {
+    pub(super) release: usize,
+    pub(super) step: Rc<Step>,
+    pub(super) attempt: Attempt,
+}
+
+/// A fix that has an edit which was not written.
+pub(super) struct Refusal {
+    pub(super) why: String,
+    pub(super) values: Vec<Assignment>,
+}
+
+#[derive(Default)]
+pub(super) struct Search {
+    pub(super) made: Vec<Made>,
+    pub(super) refusals: BTreeMap<FindingId, Refusal>,
+    /// True if an edit harmed another release. It may do no harm once that is fixed.
+    pub(super) waits_for_others: bool,
+    /// The number of the next attempt of each fix.
+    next: BTreeMap<FindingId, usize>,
+    /// True once edits have done harm together: then each is tried alone.
+    goes_singly: bool,
+}
+
+impl Search {
+    pub(super) fn run(prover: &Prover, progress: &mut Progress, release: usize, sources: &Sources) -> Self {
+        let (start, mut left_out) = (progress.clone(), BTreeSet::new());
+        let mut refusals = BTreeMap::new();
+        loop {
+            let next = left_out.iter().map(|id: &FindingId| (id.clone(), MAX_ATTEMPTS)).collect();
+            let mut search = Self { next, refusals, ..Self::default() };
+            while search.try_next(prover, progress, release, sources) {}
+            let halves = search.find_halves(&start, progress, release);
+            if halves.is_empty() {
+                return search;
+            }
+            for id in halves {
+                let why = "a new memory limit and its maxmemory are only written together".to_owned();
+                search.refusals.entry(id.clone()).or_insert(Refusal { why, values: Vec::new() });
+                left_out.insert(id);
+            }
+            (*progress, refusals) = (start.clone(), search.refusals);
+        }
+    }
+
+    /// Lists the fixes of limits that were made without their maxmemory, and the reverse. Under a new limit, a server
+    /// without maxmemory is killed when it is full.
+    fn find_halves(&self, start: &Progress, progress: &Progress, release: usize) -> Vec<FindingId> {
+        let (before, left) = (list_open(start, release), list_open(progress, release));
+        let mut halves = Vec::new();
+        for limit in before.iter().filter(|step| step.stage() == Some(Stage::Limit)) {
+            let mut group: Vec<&FindingId> = vec![&limit.id];
+            let of_server = before
+                .iter()
+                .filter(|step| step.id.workload == limit.id.workload && step.id.subject == limit.id.subject);
+            group.extend(of_server.filter(|step| step.stage() == Some(Stage::Maxmemory)).map(|step| &step.id));
+            let is_made =
+                |id: &&FindingId| self.made.iter().any(|made| made.release == release && made.step.id == **id);
+            if group.iter().any(is_made) && left.iter().any(|step| group.contains(&&step.id)) {
+                halves.extend(group.into_iter().cloned());
+            }
+        }
+        halves
+    }
+
+    /// Tries the next edits. Returns false if there are none.
+    fn try_next(&mut self, prover: &Prover, progress: &mut Progress, release: usize, sources: &Sources) -> bool {
+        let (mut drafts, mut tried) = (progress.drafts.clone(), Vec::<(FindingId, Attempt)>::new());
+        for step in list_open(progress, release) {
+            if tried.iter().any(|(id, _)| *id == step.id) || (self.goes_singly && !tried.is_empty()) {
+                continue;
+            }
+            while let Some(attempt) = self.number(&step.id).and_then(|number| sources.attempt(&step, &drafts, number)) {
+                let Some(why) = attempt.obstacle.clone() else {
+                    drafts = attempt.drafts.clone();
+                    tried.push((step.id.clone(), attempt));
+                    break;
+                };
+                self.refuse(&step.id, why, attempt.values);
+            }
+        }
+        let Some((_, first)) = tried.first() else { return false };
+        let findings: Vec<FindingId> = tried.iter().map(|(id, _)| id.clone()).collect();
+        let result = if drafts == progress.drafts {
+            Err(Rejection::NoEffect(findings.clone()))
+        } else {
+            prover.prove(progress, &drafts, (release, &findings))
+        };
+        self.waits_for_others |= matches!(result, Err(Rejection::Other(_)));
+        match result {
+            Ok(fixed) => {
+                for (release, step) in fixed {
+                    let own = tried.iter().find(|(id, _)| *id == step.id);
+                    let alike = own.or_else(|| tried.iter().find(|(id, _)| id.rule == step.id.rule));
+                    let attempt = alike.map_or(first, |(_, attempt)| attempt).clone();
+                    self.made.push(Made { release, step, attempt });
+                }
+                findings.iter().for_each(|id| self.advance(id));
+            }
+            Err(Rejection::NoEffect(stay)) => stay.iter().for_each(|id| self.advance(id)),
+            Err(_) if tried.len() > 1 => self.goes_singly = true,
+            // Values that harm their own release are no advice.
+            Err(Rejection::Own(why)) => findings.iter().for_each(|id| self.refuse(id, why.clone(), Vec::new())),
+            Err(Rejection::Other(why)) => {
+                findings.iter().for_each(|id| self.refuse(id, why.clone(), first.values.clone()));
+            }
+        }
+        true
+    }
+
+    fn number(&self, id: &FindingId) -> Option<usize> {
+        Some(self.next.get(id).copied().unwrap_or(0)).filter(|number| *number < MAX_ATTEMPTS)
+    }
+
+    fn advance(&mut self, id: &FindingId) {
+        *self.next.entry(id.clone()).or_insert(0) += 1;
+    }
+
+    fn refuse(&mut self, id: &FindingId, why: String, values: Vec<Assignment>) {
+        self.advance(id);
+        if self.refusals.get(id).is_none_or(|known| known.values.is_empty() && !values.is_empty()) {
+            self.refusals.insert(id.clone(), Refusal { why, values });
+        }
+    }
+}
+
+/// Lists the fixes of the findings that a release has now. Others arise only from these.
+pub(super) fn list_open(progress: &Progress, release: usize) -> Vec<Rc<Step>> {
+    let Some(Some(state)) = progress.states.get(&release) else { return Vec::new() };
+    state.steps.iter().filter(|step| state.proof.before.has(&step.id)).cloned().collect()
+}

@@ -1,0 +1,108 @@
+//! The rendering of one release, with the fixes that it needs.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::tree::below;
+use crate::fix::plan::{Applied, Plan, Selection};
+use crate::fix::proof::{FindingId, Proof, Rendering};
+use crate::kubernetes::Pointer;
+use crate::manifests::{Document, DocumentId, ManifestSet, list_subcharts};
+use crate::patch::stages::stage_of;
+use crate::policy::Policies;
+use crate::rules::Stage;
+use crate::workload::{ChartRelease, Role, Section};
+
+/// The container that a fix is about.
+#[derive(Clone)]
+pub(super) struct Container {
+    pub(super) name: String,
+    pub(super) at: Pointer,
+    /// Its keys in the table of charts.
+    pub(super) section: Option<&'static Section>,
+    pub(super) has_presets: bool,
+}
+
+/// One fix, as a change of a rendered object.
+pub(super) struct Step {
+    pub(super) id: FindingId,
+    pub(super) applied: Applied,
+    pub(super) old: Arc<Value>,
+    pub(super) new: Arc<Value>,
+    pub(super) container: Option<Container>,
+    /// The object's template, by its path in the release's chart; `None` for that of a subchart.
+    pub(super) template: Option<String>,
+    /// The keys of the subchart that the object is from.
+    pub(super) prefix: Pointer,
+}
+
+impl Step {
+    pub(super) fn stage(&self) -> Option<Stage> {
+        stage_of(&self.applied.fixable.finding)
+    }
+}
+
+#[derive(Clone)]
+pub(super) struct State {
+    pub(super) proof: Proof,
+    /// The fixes in the order in which they build on one another.
+    pub(super) steps: Vec<Rc<Step>>,
+    /// True if the release's chart is a public one of the table. In a repository that is a vendored copy.
+    pub(super) is_public_chart: bool,
+}
+
+impl State {
+    /// Plans the fixes of a rendering, and leaves it as it was.
+    pub(super) fn of(set: &mut ManifestSet, policies: &Policies, selection: &Selection) -> Self {
+        let before = Rendering::of(set, policies);
+        let (containers, is_public_chart) = list_containers(set, policies);
+        let mut plan = Plan::default();
+        plan.run(set, policies, selection);
+        let intended = if plan.applied.is_empty() { before.clone() } else { Rendering::of(set, policies) };
+        let mut steps = Vec::new();
+        for change in &plan.changes {
+            let Some(applied) = plan.applied.get(&change.key) else { continue };
+            let source = set.document(change.document).and_then(Document::find_template).unwrap_or_default();
+            let subcharts = list_subcharts(&source);
+            let name = applied.fixable.finding.subject.split('/').next().unwrap_or_default().to_owned();
+            steps.push(Rc::new(Step {
+                id: FindingId::of(&applied.fixable.finding),
+                applied: applied.clone(),
+                old: Arc::clone(&change.old),
+                new: Arc::clone(&change.new),
+                container: containers.get(&(applied.owner, name)).cloned(),
+                template: source.split_once('/').filter(|_| subcharts.is_empty()).map(|(_, path)| path.to_owned()),
+                prefix: below(&Pointer::root(), subcharts),
+            }));
+        }
+        let proof = Proof::new(before, intended, plan.applied.values().map(|applied| &applied.fixable.finding));
+        plan.take_back(set);
+        Self { proof, steps, is_public_chart }
+    }
+}
+
+/// Returns the containers by workload and name, and whether the release's own chart is in the table.
+fn list_containers(set: &ManifestSet, policies: &Policies) -> (BTreeMap<(DocumentId, String), Container>, bool) {
+    let (mut containers, mut is_public_chart) = (BTreeMap::new(), false);
+    for workload in set.workloads_under(Some(policies)).iter().filter(|workload| workload.component().is_none()) {
+        let Some(id) = set.find_id(workload, workload.name()) else { continue };
+        let model = &workload.workload;
+        let template = set.document(id).and_then(Document::find_template).unwrap_or_default();
+        let subchart = list_subcharts(&template).pop();
+        let release = model.servers().next().and_then(|server| {
+            let (object, name) = (workload.object(), &server.name);
+            ChartRelease::of(object, name).or_else(|| ChartRelease::of_alias(object, name, subchart?))
+        });
+        is_public_chart |= release.is_some() && subchart.is_none();
+        for container in model.redis_containers() {
+            let section = release.and_then(|release| release.section(container.role == Role::Sentinel));
+            let has_presets = release.is_some_and(|release| release.chart.is_bitnamis());
+            let (name, at) = (container.name.clone(), container.at.clone());
+            containers.insert((id, name.clone()), Container { name, at, section, has_presets });
+        }
+    }
+    (containers, is_public_chart)
+}

@@ -1,0 +1,221 @@
+//! Follows a place of a rendered object into its template: to the values that it is made from, or to a literal.
+
+use std::ops::Range;
+
+use serde_json::Value;
+
+use super::document::{edit_yaml, parse};
+use super::masked::{is_only_actions, list_actions};
+use super::outline::{Content, Entry, Outline};
+use super::tree::{Change, Words, below, find, set};
+use crate::kubernetes::{Pointer, plain};
+use crate::yaml::print_block;
+
+/// A way to make a change.
+pub(super) enum Trace {
+    /// In this place of the values.
+    Values(Pointer),
+    /// In the file of the chart that the template includes.
+    File(String),
+    /// By this new text of the template.
+    Literal(String),
+}
+
+/// Lists the ways to make a change, values first. `object` is the rendered object with the change.
+pub(super) fn trace(template: &str, object: &Value, change: &Change) -> Vec<Trace> {
+    let Some(outline) = Outline::read(template) else { return Vec::new() };
+    let mut tracer = Tracer { outline: &outline, change, traces: Vec::new() };
+    let keys: Vec<String> = change.at.segments().collect();
+    for document in outline.documents() {
+        let metadata = tracer.find_keys(&document, "metadata").into_iter().find_map(|entry| outline.inside(&entry));
+        if !tracer.find_keys(&document, "kind").is_empty()
+            && tracer.may_have(&document, "kind", object)
+            && metadata.is_none_or(|lines| tracer.may_have(&lines, "name", &object["metadata"]))
+        {
+            tracer.follow_members(None, &document, object, &keys);
+        }
+    }
+    tracer.traces.sort_by_key(|trace| matches!(trace, Trace::Literal(_)));
+    tracer.traces
+}
+
+struct Tracer<'a> {
+    outline: &'a Outline,
+    change: &'a Change<'a>,
+    traces: Vec<Trace>,
+}
+
+impl Tracer<'_> {
+    fn find_keys(&self, lines: &Range<usize>, key: &str) -> Vec<Entry> {
+        self.outline.keys(lines).into_iter().filter(|entry| self.outline.split(entry).0 == key).collect()
+    }
+
+    /// Returns false if the map in these lines has another text under a key than the rendered map.
+    fn may_have(&self, lines: &Range<usize>, key: &str, rendered: &Value) -> bool {
+        let entries = self.find_keys(lines, key);
+        let mut written = entries.iter().map(|entry| self.outline.split(entry).1.trim_matches(['"', '\'']));
+        entries.is_empty() || written.any(|text| !list_actions(text).is_empty() || text == plain(&rendered[key]))
+    }
+
+    /// Follows keys below an entry. `rendered` is the entry's value in the changed object.
+    fn follow(&mut self, entry: &Entry, rendered: &Value, keys: &[String]) {
+        match self.outline.inside(entry) {
+            Some(lines) if !keys.is_empty() => self.follow_members(Some(entry), &lines, rendered, keys),
+            Some(lines) if self.has_actions_on_own_lines(&lines) => {
+                self.add_references(&lines, &[]);
+                self.append_items(entry, &lines);
+            }
+            None if self.has_actions_on_own_lines(&(entry.lines.start + 1..entry.lines.end)) => self.edit_text(entry),
+            _ => {
+                self.edit_entry(entry, keys);
+            }
+        }
+    }
+
+    fn follow_members(&mut self, parent: Option<&Entry>, lines: &Range<usize>, rendered: &Value, keys: &[String]) {
+        let Some((key, rest)) = keys.split_first() else { return };
+        if let Some(items) = rendered.as_array() {
+            let Some((index, item)) = key.parse::<usize>().ok().and_then(|at| Some((at, items.get(at)?))) else {
+                return;
+            };
+            let mut entries: Vec<_> = self.outline.items(lines).into_iter().enumerate().collect();
+            if entries.is_empty() {
+                self.add_references(lines, keys);
+            }
+            entries.retain(|(at, entry)| match self.outline.inside(entry).filter(|_| item.get("name").is_some()) {
+                Some(members) => self.may_have(&members, "name", item),
+                None => *at == index,
+            });
+            entries.sort_by_key(|(at, _)| at.abs_diff(index));
+            return entries.iter().for_each(|(_, entry)| self.follow(entry, item, rest));
+        }
+        let entries = self.find_keys(lines, key);
+        for entry in &entries {
+            self.follow(entry, &rendered[key], rest);
+        }
+        if let Some(parent) = parent.filter(|_| entries.is_empty()) {
+            self.add_references(lines, keys);
+            self.add_key(parent, lines, keys);
+        }
+    }
+
+    fn has_actions_on_own_lines(&self, lines: &Range<usize>) -> bool {
+        self.outline.numbered(lines.clone()).any(|(_, line)| matches!(line.content, Content::Control | Content::Output))
+    }
+
+    /// Adds the values that make members of the map or list in these lines.
+    fn add_references(&mut self, lines: &Range<usize>, keys: &[String]) {
+        let is_list = keys.is_empty();
+        let members = if is_list { Vec::new() } else { self.outline.keys(lines) };
+        for (index, line) in self.outline.numbered(lines.clone()) {
+            let text = self.outline.text(index..index + 1);
+            let is_loop = is_list && line.content == Content::Control && self.find_action(text, "range").is_some();
+            if (is_loop || line.content == Content::Output) && !members.iter().any(|it| it.lines.contains(&index)) {
+                self.add_sources(text, keys);
+            }
+        }
+    }
+
+    /// Adds the values and files that the actions of a text print.
+    fn add_sources(&mut self, text: &str, keys: &[String]) {
+        self.traces.extend(self.outline.find_references(text).iter().map(|at| Trace::Values(below(at, keys))));
+        let file = self.find_action(text, ".Files.").and_then(|rest| rest.split('"').nth(1)).map(str::to_owned);
+        self.traces.extend(file.map(Trace::File));
+    }
+
+    /// Returns the rest of the first action that holds a word.
+    fn find_action(&self, text: &str, word: &str) -> Option<&str> {
+        let mut actions = list_actions(text).into_iter().filter_map(|number| self.outline.masked.actions.get(number));
+        actions.find_map(|action| Some(action.split_once(word)?.1))
+    }
+
+    /// Adds a key that the template does not have. Arguments go beside the image, and anything else to the end.
+    fn add_key(&mut self, parent: &Entry, lines: &Range<usize>, keys: &[String]) -> Option<()> {
+        let mut members = self.outline.keys(lines);
+        if self.change.old.is_some() || (members.is_empty() && !lines.is_empty()) {
+            return None;
+        }
+        members.retain(|member| self.outline.is_unconditional(parent.lines.start, member.lines.start));
+        let is_args = keys.first().is_some_and(|key| key == "args");
+        let neighbour = members.iter().rfind(|it| is_args && matches!(self.outline.split(it).0, "image" | "command"));
+        let column = self.outline.keys(lines).first().map_or(parent.column + 2, |member| member.column);
+        let mut added = Value::Null;
+        set(&mut added, &below(&Pointer::root(), keys), self.change.new.clone())?;
+        self.insert(neighbour.unwrap_or(parent).lines.end, column, &print_block(&added, self.dash_indent()));
+        Some(())
+    }
+
+    fn append_items(&mut self, entry: &Entry, lines: &Range<usize>) -> Option<()> {
+        let column = self.outline.items(lines).first()?.column;
+        self.insert(entry.lines.end, column, &print_block(&Value::from(self.change.added_items()?), 0));
+        Some(())
+    }
+
+    /// Returns the columns by which the template indents a list under its key.
+    fn dash_indent(&self) -> usize {
+        let lines: Vec<_> = self.outline.lines.iter().filter(|line| line.content == Content::Text).collect();
+        let mut pairs = lines.iter().zip(lines.iter().skip(1));
+        pairs
+            .find(|(_, line)| line.column > line.indent)
+            .map_or(2, |(key, item)| item.indent.saturating_sub(key.column))
+    }
+
+    /// Changes a block of text that has actions on lines of their own.
+    fn edit_text(&mut self, entry: &Entry) {
+        let lines = entry.lines.start + 1..entry.lines.end;
+        self.add_references(&lines, &[]);
+        let Some(words) = self.change.texts().and_then(|(old, new)| Words::compare(old, new)) else { return };
+        let first = self.outline.numbered(lines.clone()).find(|(_, line)| line.content == Content::Text);
+        let is_folded = self.outline.split(entry).1.starts_with('>');
+        match (words.appended().filter(|added| is_folded || added.starts_with('\n')), first) {
+            (Some(added), Some((_, first))) => self.insert(lines.end, first.indent, added.trim_start()),
+            _ => {
+                if let Some(text) = words.replace_in(self.outline.text(lines.clone())) {
+                    self.splice(lines, &text);
+                }
+            }
+        }
+    }
+
+    /// Changes an entry that is YAML once its actions are masked.
+    fn edit_entry(&mut self, entry: &Entry, keys: &[String]) -> Option<()> {
+        let (head, rest) = self.outline.text(entry.lines.clone()).split_at_checked(entry.column)?;
+        // An item is read as a key with its value.
+        let (mark, stand_in) = if entry.is_item { ("-", "_:") } else { ("", "") };
+        let start = format!("{}{stand_in}", " ".repeat(entry.column));
+        let text = format!("{start}{}", rest.strip_prefix(mark)?);
+        let tree = parse(&text)?;
+        let mut at = Pointer::root().key(tree.as_object()?.keys().next()?);
+        for depth in 0..=keys.len() {
+            if let Some(actions) = find(&tree, &at).and_then(Value::as_str).filter(|it| is_only_actions(it)) {
+                self.add_sources(actions, keys.get(depth..)?);
+                return None;
+            }
+            at = below(&at, keys.get(depth));
+        }
+        let written = find(&tree, &at);
+        // A single word with an action in it, such as `{{ .Values.size }}Mi`, is not the template's to replace.
+        let is_computed = written.and_then(Value::as_str).is_some_and(|text| !list_actions(text).is_empty());
+        if (is_computed && self.change.texts().is_none()) || written.is_some() != self.change.old.is_some() {
+            return None;
+        }
+        let edited = edit_yaml(&text, &Pointer::root(), &[(at, self.change.apply(written)?)])?;
+        self.splice(entry.lines.clone(), &[head, mark, edited.strip_prefix(&start)?].concat());
+        Some(())
+    }
+
+    fn insert(&mut self, line: usize, column: usize, text: &str) {
+        let before = self.outline.text(0..line);
+        let newline = if before.contains("\r\n") { "\r\n" } else { "\n" };
+        let mut added = if before.ends_with('\n') { "" } else { newline }.to_owned();
+        for new in text.lines() {
+            added.extend([" ".repeat(column).as_str(), new, newline]);
+        }
+        self.splice(line..line, &added);
+    }
+
+    fn splice(&mut self, lines: Range<usize>, text: &str) {
+        let (before, after) = (self.outline.text(0..lines.start), self.outline.text(lines.end..usize::MAX));
+        self.traces.push(Trace::Literal(self.outline.masked.unmask(&[before, text, after].concat())));
+    }
+}

@@ -1,0 +1,259 @@
+//! The values of one release, and the documents of the user's files that they are written in.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::path::Path;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use serde_json::{Map, Value};
+
+use super::document::{read_values, write_values};
+use super::drafts::{Drafts, SourceFile, SourceFiles};
+use super::tree::{Assignment, below, find, merge, set};
+use crate::fix::proof::list_differences;
+use crate::kubernetes::{Pointer, plain};
+use crate::manifests::{HelmRelease, ValuesKind, ValuesSource};
+use crate::yaml::{Location, split_parts};
+
+/// The values in one document.
+struct Site {
+    file: Rc<SourceFile>,
+    /// The number of the document in its file; `None` for a whole values file.
+    document: Option<usize>,
+    at: Pointer,
+    /// The values as they are on disk.
+    written: Value,
+}
+
+impl Site {
+    fn open(files: &SourceFiles, file: &Arc<str>, line: Option<usize>, at: Pointer) -> Option<Self> {
+        let file = files.open(file)?;
+        let parts = split_parts(file.text.as_bytes());
+        let document = line.and_then(|line| parts.iter().rposition(|part| part.line <= line));
+        let mut site = Self { file, document, at, written: Value::Null };
+        site.written = site.read(&site.file.text)?;
+        Some(site)
+    }
+
+    fn range(&self, text: &str) -> Option<Range<usize>> {
+        let Some(document) = self.document else { return Some(0..text.len()) };
+        split_parts(text.as_bytes()).get(document).map(|part| part.start..part.end)
+    }
+
+    fn read(&self, text: &str) -> Option<Value> {
+        read_values(text.get(self.range(text)?)?, &self.at)
+    }
+
+    fn current(&self, drafts: &Drafts) -> Value {
+        drafts.0.get(&self.file.real).and_then(|text| self.read(text)).unwrap_or_else(|| self.written.clone())
+    }
+
+    fn write(&self, drafts: &Drafts, assignments: &[Assignment]) -> Result<Drafts, String> {
+        let text = drafts.text(&self.file);
+        let edited = self.range(text).and_then(|range| {
+            let document = write_values(text.get(range.clone())?, &self.at, assignments)?;
+            Some([text.get(..range.start)?, &document, text.get(range.end..)?].concat())
+        });
+        let why =
+            || format!("the values in {} are shared by an alias, or their layout can't be edited", self.file.name);
+        drafts.with(&self.file, &edited.ok_or_else(why)?)
+    }
+}
+
+/// Values that Helm is given together.
+struct Layer {
+    kind: ValuesKind,
+    /// The values as they were rendered: with placeholders filled in, and with patches.
+    value: Value,
+    /// The document, then the Kustomize patches that change it.
+    sites: Vec<Site>,
+}
+
+impl Layer {
+    fn open(files: &SourceFiles, source: &ValuesSource, release: &HelmRelease) -> Self {
+        let mut layer = Self { kind: source.kind, value: source.value.clone(), sites: Vec::new() };
+        layer.sites.extend(source.file.as_ref().and_then(|file| Site::open(files, file, None, Pointer::root())));
+        if !matches!(source.kind, ValuesKind::Inline(_)) {
+            return layer;
+        }
+        let written = Some(below(&Pointer::root(), &source.keys)).filter(|_| !source.keys.is_empty());
+        let Some(at) = written.or_else(|| find_new_place(files, release).filter(|_| source.value.is_null())) else {
+            return layer;
+        };
+        if at.is_within(&Pointer::new("/spec")) {
+            layer.add_site(files, &release.anchor, &at);
+        } else if let Some(location) = source.locate(&[]) {
+            layer.add_site(files, &location, &at);
+        }
+        let written = layer.sites.first().map(|site| site.written.clone()).unwrap_or_default();
+        for place in list_differences(&written, &source.value) {
+            let keys: Vec<String> = place.segments().collect();
+            if let Some(location) = source.locate(&keys) {
+                layer.add_site(files, &location, &at);
+            }
+        }
+        layer
+    }
+
+    /// Adds the document at a location, if it is an object with values at `at`, or is the file of a ConfigMap generator.
+    fn add_site(&mut self, files: &SourceFiles, location: &Location, at: &Pointer) {
+        let Some(root) = Site::open(files, &location.file, Some(location.span.start.line), Pointer::root()) else {
+            return;
+        };
+        let is_object =
+            root.written.get("kind").is_some() && at.segments().take(1).all(|key| !root.written[key].is_null());
+        let site = if is_object {
+            Site::open(files, &location.file, Some(location.span.start.line), at.clone())
+        } else {
+            Some(root).filter(|root| root.written == self.value && !self.value.is_null())
+        };
+        let is_known =
+            |new: &Site| self.sites.iter().any(|it| it.file.real == new.file.real && it.document == new.document);
+        if let Some(site) = site.filter(|site| !is_known(site)) {
+            self.sites.push(site);
+        }
+    }
+
+    /// Returns the values with the edits of their documents. A patch or a filled-in placeholder hides an edit.
+    fn current(&self, drafts: &Drafts) -> Value {
+        let mut value = self.value.clone();
+        for (index, site) in self.sites.iter().enumerate().filter(|(_, it)| drafts.0.contains_key(&it.file.real)) {
+            let edited = site.current(drafts);
+            for at in list_differences(&site.written, &edited) {
+                let is_hidden = self.sites.iter().skip(index + 1).any(|patch| find(&patch.written, &at).is_some())
+                    || (index == 0 && find(&self.value, &at) != find(&site.written, &at));
+                if !is_hidden {
+                    set(&mut value, &at, find(&edited, &at).cloned().unwrap_or_default());
+                }
+            }
+        }
+        value
+    }
+}
+
+/// Returns the place where a HelmRelease or an Application without values takes them.
+fn find_new_place(files: &SourceFiles, release: &HelmRelease) -> Option<Pointer> {
+    let Location { file, span } = &release.anchor;
+    let object = Site::open(files, file, Some(span.start.line), Pointer::root())?.written;
+    let spec = match object["kind"].as_str()? {
+        "HelmRelease" => return Some(Pointer::new("/spec/values")),
+        "Application" => Pointer::new("/spec"),
+        "ApplicationSet" => Pointer::new("/spec/template/spec"),
+        _ => return None,
+    };
+    let mut source = spec.key("source");
+    if let Some(sources) = find(&object, &spec.key("sources")).and_then(Value::as_array) {
+        let mut own = sources.iter().enumerate().filter(|(_, source)| match release.remote_name() {
+            Some(name) => source["chart"] == name,
+            None => source["path"].is_string(),
+        });
+        let (index, _) = own.next().filter(|_| own.next().is_none())?;
+        source = spec.key("sources").key(index);
+    }
+    // `valuesObject` would replace a text of values.
+    find(&object, &source.join("helm/values")).is_none().then(|| source.join("helm/valuesObject"))
+}
+
+/// The choice among the documents that could take a value.
+#[derive(Clone, Copy)]
+pub(super) enum Placement {
+    /// The one that has most of the value's key already.
+    Nearest,
+    /// The one that overrides all others.
+    Last,
+}
+
+/// All values of a release. A later layer overrides an earlier one.
+pub(super) struct ReleaseValues {
+    layers: Vec<Layer>,
+}
+
+impl ReleaseValues {
+    pub(super) fn open(files: &SourceFiles, release: &HelmRelease, sources: &[ValuesSource]) -> Self {
+        Self { layers: sources.iter().map(|source| Layer::open(files, source, release)).collect() }
+    }
+
+    pub(super) fn reads(&self, file: &Path) -> bool {
+        self.layers.iter().flat_map(|layer| &layer.sites).any(|site| site.file.real == file)
+    }
+
+    /// Returns the values that the chart gets.
+    pub(super) fn merged(&self, drafts: &Drafts) -> Value {
+        let mut merged = Value::Object(Map::new());
+        for value in self.layers.iter().map(|layer| layer.current(drafts)).filter(Value::is_object) {
+            merge(&mut merged, &value);
+        }
+        merged
+    }
+
+    /// Returns the edited values that are written in objects, by the number of their source.
+    pub(super) fn list_edited(&self, drafts: &Drafts) -> BTreeMap<usize, Value> {
+        let mut edited = BTreeMap::new();
+        for layer in &self.layers {
+            let ValuesKind::Inline(number) = layer.kind else { continue };
+            let current = layer.current(drafts);
+            if current != layer.value {
+                edited.insert(number, current);
+            }
+        }
+        edited
+    }
+
+    /// Writes values into the drafts, and returns the name of a file that took them. The chart's own defaults take them
+    /// only if `owns_chart`.
+    pub(super) fn write(
+        &self,
+        drafts: &Drafts,
+        leaves: &[Assignment],
+        (placement, owns_chart): (Placement, bool),
+    ) -> Result<(Drafts, Option<Arc<str>>), String> {
+        let layers = self.layers.iter().filter(|layer| owns_chart || layer.kind != ValuesKind::Defaults);
+        let sites: Vec<(&Site, Value)> = layers.flat_map(|it| &it.sites).map(|it| (it, it.current(drafts))).collect();
+        let mut by_site: BTreeMap<usize, Vec<Assignment>> = BTreeMap::new();
+        for (at, value) in leaves {
+            let mut set_layers = self.layers.iter().filter(|layer| layer.kind == ValuesKind::Set);
+            if set_layers.any(|layer| find(&layer.value, at).is_some()) {
+                return Err(format!("--set or a parameter overrides {}", name_key(at)));
+            }
+            // A document below one that holds the value has no say.
+            let first = sites.iter().rposition(|(_, values)| find(values, at).is_some()).unwrap_or(0);
+            let chosen = sites.iter().enumerate().skip(first).max_by_key(|(_, (site, values))| {
+                let known = at.ancestors().filter(|above| find(values, above).is_some()).count();
+                (site.file.lock.is_none(), if matches!(placement, Placement::Nearest) { known } else { 0 })
+            });
+            let (index, _) = chosen.ok_or("its values are in no file that can be edited")?;
+            by_site.entry(index).or_default().push((at.clone(), value.clone()));
+        }
+        let (mut drafts, mut name) = (drafts.clone(), None);
+        for ((site, _), assignments) in by_site.iter().filter_map(|(index, all)| Some((sites.get(*index)?, all))) {
+            drafts = site.write(&drafts, assignments)?;
+            name = Some(Arc::clone(&site.file.name));
+        }
+        Ok((drafts, name))
+    }
+}
+
+/// Reduces assignments to the values that differ from `merged`. Helm replaces a list as a whole, so that is one value.
+pub(super) fn list_leaves(merged: &Value, assignments: &[Assignment]) -> Option<Vec<Assignment>> {
+    let mut wanted = merged.clone();
+    for (at, value) in assignments {
+        set(&mut wanted, at, value.clone())?;
+    }
+    let mut leaves: Vec<Assignment> = Vec::new();
+    for at in list_differences(merged, &wanted) {
+        let list = at.ancestors().filter(|above| find(&wanted, above).is_some_and(Value::is_array)).last();
+        let at = list.unwrap_or(at);
+        let Some(value) = find(&wanted, &at) else { continue };
+        let is_same = find(merged, &at).is_some_and(|old| old.is_number() && plain(old) == plain(value));
+        if !is_same && !leaves.iter().any(|(known, _)| *known == at) {
+            leaves.push((at, value.clone()));
+        }
+    }
+    Some(leaves)
+}
+
+/// Names a value as `--set` does.
+pub(super) fn name_key(at: &Pointer) -> String {
+    at.segments().collect::<Vec<_>>().join(".")
+}

@@ -1,0 +1,46 @@
+//! The edits of a Helm release that were not written, with the values to paste.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::sync::Arc;
+
+use anstyle::Style;
+use serde_json::Value;
+
+use crate::kubernetes::printable;
+use crate::redis::Redacted;
+use crate::report::Page;
+use crate::yaml::print_block;
+
+const BOLD: Style = Style::new().bold();
+
+pub(crate) struct Unwritten {
+    /// The release, and the file that defines it.
+    pub(super) title: String,
+    pub(super) file: Arc<str>,
+    /// Rules with the reason that their fix is not written.
+    pub(super) reasons: Vec<(String, String)>,
+    /// Null if no values would do it.
+    pub(super) values: Value,
+}
+
+impl Unwritten {
+    pub(super) fn write(&self, page: &mut Page<'_>) -> io::Result<()> {
+        writeln!(page.out, "{BOLD}{}{BOLD:#}  not written, for {}", printable(&self.title), printable(&self.file))?;
+        let mut by_reason: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+        for (rule, why) in &self.reasons {
+            by_reason.entry(why).or_default().insert(rule);
+        }
+        for (why, rules) in by_reason {
+            page.wrapped(&Vec::from_iter(rules).join(", "), 2)?;
+            page.wrapped(why, 4)?;
+        }
+        if !self.values.is_null() {
+            page.wrapped("values to paste, which no rendering has proved:", 2)?;
+            for line in print_block(Redacted::object(&self.values).value(), 2).lines() {
+                writeln!(page.out, "    {}", printable(line))?;
+            }
+        }
+        writeln!(page.out)
+    }
+}

@@ -1,0 +1,143 @@
+//! The repository's own charts: their values, and the literals in their templates.
+
+use super::fixes_marked;
+
+const CHART: (&str, &str) = ("Chart.yaml", "apiVersion: v2\nname: shop\nversion: 0.1.0\n");
+
+/// Makes the template of a Deployment whose container goes on with these lines.
+fn deployment(container: &str) -> String {
+    let head = "\
+{{- /* The cache:
+  one Pod. */}}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ .Release.Name }}-cache
+spec:
+  template:
+    spec:
+      containers:
+        - name: redis
+          image: redis:8.6.3
+";
+    format!("{head}{container}")
+}
+
+const ARGS: &str = "«¦          args:\n            - --maxmemory\n            - 192mb\n»";
+const RESOURCES: &str = "          resources: {{ toJson .Values.redis.resources }}\n";
+const VALUES: &str = "\
+web:
+  resources:
+    requests: {memory: 64Mi}
+    limits: {memory: 256Mi}
+redis:
+  resources:
+    requests: {memory: «64Mi¦256Mi»} # small
+    limits: {memory: 256Mi}
+";
+
+#[test]
+fn a_value_is_changed_on_its_line_and_maxmemory_goes_into_the_template() {
+    let template = deployment(&format!("{ARGS}{RESOURCES}"));
+    let files = [CHART, ("values.yaml", VALUES), ("templates/redis.yaml", &template)];
+    let Some(answer) = fixes_marked("fix::a_value_is_changed", ".", &files) else { return };
+    assert!(answer.code == 0 && answer.out.contains("Fixed 2 findings in 2 files."), "{}", answer.out);
+    assert!(answer.out.contains("with redis.resources.requests.memory, in ./values.yaml"), "{}", answer.out);
+}
+
+#[test]
+fn literals_are_changed_and_added_outside_conditions() {
+    let template = deployment(
+        "          args:
+            - --appendonly
+            - 'no'
+            {{- if .Values.quiet }}
+            - --loglevel
+            - {{ .Values.level }}
+            {{- end }}
+«¦            - --maxmemory
+            - 384mb
+»          readinessProbe:
+            tcpSocket: {port: {{ .Values.port }}}
+            {{- with .Values.period }}
+            periodSeconds: {{ . }}
+            {{- end }}
+«¦            timeoutSeconds: 5
+»          {{- with .Values.livenessProbe }}
+          livenessProbe:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
+«¦          resources:
+            limits:
+              memory: 512Mi
+            requests:
+              memory: 512Mi
+»      restartPolicy: Always
+",
+    );
+    let values = "port: 6379\nperiod: 9\nquiet: true\nlevel: warning\n\
+                  livenessProbe: {tcpSocket: {port: 6379}, initialDelaySeconds: 30, timeoutSeconds: «1¦5»}\n";
+    let files = [CHART, ("values.yaml", values), ("templates/redis.yaml", &template)];
+    fixes_marked("fix::literals_are_changed", ". --memory 512Mi", &files);
+}
+
+#[test]
+fn maxmemory_goes_into_the_configuration_that_the_server_reads() {
+    let server = deployment(
+        "          args: [/conf/redis.conf]
+          resources: {limits: {memory: 256Mi}}
+          volumeMounts: [{name: conf, mountPath: /conf}]
+      volumes: [{name: conf, configMap: {name: conf}}]
+",
+    )
+    .replace("args: [/conf/redis.conf]", "command: [sh, -c, 'exec redis-server /conf/redis.conf']");
+    let head = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: conf}\ndata:\n  redis.conf: |\n";
+    for (lines, values, file) in [
+        ("    maxmemory {{ .Values.size }}\n", "size: «'0'¦'192mb'»\n", ""),
+        ("    maxmemory «0¦192mb»\n    {{- if .Values.aof }}\n    appendonly yes\n    {{- end }}\n", "aof: true\n", ""),
+        ("    {{- .Files.Get \"redis.conf\" | nindent 4 }}\n", "", "# Ours.\nmaxmemory «0¦192mb»\n"),
+    ] {
+        let config = format!("{head}{lines}");
+        let templates = [("templates/redis.yaml", server.as_str()), ("templates/config.yaml", &config)];
+        let files = [&templates[..], &[CHART, ("values.yaml", values), ("redis.conf", file)]].concat();
+        fixes_marked("fix::maxmemory_goes_into", ".", &files);
+    }
+}
+
+#[test]
+fn a_values_file_beside_the_chart_keeps_a_literal_out_that_does_not_fit_it() {
+    let (template, large) =
+        (deployment(RESOURCES), "redis: {resources: {requests: {memory: 8Gi}, limits: {memory: 8Gi}}}\n");
+    let files = [CHART, ("values.yaml", VALUES), ("values-prod.yaml", large), ("templates/redis.yaml", &template)];
+    let Some(answer) = fixes_marked("fix::a_values_file_beside", ".", &files) else { return };
+    assert!(answer.out.contains("values-prod.yaml of ./Chart.yaml reads the same file"), "{}", answer.out);
+}
+
+#[test]
+fn a_value_that_another_workload_shares_stays() {
+    let web = "---\napiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\n\
+               spec: {template: {spec: {containers: [{name: web, image: nginx, resources: {{ toJson .Values.resources }} }]}}}\n";
+    let template = deployment(&format!("{ARGS}          resources: {{{{ toJson .Values.resources }}}}\n{web}"));
+    let values = "resources: {requests: {memory: 64Mi}, limits: {memory: 256Mi}}\n";
+    let files = [CHART, ("values.yaml", values), ("templates/all.yaml", &template)];
+    let Some(answer) = fixes_marked("fix::a_value_that_another", ".", &files) else { return };
+    assert!(answer.out.contains("requests/memory of Deployment default/web"), "{}", answer.out);
+}
+
+#[test]
+fn a_limit_is_not_written_without_its_maxmemory() {
+    let template = format!("# Code generated by a script. DO NOT EDIT.\n{}", deployment(RESOURCES));
+    let files = [CHART, ("values.yaml", "redis: {resources: {}}\n"), ("templates/redis.yaml", &template)];
+    let Some(answer) = fixes_marked("fix::a_limit_is_not_written", ". --memory 512Mi", &files) else { return };
+    assert!(answer.out.contains("it is generated") && answer.out.contains("only written together"), "{}", answer.out);
+}
+
+#[test]
+fn a_diff_shows_a_template_without_its_passwords() {
+    let container = "          env:\n          - name: REDIS_PASSWORD\n            value: hunter2\n\
+                     {{- if true }}\n          resources: {limits: {memory: 256Mi}}\n{{- end }}\n";
+    let files = [CHART, ("templates/redis.yaml", &deployment(container))];
+    let Some(answer) = fixes_marked("fix::a_diff_shows_a_template", "--diff .", &files) else { return };
+    assert!(answer.out.contains("+            - 192mb") && answer.out.contains("REDIS_PASSWORD"), "{}", answer.out);
+    assert!(answer.code == 1 && !answer.out.contains("hunter2"), "{}", answer.out);
+}

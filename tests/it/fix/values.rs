@@ -1,0 +1,193 @@
+//! The values of other people's charts: in Flux and Argo CD releases, in values files, and in an umbrella chart.
+
+use super::fixes_marked;
+use crate::support::repository::Repository;
+
+/// A chart with the labels and keys of Bitnami's `redis`: a preset that `resources` replace, and a random password.
+const TEMPLATE: &str = "\
+apiVersion: v1
+kind: Secret
+metadata: {name: redis}
+stringData: {password: {{ randAlphaNum 12 | quote }}}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: redis-configuration}
+data:
+  master.conf: {{ printf \"dir /data\\n%s\" .Values.master.configuration | quote }}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: redis-master
+  labels: {helm.sh/chart: {{ .Chart.Name }}-20.3.0, app.kubernetes.io/component: master}
+spec:
+  template:
+    metadata:
+      annotations: {checksum/config: {{ sha256sum .Values.master.configuration | quote }}}
+    spec:
+      containers:
+        - name: redis
+          image: bitnami/redis:8.2.1
+          command: [redis-server, /conf/master.conf]
+          volumeMounts: [{name: conf, mountPath: /conf}]
+          {{- if .Values.master.resources }}
+          resources: {{ toJson .Values.master.resources }}
+          {{- else }}
+          resources: {limits: {memory: 192Mi}, requests: {cpu: 100m, memory: 128Mi}}
+          {{- end }}
+      volumes: [{name: conf, configMap: {name: redis-configuration}}]
+";
+const CHART: &str = "apiVersion: v2\nname: redis\nversion: 20.3.0\n";
+const DEFAULTS: &str = "master: {configuration: '', resources: {}}\n";
+const STORE: [(&str, &str); 3] = [
+    ("store/redis/Chart.yaml", CHART),
+    ("store/redis/values.yaml", DEFAULTS),
+    ("store/redis/templates/all.yaml", TEMPLATE),
+];
+
+/// The values that fix the chart's defaults, at an indentation.
+fn fixing(indent: usize) -> String {
+    let lines = "master:\n  configuration: maxmemory 144mb\n  resources:\n    limits:\n      memory: 192Mi\n    \
+                 requests:\n      cpu: 100m\n      memory: 192Mi";
+    lines.lines().map(|line| [" ".repeat(indent).as_str(), line, "\n"].concat()).collect()
+}
+
+fn application(kind: &str, name: &str, helm: &str) -> String {
+    let spec = if kind == "ApplicationSet" { "  generators: [{clusters: {}}]\n  template:\n   spec:\n" } else { "" };
+    format!(
+        "apiVersion: argoproj.io/v1alpha1\nkind: {kind}\nmetadata: {{name: {name}}}\nspec:\n{spec}    source:\n      \
+         repoURL: https://charts.example\n      chart: redis\n      targetRevision: 20.3.0\n{helm}"
+    )
+}
+
+fn release(name: &str, rest: &str) -> String {
+    format!(
+        "apiVersion: helm.toolkit.fluxcd.io/v2\nkind: HelmRelease\nmetadata:\n  name: {name}\nspec:\n  chart:\n    \
+         spec: {{chart: redis, version: 20.3.0, sourceRef: {{kind: HelmRepository, name: charts}}}}\n{rest}"
+    )
+}
+
+#[track_caller]
+fn fixes(test: &str, files: &[(&str, &str)]) -> Option<String> {
+    Some(fixes_marked(test, ". --charts store", &[files, &STORE].concat())?.out)
+}
+
+#[test]
+fn a_release_gets_values_and_keeps_the_rest_of_its_preset() {
+    let file = release("redis", &format!("«¦  values:\n{}»", fixing(4)));
+    let Some(out) = fixes("fix::a_release_gets_values", &[("redis.yaml", &file)]) else { return };
+    assert!(out.contains("Fixed 2 findings in 1 file.") && !out.contains("not fixed"), "{out}");
+}
+
+#[test]
+fn a_text_of_values_keeps_its_comments_and_placeholders() {
+    let helm = "      helm:
+        values: |
+          master:
+            # Sized by us.
+            resources:
+              requests: {memory: «128Mi¦1Gi»}
+              limits: {memory: 1Gi}
+«¦            configuration: maxmemory 768mb
+»
+          host: {{ name }}
+";
+    fixes("fix::a_text_of_values", &[("redis.yaml", &application("ApplicationSet", "redis", helm))]);
+}
+
+#[test]
+fn shared_values_are_changed_only_for_all_their_readers() {
+    let shared = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: shared}\ndata:\n  values.yaml: |\n    master:\n      \
+                  resources: {requests: {memory: «128Mi¦256Mi»}, limits: {memory: 256Mi}}\n";
+    let from = "  valuesFrom: [{kind: ConfigMap, name: shared}]\n";
+    let large = "  values:\n    master:\n      resources: {requests: {memory: 1Gi}, limits: {memory: 1Gi}}\n      \
+                 configuration: |\n        appendonly no\n«¦        maxmemory 768mb\n»";
+    let files = [release("a-large", &format!("{from}{large}")), release("b-small", from)];
+    let shared = format!("{shared}«¦      configuration: maxmemory 192mb\n»");
+    fixes("fix::shared_values", &[("shared.yaml", &shared), ("a.yaml", &files[0]), ("b.yaml", &files[1])]);
+}
+
+#[test]
+fn a_values_file_of_an_application_takes_the_values() {
+    let file = application("Application", "redis", "      helm: {valueFiles: [$values/prod.yaml]}\n");
+    let values = format!("# Production.\narchitecture: standalone\n«¦{}»", fixing(0));
+    fixes("fix::a_values_file_of", &[("redis.yaml", &file), ("prod.yaml", &values)]);
+}
+
+#[test]
+fn a_manifest_and_a_release_in_one_file_are_both_fixed() {
+    let plain = super::CACHE.replace("256Mi", "«256Mi¦1Gi»").replace("\"\"]", "\"\"«¦, --maxmemory, 768mb»]");
+    let file = format!("{}---\n{plain}", release("redis", &format!("«¦  values:\n{}»", fixing(4))));
+    fixes("fix::a_manifest_and_a_release", &[("all.yaml", &file)]);
+}
+
+#[test]
+fn the_values_for_a_generated_release_are_printed() {
+    let file = format!("# Code generated by a script. DO NOT EDIT.\n{}", release("redis", ""));
+    let Some(out) = fixes("fix::the_values_for_a_generated", &[("redis.yaml", &file)]) else { return };
+    assert!(out.contains(&fixing(4)) && out.contains("it is generated"), "{out}");
+}
+
+#[test]
+fn an_umbrella_gets_the_whole_keys_and_its_dependency_stays() {
+    for key in ["redis", "cache"] {
+        let dependency = format!("{{name: redis, version: 20.3.0, alias: {key}}}");
+        let umbrella = format!("apiVersion: v2\nname: shop\nversion: 1.0.0\ndependencies: [{dependency}]\n");
+        let values = format!("{key}:\n  enabled: true\n«¦{}»", fixing(2));
+        let mut files = vec![("Chart.yaml", umbrella.as_str()), ("charts/redis/templates/all.yaml", TEMPLATE)];
+        files.extend([("charts/redis/Chart.yaml", CHART), ("charts/redis/values.yaml", DEFAULTS)]);
+        let Some(repository) = Repository::with_tools("fix::an_umbrella", &files) else { return };
+        if key == "redis" {
+            let advice = repository.check(".").out;
+            assert!(
+                advice.contains("`maxmemory 144mb` in redis.master.configuration (Helm values of shop)"),
+                "{advice}"
+            );
+            assert!(advice.contains("redis.master.resources.requests.memory and redis.master.resources.l"), "{advice}");
+        }
+        files.push(("values.yaml", &values));
+        fixes_marked("fix::an_umbrella", ".", &files);
+    }
+}
+
+#[test]
+fn a_copy_of_a_public_chart_stays() {
+    let Some(answer) = fixes_marked("fix::a_copy_of_a_public_chart", ".", &STORE) else { return };
+    assert!(answer.out.contains(&fixing(4)), "{}", answer.out);
+}
+
+#[test]
+fn a_container_under_controllers_gets_its_fields_and_an_alias_follows_its_anchor() {
+    let template = "\
+{{- $main := .Values.controllers.cache.containers.app }}
+{{- $container := omit $main \"probes\" | merge (dict \"name\" \"app\") }}
+{{- range $kind, $probe := $main.probes }}{{ $_ := set $container (print $kind \"Probe\") $probe.spec }}{{ end }}
+{{- $metadata := dict \"name\" \"cache\" \"labels\" (dict \"app.kubernetes.io/controller\" \"cache\") }}
+{{- $spec := dict \"template\" (dict \"spec\" (dict \"containers\" (list $container))) }}
+{{ toYaml (dict \"apiVersion\" \"apps/v1\" \"kind\" \"Deployment\" \"metadata\" $metadata \"spec\" $spec) }}
+";
+    let values = "  values:
+    controllers:
+      cache:
+        containers:
+          app:
+            image: redis:8.6.3
+            probes:
+              liveness: &probe
+                spec: {tcpSocket: {port: 6379}, initialDelaySeconds: 30«¦, timeoutSeconds: 5»}
+              readiness: *probe
+«¦            resources:
+              limits:
+                memory: 512Mi
+              requests:
+                memory: 512Mi
+            args:
+            - --maxmemory
+            - 384mb
+»";
+    let file = release("redis", values);
+    let files =
+        [("store/redis/Chart.yaml", CHART), ("store/redis/templates/all.yaml", template), ("redis.yaml", &file)];
+    fixes_marked("fix::a_container_under_controllers", ". --charts store --memory 512Mi", &files);
+}
