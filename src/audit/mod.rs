@@ -6,12 +6,16 @@
 
 mod choice;
 mod config_maps;
+mod incidents;
+mod pods;
 mod rights;
 mod scan;
 mod selector;
 mod shard;
 mod watch;
 
+pub(crate) use self::incidents::read_histories;
+pub(crate) use self::pods::Pods;
 pub(crate) use self::rights::{audit_role, continuous_audit_roles};
 pub(crate) use self::scan::{AuditScope, measure_saved_nodes, scan};
 pub(crate) use self::selector::parse_selector;

@@ -4,10 +4,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
+use futures_util::{StreamExt as _, stream};
 use serde_json::Value;
 
-use super::choice::{choose, config_maps_of};
+use super::choice::{choose, config_maps_of, take_out_unread};
 use super::config_maps::read_config_maps;
+use super::pods::{PodState, Pods};
 use super::rights::kinds_read;
 use crate::cluster::{ClusterReader, ListScope, ReadError};
 use crate::kubernetes::capacity::{Node, NodeMemory, PodRequest};
@@ -16,6 +18,9 @@ use crate::manifests::{ManifestSet, Unseen};
 
 /// Texts in the spec of a Redis that may have Sentinels or be a Cluster.
 const FAILOVER_SIGNS: [&str; 4] = ["sentinel", "cluster-enabled", "_CLUSTER_", "redis-cluster"];
+
+/// The namespaces whose Pods are listed side by side.
+const AT_ONCE: usize = 8;
 
 /// What of a cluster is audited.
 #[derive(Debug, Clone, Default)]
@@ -33,6 +38,7 @@ pub(crate) struct Scan {
     pub(crate) unread: Vec<(&'static Kind, ReadError)>,
     /// The memory of the nodes, where all Pods of the cluster were listed.
     pub(crate) nodes: Option<NodeMemory>,
+    pub(crate) pods: Pods,
 }
 
 /// A kind as it was listed.
@@ -43,6 +49,15 @@ struct Listed {
     kept: Result<Vec<Arc<Value>>, ReadError>,
     /// Of Pods, what they ask for; of those that are not kept too.
     requests: Vec<PodRequest>,
+    /// Of Pods that may run Redis, their states.
+    states: Vec<PodState>,
+}
+
+/// The parts of one item of a list. None is added up while the list is read: a list that is begun anew would count twice.
+struct Item {
+    kept: Option<Arc<Value>>,
+    request: Option<PodRequest>,
+    state: Option<Box<PodState>>,
 }
 
 /// Reads a cluster.
@@ -54,7 +69,9 @@ pub(crate) async fn scan(reader: &ClusterReader, scope: &AuditScope) -> Result<S
     let kinds = kinds_read().filter(|kind| Some(*kind) != config_map);
     let listed = join_all(kinds.map(|kind| list(reader, kind, scope))).await;
     let (mut objects, mut kept, mut unread, mut requests) = (0, Vec::new(), Vec::new(), Vec::new());
+    let mut states = Vec::new();
     for kind in listed {
+        states.extend(kind.states);
         objects += kind.objects;
         requests.extend(kind.requests);
         match kind.kept {
@@ -70,6 +87,7 @@ pub(crate) async fn scan(reader: &ClusterReader, scope: &AuditScope) -> Result<S
     {
         return Err(unread.swap_remove(0).1);
     }
+    let pods = complete_pods(reader, scope, &kept, Pods::new(states)).await;
     if let Some(kind) = config_map {
         let names = named_config_maps(kind, &kept);
         let (found, failure) = read_config_maps(reader, kind, &scope.surroundings(), &names).await;
@@ -80,7 +98,54 @@ pub(crate) async fn scan(reader: &ClusterReader, scope: &AuditScope) -> Result<S
     kept.extend(read_webhooks(reader).await);
     let unseen = scope.unseen(&unread);
     let nodes = if scope.is_whole_cluster() { read_nodes(reader, &requests, &mut unread).await } else { None };
-    Ok(Scan { objects: ManifestSet::of_cluster(kept, objects, unseen), unread, nodes })
+    Ok(Scan { objects: ManifestSet::of_cluster(kept, objects, unseen), unread, nodes, pods })
+}
+
+/// Lists the Pods of a namespace again where the first list does not suffice: a selector for workloads need not match their
+/// Pods, and a Pod of an older revision is needed whole.
+async fn complete_pods(reader: &ClusterReader, scope: &AuditScope, kept: &[Arc<Value>], pods: Pods) -> Pods {
+    let mut namespaces = BTreeSet::new();
+    for object in kept.iter().filter(|object| !Client::is_summary(object)) {
+        let name = ObjectRef::of(object);
+        if Kind::of(&name).is_some_and(Kind::is_judged)
+            && (!scope.selector.is_empty() || pods.count_outdated(object) > 0)
+        {
+            namespaces.insert(name.namespace);
+        }
+    }
+    let Some(kind) = Kind::find("", "Pod").filter(|_| !namespaces.is_empty()) else { return pods };
+    let mut states = pods.into_states();
+    let mut lists =
+        stream::iter(namespaces).map(|namespace| list_whole_pods(reader, kind, namespace)).buffer_unordered(AT_ONCE);
+    let (mut again, mut listed) = (Vec::new(), BTreeSet::new());
+    while let Some((namespace, found)) = lists.next().await {
+        // The first list has reported a missing right.
+        if let Ok(found) = found {
+            again.extend(found);
+            listed.insert(namespace);
+        }
+    }
+    states.retain(|state| !listed.contains(&state.name.namespace));
+    states.extend(again);
+    Pods::new(states)
+}
+
+async fn list_whole_pods(
+    reader: &ClusterReader,
+    kind: &Kind,
+    namespace: String,
+) -> (String, Result<Vec<PodState>, ReadError>) {
+    let scope = ListScope { namespace, selector: String::new() };
+    let found = reader.list(kind, &scope, |item| read_whole_pod(kind, item)).await;
+    (scope.namespace, found)
+}
+
+fn read_whole_pod(kind: &Kind, item: &str) -> Option<PodState> {
+    let mut pod = PodState::parse(kind, item)?;
+    let mut state = PodState::read(&pod)?;
+    take_out_unread(&mut pod);
+    state.object = Some(Arc::new(json::compact(pod)));
+    Some(state)
 }
 
 /// The label selector of Plimsoll's webhook configurations.
@@ -133,19 +198,22 @@ async fn list(reader: &ClusterReader, kind: &'static Kind, scope: &AuditScope) -
     match reader.list(kind, &scope.of_kind(kind), |item| Some(read_item(kind, item, counts))).await {
         Ok(found) => {
             let objects = found.len();
-            let (kept, requests): (Vec<_>, Vec<_>) = found.into_iter().unzip();
-            let kept = kept.into_iter().flatten().collect();
-            Listed { kind, objects, kept: Ok(kept), requests: requests.into_iter().flatten().collect() }
+            let (mut kept, mut requests, mut states) = (Vec::new(), Vec::new(), Vec::new());
+            for item in found {
+                kept.extend(item.kept);
+                requests.extend(item.request);
+                states.extend(item.state.map(|state| *state));
+            }
+            Listed { kind, objects, kept: Ok(kept), requests, states }
         }
-        Err(error) => Listed { kind, objects: 0, kept: Err(error), requests: Vec::new() },
+        Err(error) => Listed { kind, objects: 0, kept: Err(error), requests: Vec::new(), states: Vec::new() },
     }
 }
 
-/// What is kept of an item, and what it requests. Both are returned: a list that is begun anew would count twice in any
-/// other place.
-fn read_item(kind: &Kind, item: &str, counts: bool) -> (Option<Arc<Value>>, Option<PodRequest>) {
+fn read_item(kind: &Kind, item: &str, counts: bool) -> Item {
     let request = if counts { PodRequest::read(item) } else { None };
-    (choose(kind, item).map(Arc::new), request)
+    let pod = if kind.name == "Pod" { PodState::parse(kind, item) } else { None };
+    Item { kept: choose(kind, item).map(Arc::new), request, state: pod.as_ref().and_then(PodState::read).map(Box::new) }
 }
 
 /// The ConfigMaps that workloads name.

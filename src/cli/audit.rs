@@ -1,11 +1,12 @@
 //! `plimsoll audit`: what is wrong with the Redis that a cluster runs already, and what enforcing policies would do to it.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
 
 use clap::Args;
+use jiff::Timestamp;
 use kube::core::SelectorExt as _;
 
 use super::args::cluster::ClusterArgs;
@@ -15,23 +16,31 @@ use super::args::outputs::OutputArgs;
 use super::args::policies::PolicyArgs;
 use super::args::running::RunningArgs;
 use super::args::threshold::ThresholdArgs;
+use super::args::workload::WorkloadName;
 use super::failure::Failure;
 use super::judged::{Detail, places, report_server, report_workloads};
 use super::progress::{self, Progress};
 use super::repairs::try_fixes;
 use super::watch::{WatchArgs, Watched};
-use crate::audit::{Shard, measure_saved_nodes, parse_selector};
+use crate::audit::{Pods, Shard, measure_saved_nodes, parse_selector, read_histories};
 use crate::engine::{self, Outcome, Standing};
 use crate::impact::{Change, NamespaceMemory, Rollout, StoredWorkload, next_rollouts};
-use crate::kubernetes::{Kind, ObjectRef};
+use crate::kubernetes::{Kind, ObjectRef, printable, shell_word};
 use crate::manifests::{ManifestSet, ManifestWorkload, Unseen, find_labels_to_give, name_unjudged};
 use crate::policy::{Mode, Policies, Reach};
-use crate::report::{LocatedFinding, NextRollout, Report};
+use crate::report::{Commands, LocatedFinding, NextRollout, Report};
+use crate::rules;
 use crate::yaml::Diagnostic;
 
 /// The arguments.
 #[derive(Debug, Args)]
 pub(crate) struct Audit {
+    /// Audit only these workloads, such as `sts/cache` or `cache`.
+    #[arg(value_name = "[KIND/]NAME", conflicts_with = "watch")]
+    names: Vec<String>,
+    /// Report only the findings of this rule, and the workloads that have them; may be repeated.
+    #[arg(long, value_name = "RULE", value_delimiter = ',', value_parser = parse_rule, conflicts_with = "watch")]
+    rule: Vec<String>,
     /// The namespace to audit; without one that of the context.
     #[arg(short, long, value_name = "NAMESPACE")]
     namespace: Option<String>,
@@ -71,6 +80,7 @@ impl Audit {
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let outputs = self.outputs.resolve()?;
         self.running.addresses()?;
+        let names = self.names.iter().map(|name| Name::parse(name)).collect::<Result<Vec<_>, _>>()?;
         let policies = self.policies.load()?;
         if self.watch.watch {
             let watched = Watched {
@@ -83,11 +93,15 @@ impl Audit {
             return self.watch.run(&self.cluster, watched);
         }
         let _progress = Progress::start();
-        let LiveObjects { set, unread, is_whole, nodes, namespace } = self.read_objects()?;
+        let LiveObjects { set, unread, is_whole, nodes, namespace, pods } = self.read_objects()?;
         let policies = if self.policies.are_files() { policies } else { add_policies_of(&set, &policies) };
         let policies = policies.with_namespaces(set.namespaces());
         progress::stage("Reading workloads");
         let mut workloads = self.select_workloads(&set, &policies)?;
+        keep_named(&mut workloads, &names, namespace.as_ref().or(self.namespace.as_ref()))?;
+        let now = if self.from_dump.is_empty() { Some(Timestamp::now()) } else { pods.last_change() };
+        let histories = read_histories(&workloads, &pods, now);
+        drop(pods);
         progress::stage("Querying servers");
         let alone = self.running.ask(Some(&self.cluster).filter(|_| self.from_dump.is_empty()), &mut workloads)?;
         let unknown: Vec<Diagnostic> = workloads.iter().flat_map(ManifestWorkload::unknown_rules).collect();
@@ -111,24 +125,40 @@ impl Audit {
         report.workloads.extend(alone.into_iter().map(|server| report_server(server, &policies)));
         report.namespaces = namespaces;
         // A shard knows only what its own namespaces add.
-        report.nodes = nodes.filter(|_| self.shard.is_none());
+        report.nodes = nodes.filter(|_| self.shard.is_none() && names.is_empty());
+        report.cluster = if self.reads_cluster() { self.cluster.name() } else { None };
         report.add_unread(&unread, unread_redis);
         report.namespace = namespace;
         report.exceptions = check_exceptions(&policies, &report);
         report.exceptions.retain(|found| self.is_in_shard(&found.judged.finding.workload));
+        if !names.is_empty() {
+            let named: BTreeSet<&ObjectRef> = report.workloads.iter().map(|one| &one.workload.object).collect();
+            report.exceptions.retain(|found| named.contains(&found.judged.finding.workload));
+        }
         report.rollouts = rollouts;
         report.adoptable = adoptable;
         report.lowered = lowered;
         report.find_excluded(&policies, &reach);
         report.lower_excluded_actions();
+        report.triage(histories, self.rule.clone(), &self.repeat_options());
         if self.server_dry_run {
             progress::stage("Trying fixes in a dry run");
             try_fixes(&self.cluster, &mut report)?;
         }
         report.find_restarts();
-        report.put_worst_first();
         outputs.write_findings(&report, self.threshold.gate())?;
         Ok(ExitCode::from(self.threshold.code(&report, is_whole)))
+    }
+
+    /// Returns the options that suggested commands need to see what this audit saw.
+    fn repeat_options(&self) -> Commands {
+        let paths: Vec<String> = self.from_dump.iter().map(|path| shell_word(&path.display().to_string())).collect();
+        let source = match paths.as_slice() {
+            [] if self.running.forwards() => " --live".to_owned(),
+            [] => String::new(),
+            paths => format!(" --from-dump {}", paths.join(" ")),
+        };
+        Commands { cluster: self.cluster.repeat(), source, policies: self.policies.repeat() }
     }
 
     /// The workloads that were asked for. All are read first: Sentinels of one namespace may watch the servers of another.
@@ -153,14 +183,26 @@ impl Audit {
         self.shard.is_none_or(|shard| shard.holds(&workload.namespace))
     }
 
-    /// Reads nothing if only standalone servers are queried and no objects are selected.
+    /// Returns false for a dump, and if only standalone servers are queried and no objects are selected.
+    fn reads_cluster(&self) -> bool {
+        let names_objects =
+            self.all_namespaces || self.namespace.is_some() || !self.selector.is_empty() || !self.names.is_empty();
+        self.from_dump.is_empty() && (names_objects || !self.running.are_standalone())
+    }
+
     fn read_objects(&self) -> Result<LiveObjects, Failure> {
-        let names_objects = self.all_namespaces || self.namespace.is_some() || !self.selector.is_empty();
         match &self.from_dump {
             dump if !dump.is_empty() => Ok(self.read_dump()),
-            _ if self.running.are_standalone() && !names_objects => {
+            _ if !self.reads_cluster() => {
                 let set = ManifestSet::of_cluster(Vec::new(), 0, Unseen::default());
-                Ok(LiveObjects { set, unread: Vec::new(), is_whole: true, nodes: None, namespace: None })
+                Ok(LiveObjects {
+                    set,
+                    unread: Vec::new(),
+                    is_whole: true,
+                    nodes: None,
+                    namespace: None,
+                    pods: Pods::default(),
+                })
             }
             _ => self.read_cluster(),
         }
@@ -183,8 +225,54 @@ impl Audit {
         print_diagnostics(&set.diagnostics);
         // Only who saved them knows whether these are all Pods, and says so by -A.
         let nodes = if self.all_namespaces && self.selector.is_empty() { measure_saved_nodes(&set) } else { None };
-        LiveObjects { unread: set.diagnostics.clone(), is_whole: !set.absent, nodes, namespace: None, set }
+        let pods = Pods::of_saved(&set);
+        LiveObjects { unread: set.diagnostics.clone(), is_whole: !set.absent, nodes, namespace: None, pods, set }
     }
+}
+
+/// A workload as the command line names it.
+struct Name<'a> {
+    text: &'a str,
+    /// `None` for a name without a kind.
+    with_kind: Option<WorkloadName>,
+}
+
+impl<'a> Name<'a> {
+    fn parse(text: &'a str) -> Result<Self, Failure> {
+        Ok(Self { text, with_kind: text.contains('/').then(|| WorkloadName::parse(text)).transpose()? })
+    }
+
+    /// A component of an operator's resource has the resource's name and its own.
+    fn matches(&self, workload: &ManifestWorkload) -> bool {
+        let mut objects = [workload.name(), &workload.workload.object].into_iter();
+        objects.any(|object| self.with_kind.as_ref().map_or(object.name == self.text, |name| name.matches(object)))
+    }
+}
+
+/// Keeps the workloads of these names, if any are given. A name without a workload is an error, not a clean audit.
+fn keep_named(
+    workloads: &mut Vec<ManifestWorkload>,
+    names: &[Name],
+    namespace: Option<&String>,
+) -> Result<(), Failure> {
+    if let Some(name) = names.iter().find(|name| !workloads.iter().any(|workload| name.matches(workload))) {
+        let place = namespace.map_or(String::new(), |name| format!(" in namespace {name}; `-A` looks in all"));
+        return Err(Failure::Usage(printable(&format!("there is no Redis workload {}{place}", name.text))));
+    }
+    if !names.is_empty() {
+        // The components of a resource are judged together.
+        let named = workloads.iter().filter(|workload| names.iter().any(|name| name.matches(workload)));
+        let named: BTreeSet<ObjectRef> = named.map(|workload| workload.name().clone()).collect();
+        workloads.retain(|workload| named.contains(workload.name()));
+    }
+    Ok(())
+}
+
+fn parse_rule(text: &str) -> Result<String, String> {
+    if text.starts_with("custom/") || rules::entry(text).is_some() {
+        return Ok(rules::resolve_alias(text).to_owned());
+    }
+    Err("there is no such rule; `plimsoll rules` lists them, and those of a policy begin with `custom/`".to_owned())
 }
 
 /// The next rollouts of all workloads.

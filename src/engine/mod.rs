@@ -50,7 +50,7 @@ pub(crate) use self::request::maker::as_its_maker_leaves_it;
 pub use self::request::maker::{Maker, usual_user};
 pub(crate) use self::request::sender::Sender;
 pub use self::resolve::{Resolution, Step, WorkloadCache};
-pub(crate) use self::simulate::{Outcome, ask, ask_with_lookups};
+pub(crate) use self::simulate::{Outcome, adopted, ask, ask_with_lookups};
 pub(crate) use self::validate::next_rollout::restart_pods;
 pub(crate) use self::verdict::FIXED;
 pub use self::verdict::{Hook, Judged, ObjectPatch, Operation, Request, Verdict};

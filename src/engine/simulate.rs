@@ -27,6 +27,8 @@ pub(crate) struct Outcome {
     pub(crate) stored: Arc<Value>,
     /// The findings whose fix adds a directive, and is withheld because the workload is not adopted.
     pub(crate) withheld: Vec<Finding>,
+    /// True if a memory request is not raised because the workload is not adopted.
+    pub(crate) keeps_request: bool,
 }
 
 impl Outcome {
@@ -126,8 +128,21 @@ pub(crate) fn ask_with_lookups(
         patched,
         unsettled: mutated.unsettled,
         stored,
+        keeps_request: verdict.judged.iter().any(|judged| is_kept_request(&judged.finding)),
         withheld: verdict.judged.into_iter().map(|judged| judged.finding).filter(awaits_adoption).collect(),
     }
+}
+
+/// Returns a copy of a workload with the annotation `plimsoll.dev/adopt`.
+pub(crate) fn adopted(object: &Value) -> Arc<Value> {
+    let mut object = object.clone();
+    json_patch::merge(&mut object, &serde_json::json!({"metadata": {"annotations": {rules::ADOPT: "true"}}}));
+    Arc::new(object)
+}
+
+fn is_kept_request(finding: &Finding) -> bool {
+    finding.fix.as_ref().and_then(|fix| fix.withheld.as_ref()).is_some_and(|withheld| withheld.is_adoptable)
+        && rules::entry(&finding.rule).is_some_and(|entry| entry.info.stage == Some(rules::Stage::Request))
 }
 
 fn awaits_adoption(finding: &Finding) -> bool {

@@ -30,9 +30,18 @@ pub(crate) struct Impact {
     pub(crate) policies: Change<String>,
     /// How many Kubernetes objects were read.
     pub(crate) objects: usize,
+    /// `None` for manifests.
+    pub(crate) scope: Option<ReadScope>,
     pub(crate) workloads: Vec<WorkloadImpact>,
     /// The namespaces whose memory requests change, or whose quota is known.
     pub(crate) namespaces: Vec<NamespaceMemory>,
+}
+
+/// The part of a cluster that was read.
+#[derive(Debug)]
+pub(crate) struct ReadScope {
+    /// `None` for all namespaces.
+    pub(crate) namespace: Option<String>,
 }
 
 impl Impact {
@@ -48,6 +57,7 @@ impl Impact {
         Self {
             policies: policies.map(|policies| policies.name.clone()),
             objects: manifests.objects,
+            scope: None,
             namespaces: NamespaceMemory::measure(&stored, manifests),
             workloads,
         }

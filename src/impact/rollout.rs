@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use crate::engine::{Outcome, ask, ask_with_lookups, restart_pods};
+use serde_json::Value;
+
+use crate::engine::{Outcome, adopted, ask, ask_with_lookups, restart_pods};
 use crate::kubernetes::capacity::take_out_uncounted;
 use crate::kubernetes::json;
 use crate::manifests::{ManifestWorkload, map_in_parallel};
@@ -33,17 +35,28 @@ fn next_rollout(policies: &Policies, reach: &Reach, workload: &ManifestWorkload)
         let outcome = Outcome { stored: Arc::clone(stored), ..Outcome::default() };
         return Some(Rollout { outcome, adoptable: Vec::new() });
     }
-    let mut outcome = if workload.component().is_some() {
-        ask(policies, &restarted, Some(stored), workload.manifests())
-    } else {
-        ask_with_lookups(policies, (&restarted, Some(stored)), workload.inventory(), &workload.workload.references)
-    };
+    let mut outcome = ask_update(policies, workload, &restarted, stored);
     let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
-    let adoptable = outcome.take_adoptable(policies, policy, stored);
+    let mut adoptable = outcome.take_adoptable(policies, policy, stored);
+    if outcome.keeps_request {
+        // Quotas and autoscalers may withhold the raise too, which only a whole review shows.
+        let then = ask_update(policies, workload, &adopted(&restarted), &adopted(stored));
+        if then.denied.is_empty() {
+            adoptable = then.patched.difference(&outcome.patched).cloned().collect();
+        }
+    }
     if workload.component().is_none() {
         let mut counted = Arc::unwrap_or_clone(outcome.stored);
         take_out_uncounted(&mut counted);
         outcome.stored = Arc::new(json::compact(counted));
     }
     Some(Rollout { outcome, adoptable })
+}
+
+fn ask_update(policies: &Policies, workload: &ManifestWorkload, new: &Arc<Value>, old: &Arc<Value>) -> Outcome {
+    if workload.component().is_some() {
+        ask(policies, new, Some(old), workload.manifests())
+    } else {
+        ask_with_lookups(policies, (new, Some(old)), workload.inventory(), &workload.workload.references)
+    }
 }

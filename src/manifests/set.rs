@@ -205,6 +205,11 @@ impl ManifestSet {
         self.documents_of_kind(kind).map(|document| &**document.value()).filter(|object| !object.is_null())
     }
 
+    /// Lists the Pods that may run Redis. Others are not read again.
+    pub(crate) fn redis_pods(&self) -> impl Iterator<Item = &Arc<Value>> {
+        self.candidates().filter(|document| document.name.kind == "Pod").map(Document::value)
+    }
+
     /// The labels of the Namespaces among the manifests, by which a policy may match.
     pub(crate) fn namespaces(&self) -> BTreeMap<String, Labels> {
         self.of_kind("Namespace").filter_map(namespace_labels).collect()

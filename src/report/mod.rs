@@ -24,6 +24,7 @@ mod ruleset_note;
 mod saved;
 mod text;
 mod trend;
+mod triage;
 mod trial;
 mod worse;
 
@@ -57,11 +58,13 @@ pub use self::saved::{
 pub(crate) use self::text::{ReportText, ShortText};
 pub use self::text::{notice_page, page};
 pub use self::trend::TrendPoint;
+pub(crate) use self::triage::{Adoption, Commands, History, Incident, IncidentKind};
 pub use self::trial::{
     ApplyResult, Denial, ObjectChange, Remark, StoredAs, Trial, TrialCounts, TrialEvent, TrialInput, TrialStage,
     TriedObject, WebhookEffect,
 };
 
+use self::triage::Triage;
 use crate::engine::Judged;
 use crate::impact::NamespaceMemory;
 use crate::kubernetes::capacity::NodeMemory;
@@ -86,6 +89,10 @@ pub struct Report {
     pub(crate) not_judged: Vec<Diagnostic>,
     /// The one namespace of a cluster that was audited; nothing where there is no such bound.
     pub namespace: Option<String>,
+    /// The name of the cluster that was audited.
+    pub(crate) cluster: Option<String>,
+    /// For an audit, the risks and the next steps.
+    pub(crate) triage: Option<Triage>,
     /// The Redis workloads among them.
     pub workloads: Vec<ReportedWorkload>,
     /// What has become of the exceptions.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::context::Context;
 use super::finding::{Applicability, Edit, Finding, Fix, Severity};
+use super::info::Door;
 use super::maxmemory::headroom::floor_of_use;
 use super::maxmemory::size::{self, MAXMEMORY};
 use super::registry::Rule;
@@ -80,6 +81,28 @@ pub(crate) fn distrust_maxmemory_below_data(finding: &mut Finding, workload: &Wo
             fix.applicability = Applicability::Unsafe;
         }
     }
+}
+
+/// The memory limit that the data of running servers need.
+pub(crate) struct MeasuredLimit {
+    pub(crate) bytes: u64,
+    /// Words such as `cart-0 holds about 144Mi`.
+    pub(crate) reason: String,
+}
+
+/// Finds the limit at which the fullest running server of a container uses 80% of its derived maxmemory; `None` if none was
+/// asked.
+///
+/// The sizes are rounded up in coarse steps, so that a continuous audit's report seldom changes.
+pub(crate) fn measure_limit(context: &Context, workload: &Workload, container: &str) -> Option<MeasuredLimit> {
+    const LIMIT_STEP: u64 = 32 << 20;
+    // Admission has no answers of servers, so its simulation must not use them.
+    let servers = workload.live.iter().filter(|server| server.container == container && context.door == Door::Cluster);
+    let (used, name) =
+        servers.filter_map(|server| Some((server.answers.info.number("used_memory")?, &server.name))).max()?;
+    let used = used.checked_next_multiple_of((used.checked_next_power_of_two()? / 32).max(2 << 20))?;
+    let bytes = context.derivation.limit_for(used.checked_add(used / 4)?).checked_next_multiple_of(LIMIT_STEP)?;
+    Some(MeasuredLimit { bytes, reason: format!("{name} holds about {}", size::rounded_up(used)) })
 }
 
 /// Returns the memory limit of the running container, or else the declared one.

@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::chart_fix::{Advice, ChartFix, InValues};
 use super::context::Context;
 use super::finding::{Finding, Identity};
+use super::harm::Harm;
 use super::info::RuleInfo;
 use super::resource_fix::ResourceFix;
 use super::scene::Scene;
@@ -129,6 +130,8 @@ pub struct Entry {
     in_values: Option<InValues>,
     /// The feature of an operator that fixes its findings.
     pub(crate) feature: Option<Feature>,
+    /// The harm that its findings lead to.
+    pub(crate) harm: Option<Harm>,
 }
 
 type Build = fn(Option<&Value>) -> Result<Box<dyn Check>, ParamError>;
@@ -137,12 +140,19 @@ impl Entry {
     /// The line of a rule.
     #[must_use]
     pub const fn new<R: Rule>() -> Self {
-        Self { info: &R::INFO, build: build::<R>, schema: R::json_schema, in_values: None, feature: None }
+        Self { info: &R::INFO, build: build::<R>, schema: R::json_schema, in_values: None, feature: None, harm: None }
     }
 
     /// Returns the line of a rule that reads a [`Scene`].
     pub(crate) const fn with_scene<R: SceneRule>() -> Self {
-        Self { info: &R::INFO, build: build_with_scene::<R>, schema: R::json_schema, in_values: None, feature: None }
+        Self {
+            info: &R::INFO,
+            build: build_with_scene::<R>,
+            schema: R::json_schema,
+            in_values: None,
+            feature: None,
+            harm: None,
+        }
     }
 
     /// Adds the function that puts the rule's fix into the values of a chart.
@@ -153,6 +163,11 @@ impl Entry {
     /// Names the feature of an operator that fixes the rule's findings on a resource.
     pub(crate) const fn fixed_by(self, feature: Feature) -> Self {
         Self { feature: Some(feature), ..self }
+    }
+
+    /// Names the harm that the rule's findings lead to.
+    pub(crate) const fn leads_to(self, harm: Harm) -> Self {
+        Self { harm: Some(harm), ..self }
     }
 
     /// Returns the values that fix a finding of this rule.

@@ -10,6 +10,7 @@ use kube::Client;
 
 use crate::cli::failure::Failure;
 use crate::cluster::{ClusterReader, Connection};
+use crate::kubernetes::shell_word;
 
 /// Which cluster is read, and as whom.
 #[derive(Debug, Clone, Args)]
@@ -56,7 +57,41 @@ pub(crate) struct Cluster {
 impl ClusterArgs {
     /// A client for the cluster. Nothing is asked yet.
     pub(crate) async fn connect(&self) -> Result<Cluster, Failure> {
-        let connection = Connection {
+        let client = self.connection().connect().await.map_err(|error| Failure::Usage(error.to_string()))?;
+        let namespace = client.default_namespace().to_owned();
+        let reader = ClusterReader::new(client.clone(), self.request_timeout.0);
+        Ok(Cluster { client, reader, namespace })
+    }
+
+    /// Names the cluster for people; `None` for the cluster that this program runs in.
+    pub(crate) fn name(&self) -> Option<String> {
+        self.connection().name()
+    }
+
+    /// Repeats the options that choose the cluster and the user, for a suggested command. Each starts with a space.
+    pub(crate) fn repeat(&self) -> String {
+        let kubeconfig = self.kubeconfig.as_ref().map(|path| path.display().to_string());
+        // A password in the address is not repeated.
+        let server = self.server.as_ref().map(|server| {
+            let address = server.to_string();
+            let user = server.authority().and_then(|authority| authority.as_str().rsplit_once('@'));
+            user.map_or_else(|| address.clone(), |(user, _)| address.replacen(&format!("{user}@"), "", 1))
+        });
+        let mut options = vec![
+            ("kubeconfig", kubeconfig.as_ref()),
+            ("context", self.context.as_ref()),
+            ("cluster", self.cluster_entry.as_ref()),
+            ("user", self.user_entry.as_ref()),
+            ("server", server.as_ref()),
+            ("as", self.user.as_ref()),
+        ];
+        options.extend(self.groups.iter().map(|group| ("as-group", Some(group))));
+        let given = options.into_iter().filter_map(|(name, value)| Some(format!(" --{name} {}", shell_word(value?))));
+        given.collect::<Vec<_>>().concat()
+    }
+
+    fn connection(&self) -> Connection {
+        Connection {
             kubeconfig: self.kubeconfig.clone(),
             context: self.context.clone(),
             cluster_entry: self.cluster_entry.clone(),
@@ -65,11 +100,7 @@ impl ClusterArgs {
             user: self.user.clone(),
             groups: self.groups.clone(),
             retries: true,
-        };
-        let client = connection.connect().await.map_err(|error| Failure::Usage(error.to_string()))?;
-        let namespace = client.default_namespace().to_owned();
-        let reader = ClusterReader::new(client.clone(), self.request_timeout.0);
-        Ok(Cluster { client, reader, namespace })
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::cluster::{ClusterArgs, block_on};
 use super::diagnostics::print_diagnostics;
-use crate::audit::{AuditScope, scan};
+use crate::audit::{AuditScope, Pods, scan};
 use crate::cli::failure::Failure;
 use crate::cli::progress;
 use crate::kubernetes::capacity::NodeMemory;
@@ -31,6 +31,7 @@ pub(crate) struct LiveObjects {
     pub(crate) nodes: Option<NodeMemory>,
     /// The one namespace that was read; nothing where there is no such bound.
     pub(crate) namespace: Option<String>,
+    pub(crate) pods: Pods,
 }
 
 impl LiveObjects {
@@ -65,6 +66,7 @@ impl LiveObjects {
                 is_whole,
                 nodes: found.nodes,
                 namespace: scope.namespace,
+                pods: found.pods,
             })
         })
     }

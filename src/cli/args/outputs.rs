@@ -33,7 +33,8 @@ pub(crate) struct OutputArgs {
     /// Write to this file what would be printed.
     #[arg(long, value_name = "FILE")]
     output_file: Option<PathBuf>,
-    /// Show `audit` findings of low and info in the text output, instead of counting them.
+    /// Show `audit` findings of low and info in the text output, instead of counting them; and all findings of an
+    /// audit of more than ten workloads, instead of one line for each workload.
     #[arg(long)]
     all: bool,
     #[command(flatten)]

@@ -10,6 +10,7 @@ use super::links::refuse_links_out;
 use super::settings::Settings;
 use super::text_file::{self, POLICIES};
 use crate::cli::failure::Failure;
+use crate::kubernetes::shell_word;
 use crate::policy::{self, Policies, Ruleset};
 
 /// Which policies hold. The flag wins over its environment variable.
@@ -66,6 +67,16 @@ impl From<Mode> for policy::Mode {
 }
 
 impl PolicyArgs {
+    /// Repeats the options that choose the rules, for a suggested command. Each starts with a space.
+    pub(crate) fn repeat(&self) -> String {
+        let mut options = Vec::from_iter(self.ruleset.map(|ruleset| format!(" --ruleset {ruleset}")));
+        if self.profile != "baseline" {
+            options.push(format!(" --profile {}", shell_word(&self.profile)));
+        }
+        options.extend(self.policy.iter().map(|file| format!(" --policy {}", shell_word(&file.display().to_string()))));
+        options.concat()
+    }
+
     /// Fills in the defaults of the settings. A flag that chooses a profile replaces their policy files, and the reverse.
     pub(crate) fn with_settings(&self, settings: &Settings) -> Result<Self, Failure> {
         let mut merged = self.clone();

@@ -74,6 +74,11 @@ impl RunningArgs {
         !self.live && !self.live_address.is_empty() && addresses.all(|address| !address.contains('='))
     }
 
+    /// Returns true if servers are queried through port-forwards.
+    pub(crate) fn forwards(&self) -> bool {
+        self.live
+    }
+
     /// Parses the addresses. A wrong one may hold a password, so it is not quoted.
     pub(crate) fn addresses(&self) -> Result<Vec<ServerAddress>, Failure> {
         let addresses = self.live_address.iter().map(|text| ServerAddress::parse(text));

@@ -21,10 +21,17 @@ pub(super) struct AlertRule {
 
 /// Returns all rules.
 pub(super) fn alert_rules(thresholds: &Thresholds) -> Vec<AlertRule> {
-    [memory(thresholds), traffic(thresholds), replication(thresholds), availability(), persistence()]
-        .into_iter()
-        .flatten()
-        .collect()
+    [
+        memory(thresholds),
+        containers(thresholds),
+        traffic(thresholds),
+        replication(thresholds),
+        availability(),
+        persistence(),
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
 }
 
 fn memory(Thresholds { memory_ratio, hit_ratio, evicted_keys, .. }: &Thresholds) -> Vec<AlertRule> {
@@ -73,6 +80,40 @@ fn memory(Thresholds { memory_ratio, hit_ratio, evicted_keys, .. }: &Thresholds)
             summary: "Redis refuses writes for lack of memory",
             description: "{{ $labels.instance }} is at its maxmemory and can evict no key. \
                 Raise maxmemory and the memory limit, or remove data.",
+        },
+    ]
+}
+
+/// These need no maxmemory. The exporter's series name its own container, so they select only the Pod.
+fn containers(Thresholds { limit_ratio, .. }: &Thresholds) -> Vec<AlertRule> {
+    vec![
+        AlertRule {
+            name: "RedisMemoryNearLimit",
+            // The RSS includes a snapshot's process. The working set would also count cached files, which can be reclaimed.
+            expression: format!(
+                "max by(namespace, pod, container) (container_memory_rss)\n\
+                / max by(namespace, pod, container) (kube_pod_container_resource_limits{{resource=\"memory\"}} > 0) > {limit_ratio}\n\
+                and on(namespace, pod) redis_up"
+            ),
+            pending: "2m",
+            severity: "critical",
+            summary: "Redis is close to its container's memory limit",
+            description: "The container {{ $labels.container }} of {{ $labels.namespace }}/{{ $labels.pod }} uses \
+                {{ $value | humanizePercentage }} of its memory limit, at which it is killed. Raise the limit, or set a \
+                maxmemory that fits it.",
+        },
+        AlertRule {
+            name: "RedisOomKilled",
+            // The reason stays until the next restart, so only a new restart counts. The window outlasts the back-off.
+            expression: "max by(namespace, pod, container) (increase(kube_pod_container_status_restarts_total[15m])) > 0\n\
+                and on(namespace, pod, container) kube_pod_container_status_last_terminated_reason{reason=\"OOMKilled\"} == 1\n\
+                and on(namespace, pod) last_over_time(redis_up[1d])"
+                .to_owned(),
+            pending: "0m",
+            severity: "critical",
+            summary: "Redis was killed for lack of memory",
+            description: "The container {{ $labels.container }} of {{ $labels.namespace }}/{{ $labels.pod }} was OOMKilled, \
+                and lost what it had not saved. `plimsoll audit -n {{ $labels.namespace }}` names the likely cause.",
         },
     ]
 }

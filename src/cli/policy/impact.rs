@@ -14,7 +14,7 @@ use crate::cli::args::manifests::ManifestArgs;
 use crate::cli::failure::Failure;
 use crate::cli::output::print_report;
 use crate::engine::Standing;
-use crate::impact::{self, Change, NO_POLICY, NamedPolicies};
+use crate::impact::{Change, Impact, NO_POLICY, NamedPolicies, ReadScope};
 use crate::manifests::{ManifestSet, find_labels_to_give};
 use crate::policy::{PROFILE_NAMES, Policies};
 use crate::report::Format;
@@ -81,7 +81,7 @@ impl ImpactCommand {
     fn measure_manifests(self, old: Option<NamedPolicies>, new: NamedPolicies) -> Result<ExitCode, Failure> {
         let old = old.map_or_else(|| named_policies("baseline"), Ok)?;
         let manifests = ManifestArgs::new(self.paths, self.namespace).read()?;
-        print_impact(self.output, Change { old, new }, &manifests)?;
+        print_impact(self.output, Change { old, new }, &manifests, None)?;
         Ok(match manifests.objects {
             0 => ExitCode::from(NOTHING),
             _ if manifests.absent => ExitCode::from(ABSENT),
@@ -95,20 +95,25 @@ impl ImpactCommand {
             all_namespaces: self.all_namespaces,
             selector: self.selector.unwrap_or_default(),
         };
-        let LiveObjects { set, unread, .. } = LiveObjects::read(&self.cluster, scope)?;
+        let LiveObjects { set, unread, namespace, .. } = LiveObjects::read(&self.cluster, scope)?;
         let baseline = Policies::profile("baseline").map_err(|error| Failure::Usage(error.to_string()))?;
         let present = add_policies_of(&set, &baseline.at(Timestamp::now()));
         // Exceptions stay where a policy goes.
         let new = NamedPolicies { policies: new.policies.map(|new| new.with_exceptions_of(&present)), ..new };
         let old =
             old.unwrap_or(NamedPolicies { name: "the policies of the cluster".to_owned(), policies: Some(present) });
-        print_impact(self.output, Change { old, new }, &set)?;
+        print_impact(self.output, Change { old, new }, &set, Some(ReadScope { namespace }))?;
         Ok(if unread.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(ABSENT) })
     }
 }
 
 /// Compares two policies over these objects.
-fn print_impact(format: Format, policies: Change<NamedPolicies>, objects: &ManifestSet) -> Result<(), Failure> {
+fn print_impact(
+    format: Format,
+    policies: Change<NamedPolicies>,
+    objects: &ManifestSet,
+    scope: Option<ReadScope>,
+) -> Result<(), Failure> {
     let Change { old, new } = policies;
     let policies = Change { old: old.with_namespaces_of(objects), new: new.with_namespaces_of(objects) };
     let mut both = [&policies.new, &policies.old].into_iter().filter_map(|named| named.policies.as_ref());
@@ -119,7 +124,7 @@ fn print_impact(format: Format, policies: Change<NamedPolicies>, objects: &Manif
             print_diagnostics(&find_labels_to_give(policies, &workloads));
         }
     }
-    print_report(format, &impact::Impact::measure(&policies, &workloads, objects))
+    print_report(format, &Impact { scope, ..Impact::measure(&policies, &workloads, objects) })
 }
 
 /// The policies of a file or a profile; none for `none`.

@@ -59,6 +59,13 @@ impl Choice<'_> {
         Ok(Some(Selection { config, cluster }))
     }
 
+    /// Names the chosen cluster for people: by the option that chose it, or else by its context.
+    pub(super) fn name(&self) -> Option<String> {
+        // An address may hold a password.
+        let named = self.server.and_then(Uri::host).or(self.cluster).or(self.context);
+        named.map(str::to_owned).or_else(|| self.read().ok()?.current_context)
+    }
+
     /// Merges the files; the first that sets a value wins. Only a file given by `--kubeconfig` has to exist.
     fn read(&self) -> Result<Kubeconfig, ConnectionError> {
         let paths = self.file.map_or_else(default_paths, |file| vec![file.to_owned()]);

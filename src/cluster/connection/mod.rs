@@ -49,14 +49,7 @@ impl Connection {
     /// # Errors
     /// When no API server is known, or the credentials for it can't be read.
     pub async fn connect(self) -> Result<Client, ConnectionError> {
-        let choice = kubeconfig::Choice {
-            file: self.kubeconfig.as_deref(),
-            context: self.context.as_deref(),
-            cluster: self.cluster_entry.as_deref(),
-            user: self.user_entry.as_deref(),
-            server: self.server.as_ref(),
-        };
-        let (mut config, proxy, source) = match choice.select()? {
+        let (mut config, proxy, source) = match self.choice().select()? {
             Some(Selection { mut config, cluster }) => {
                 if config.cluster_url.scheme_str() == Some("http") {
                     config.auth_info = without_credentials(config.auth_info);
@@ -76,6 +69,21 @@ impl Connection {
             config.auth_info.impersonate_groups = Some(self.groups);
         }
         Ok(renewal::client(Endpoint { config, proxy }, source).await?)
+    }
+
+    /// Names the cluster for people; `None` for the cluster that this program runs in.
+    pub(crate) fn name(&self) -> Option<String> {
+        self.choice().name()
+    }
+
+    fn choice(&self) -> kubeconfig::Choice<'_> {
+        kubeconfig::Choice {
+            file: self.kubeconfig.as_deref(),
+            context: self.context.as_deref(),
+            cluster: self.cluster_entry.as_deref(),
+            user: self.user_entry.as_deref(),
+            server: self.server.as_ref(),
+        }
     }
 }
 

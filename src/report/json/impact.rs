@@ -11,7 +11,7 @@ use crate::report::saved::SavedNamespace;
 impl ToJson for Impact {
     fn to_json(&self) -> Value {
         let summary = Summary::count(&self.workloads);
-        json!({
+        let mut impact = json!({
             "version": VERSION,
             "old": self.policies.old,
             "new": self.policies.new,
@@ -26,7 +26,11 @@ impl ToJson for Impact {
                 "givenMaxmemory": summary.given_maxmemory,
                 "leftWithoutMaxmemory": summary.left_without_maxmemory,
             },
-        })
+        });
+        if let (Some(scope), Some(fields)) = (&self.scope, impact.as_object_mut()) {
+            fields.insert("scope".to_owned(), json!({"namespace": scope.namespace}));
+        }
+        impact
     }
 }
 

@@ -1,6 +1,7 @@
 //! A report as it is saved: what `-o json` prints, what `plimsoll report` reads, and what every other format is a function
 //! of. A contract: `docs/schemas/check.schema.json` describes it.
 
+mod audit;
 mod finding;
 mod gap;
 mod memory;
@@ -15,6 +16,7 @@ use std::collections::{BTreeMap, HashMap};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+pub(super) use self::audit::{Outgrows, RunningServer, SavedAudit, SavedRisk};
 pub(crate) use self::finding::introduce_fix;
 pub use self::finding::{Inner, SavedEdit, SavedFinding, SavedFix, SavedRelated};
 pub(crate) use self::gap::BASELINE;
@@ -67,6 +69,9 @@ pub struct SavedReport {
     /// The amounts that fixes add to the memory requests of namespaces: at the next rollouts, or when the manifests are created.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) namespaces: Option<Vec<SavedNamespace>>,
+    /// For an audit, the risks, the incidents and the next steps.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) audit: Option<SavedAudit>,
     /// For a cluster, the memory of its nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) nodes: Option<NodeMemory>,
@@ -170,6 +175,7 @@ impl SavedReport {
             repairs: report.repairs.clone(),
             namespaces: (is_of_cluster || !report.namespaces.is_empty())
                 .then(|| report.namespaces.iter().map(SavedNamespace::new).collect()),
+            audit: SavedAudit::new(report),
             nodes: report.nodes,
             adoptable: report.adoptable.iter().map(|(workload, rules)| SavedAdoptable::new(workload, rules)).collect(),
             lowered_requests: report.lowered.iter().cloned().collect(),
@@ -204,6 +210,7 @@ impl SavedReport {
             rollouts: None,
             repairs: Vec::new(),
             namespaces: None,
+            audit: None,
             nodes: None,
             adoptable: Vec::new(),
             lowered_requests: Vec::new(),

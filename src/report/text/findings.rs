@@ -6,19 +6,18 @@ use std::io;
 use anstyle::{AnsiColor, Style};
 
 use super::place;
+use super::rollouts::Naming;
 use crate::engine::{ReportedFinding, group_findings};
 use crate::kubernetes::printable;
 use crate::policy::{Action, RulesetSource};
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page, counted, fill};
 use crate::report::saved::{describe_unread_redis, introduce_fix};
-use crate::report::{Headroom, LocatedFinding, NewerAction, Report, ReportedWorkload};
+use crate::report::{LocatedFinding, NewerAction, Report, ReportedWorkload};
 use crate::rules::{Applicability, Finding, Severity};
 
 /// The indentation of what belongs to a finding: that of its rule id.
 const INDENT: usize = 10;
-/// Workloads that are named at the end: the findings above hold all.
-const MAX_NAMED: usize = 10;
 
 /// A report whose text may fold minor findings into a count.
 pub(crate) struct ReportText<'a> {
@@ -40,6 +39,12 @@ impl ToText for Report {
 
 impl Report {
     fn write_findings(&self, page: &mut Page<'_>, is_folded: bool) -> io::Result<()> {
+        page.incidents(self, is_folded)?;
+        if is_folded && self.is_of_fleet() {
+            return self.write_fleet(page);
+        }
+        // A finding that was asked for is not minor.
+        let is_folded = is_folded && self.chosen_rules().is_empty();
         let mut folded: BTreeMap<&str, usize> = BTreeMap::new();
         for reported in &self.workloads {
             let shown = reported.findings.iter().filter(|found| found.counts() && !found.is_unknown());
@@ -65,9 +70,23 @@ impl Report {
             found.judged.suppressed_by.as_deref().is_some_and(|by| !(is_folded && by == "baseline"))
         })?;
         page.repairs(&self.repairs)?;
-        page.rollouts(self)?;
+        page.rollouts(self, Naming::All)?;
         page.deaths(self)?;
-        page.summary(self)
+        page.summary(self)?;
+        page.next_steps(self)
+    }
+
+    /// Writes an audit with one line for each workload.
+    fn write_fleet(&self, page: &mut Page<'_>) -> io::Result<()> {
+        page.fleet(self)?;
+        for found in &self.exceptions {
+            page.title(&found.judged.finding.at.object, None)?;
+            page.finding(found, self)?;
+        }
+        page.repairs(&self.repairs)?;
+        page.rollouts(self, Naming::Denied)?;
+        page.summary(self)?;
+        page.next_steps(self)
     }
 }
 
@@ -81,7 +100,8 @@ impl Page<'_> {
         let strong = if action == Action::Deny { BOLD } else { DIM };
         let start = format!("  {style}{severity:<6}{style:#}  {BOLD}{}{BOLD:#}", finding.rule);
         let newer = report.newer_action(found).map(describe_newer_action).unwrap_or_default();
-        let end = format!("{strong}webhook: {}{newer}{strong:#}", describe_action(action));
+        let when = if action == Action::Mutate && report.is_left_at_rollout(finding) { " on create" } else { "" };
+        let end = format!("{strong}webhook: {}{when}{newer}{strong:#}", describe_action(action));
         let heading = format!("{start}  {DIM}{spot}{DIM:#}  {end}");
         if self.fits(&heading) {
             writeln!(self.out, "{heading}")?;
@@ -117,28 +137,6 @@ impl Page<'_> {
         )?;
         let rules: Vec<String> = counts.iter().map(|(rule, count)| format!("{rule} ({count})")).collect();
         self.wrapped(&rules.join(", "), 2)?;
-        writeln!(self.out)
-    }
-
-    /// Which Redis of a cluster will be killed, the first of them by name.
-    fn deaths(&mut self, report: &Report) -> io::Result<()> {
-        if report.rollouts.is_empty() {
-            return Ok(()); // Manifests, of which nothing runs.
-        }
-        let mut deadly =
-            report.workloads.iter().filter(|reported| reported.headroom().is_some_and(Headroom::is_deadly));
-        let named: Vec<&ReportedWorkload> = deadly.by_ref().take(MAX_NAMED).collect();
-        if named.is_empty() {
-            return Ok(());
-        }
-        writeln!(self.out, "{BOLD}Will be OOMKilled as their data grows{BOLD:#}")?;
-        for reported in named {
-            writeln!(self.out, "  {}", printable(&reported.workload.title()))?;
-        }
-        let others = deadly.count();
-        if others > 0 {
-            writeln!(self.out, "  and {others} more")?;
-        }
         writeln!(self.out)
     }
 
@@ -192,7 +190,7 @@ impl Page<'_> {
             }
         }
         let is_all_seen = report.unknown() == 0 && report.passed_over == 0 && report.unreadable.is_empty();
-        if parts.is_empty() && !report.workloads.is_empty() && is_all_seen {
+        if parts.is_empty() && !report.workloads.is_empty() && is_all_seen && !report.has_more_than_findings() {
             parts.push("nothing wrong".to_owned());
         }
         let others = [

@@ -12,7 +12,13 @@ impl ToText for Impact {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
         let Change { old, new } = &self.policies;
         let workloads = counted(self.workloads.len(), "Redis workload");
-        writeln!(page.out, "{new} instead of {old}: {workloads} in {}", counted(self.objects, "object"))?;
+        let namespace = self.scope.as_ref().map(|scope| scope.namespace.as_deref().map(printable));
+        let scope = match &namespace {
+            Some(Some(name)) => format!(" of namespace {name}"),
+            Some(None) => " of all namespaces".to_owned(),
+            None => String::new(),
+        };
+        writeln!(page.out, "{new} instead of {old}: {workloads} in {}{scope}", counted(self.objects, "object"))?;
         let mut unchanged = 0;
         for workload in &self.workloads {
             let lines = WorkloadLines::new(workload);
@@ -27,7 +33,11 @@ impl ToText for Impact {
             writeln!(page.out, "\n{}: as before", counted(unchanged, "workload"))?;
         }
         write_memory(page, &self.namespaces)?;
-        write_summary(page, &Summary::count(&self.workloads))
+        write_summary(page, &Summary::count(&self.workloads))?;
+        match namespace.flatten() {
+            Some(name) => writeln!(page.out, "Only namespace {name} was read; `-A` reads all."),
+            None => Ok(()),
+        }
     }
 }
 

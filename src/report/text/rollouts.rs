@@ -10,21 +10,32 @@ use crate::policy::Action;
 use crate::report::Report;
 use crate::report::page::{BOLD, Page, counted};
 use crate::report::rollout::LOWERED;
+use crate::report::triage::adds_maxmemory;
 use crate::rules::maxmemory::size;
 
 /// The most workloads that one line names.
 const MAX_NAMED: usize = 5;
 
+/// The workloads that get a line of their own. The others are counted.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Naming {
+    /// All that would notice.
+    All,
+    /// Those whose rollout is denied, or whose Pods lose memory or fit no node.
+    Denied,
+}
+
 impl Page<'_> {
     /// Writes them with what they add to the memory requests of namespaces and nodes; nothing where there are none to speak of.
-    pub(super) fn rollouts(&mut self, report: &Report) -> io::Result<()> {
+    pub(super) fn rollouts(&mut self, report: &Report, naming: Naming) -> io::Result<()> {
         let Report { rollouts, namespaces, nodes, .. } = report;
-        if rollouts.is_empty() {
+        if rollouts.is_empty() || !report.chosen_rules().is_empty() {
             return Ok(());
         }
         writeln!(self.out, "{BOLD}If the policies are enforced, at the next rollout of{BOLD:#}")?;
         let refused = find_refused(report);
         let mut unchanged = 0;
+        let mut alike: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for rollout in rollouts.iter().filter(|rollout| !report.excluded.contains_key(&rollout.workload.namespace)) {
             let name = printable(&rollout.workload.to_string());
             let rules = if rollout.denied.is_empty() { &rollout.patched } else { &rollout.denied };
@@ -32,11 +43,19 @@ impl Page<'_> {
             if rules.is_empty() && !is_lowered {
                 match refused.get(&rollout.workload) {
                     Some(rules) => {
-                        let rules = rules.join(", ");
-                        writeln!(self.out, "  {name}: nothing changes, but if recreated it is denied by {rules}")?;
+                        let fate = format!("nothing changes, but if recreated it is denied by {}", rules.join(", "));
+                        if naming == Naming::All {
+                            writeln!(self.out, "  {name}: {fate}")?;
+                        } else {
+                            alike.entry(fate).or_default().push(name);
+                        }
                     }
                     None => unchanged += 1,
                 }
+                continue;
+            }
+            if naming == Naming::Denied && rollout.denied.is_empty() && !is_lowered && rollout.exceeds_nodes.is_none() {
+                alike.entry(format!("patched by {}", rules.join(", "))).or_default().push(name);
                 continue;
             }
             if rules.is_empty() {
@@ -50,6 +69,12 @@ impl Page<'_> {
             if let Some(bytes) = rollout.exceeds_nodes {
                 let bytes = size::rounded_up(bytes);
                 writeln!(self.out, "    its Pods will wait for a larger node: each asks for {bytes} then")?;
+            }
+        }
+        for (fate, names) in alike {
+            match names.as_slice() {
+                [name] => writeln!(self.out, "  {name}: {fate}")?,
+                _ => writeln!(self.out, "  {}: {fate}", counted(names.len(), "workload"))?,
             }
         }
         if unchanged > 0 {
@@ -70,8 +95,9 @@ impl Page<'_> {
     /// Counts the workloads that a rollout leaves without maxmemory, and advises the annotation where it would help.
     fn without_maxmemory(&mut self, report: &Report) -> io::Result<()> {
         let without = report.rollouts.iter().filter(|rollout| rollout.stays_without_maxmemory);
-        let (adoptable, others): (Vec<_>, Vec<_>) =
-            without.partition(|rollout| report.adoptable.contains_key(&rollout.workload));
+        let (adoptable, others): (Vec<_>, Vec<_>) = without.partition(|rollout| {
+            report.adoptable.get(&rollout.workload).into_iter().flatten().any(|rule| adds_maxmemory(rule))
+        });
         if !adoptable.is_empty() {
             let what = format!(
                 "{} without maxmemory, which existing data may not fit into: the annotation `plimsoll.dev/adopt` or \
@@ -113,6 +139,10 @@ fn describe_nodes(nodes: NodeMemory, added: i64) -> String {
     let (has, asked) = (rounded_down(nodes.allocatable), size::rounded_up(nodes.requested));
     let left = nodes.left_after(added);
     let then = match u64::try_from(left) {
+        Err(_) if nodes.left_after(0) < 0 => {
+            let missing = format!("{} are missing already", size::rounded_up(nodes.left_after(0).unsigned_abs()));
+            if added == 0 { missing } else { format!("{missing}, and {} then", size::rounded_up(left.unsigned_abs())) }
+        }
         Ok(left) => format!("{} will be left", rounded_down(left)),
         Err(_) => format!("{} will be missing", size::rounded_up(left.unsigned_abs())),
     };

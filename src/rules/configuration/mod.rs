@@ -6,12 +6,13 @@ mod rename_hides_aof_command;
 mod sentinel_config_read_only;
 mod server_leaves_container;
 
+use super::harm::Harm;
 use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::with_scene::<server_leaves_container::ServerLeavesContainer>(),
-    Entry::with_scene::<sentinel_config_read_only::SentinelConfigReadOnly>(),
+    Entry::with_scene::<server_leaves_container::ServerLeavesContainer>().leads_to(Harm::FailedStart),
+    Entry::with_scene::<sentinel_config_read_only::SentinelConfigReadOnly>().leads_to(Harm::FailedStart),
     Entry::with_scene::<config_file_not_read::ConfigFileNotRead>(),
     Entry::with_scene::<image_cannot_read_data::ImageCannotReadData>(),
     Entry::with_scene::<rename_hides_aof_command::RenameHidesAofCommand>(),

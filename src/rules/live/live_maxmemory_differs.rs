@@ -6,6 +6,7 @@ use crate::rules::finding::{Finding, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{Wrong, check_running, config_set, current_limit, outgrows_limit};
+use crate::rules::maxmemory::existing::Existing;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::{Rule, rule};
@@ -83,6 +84,13 @@ fn check_server(context: &Context, workload: &Workload, server: &LiveServer) -> 
         (None, Some(_)) => report_unfitting(server, runs, fitting),
         (None, None) => return (runs == 0).then(report_unbounded),
     };
+    let is_adopted = context.derivation.existing == Existing::AtRollout && declared == Some(0);
+    if is_adopted && outgrown.is_none() && fitting.is_some_and(|fitting| runs <= fitting) {
+        wrong.fix = format!(
+            "roll it out through the webhook, or add `{MAXMEMORY} {}` to the configuration; until then a restart loses it",
+            size::directive(runs)
+        );
+    }
     if let Some(limit) = outgrown {
         wrong.severity = Severity::High;
         wrong.message =

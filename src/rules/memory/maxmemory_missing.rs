@@ -5,6 +5,7 @@ use crate::rules::context::Context;
 use crate::rules::directive::DirectiveValue;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
+use crate::rules::live_check::measure_limit;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::{Rule, rule};
@@ -96,6 +97,16 @@ fn derive(context: &Context, workload: &Workload, server: &Container) -> Fix {
             || context.derivation.example(),
             |request| context.derivation.example_for(request.bytes, &request.text),
         );
+        let example = match measure_limit(context, workload, &server.name) {
+            Some(needed) if request.is_none_or(|request| request.bytes < needed.bytes) => {
+                format!(
+                    "{}, and {}",
+                    needed.reason,
+                    context.derivation.example_for(needed.bytes, &size::quantity(needed.bytes))
+                )
+            }
+            _ => example,
+        };
         return Fix::display(&format!("{}: {example}", first_step(workload, server)));
     };
     let Some(bytes) = context.maxmemory_for(workload, server, limit) else {

@@ -10,6 +10,7 @@ use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
+use crate::rules::live_check::measure_limit;
 use crate::rules::maxmemory::size;
 use crate::rules::parameters::QuantityParam;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
@@ -64,7 +65,7 @@ rule! {
     /// may already live above its request and would be killed by its first limit. The fix is manual where maxmemory is
     /// unknown, where the request is below 32 MiB, and in a Pod that has a memory request of its own, which the
     /// containers' requests must
-    /// not exceed.
+    /// not exceed. With `audit --live`, the limit of a server without maxmemory also holds its data and a quarter more.
     ///
     /// ## Sources
     /// Kubernetes, "Resource Management for Pods and Containers". Of 98 public manifests, 58% had no limit.
@@ -120,8 +121,13 @@ impl MemoryLimitMissing {
         let maxmemory = maxmemory.and_then(|maxmemory| maxmemory.value()).map_or(0, |setting| setting.value);
         let needed = if maxmemory > 0 { context.derivation.limit_for(maxmemory) } else { 0 };
         let needs = format!("maxmemory {} needs {}", size::as_written(server, maxmemory), size::quantity(needed));
+        let (needed, needs) = match measure_limit(context, workload, &server.name) {
+            // A maxmemory bounds the data, so it says more than their size now.
+            Some(measured) if maxmemory == 0 => (measured.bytes, measured.reason),
+            _ => (needed, needs),
+        };
         let Some((bytes, text)) = self.number(server).filter(|_| needed < ABSURD) else {
-            return Fix::display(&match maxmemory {
+            return Fix::display(&match needed {
                 0 => format!(
                     "first set {resources}.limits.memory to what the data set needs and a third more: {}",
                     context.derivation.example()

@@ -16,26 +16,38 @@ pub(crate) mod memory_request_below_limit;
 pub(crate) mod memory_request_missing;
 pub(crate) mod replica_smaller_than_master;
 
+use super::harm::Harm;
 use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
     Entry::new::<memory_quantity_invalid::MemoryQuantityInvalid>().with_values(memory_quantity_invalid::in_values),
-    Entry::new::<memory_limit_missing::MemoryLimitMissing>().with_values(memory_limit_missing::in_values),
+    Entry::new::<memory_limit_missing::MemoryLimitMissing>()
+        .leads_to(Harm::OomKill)
+        .with_values(memory_limit_missing::in_values),
     Entry::new::<memory_request_missing::MemoryRequestMissing>().with_values(memory_request_missing::in_values),
     Entry::new::<memory_request_below_limit::MemoryRequestBelowLimit>()
         .with_values(memory_request_below_limit::in_values),
-    Entry::new::<maxmemory_missing::MaxmemoryMissing>().with_values(maxmemory_missing::in_values),
+    Entry::new::<maxmemory_missing::MaxmemoryMissing>()
+        .leads_to(Harm::OomKill)
+        .with_values(maxmemory_missing::in_values),
     Entry::new::<maxmemory_policy_missing::MaxmemoryPolicyMissing>().with_values(maxmemory_policy_missing::in_values),
-    Entry::new::<maxmemory_above_ratio::MaxmemoryAboveRatio>().with_values(maxmemory_above_ratio::in_values),
+    Entry::new::<maxmemory_above_ratio::MaxmemoryAboveRatio>()
+        .leads_to(Harm::OomKill)
+        .with_values(maxmemory_above_ratio::in_values),
     Entry::new::<maxmemory_fixed_while_limit_changes::MaxmemoryFixedWhileLimitChanges>()
         .with_values(maxmemory_fixed_while_limit_changes::in_values),
     Entry::with_scene::<memory_limit_below_data::MemoryLimitBelowData>(),
-    Entry::new::<config_not_accepted::ConfigNotAccepted>().with_values(config_not_accepted::in_values),
+    Entry::new::<config_not_accepted::ConfigNotAccepted>()
+        .leads_to(Harm::FailedStart)
+        .with_values(config_not_accepted::in_values),
     Entry::with_scene::<maxmemory_far_below_limit::MaxmemoryFarBelowLimit>(),
     Entry::with_scene::<maxmemory_policy_unfit::MaxmemoryPolicyUnfit>().with_values(maxmemory_policy_unfit::in_values),
-    Entry::with_scene::<fork_headroom_thin::ForkHeadroomThin>().with_values(fork_headroom_thin::in_values),
-    Entry::with_scene::<autoscaler_fights_memory::AutoscalerFightsMemory>(),
+    Entry::with_scene::<fork_headroom_thin::ForkHeadroomThin>()
+        .leads_to(Harm::OomKill)
+        .with_values(fork_headroom_thin::in_values),
+    Entry::with_scene::<autoscaler_fights_memory::AutoscalerFightsMemory>().leads_to(Harm::OomKill),
     Entry::with_scene::<replica_smaller_than_master::ReplicaSmallerThanMaster>()
+        .leads_to(Harm::OomKill)
         .with_values(replica_smaller_than_master::in_values),
 ];

@@ -13,6 +13,7 @@ mod service_mixes_roles;
 mod tls_off;
 mod unreachable_by_clients;
 
+use super::harm::Harm;
 use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
@@ -27,7 +28,7 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<cluster_not_reachable_by_pod::ClusterNotReachableByPod>(),
     Entry::with_scene::<cluster_bus_port_blocked::ClusterBusPortBlocked>(),
     Entry::with_scene::<mesh_breaks_sentinel::MeshBreaksSentinel>(),
-    Entry::with_scene::<exposed_outside::ExposedOutside>(),
+    Entry::with_scene::<exposed_outside::ExposedOutside>().leads_to(Harm::Intrusion),
     Entry::with_scene::<network_policy_missing::NetworkPolicyMissing>(),
     Entry::with_scene::<tls_off::TlsOff>(),
 ];

@@ -7,6 +7,7 @@ mod image_known_rce;
 mod image_tag_mutable;
 mod password_in_plain_text;
 
+use super::harm::Harm;
 use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
@@ -15,6 +16,6 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<password_in_plain_text::PasswordInPlainText>(),
     Entry::new::<dangerous_commands_open::DangerousCommandsOpen>(),
     Entry::new::<image_tag_mutable::ImageTagMutable>(),
-    Entry::with_scene::<image_gone::ImageGone>().with_values(image_gone::in_values),
+    Entry::with_scene::<image_gone::ImageGone>().leads_to(Harm::FailedPull).with_values(image_gone::in_values),
     Entry::with_scene::<image_known_rce::ImageKnownRce>(),
 ];

@@ -12,6 +12,7 @@ pub(crate) mod storage_ephemeral;
 mod volume_not_ssd;
 pub(crate) mod volume_too_small;
 
+use super::harm::Harm;
 use super::registry::Entry;
 use crate::operators::Feature;
 
@@ -22,13 +23,13 @@ pub(crate) const RULES: &[Entry] = &[
         .fixed_by(Feature::Claim),
     Entry::new::<dir_off_volume::DirOffVolume>(),
     Entry::new::<volume_too_small::VolumeTooSmall>().with_values(volume_too_small::in_values),
-    Entry::new::<save_cannot_write::SaveCannotWrite>(),
+    Entry::new::<save_cannot_write::SaveCannotWrite>().leads_to(Harm::FailedStart),
     Entry::with_scene::<volume_not_ssd::VolumeNotSsd>(),
     Entry::with_scene::<backup_missing::BackupMissing>(),
     Entry::with_scene::<empty_master_wipes_replicas::EmptyMasterWipesReplicas>()
         .with_values(empty_master_wipes_replicas::in_values),
     Entry::with_scene::<persistence_off::PersistenceOff>().with_values(persistence_off::in_values),
-    Entry::new::<data_on_memory_volume::DataOnMemoryVolume>(),
+    Entry::new::<data_on_memory_volume::DataOnMemoryVolume>().leads_to(Harm::OomKill),
     Entry::with_scene::<aof_never_rewritten::AofNeverRewritten>().with_values(aof_never_rewritten::in_values),
     Entry::with_scene::<aof_enabled_over_rdb::AofEnabledOverRdb>(),
 ];

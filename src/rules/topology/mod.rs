@@ -21,6 +21,7 @@ pub(crate) mod servers_split_data;
 mod spread_missing;
 pub(crate) mod too_few_sentinels;
 
+use super::harm::Harm;
 use super::registry::Entry;
 use crate::operators::Feature;
 
@@ -31,7 +32,9 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::new::<pdb_missing::PdbMissing>().with_values(pdb_missing::in_values).fixed_by(Feature::DisruptionBudget),
     Entry::new::<deployment_shares_claim::DeploymentSharesClaim>().with_values(deployment_shares_claim::in_values),
     Entry::new::<servers_share_claim::ServersShareClaim>(),
-    Entry::with_scene::<spread_missing::SpreadMissing>().with_values(spread_missing::in_values),
+    Entry::with_scene::<spread_missing::SpreadMissing>()
+        .leads_to(Harm::NodeLoss)
+        .with_values(spread_missing::in_values),
     Entry::with_scene::<pdb_allows_quorum_loss::PdbAllowsQuorumLoss>(),
     Entry::with_scene::<pdb_blocks_drain::PdbBlocksDrain>(),
     Entry::with_scene::<cluster_too_small::ClusterTooSmall>().with_values(cluster_too_small::in_values),

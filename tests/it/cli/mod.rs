@@ -35,6 +35,7 @@ mod settings;
 mod shell;
 mod size;
 mod suppressions;
+mod triage;
 mod trial;
 mod unread;
 mod untrusted;

@@ -38,6 +38,7 @@ mod releases;
 mod repairs;
 mod self_test;
 mod takeover;
+mod triage;
 mod updates;
 mod valid;
 mod ways_back;

@@ -2,6 +2,7 @@
 //! hang or lie. Through port-forwards it is tried on a real node (`tests/it/node/running.rs`).
 
 mod access;
+mod advice;
 mod credentials;
 mod hostile;
 mod memory;

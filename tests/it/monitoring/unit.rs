@@ -29,7 +29,7 @@ fn cases() -> Vec<Case> {
 
 /// Adds the labels of a scraped Pod to a series of the exporter.
 fn with_target(series: &str) -> String {
-    if series.starts_with("kube") || series.contains("instance=") {
+    if series.starts_with("kube") || series.starts_with("container_") || series.contains("instance=") {
         return series.to_owned();
     }
     let (name, labels) = series.split_once('{').unwrap_or((series, "}"));

@@ -9,6 +9,7 @@ mod guard;
 #[cfg(target_os = "linux")]
 mod hostile;
 mod in_cluster;
+mod incidents;
 mod installation;
 mod lives;
 mod overlay;

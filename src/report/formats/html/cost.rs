@@ -54,7 +54,7 @@ fn render_group(outlook: Outlook, rules: &RuleCounts) -> Markup {
                 Outlook::FixedAtRollout => { (outlook.words()) "." }
                 Outlook::FixedIfAdopted => {
                     "fixed only in workloads that you annotate " code { "plimsoll.dev/adopt=true" }
-                    ", since existing data may not fit."
+                    ", since existing data may not fit, or a larger request no node."
                 }
                 Outlook::DeniesRollout => { "the next rollout is denied until you fix them." }
                 Outlook::Stays => { "for you to fix." }
@@ -149,7 +149,9 @@ fn render_nodes(report: &SavedReport) -> Markup {
     html! {
         p {
             "The schedulable nodes have " (amount(nodes.allocatable)) " of memory, of which " (amount(nodes.requested))
-            " is requested now. After these rollouts "
+            " is requested now"
+            @if nodes.left_after(0) < 0 { ", so " (amount(nodes.left_after(0).unsigned_abs())) " is missing already" }
+            ". After these rollouts "
             @if left < 0 { strong { (amount(left.unsigned_abs())) " will be missing" } }
             @else { (amount(left.unsigned_abs())) " will be left" }
             "."

@@ -2,6 +2,7 @@
 //! on a phone. Names are text wherever they appear (`maud` escapes them), and the page runs no script but its own.
 
 mod amount;
+mod audit;
 mod cost;
 mod memory;
 mod overview;
@@ -46,7 +47,7 @@ fn render_page(report: &SavedReport, forecast: &Forecast, points: &[TrendPoint])
                 meta http-equiv="Content-Security-Policy" content=(build_content_security_policy());
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta name="color-scheme" content="light dark";
-                title { "Redis on Kubernetes: " (overview::headline(report, &rows)) }
+                title { "Redis on " (audit::name_cluster(report).unwrap_or("Kubernetes")) ": " (overview::headline(report, &rows)) }
                 style { (PreEscaped(STYLE)) }
             }
             body {
@@ -57,6 +58,7 @@ fn render_page(report: &SavedReport, forecast: &Forecast, points: &[TrendPoint])
                 main {
                     (overview::overview(report, &rows))
                     (render_table(&rows, forecast))
+                    (audit::render_steps(report))
                     (cost::cost(report, &rows, forecast))
                     (trend::trend(points))
                     (workload::render_others(&others, forecast))
@@ -82,6 +84,7 @@ fn build_content_security_policy() -> String {
 fn render_about(report: &SavedReport) -> Markup {
     let summary = &report.summary;
     html! {
+        (audit::render_scope(report))
         time datetime=(report.time) { (format_time(report.time, "%-d %B %Y, %H:%M UTC")) }
         " · " (counted(summary.workloads, "workload")) " among " (counted(summary.objects, "object"))
         @if summary.unreadable > 0 { " · " a href="#unread" { strong { (counted(summary.unreadable, "input")) " could not be read" } } }

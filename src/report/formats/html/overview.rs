@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 
+use super::audit::{describe_urgent, render_step_link};
 use super::row::Row;
 use crate::report::page::counted;
 use crate::report::saved::{Headroom, SavedReport, describe_unread_redis};
@@ -12,6 +13,9 @@ pub(super) fn headline(report: &SavedReport, rows: &[Row]) -> String {
         return format!("Incomplete: {why}");
     }
     let of = counted(rows.len(), "workload");
+    if let Some(urgent) = describe_urgent(report, &of) {
+        return urgent;
+    }
     let (tight, unknown) = (count_rows(rows, is_tight), count_rows(rows, |headroom| headroom == Headroom::Unknown));
     // The recommended maxmemory leaves no room for the whole buffer of a replica, so that is no cause for alarm.
     let slow_replicas = rows.iter().filter(|row| row.lacks_only_replica_buffer()).count();
@@ -36,7 +40,7 @@ fn is_tight(headroom: Headroom) -> bool {
 }
 
 fn count_rows(rows: &[Row], is_so: fn(Headroom) -> bool) -> usize {
-    rows.iter().filter(|row| row.headroom.is_some_and(is_so)).count()
+    rows.iter().filter(|row| row.counted_headroom().is_some_and(is_so)).count()
 }
 
 pub(super) fn overview(report: &SavedReport, rows: &[Row]) -> Markup {
@@ -68,7 +72,7 @@ pub(super) fn overview(report: &SavedReport, rows: &[Row]) -> Markup {
                 @if info > 0 { ", " (info) " info" }
                 @if summary.suppressed > 0 { ", " (summary.suppressed) " suppressed" }
                 @if summary.unknown > 0 { ", " (summary.unknown) " undetermined" }
-                "."
+                "." (render_step_link(report))
                 @if counts.high + counts.medium + counts.low + info > 0 { " " a href="#cost" { "What it takes to fix them" } }
             }
         }

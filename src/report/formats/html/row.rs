@@ -4,12 +4,14 @@ use std::cmp::Reverse;
 
 use maud::{Markup, html};
 
+use super::audit::{AuditIndex, Audited};
 use super::memory::{bar, figures, holds_snapshot, load, verdict};
 use crate::policy::Action;
 use crate::report::forecast::{Forecast, Outlook};
 use crate::report::saved::{
-    BySeverity, Headroom, SavedFinding, SavedReport, SavedServer, SavedWorkload, WorkloadFindings,
+    BySeverity, Headroom, Outgrows, SavedFinding, SavedReport, SavedServer, SavedWorkload, WorkloadFindings,
 };
+use crate::workload::FactName;
 
 /// A workload with everything reported about it.
 pub(super) struct Row<'a> {
@@ -20,20 +22,28 @@ pub(super) struct Row<'a> {
     server: Option<&'a SavedServer>,
     /// Without suppressed findings and unknown facts.
     counts: BySeverity,
+    /// `None` unless the report is an audit's.
+    pub(super) audited: Option<Audited<'a>>,
 }
 
 /// Returns the rows, worst first, and the findings that belong to no workload.
 pub(super) fn build_rows(report: &SavedReport) -> (Vec<Row<'_>>, Vec<&SavedFinding>) {
     let (workloads, others) = report.by_workload();
+    let audit = AuditIndex::new(report);
     let mut rows = Vec::with_capacity(workloads.len());
     for WorkloadFindings { workload, findings } in workloads {
-        let headroom = workload.headroom();
+        let headroom =
+            workload.headroom().or_else(|| has_unknown_role(workload, &findings).then_some(Headroom::Unknown));
+        let audited = audit.find(workload);
         let server = workload.servers.iter().min_by_key(|server| (server.headroom(), Reverse(load(server))));
         let mut counts = BySeverity::default();
         for finding in findings.iter().filter(|finding| finding.counts() && !finding.is_unknown()) {
             counts.add(finding.severity);
         }
-        rows.push(Row { workload, findings, headroom, server: server.filter(|_| headroom.is_some()), counts });
+        rows.push(Row { workload, findings, headroom, server: server.filter(|_| headroom.is_some()), counts, audited });
+    }
+    if report.audit.is_some() {
+        return (rows, others); // An audit has ordered them by risk.
     }
     rows.sort_by_key(|row| {
         let excess = row.server.map(load).filter(|_| row.headroom != Some(Headroom::Enough));
@@ -42,13 +52,19 @@ pub(super) fn build_rows(report: &SavedReport) -> (Vec<Row<'_>>, Vec<&SavedFindi
     (rows, others)
 }
 
+/// Returns true if a workload runs a container that may be a server.
+fn has_unknown_role(workload: &SavedWorkload, findings: &[&SavedFinding]) -> bool {
+    let is_role = |subject: &str| subject.rsplit('/').next() == Some(FactName::Role.field());
+    workload.replicas != Some(0) && findings.iter().any(|finding| finding.is_unknown() && is_role(&finding.subject))
+}
+
 /// Renders the headings of the columns.
 pub(super) fn render_headings(forecast: &Forecast) -> Markup {
     html! {
         div.columns {
             span.name { "Workload" }
             span.memory { "Memory when full" }
-            span.state { "Memory risk" }
+            span.state { @if forecast.is_of_cluster() { "Risk" } @else { "Memory risk" } }
             span.counts { "Findings" }
             span.next { @if forecast.is_of_cluster() { "Next rollout" } @else { "At creation" } }
         }
@@ -59,6 +75,16 @@ impl Row<'_> {
     /// Returns true if only the buffer of a replica takes its peak above the limit.
     pub(super) fn lacks_only_replica_buffer(&self) -> bool {
         self.headroom == Some(Headroom::Tight) && self.server.is_some_and(holds_snapshot)
+    }
+
+    /// Returns the headroom by which the overview counts it. An audit knows more than the template.
+    pub(super) fn counted_headroom(&self) -> Option<Headroom> {
+        match self.audited.as_ref().map(|audited| audited.risk.outgrows_memory) {
+            _ if self.audited.as_ref().is_some_and(Audited::is_oom_killed) => Some(Headroom::Unbounded),
+            Some(Outgrows::Now) => Some(Headroom::Unbounded),
+            Some(Outgrows::AfterRestart) => Some(Headroom::Tight),
+            _ => self.headroom,
+        }
     }
 
     pub(super) fn render(&self, forecast: &Forecast, shows_file: bool) -> Markup {
@@ -79,11 +105,20 @@ impl Row<'_> {
     }
 
     fn render_state(&self) -> Markup {
+        if let Some(state) = self.audited.as_ref().and_then(Audited::render_state) {
+            return state;
+        }
         let Some(server) = self.server else {
-            return html! { span.headroom.unknown { @if self.headroom.is_some() { "Unknown" } @else { "Runs no server" } } };
+            let state = match self.headroom {
+                Some(_) => "Unknown",
+                None if self.workload.replicas == Some(0) => "Scaled to 0",
+                None => "Runs no server",
+            };
+            return html! { span.headroom.unknown { (state) } };
         };
         let class = match server.headroom() {
             Headroom::Unbounded | Headroom::Overfull => "deadly",
+            _ if self.counted_headroom() == Some(Headroom::Unbounded) => "deadly",
             Headroom::Tight | Headroom::NoLimit => "tight",
             Headroom::Unknown => "unknown",
             Headroom::Enough => "enough",

@@ -16,6 +16,7 @@ pub(super) fn render_details(row: &Row, forecast: &Forecast) -> Markup {
     html! {
         div.story {
             p.facts { (render_facts(workload)) }
+            @if let Some(audited) = &row.audited { (audited.render_details()) }
             @if row.headroom.is_some() {
                 @for server in &workload.servers { (render_server(server, workload.servers.len() > 1)) }
             }

@@ -1,0 +1,245 @@
+//! Finds in the states of Pods what has happened to each workload.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashSet};
+
+use jiff::Timestamp;
+use serde_json::Value;
+
+use super::pods::{Exit, PodState, Pods, TroubledContainer};
+use crate::engine::Standing;
+use crate::kubernetes::{ObjectRef, field, referencing_rollout};
+use crate::manifests::ManifestWorkload;
+use crate::report::{Adoption, History, Incident, IncidentKind, counted};
+use crate::rules::{ADOPT, Harm, Measurement, is_unbounded};
+use crate::workload::{Container, Role, Workload};
+
+/// A kill within so many seconds counts as happening now.
+const RECENT_SECONDS: i64 = 24 * 60 * 60;
+/// The kubelet's back-off starts over after a run of so many seconds.
+const LOOP_SECONDS: i64 = 10 * 60;
+/// The restarts from which short runs count as a loop, also while the container runs.
+const LOOP_RESTARTS: u64 = 3;
+const SIGKILL: i64 = 137;
+const SIGTERM: i64 = 143;
+
+/// Returns the history of each workload. `now` is when the Pods were read, if that is known.
+pub(crate) fn read_histories(workloads: &[ManifestWorkload], pods: &Pods, now: Option<Timestamp>) -> Vec<History> {
+    let shrunk = workloads.iter().filter(|workload| workload.standing == Standing::Shrunk);
+    let shrunk: HashSet<&ObjectRef> = shrunk.map(|workload| &workload.workload.object).collect();
+    let mut histories = Vec::with_capacity(workloads.len());
+    for workload in workloads {
+        let name = &workload.workload.object;
+        let mut own = pods.of(name);
+        if let Some(rollout) = referencing_rollout(workload.object(), workload.inventory()) {
+            own.extend(pods.of(&ObjectRef::of(rollout)));
+        }
+        // A Pod with findings of its own has its own incidents.
+        let unreported = own.iter().copied().filter(|pod| pod.name == *name || !shrunk.contains(&pod.name));
+        let mut incidents = find_exits(workload, unreported, now);
+        own.retain(|pod| pod.is_active);
+        incidents.extend(find_older_revision(workload, pods, &own));
+        incidents.extend(find_sentinels_on_one_node(workload, &own));
+        histories.push(History { incidents, adoption: read_adoption(workload.resource(), &own) });
+    }
+    histories
+}
+
+fn read_adoption(resource: &Value, pods: &[&PodState]) -> Adoption {
+    if field(resource, "/metadata/annotations", ADOPT) != Some("true") {
+        return Adoption::None;
+    }
+    let Some(measurement) = Measurement::of(resource).filter(|_| !pods.is_empty()) else { return Adoption::Marked };
+    for pod in pods {
+        let was_set = measurement.set.iter().any(|set| set.pod == pod.name.name);
+        if !was_set || pod.started.is_none_or(|started| started > measurement.time) {
+            return Adoption::Marked;
+        }
+    }
+    Adoption::Bounded
+}
+
+fn new_incident(workload: &ManifestWorkload, kind: IncidentKind, message: String) -> Incident {
+    let component = workload.component().map(|_| workload.workload.object.name.clone());
+    Incident::new(workload.name().clone(), component, kind, message)
+}
+
+/// The trouble of one container in one Pod.
+struct Case<'a> {
+    pod: &'a PodState,
+    state: &'a TroubledContainer,
+    is_down: bool,
+}
+
+/// Makes one incident of all Pods in which a container ended in the same way.
+fn find_exits<'a>(
+    workload: &ManifestWorkload,
+    pods: impl Iterator<Item = &'a PodState>,
+    now: Option<Timestamp>,
+) -> Vec<Incident> {
+    let mut alike: BTreeMap<(IncidentKind, &str), Vec<Case>> = BTreeMap::new();
+    for pod in pods {
+        for state in &pod.troubled {
+            let container = workload.workload.containers.iter().find(|container| container.name == state.name);
+            let is_redis = container.is_some_and(|it| it.role.is_redis() || it.role == Role::Unknown);
+            let is_down = is_down(pod, state, now);
+            let kind = classify(state, container);
+            // Any container that is down takes its Pod out of the Service. A single exit may be a restart of the node.
+            if is_down || (is_redis && kind != IncidentKind::Crashed) {
+                alike.entry((kind, &state.name)).or_default().push(Case { pod, state, is_down });
+            }
+        }
+    }
+    let mut incidents = Vec::with_capacity(alike.len());
+    for ((kind, container), mut cases) in alike {
+        cases.sort_by_key(|case| Reverse((case.is_down, case.state.last_exit.and_then(|exit| exit.time))));
+        let Some(worst) = cases.first() else { continue };
+        let last_time = cases.iter().filter_map(|case| case.state.last_exit?.time).max();
+        let restarts = cases.iter().fold(0, |sum: u64, case| sum.saturating_add(case.state.restarts));
+        let mut message = format!("container {container} {}", describe_exit(kind, worst.state));
+        if let Some(time) = last_time.filter(|_| kind != IncidentKind::CannotStart) {
+            message = format!("{message} at {}", time.strftime("%Y-%m-%d %H:%M UTC"));
+        }
+        let mut incident =
+            new_incident(workload, kind, format!("{message}; {}", describe_cases(kind, &cases, restarts)));
+        incident.container = Some(container.to_owned());
+        incident.pods = cases.iter().map(|case| case.pod.name.name.clone()).collect();
+        incident.restarts = restarts;
+        incident.last_time = last_time;
+        incident.is_down = worst.is_down;
+        incident.is_current = worst.is_down || is_within(last_time, now, RECENT_SECONDS);
+        incident.harm = find_harm(kind, worst.state);
+        incidents.push(incident);
+    }
+    incidents.sort_by_key(|incident| Reverse((incident.is_down, incident.is_current)));
+    incidents
+}
+
+/// Returns true if a container can't start, has ended for good, or is in a crash loop.
+fn is_down(pod: &PodState, state: &TroubledContainer, now: Option<Timestamp>) -> bool {
+    let Some(exit) = state.last_exit.filter(|_| !state.is_backing_off && state.stuck.is_none()) else { return true };
+    if !pod.is_active {
+        return exit.code != 0;
+    }
+    let was_short = exit.seconds.is_some_and(|seconds| seconds < LOOP_SECONDS);
+    // A container that crashed while it waited for a peer, and has run since, is well.
+    let may_end_again = exit.seconds.is_some_and(|seconds| is_within(exit.time, now, seconds.saturating_add(60)));
+    was_short && if state.is_running { state.restarts >= LOOP_RESTARTS && may_end_again } else { state.restarts > 0 }
+}
+
+/// Returns true unless `time` is known to be more than so many seconds before `now`.
+fn is_within(time: Option<Timestamp>, now: Option<Timestamp>, seconds: i64) -> bool {
+    time.zip(now).is_none_or(|(time, now)| now.as_second() - time.as_second() <= seconds)
+}
+
+fn classify(state: &TroubledContainer, container: Option<&Container>) -> IncidentKind {
+    match state.last_exit {
+        _ if state.stuck.is_some() => IncidentKind::CannotStart,
+        Some(exit) if exit.is_oom_kill => IncidentKind::OomKilled,
+        Some(exit) if container.is_some_and(|container| may_be_probe_kill(exit, container)) => {
+            IncidentKind::ProbeKilled
+        }
+        _ => IncidentKind::Crashed,
+    }
+}
+
+/// A Pod's status does not name the probe. The kubelet sends SIGTERM, on which Redis exits with 0, and later SIGKILL; and it
+/// does so no sooner than the probe can have failed often enough.
+fn may_be_probe_kill(exit: Exit, container: &Container) -> bool {
+    let mut probes = [&container.probes.liveness, &container.probes.startup].into_iter().flatten();
+    matches!(exit.code, 0 | SIGKILL | SIGTERM)
+        && probes.any(|probe| {
+            let tries = probe.failure_threshold.saturating_sub(1).saturating_mul(probe.period_seconds);
+            // The times are in whole seconds.
+            let soonest = probe.initial_delay_seconds.saturating_add(tries).saturating_sub(1).max(1);
+            exit.seconds.is_none_or(|seconds| seconds >= soonest)
+        })
+}
+
+fn find_harm(kind: IncidentKind, state: &TroubledContainer) -> Option<Harm> {
+    match kind {
+        IncidentKind::OomKilled => Some(Harm::OomKill),
+        IncidentKind::ProbeKilled => Some(Harm::ProbeKill),
+        // The runtime does not notice every OOM kill.
+        IncidentKind::Crashed if state.last_exit.is_some_and(|exit| exit.code == SIGKILL) => Some(Harm::OomKill),
+        IncidentKind::Crashed => Some(Harm::FailedStart),
+        _ => state.stuck.filter(|reason| reason.contains("Image")).map(|_| Harm::FailedPull),
+    }
+}
+
+fn describe_exit(kind: IncidentKind, state: &TroubledContainer) -> String {
+    match (kind, state.last_exit) {
+        (IncidentKind::CannotStart, _) => format!("can't start ({})", state.stuck.unwrap_or_default()),
+        (IncidentKind::OomKilled, _) => "was OOMKilled".to_owned(),
+        (IncidentKind::ProbeKilled, _) => "was stopped, probably by a failing probe,".to_owned(),
+        (_, Some(exit)) => format!("exited with code {}", exit.code),
+        (_, None) => "exited".to_owned(),
+    }
+}
+
+/// Returns words such as `Pod cart-0 has 214 restarts and is in a crash loop`.
+fn describe_cases(kind: IncidentKind, cases: &[Case], restarts: u64) -> String {
+    let first = cases.first().map_or("", |case| case.pod.name.name.as_str());
+    let (pods, has, is) = match cases.len() {
+        0 | 1 => (format!("Pod {first}"), "has", "is"),
+        count => (format!("Pod {first} and {} more", count - 1), "have", "are"),
+    };
+    if kind == IncidentKind::CannotStart || restarts == 0 {
+        return format!("{pods} {is} not running");
+    }
+    let restarts = counted(usize::try_from(restarts).unwrap_or(usize::MAX), "restart");
+    match cases.iter().filter(|case| case.is_down).count() {
+        0 => format!("{pods} {has} {restarts}"),
+        down if down == cases.len() => format!("{pods} {has} {restarts} and {is} in a crash loop"),
+        _ => format!("{pods} {has} {restarts}, and {first} is in a crash loop"),
+    }
+}
+
+/// Finds Pods that a rollout has not replaced. The findings are of the template, so they say nothing of these.
+fn find_older_revision(workload: &ManifestWorkload, pods: &Pods, active: &[&PodState]) -> Option<Incident> {
+    // For an operator's resource, the stored workload has the status.
+    let stored = workload.manifests().object(&workload.workload.object).found()?;
+    let outdated = pods.count_outdated(stored);
+    if outdated == 0 {
+        return None;
+    }
+    let mut unbounded = Vec::new();
+    // An operator may set maxmemory at run time.
+    if workload.component().is_none() && !workload.workload.servers().any(is_unbounded) {
+        for pod in active {
+            let model = pod.object.as_ref().and_then(|object| Workload::read(object, workload.manifests()));
+            if model.is_some_and(|model| model.servers().any(is_unbounded)) {
+                unbounded.push(pod.name.name.clone());
+            }
+        }
+    }
+    let runs = if outdated == 1 { "runs" } else { "run" };
+    let mut message = format!("{outdated} of {} {runs} an older revision", counted(active.len(), "Pod"));
+    match unbounded.len() {
+        0 => {}
+        count if u64::try_from(count) == Ok(outdated) => message.push_str(", without maxmemory"),
+        count => message = format!("{message}, {count} without maxmemory"),
+    }
+    if stored.pointer("/spec/updateStrategy/type").is_some_and(|strategy| strategy == "OnDelete") {
+        message.push_str("; under OnDelete a Pod is replaced only when it is deleted");
+    }
+    let mut incident = new_incident(workload, IncidentKind::OlderRevision, message);
+    incident.pods = unbounded;
+    Some(incident)
+}
+
+fn find_sentinels_on_one_node(workload: &ManifestWorkload, active: &[&PodState]) -> Option<Incident> {
+    let sentinels = workload.workload.sentinels.as_ref()?;
+    let scheduled: Vec<&&PodState> = active.iter().filter(|pod| !pod.node.is_empty()).collect();
+    let node = &scheduled.first()?.node;
+    let has_others = sentinels.known() > sentinels.count;
+    if scheduled.len() < 2 || has_others || scheduled.iter().any(|pod| pod.node != *node) {
+        return None;
+    }
+    let message =
+        format!("all {} Sentinels run on node {node}: if it fails, none is left to fail over", scheduled.len());
+    let mut incident = new_incident(workload, IncidentKind::SentinelsOnOneNode, message);
+    incident.pods = scheduled.iter().map(|pod| pod.name.name.clone()).collect();
+    incident.harm = Some(Harm::NodeLoss);
+    Some(incident)
+}

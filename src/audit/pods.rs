@@ -1,0 +1,187 @@
+//! The states of Redis Pods, reduced to their nodes and to the containers that ended or can't start.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use serde_json::Value;
+
+use crate::cluster::item_of_list;
+use crate::kubernetes::{
+    Kind, ObjectRef, controller, is_being_deleted, json, list, may_concern_redis, owning_workloads, text,
+};
+use crate::manifests::ManifestSet;
+
+/// The reasons for which a container waits until somebody acts.
+const STUCK: [&str; 4] = ["ImagePullBackOff", "ErrImagePull", "InvalidImageName", "CreateContainerConfigError"];
+
+/// The Pods that may run Redis.
+#[derive(Debug, Default)]
+pub(crate) struct Pods {
+    all: Vec<PodState>,
+    /// The indices of the Pods of each workload. A Pod is also a workload by itself.
+    by_workload: HashMap<ObjectRef, Vec<usize>>,
+}
+
+/// One Pod.
+#[derive(Debug)]
+pub(super) struct PodState {
+    pub(super) name: ObjectRef,
+    owner: Option<ObjectRef>,
+    /// Empty until it is scheduled.
+    pub(super) node: String,
+    /// False once it has failed for good.
+    pub(super) is_active: bool,
+    /// The last start of any of its containers.
+    pub(super) started: Option<Timestamp>,
+    pub(super) troubled: Vec<TroubledContainer>,
+    /// The whole Pod, where it may differ from its workload's template.
+    pub(super) object: Option<Arc<Value>>,
+}
+
+/// A container that has ended at least once, or can't start.
+#[derive(Debug)]
+pub(super) struct TroubledContainer {
+    pub(super) name: String,
+    pub(super) restarts: u64,
+    pub(super) is_running: bool,
+    pub(super) is_backing_off: bool,
+    /// The reason why it can't start.
+    pub(super) stuck: Option<&'static str>,
+    pub(super) last_exit: Option<Exit>,
+}
+
+/// The end of a container's run.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Exit {
+    pub(super) code: i64,
+    pub(super) is_oom_kill: bool,
+    pub(super) time: Option<Timestamp>,
+    /// The length of the run.
+    pub(super) seconds: Option<i64>,
+}
+
+impl Pods {
+    pub(super) fn new(mut all: Vec<PodState>) -> Self {
+        all.sort_by(|one, other| one.name.cmp(&other.name));
+        // A dump may hold a Pod twice.
+        all.dedup_by(|one, other| one.name == other.name);
+        let mut by_workload: HashMap<ObjectRef, Vec<usize>> = HashMap::new();
+        for (index, pod) in all.iter().enumerate() {
+            let owners = pod.owner.as_ref().map(owning_workloads).unwrap_or_default();
+            for workload in owners.into_iter().chain([pod.name.clone()]) {
+                by_workload.entry(workload).or_default().push(index);
+            }
+        }
+        Self { all, by_workload }
+    }
+
+    /// Reads the Pods among saved objects.
+    pub(crate) fn of_saved(saved: &ManifestSet) -> Self {
+        Self::new(saved.redis_pods().filter_map(|pod| PodState::whole(Arc::clone(pod))).collect())
+    }
+
+    /// Returns the last time at which a container started or ended: a dump was saved no earlier.
+    pub(crate) fn last_change(&self) -> Option<Timestamp> {
+        let exits = self.all.iter().flat_map(|pod| &pod.troubled).filter_map(|container| container.last_exit?.time);
+        self.all.iter().filter_map(|pod| pod.started).chain(exits).max()
+    }
+
+    pub(super) fn into_states(self) -> Vec<PodState> {
+        self.all
+    }
+
+    /// Lists the Pods of a workload, by name.
+    pub(super) fn of(&self, workload: &ObjectRef) -> Vec<&PodState> {
+        let indices = self.by_workload.get(workload).map(Vec::as_slice).unwrap_or_default();
+        indices.iter().filter_map(|index| self.all.get(*index)).collect()
+    }
+
+    /// Counts the Pods of a stored workload that were not made from its current template.
+    pub(super) fn count_outdated(&self, workload: &Value) -> u64 {
+        let number = |pointer| json::at(workload, pointer).and_then(Value::as_u64);
+        let (name, observed) = (ObjectRef::of(workload), number("/status/observedGeneration"));
+        // These kinds have no revisions, and the status of the others may lag.
+        let has_revisions = !["Pod", "ReplicaSet", "ReplicationController"].contains(&name.kind.as_str());
+        if !has_revisions || observed.is_none() || observed < number("/metadata/generation") {
+            return 0;
+        }
+        let updated = number("/status/updatedReplicas").or_else(|| number("/status/updatedNumberScheduled"));
+        let active = self.of(&name).into_iter().filter(|pod| pod.is_active).count();
+        u64::try_from(active).unwrap_or(u64::MAX).saturating_sub(updated.unwrap_or(0))
+    }
+}
+
+impl PodState {
+    /// Parses an item of a list of Pods, unless it can't be a Redis.
+    pub(super) fn parse(kind: &Kind, item: &str) -> Option<Value> {
+        may_concern_redis(item.as_bytes()).then(|| item_of_list(kind, item))?
+    }
+
+    /// Reads the state of a Pod, and keeps the Pod too.
+    pub(super) fn whole(pod: Arc<Value>) -> Option<Self> {
+        let state = Self::read(&pod)?;
+        Some(Self { object: Some(pod), ..state })
+    }
+
+    /// Reads the state of a Pod; `None` if it terminates, is done, or was stopped by its node.
+    pub(super) fn read(pod: &Value) -> Option<Self> {
+        let phase = text(pod, "/status/phase");
+        if is_being_deleted(pod)
+            || phase == "Succeeded"
+            || (phase == "Failed" && !text(pod, "/status/reason").is_empty())
+        {
+            return None;
+        }
+        let statuses = list(pod, "/status/containerStatuses");
+        let started = statuses.iter().filter_map(|status| read_time(status, "/state/running/startedAt")).max();
+        let mut initial: Vec<&Value> = list(pod, "/status/initContainerStatuses").iter().collect();
+        initial.retain(|status| json::at(status, "/state/terminated/exitCode").and_then(Value::as_i64) != Some(0));
+        Some(Self {
+            name: ObjectRef::of(pod),
+            owner: controller(pod),
+            node: text(pod, "/spec/nodeName").to_owned(),
+            is_active: phase != "Failed",
+            started,
+            troubled: statuses.iter().chain(initial).filter_map(TroubledContainer::read).collect(),
+            object: None,
+        })
+    }
+}
+
+impl TroubledContainer {
+    fn read(status: &Value) -> Option<Self> {
+        let waits_for = text(status, "/state/waiting/reason");
+        let (is_backing_off, stuck) =
+            (waits_for == "CrashLoopBackOff", STUCK.into_iter().find(|reason| *reason == waits_for));
+        let last_exit = ["/state/terminated", "/lastState/terminated"]
+            .into_iter()
+            .find_map(|pointer| json::at(status, pointer).filter(|exit| exit.is_object()))
+            .map(Exit::read);
+        (is_backing_off || stuck.is_some() || last_exit.is_some()).then(|| Self {
+            name: text(status, "/name").to_owned(),
+            restarts: json::at(status, "/restartCount").and_then(Value::as_u64).unwrap_or(0),
+            is_running: json::at(status, "/state/running").is_some_and(Value::is_object),
+            is_backing_off,
+            stuck,
+            last_exit,
+        })
+    }
+}
+
+impl Exit {
+    fn read(terminated: &Value) -> Self {
+        let (start, time) = (read_time(terminated, "/startedAt"), read_time(terminated, "/finishedAt"));
+        Self {
+            code: json::at(terminated, "/exitCode").and_then(Value::as_i64).unwrap_or(0),
+            is_oom_kill: text(terminated, "/reason") == "OOMKilled",
+            time,
+            seconds: start.zip(time).map(|(start, end)| end.as_second() - start.as_second()),
+        }
+    }
+}
+
+/// Reads a time. The kubelet writes the epoch for a container that never started.
+fn read_time(value: &Value, pointer: &str) -> Option<Timestamp> {
+    text(value, pointer).parse().ok().filter(|time| *time > Timestamp::UNIX_EPOCH)
+}

@@ -1,0 +1,104 @@
+//! The parts of a saved report that only an audit has: risks, incidents, measurements and next steps.
+
+use serde::{Deserialize, Serialize};
+
+use crate::kubernetes::ObjectRef;
+use crate::report::Report;
+use crate::report::triage::{Growth, Incident, Risk, Step, limit_of, list_asked};
+
+/// The value of `audit` in the JSON.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct SavedAudit {
+    /// The context or the address of the cluster; `None` for a dump, and inside a Pod.
+    pub(in crate::report) cluster: Option<String>,
+    /// The one namespace that was read.
+    pub(in crate::report) namespace: Option<String>,
+    /// One for each workload of the report, in its order: the worst first.
+    pub(in crate::report) risks: Vec<SavedRisk>,
+    pub(in crate::report) incidents: Vec<Incident>,
+    pub(in crate::report) running_servers: Vec<RunningServer>,
+    pub(in crate::report) next_steps: Vec<Step>,
+}
+
+/// The risk of a workload.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(in crate::report) struct SavedRisk {
+    pub(in crate::report) workload: ObjectRef,
+    pub(in crate::report) component: Option<String>,
+    pub(in crate::report) risk: Risk,
+    pub(in crate::report) outgrows_memory: Outgrows,
+    /// A sentence on its memory, unless nothing is wrong with that.
+    pub(in crate::report) memory: Option<String>,
+}
+
+/// The time from which nothing stops a workload's data before it is killed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(in crate::report) enum Outgrows {
+    Now,
+    AfterRestart,
+    NotKnownTo,
+}
+
+/// The memory of a running server, in bytes, under the names of `INFO`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(in crate::report) struct RunningServer {
+    pub(in crate::report) workload: ObjectRef,
+    pub(in crate::report) component: Option<String>,
+    /// Its Pod, or its address.
+    pub(in crate::report) name: String,
+    container: String,
+    pub(in crate::report) used_memory: Option<u64>,
+    used_memory_peak: Option<u64>,
+    used_memory_rss: Option<u64>,
+    pub(in crate::report) maxmemory: Option<u64>,
+    /// The memory limit of its container.
+    limit: Option<u64>,
+}
+
+impl SavedAudit {
+    /// Returns `None` unless the report is an audit's.
+    pub(super) fn new(report: &Report) -> Option<Self> {
+        let mut saved = Self {
+            cluster: report.cluster.clone(),
+            namespace: report.namespace.clone(),
+            risks: Vec::new(),
+            incidents: Vec::new(),
+            running_servers: Vec::new(),
+            next_steps: report.triage.as_ref()?.steps.clone(),
+        };
+        for (reported, assessed) in report.assessed() {
+            let workload = &reported.workload;
+            let component = workload.component().map(|made| made.name.clone());
+            for server in list_asked(workload) {
+                let info = &server.answers.info;
+                saved.running_servers.push(RunningServer {
+                    workload: workload.object.clone(),
+                    component: component.clone(),
+                    name: server.name.clone(),
+                    container: server.container.clone(),
+                    used_memory: info.number("used_memory"),
+                    used_memory_peak: info.number("used_memory_peak"),
+                    used_memory_rss: info.number("used_memory_rss"),
+                    maxmemory: info.number("maxmemory"),
+                    limit: limit_of(workload, server),
+                });
+            }
+            saved.incidents.extend(assessed.incidents.iter().cloned());
+            saved.risks.push(SavedRisk {
+                workload: workload.object.clone(),
+                component,
+                risk: assessed.risk,
+                outgrows_memory: match assessed.growth {
+                    Growth::Stops => Outgrows::NotKnownTo,
+                    Growth::StopsUntilRestart(_) => Outgrows::AfterRestart,
+                    _ => Outgrows::Now,
+                },
+                memory: Some(assessed.memory.clone()).filter(|memory| !memory.is_empty()),
+            });
+        }
+        Some(saved)
+    }
+}

@@ -1,0 +1,192 @@
+//! The parts of the text that only an audit has: incidents, one line for each workload of a fleet, and the next steps.
+
+use std::io;
+
+use anstyle::{AnsiColor, Style};
+
+use crate::kubernetes::printable;
+use crate::report::page::{BOLD, DIM, Page, counted, fill};
+use crate::report::triage::{Assessed, Growth, Risk, fold_findings, short_kind};
+use crate::report::{Report, ReportedWorkload};
+use crate::rules::Finding;
+
+/// The most workloads whose findings are shown in full without `--all`, and whose incidents are.
+const MAX_IN_FULL: usize = 10;
+/// The most causes that the line of a workload names.
+const MAX_CAUSES: usize = 3;
+/// A longer name does not widen its column, nor does one of over a third of the terminal.
+const MAX_COLUMN: usize = 48;
+
+const UNTIL_RESTART: &str = "\"at restart\": only the running servers have a maxmemory. A Pod that restarts loses it, until a \
+    rollout writes it into the template.";
+
+impl Report {
+    /// Returns true if an audit has too many workloads to show their findings in full.
+    pub(super) fn is_of_fleet(&self) -> bool {
+        self.shown().count() > MAX_IN_FULL
+    }
+
+    /// Returns true if an audit without findings is no all-clear: something has happened, or `--rule` hid findings.
+    pub(super) fn has_more_than_findings(&self) -> bool {
+        !self.chosen_rules().is_empty() || self.assessed().any(|(_, assessed)| !assessed.incidents.is_empty())
+    }
+
+    /// Returns the rules that `--rule` named.
+    pub(super) fn chosen_rules(&self) -> &[String] {
+        self.triage.as_ref().map_or(&[], |triage| &triage.rules)
+    }
+
+    /// Returns true if this is an audit, and the next rollout of the workload does not fix a finding.
+    pub(super) fn is_left_at_rollout(&self, finding: &Finding) -> bool {
+        let mut rollouts = self.rollouts.iter().filter(|rollout| rollout.workload == finding.workload);
+        self.triage.is_some() && !rollouts.any(|rollout| rollout.patched.iter().any(|rule| *rule == finding.rule))
+    }
+
+    fn shown(&self) -> impl Iterator<Item = (&ReportedWorkload, &Assessed)> {
+        self.assessed().filter(|(_, assessed)| assessed.is_shown)
+    }
+}
+
+impl Page<'_> {
+    /// Writes what has happened to Pods.
+    pub(super) fn incidents(&mut self, report: &Report, is_folded: bool) -> io::Result<()> {
+        let mut affected = report.shown().filter(|(_, assessed)| !assessed.incidents.is_empty()).peekable();
+        if affected.peek().is_none() {
+            return Ok(());
+        }
+        writeln!(self.out, "{BOLD}What has happened{BOLD:#}")?;
+        for (reported, assessed) in affected.by_ref().take(if is_folded { MAX_IN_FULL } else { usize::MAX }) {
+            let style = if assessed.risk == Risk::Dying { color(Risk::Dying) } else { BOLD };
+            writeln!(self.out, "  {style}{}{style:#}", printable(&reported.workload.title()))?;
+            for incident in &assessed.incidents {
+                self.wrapped(&incident.message, 4)?;
+                if let Some(cause) = &incident.likely_cause {
+                    self.wrapped(&format!("likely cause: {}: {}", cause.rule, cause.message), 6)?;
+                } else if incident.is_current {
+                    self.wrapped("no finding explains it", 6)?;
+                }
+            }
+        }
+        match affected.count() {
+            0 => writeln!(self.out),
+            others => writeln!(self.out, "  and {others} more; `--all` shows each\n"),
+        }
+    }
+
+    /// Writes one line for each workload.
+    pub(super) fn fleet(&mut self, report: &Report) -> io::Result<()> {
+        let mut names = vec![["NAMESPACE".to_owned(), "WORKLOAD".to_owned()]];
+        names.extend(report.shown().map(|(reported, _)| name_in_columns(reported)));
+        let widest = self.width.map_or(MAX_COLUMN, |width| MAX_COLUMN.min(width / 3));
+        let [namespaces, workloads] = [0, 1].map(|column| {
+            let widths = names.iter().filter_map(|name| Some(name.get(column)?.chars().count()));
+            widths.filter(|width| *width <= widest).max().unwrap_or(0)
+        });
+        let mut names = names.iter().map(|[namespace, name]| format!("{namespace:namespaces$}  {name:workloads$}"));
+        writeln!(self.out, "{BOLD}{:10}  {}  FINDINGS{BOLD:#}", "RISK", names.next().unwrap_or_default())?;
+        for ((reported, assessed), name) in report.shown().zip(names) {
+            let start = format!("{0}{1:10}{0:#}  {name}", color(assessed.risk), assessed.risk.words());
+            if !report.chosen_rules().is_empty() {
+                let first = fold_findings(reported).into_iter().next();
+                writeln!(self.out, "{start}  {}", printable(first.map_or("", |folded| &folded.lead.message)))?;
+                continue;
+            }
+            let mut lines =
+                (1..=MAX_CAUSES).rev().map(|most| format!("{start}  {}", summarise(reported, assessed, most)));
+            let line = lines.find(|line| self.fits(line));
+            writeln!(self.out, "{}", line.unwrap_or_else(|| format!("{start}  {}", summarise(reported, assessed, 1))))?;
+        }
+        writeln!(self.out)?;
+        if report.shown().any(|(_, assessed)| assessed.risk == Risk::UntilRestart) {
+            self.wrapped(UNTIL_RESTART, 0)?;
+        }
+        self.wrapped(
+            "`plimsoll audit KIND/NAME -n NAMESPACE` shows the findings of one workload, `--all` those of all.",
+            0,
+        )?;
+        writeln!(self.out)
+    }
+
+    /// Lists the workloads that nothing stops from outgrowing their memory, the most urgent first.
+    pub(super) fn deaths(&mut self, report: &Report) -> io::Result<()> {
+        self.by_growth("Will be OOMKilled as their data grows", report, Growth::is_deadly)?;
+        self.by_growth("Bounded until a restart", report, |growth| matches!(growth, Growth::StopsUntilRestart(_)))
+    }
+
+    fn by_growth(&mut self, title: &str, report: &Report, belongs: fn(Growth) -> bool) -> io::Result<()> {
+        let mut workloads = report.shown().filter(|(_, assessed)| belongs(assessed.growth)).peekable();
+        if workloads.peek().is_none() {
+            return Ok(());
+        }
+        writeln!(self.out, "{BOLD}{title}{BOLD:#}")?;
+        for (reported, assessed) in workloads {
+            self.wrapped(&format!("{}: {}", reported.workload.title(), assessed.memory), 2)?;
+        }
+        writeln!(self.out)
+    }
+
+    /// Writes the next steps. A command is never broken, so that it can be copied.
+    pub(super) fn next_steps(&mut self, report: &Report) -> io::Result<()> {
+        let Some(triage) = &report.triage else { return Ok(()) };
+        if !triage.rules.is_empty() {
+            self.wrapped(&format!("Only the findings of {} are counted.", triage.rules.join(", ")), 0)?;
+        }
+        if !triage.steps.is_empty() {
+            writeln!(self.out, "\n{BOLD}Next steps{BOLD:#}")?;
+        }
+        for (step, number) in triage.steps.iter().zip(1..) {
+            let message = printable(&step.message);
+            let message = self.width.map_or_else(|| message.clone(), |width| hang(&message, width));
+            writeln!(self.out, "  {0}{number}.{0:#} {message}", color(step.risk))?;
+            writeln!(self.out, "       {BOLD}{}{BOLD:#}", printable(&step.command))?;
+        }
+        Ok(())
+    }
+}
+
+/// Breaks the message of a step, which follows its number.
+fn hang(message: &str, width: usize) -> String {
+    fill(message, width, "     ").trim_start().to_owned()
+}
+
+fn name_in_columns(reported: &ReportedWorkload) -> [String; 2] {
+    let workload = &reported.workload;
+    let component = workload.component().map_or(String::new(), |made| format!(" ({})", made.name));
+    let name = format!("{}/{}{component}", short_kind(&workload.object), workload.object.name);
+    [printable(&workload.object.namespace), printable(&name)]
+}
+
+/// Names the worst incident and causes of a workload, `most` in all, and counts the other findings.
+fn summarise(reported: &ReportedWorkload, assessed: &Assessed, most: usize) -> String {
+    let mut parts = Vec::from_iter(assessed.incidents.first().map(|incident| incident.label().to_owned()));
+    parts.extend(assessed.fill.filter(|_| assessed.growth.is_deadly()).map(|fill| format!("{fill}% full")));
+    let mut others = 0;
+    for folded in fold_findings(reported) {
+        let rule = printable(&folded.lead.rule);
+        match folded.count {
+            count if parts.len() >= most => others += count,
+            1 => parts.push(rule),
+            count => parts.push(format!("{rule} +{}", count - 1)),
+        }
+    }
+    if others > 0 {
+        parts.push(format!("{DIM}{others} more{DIM:#}"));
+    }
+    if parts.is_empty() && !assessed.memory.is_empty() {
+        return assessed.memory.clone();
+    }
+    if parts.is_empty() {
+        let unknown = reported.findings.iter().filter(|found| found.counts() && found.is_unknown()).count();
+        return if unknown == 0 { "none".to_owned() } else { counted(unknown, "unknown fact") };
+    }
+    parts.join(", ")
+}
+
+fn color(risk: Risk) -> Style {
+    match risk {
+        Risk::Dying | Risk::Open => AnsiColor::Red.on_default().bold(),
+        Risk::WillDie => AnsiColor::Red.on_default(),
+        Risk::UntilRestart | Risk::AtRisk => AnsiColor::Yellow.on_default(),
+        Risk::Unknown | Risk::Low | Risk::Idle => DIM,
+    }
+}

@@ -1,0 +1,95 @@
+//! Orders findings by their harm, joins an incident to the likeliest, and folds those of one cause.
+
+use std::cmp::Reverse;
+
+use super::incident::{Cause, Incident};
+use crate::report::{LocatedFinding, ReportedWorkload};
+use crate::rules::{self, Finding, Harm, Severity};
+
+/// The groups whose findings on one workload are mended together.
+const FOLDED_GROUPS: [&str; 3] = ["memory", "probes", "monitoring"];
+
+/// The findings of one cause.
+pub(in crate::report) struct Folded<'a> {
+    /// The worst of them.
+    pub(in crate::report) lead: &'a Finding,
+    pub(in crate::report) count: usize,
+}
+
+pub(super) fn harm_of(finding: &Finding) -> Option<Harm> {
+    rules::entry(&finding.rule)?.harm
+}
+
+/// Lists the findings that are neither suppressed nor unknown facts.
+pub(super) fn list_known(reported: &ReportedWorkload) -> impl Iterator<Item = &Finding> {
+    reported.findings.iter().filter(|found| found.counts() && !found.is_unknown()).map(|found| &found.judged.finding)
+}
+
+/// Finds a high finding with this harm.
+pub(super) fn find_high(reported: &ReportedWorkload, harm: Harm) -> Option<&Finding> {
+    list_known(reported).find(|finding| finding.severity == Severity::High && harm_of(finding) == Some(harm))
+}
+
+/// Returns a key that is lowest for the worst finding. Within a group, the table of rules has causes before their effects.
+fn rank(finding: &Finding) -> (Reverse<Severity>, u8, usize) {
+    let urgency = match harm_of(finding) {
+        Some(Harm::Outage | Harm::Intrusion) => 0,
+        Some(_) => 1,
+        None => 2,
+    };
+    let position = rules::entries().position(|entry| entry.info.id == finding.rule.as_str());
+    (Reverse(finding.severity), urgency, position.unwrap_or(usize::MAX))
+}
+
+/// Finds the likely cause of an incident. A suppressed finding does the same harm as another.
+pub(super) fn find_cause(reported: &ReportedWorkload, incident: &Incident) -> Option<Cause> {
+    let harm = incident.harm?;
+    let is_cause = |found: &&LocatedFinding| {
+        let finding = &found.judged.finding;
+        // A readiness probe restarts nothing.
+        harm_of(finding) == Some(harm)
+            && !finding.at.at.to_string().contains("readinessProbe")
+            && incident.container.as_ref().is_none_or(|container| concerns(reported, finding, container))
+    };
+    let findings = reported.findings.iter().filter(is_cause).map(|found| &found.judged.finding);
+    let finding = findings.min_by_key(|finding| rank(finding))?;
+    Some(Cause {
+        rule: finding.rule.to_string(),
+        fingerprint: finding.fingerprint(),
+        message: finding.message.clone(),
+        fix: finding.fix.as_ref().map(|fix| fix.description.clone()),
+    })
+}
+
+/// Returns true if a finding names this container, or names none and this one runs Redis.
+fn concerns(reported: &ReportedWorkload, finding: &Finding, container: &str) -> bool {
+    let names = |name: &str| finding.subject.split('/').any(|part| part == name);
+    let workload = &reported.workload;
+    names(container)
+        || (workload.redis_containers().any(|redis| redis.name == container)
+            && !workload.containers.iter().any(|other| names(&other.name)))
+}
+
+/// Folds the findings of a workload by their cause, the worst first.
+pub(in crate::report) fn fold_findings(reported: &ReportedWorkload) -> Vec<Folded<'_>> {
+    let mut findings: Vec<&Finding> = list_known(reported).collect();
+    findings.sort_by_cached_key(|finding| rank(finding));
+    let mut folded: Vec<Folded> = Vec::new();
+    for finding in findings {
+        match folded.iter_mut().find(|one| name_cause(one.lead) == name_cause(finding)) {
+            Some(one) => one.count += 1,
+            None => folded.push(Folded { lead: finding, count: 1 }),
+        }
+    }
+    folded
+}
+
+fn name_cause(finding: &Finding) -> &str {
+    match rules::entry(&finding.rule) {
+        Some(entry) if entry.harm == Some(Harm::OomKill) => "memory",
+        Some(entry) if entry.harm != Some(Harm::FailedStart) && FOLDED_GROUPS.contains(&entry.info.group) => {
+            entry.info.group
+        }
+        _ => finding.rule.as_str(),
+    }
+}

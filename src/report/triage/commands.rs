@@ -1,0 +1,72 @@
+//! The command lines of the next steps. Each names its namespace and its cluster, and is quoted for a shell.
+
+use crate::kubernetes::{Kind, ObjectRef, shell_word};
+
+/// The options that make a suggested command see what the audit saw. Each starts with a space, or is empty.
+#[derive(Debug, Default)]
+pub(crate) struct Commands {
+    /// The options that chose the cluster; kubectl has the same.
+    pub(crate) cluster: String,
+    /// `--from-dump` with its paths, or `--live`.
+    pub(crate) source: String,
+    /// The options that chose the policies.
+    pub(crate) policies: String,
+}
+
+impl Commands {
+    pub(super) fn adopt(&self, workloads: &[&ObjectRef]) -> String {
+        format!("plimsoll adopt{}{}", select(workloads), self.cluster)
+    }
+
+    pub(super) fn audit(&self, workload: &ObjectRef) -> String {
+        format!("plimsoll audit{}{}{}{}", select(&[workload]), self.cluster, self.policies, self.source)
+    }
+
+    pub(super) fn audit_rule(&self, workloads: &[&ObjectRef], rule: &str) -> String {
+        let Self { cluster, source, policies } = self;
+        format!("plimsoll audit{} --rule {}{cluster}{policies}{source}", select(workloads), shell_word(rule))
+    }
+
+    pub(super) fn audit_live(&self, workload: &ObjectRef) -> String {
+        format!("plimsoll audit{} --live{}{}", select(&[workload]), self.cluster, self.policies)
+    }
+
+    pub(super) fn kubectl(&self, verb: &str, object: &ObjectRef) -> String {
+        format!("kubectl {verb}{}{}", select(&[object]), self.cluster)
+    }
+
+    pub(super) fn logs(&self, pod: &ObjectRef, container: &str) -> String {
+        format!("{} -c {} --previous", self.kubectl("logs", pod), shell_word(container))
+    }
+
+    pub(super) fn set_limit(&self, workload: &ObjectRef, container: &str, limit: &str) -> String {
+        format!("{} -c {} --limits=memory={limit}", self.kubectl("set resources", workload), shell_word(container))
+    }
+}
+
+/// Returns the narrowest arguments that select all these objects.
+fn select(objects: &[&ObjectRef]) -> String {
+    let Some(first) = objects.first() else { return String::new() };
+    if objects.iter().any(|object| object.namespace != first.namespace) {
+        return " -A".to_owned();
+    }
+    let namespace =
+        if first.namespace.is_empty() { String::new() } else { format!(" -n {}", shell_word(&first.namespace)) };
+    if objects.iter().any(|object| object != first) {
+        return namespace;
+    }
+    // A custom kind may share its name with another.
+    let kind = match Kind::of(first).filter(|kind| kind.is_optional()) {
+        Some(kind) => format!("{}.{}", kind.plural, kind.group()),
+        None => short_kind(first),
+    };
+    format!(" {}{namespace}", shell_word(&format!("{kind}/{}", first.name)))
+}
+
+/// Names the kind of an object as people type it for kubectl.
+pub(in crate::report) fn short_kind(object: &ObjectRef) -> String {
+    match Kind::of(object) {
+        Some(kind) if kind.group() == "apps" && !kind.short.is_empty() => kind.short.to_owned(),
+        _ => object.kind.to_lowercase(),
+    }
+}

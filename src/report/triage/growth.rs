@@ -1,0 +1,94 @@
+//! Decides whether anything stops the data of a running workload from outgrowing its memory.
+
+use super::causes::{harm_of, list_known};
+use super::incident::{Adoption, History, IncidentKind};
+use super::ranking::Growth;
+use crate::report::{Headroom, ReportedWorkload};
+use crate::rules::maxmemory::headroom::floor_of_use;
+use crate::rules::maxmemory::size::{self, MAXMEMORY};
+use crate::rules::{self, Harm, Severity, is_unbounded};
+use crate::workload::{FactName, LiveServer, Role, Workload};
+
+impl Growth {
+    pub(super) fn of(reported: &ReportedWorkload, history: &History) -> Self {
+        let workload = &reported.workload;
+        if workload.replicas.value() == Some(&0) {
+            return Self::Stops;
+        }
+        let is_measured = list_known(reported).any(|finding| {
+            let is_live = rules::entry(&finding.rule).is_some_and(|entry| entry.info.group == "live");
+            is_live && finding.severity == Severity::High && harm_of(finding) == Some(Harm::OomKill)
+        });
+        let mut incidents = history.incidents.iter();
+        let declared = match reported.headroom() {
+            _ if workload.servers().any(is_unbounded) => Self::Unbounded,
+            _ if incidents.any(|one| one.kind == IncidentKind::OlderRevision && !one.pods.is_empty()) => Self::OldPods,
+            Some(Headroom::Overfull) => Self::Overfull,
+            _ if is_measured => return Self::Measured,
+            Some(Headroom::Unbounded) => return Self::Measured,
+            _ => return Self::Stops,
+        };
+        let asked: Vec<&LiveServer> = list_asked(workload).collect();
+        if asked.is_empty() {
+            let is_bounded = history.adoption == Adoption::Bounded && declared != Self::Overfull;
+            return if is_bounded { Self::StopsUntilRestart(None) } else { declared };
+        }
+        let are_all_asked = !workload.unknown.iter().any(|unknown| unknown.fact == FactName::Live)
+            || u64::try_from(asked.len()).ok().as_ref() >= workload.replicas.value();
+        let bounds: Option<Vec<u64>> = asked.iter().map(|server| find_fitting_bound(workload, server)).collect();
+        match bounds.filter(|_| are_all_asked) {
+            Some(_) if is_measured => Self::Measured,
+            Some(bounds) => Self::StopsUntilRestart(bounds.into_iter().max()),
+            None => declared,
+        }
+    }
+
+    /// Returns true if a server is killed once its data grows enough.
+    pub(in crate::report) fn is_deadly(self) -> bool {
+        !matches!(self, Self::Stops | Self::StopsUntilRestart(_))
+    }
+
+    /// Says what is wrong; empty if nothing is.
+    pub(super) fn describe(self, workload: &Workload) -> String {
+        let has_limit =
+            workload.servers().all(|it| it.memory.most_bytes().is_some() || it.memory.default_unseen.is_some());
+        match self {
+            Self::Stops => String::new(),
+            Self::StopsUntilRestart(Some(bytes)) => {
+                format!("maxmemory {} is set only on the running servers", size::directive(bytes))
+            }
+            Self::StopsUntilRestart(None) => "`plimsoll adopt` set maxmemory on the running servers".to_owned(),
+            Self::Unbounded if has_limit => "no maxmemory".to_owned(),
+            Self::Unbounded => "no maxmemory and no memory limit".to_owned(),
+            Self::Overfull => "maxmemory does not fit the memory limit".to_owned(),
+            Self::OldPods => "Pods of an older revision have no maxmemory".to_owned(),
+            Self::Measured => "a running server is near its limit, or has no maxmemory".to_owned(),
+        }
+    }
+}
+
+/// Lists the running servers that told their memory. Sentinels tell none.
+pub(in crate::report) fn list_asked(workload: &Workload) -> impl Iterator<Item = &LiveServer> {
+    workload.live.iter().filter(|server| {
+        server.answers.info.number(MAXMEMORY).is_some()
+            && workload.container_of(server).is_none_or(|container| container.role != Role::Sentinel)
+    })
+}
+
+pub(in crate::report) fn limit_of(workload: &Workload, server: &LiveServer) -> Option<u64> {
+    server.limit_bytes.or_else(|| workload.container_of(server)?.memory.most_bytes()).filter(|limit| *limit > 0)
+}
+
+/// Returns the maxmemory of a running server, if it has one that its limit can hold.
+fn find_fitting_bound(workload: &Workload, server: &LiveServer) -> Option<u64> {
+    let maxmemory = server.answers.info.number(MAXMEMORY).filter(|bytes| *bytes > 0)?;
+    limit_of(workload, server).is_none_or(|limit| floor_of_use(maxmemory) <= limit).then_some(maxmemory)
+}
+
+/// Returns the percentage of its memory limit that the fullest running server uses.
+pub(super) fn measure_fill(workload: &Workload) -> Option<u64> {
+    let fills = list_asked(workload).filter_map(|server| {
+        Some(server.answers.info.number("used_memory")?.saturating_mul(100) / limit_of(workload, server)?)
+    });
+    fills.max()
+}

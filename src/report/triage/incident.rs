@@ -1,0 +1,108 @@
+//! Events in the lives of a workload's Pods. They are no findings, so they change no exit code.
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use crate::kubernetes::ObjectRef;
+use crate::rules::Harm;
+
+/// The facts about a running workload that its template does not tell.
+#[derive(Debug, Default)]
+pub(crate) struct History {
+    /// The worst first.
+    pub(crate) incidents: Vec<Incident>,
+    pub(crate) adoption: Adoption,
+}
+
+/// The progress of a workload's adoption.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Adoption {
+    #[default]
+    None,
+    /// It has the annotation.
+    Marked,
+    /// `adopt --now` set maxmemory on its servers, and none has started since.
+    Bounded,
+}
+
+/// One thing that has happened to one or more Pods of a workload.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Incident {
+    pub(crate) workload: ObjectRef,
+    /// For an operator's resource, the name of the workload that the operator makes.
+    pub(crate) component: Option<String>,
+    pub(crate) kind: IncidentKind,
+    pub(crate) message: String,
+    pub(crate) container: Option<String>,
+    /// The worst first. Of an older revision, only those that lack the template's maxmemory.
+    pub(crate) pods: Vec<String>,
+    /// The sum over the Pods, for any reason: Kubernetes keeps only the last.
+    pub(crate) restarts: u64,
+    pub(crate) last_time: Option<Timestamp>,
+    /// True if a container can't start or is in a crash loop.
+    #[serde(rename = "down")]
+    pub(crate) is_down: bool,
+    /// True if a container is down, or was killed within a day.
+    #[serde(rename = "current")]
+    pub(crate) is_current: bool,
+    pub(crate) likely_cause: Option<Cause>,
+    /// The harm of the findings that may have caused it.
+    #[serde(skip)]
+    pub(crate) harm: Option<Harm>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum IncidentKind {
+    OomKilled,
+    ProbeKilled,
+    Crashed,
+    CannotStart,
+    OlderRevision,
+    SentinelsOnOneNode,
+}
+
+/// The finding that explains an incident.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Cause {
+    pub(crate) rule: String,
+    pub(crate) fingerprint: String,
+    pub(crate) message: String,
+    /// The description of its fix.
+    #[serde(skip)]
+    pub(crate) fix: Option<String>,
+}
+
+impl Incident {
+    pub(crate) fn new(workload: ObjectRef, component: Option<String>, kind: IncidentKind, message: String) -> Self {
+        Self {
+            workload,
+            component,
+            kind,
+            message,
+            container: None,
+            pods: Vec::new(),
+            restarts: 0,
+            last_time: None,
+            is_down: false,
+            is_current: false,
+            likely_cause: None,
+            harm: None,
+        }
+    }
+
+    /// Names it in two or three words.
+    pub(crate) fn label(&self) -> &'static str {
+        match self.kind {
+            IncidentKind::OomKilled if self.is_current => "OOMKilled",
+            IncidentKind::OomKilled => "OOMKilled earlier",
+            IncidentKind::ProbeKilled if self.is_current => "killed by a probe",
+            IncidentKind::ProbeKilled => "restarted earlier",
+            IncidentKind::Crashed => "crashes",
+            IncidentKind::CannotStart => "can't start",
+            IncidentKind::OlderRevision => "older revision",
+            IncidentKind::SentinelsOnOneNode => "Sentinels on one node",
+        }
+    }
+}

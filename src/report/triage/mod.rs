@@ -1,0 +1,70 @@
+//! The order of an audit: what has happened to each workload, its risk, and the next steps.
+
+mod causes;
+mod commands;
+mod growth;
+mod incident;
+mod ranking;
+mod risk;
+mod steps;
+
+use std::collections::HashSet;
+
+pub(super) use self::causes::fold_findings;
+pub(crate) use self::commands::Commands;
+pub(super) use self::commands::short_kind;
+pub(super) use self::growth::{limit_of, list_asked};
+pub(crate) use self::incident::{Adoption, History, Incident, IncidentKind};
+pub(super) use self::ranking::{Assessed, Growth, Risk, Step, Triage};
+
+use self::causes::list_known;
+use self::steps::{Subject, choose_steps};
+use crate::kubernetes::ObjectRef;
+use crate::report::{Report, ReportedWorkload};
+use crate::rules;
+use crate::workload::LONE_SERVER;
+
+impl Report {
+    /// Orders the workloads by risk, keeps only the findings of `rules` if there are any, and chooses the next steps.
+    /// `histories` are those of the first workloads.
+    pub(crate) fn triage(&mut self, histories: Vec<History>, rules: Vec<String>, commands: &Commands) {
+        let patched = self
+            .rollouts
+            .iter()
+            .filter(|rollout| rollout.denied.is_empty() && rollout.patched.iter().any(|rule| adds_maxmemory(rule)));
+        let patched: HashSet<&ObjectRef> = patched.map(|rollout| &rollout.workload).collect();
+        let mut histories = histories.into_iter();
+        let mut all = Vec::with_capacity(self.workloads.len());
+        for reported in std::mem::take(&mut self.workloads) {
+            let is_patched = patched.contains(&reported.workload.object);
+            let assessed = Assessed::new(&reported, histories.next().unwrap_or_default(), is_patched);
+            all.push((reported, assessed));
+        }
+        all.sort_by_cached_key(|(_, assessed)| assessed.rank());
+        if !rules.is_empty() {
+            let is_asked_for = |rule: &str| rules.iter().any(|one| one == rule);
+            self.exceptions.retain(|found| is_asked_for(&found.judged.finding.rule));
+            for (reported, assessed) in &mut all {
+                // An unknown fact may hide a finding of these rules.
+                reported.findings.retain(|found| found.is_unknown() || is_asked_for(&found.judged.finding.rule));
+                assessed.is_shown = list_known(reported).next().is_some();
+            }
+        }
+        // No command can name a server without a workload.
+        let named = all.iter().filter(|(it, assessed)| assessed.is_shown && it.workload.object.kind != LONE_SERVER);
+        let subjects: Vec<Subject> = named.map(|(reported, assessed)| Subject { reported, assessed }).collect();
+        let steps = choose_steps(&subjects, commands);
+        let (workloads, assessed) = all.into_iter().unzip();
+        self.workloads = workloads;
+        self.triage = Some(Triage { assessed, steps, rules });
+    }
+
+    /// Lists the workloads of an audit with their risks, worst first; none for manifests.
+    pub(super) fn assessed(&self) -> impl Iterator<Item = (&ReportedWorkload, &Assessed)> {
+        self.workloads.iter().zip(self.triage.iter().flat_map(|triage| &triage.assessed))
+    }
+}
+
+pub(super) fn adds_maxmemory(rule: &str) -> bool {
+    rules::entry(rule).is_some_and(|entry| entry.info.adds_directive == Some("maxmemory"))
+}

@@ -1,0 +1,96 @@
+//! The result of an audit's triage, as data.
+
+use serde::{Deserialize, Serialize};
+
+use super::incident::Incident;
+use crate::kubernetes::ObjectRef;
+
+/// The parts of a report that only an audit has.
+#[derive(Debug, Default)]
+pub(crate) struct Triage {
+    /// One for each workload of the report, in its order.
+    pub(super) assessed: Vec<Assessed>,
+    pub(in crate::report) steps: Vec<Step>,
+    /// The rules whose findings were asked for; empty for all.
+    pub(in crate::report) rules: Vec<String>,
+}
+
+/// The urgency of a workload, the worst first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Risk {
+    /// A container is down or was killed within a day, or a server refuses commands.
+    Dying,
+    /// It is open outside the cluster, without a password.
+    Open,
+    /// It is killed once its data grows enough.
+    WillDie,
+    /// The same after its next restart.
+    UntilRestart,
+    /// It has a high finding, or an incident that is not current.
+    AtRisk,
+    /// Plimsoll could not see its role or its maxmemory.
+    Unknown,
+    /// It has no high finding.
+    Low,
+    /// It is scaled to zero.
+    Idle,
+}
+
+/// The risk of a workload with its reasons.
+#[derive(Debug)]
+pub(in crate::report) struct Assessed {
+    pub(in crate::report) risk: Risk,
+    pub(in crate::report) incidents: Vec<Incident>,
+    pub(in crate::report) growth: Growth,
+    /// The percentage of its limit that the fullest server uses, if they were asked.
+    pub(in crate::report) fill: Option<u64>,
+    /// A sentence on its memory; empty if nothing is wrong with that.
+    pub(in crate::report) memory: String,
+    /// False if `--rule` left it no finding.
+    pub(in crate::report) is_shown: bool,
+    /// The numbers of its high, medium and low findings.
+    pub(super) counts: [usize; 3],
+}
+
+impl Risk {
+    pub(in crate::report) fn words(self) -> &'static str {
+        match self {
+            Self::Dying => "dying now",
+            Self::Open => "open",
+            Self::WillDie => "will die",
+            Self::UntilRestart => "at restart",
+            Self::AtRisk => "at risk",
+            Self::Unknown => "unknown",
+            Self::Low => "low",
+            Self::Idle => "idle",
+        }
+    }
+}
+
+/// The end of a workload's growth.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::report) enum Growth {
+    /// A maxmemory stops it in time, or that is unknown, or no server runs.
+    Stops,
+    /// Only the running servers have a maxmemory that fits. Its size is known if they were asked.
+    StopsUntilRestart(Option<u64>),
+    /// The configuration has no maxmemory.
+    Unbounded,
+    /// The limit can't hold the maxmemory.
+    Overfull,
+    /// The template has a maxmemory that some Pods lack.
+    OldPods,
+    /// A running server is near its limit, or has lost its configured maxmemory.
+    Measured,
+}
+
+/// One thing to do.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Step {
+    pub(crate) risk: Risk,
+    pub(crate) message: String,
+    /// A line for a shell.
+    pub(crate) command: String,
+    pub(crate) workloads: Vec<ObjectRef>,
+}

@@ -1,0 +1,73 @@
+//! The risk of one running workload, from its incidents, its findings and its memory.
+
+use std::cmp::Reverse;
+
+use super::causes::{find_cause, find_high, list_known};
+use super::growth::measure_fill;
+use super::incident::{Adoption, History, IncidentKind};
+use super::ranking::{Assessed, Growth, Risk};
+use crate::report::ReportedWorkload;
+use crate::rules::{Harm, Severity};
+
+impl Assessed {
+    /// Assesses a workload. `is_patched` says that its next rollout adds a maxmemory.
+    pub(super) fn new(reported: &ReportedWorkload, history: History, is_patched: bool) -> Self {
+        let workload = &reported.workload;
+        let (growth, fill) = (Growth::of(reported, &history), measure_fill(workload));
+        let History { mut incidents, adoption } = history;
+        for incident in &mut incidents {
+            incident.likely_cause = find_cause(reported, incident);
+        }
+        let counts = [Severity::High, Severity::Medium, Severity::Low]
+            .map(|severity| list_known(reported).filter(|finding| finding.severity == severity).count());
+        let [high, ..] = counts;
+        let is_unseen = workload.redis_containers().next().is_none()
+            || workload.servers().any(|it| it.config.as_ref().is_none_or(|config| config.maxmemory.needs().is_some()));
+        let risk = if incidents.iter().any(|one| one.is_current) || find_high(reported, Harm::Outage).is_some() {
+            Risk::Dying
+        } else if workload.replicas.value() == Some(&0) {
+            Risk::Idle
+        } else if find_high(reported, Harm::Intrusion).is_some() {
+            Risk::Open
+        } else if growth.is_deadly() {
+            Risk::WillDie
+        } else if growth != Growth::Stops {
+            Risk::UntilRestart
+        } else if high > 0 || !incidents.is_empty() {
+            Risk::AtRisk
+        } else if is_unseen {
+            Risk::Unknown
+        } else {
+            Risk::Low
+        };
+        let mut memory = growth.describe(workload);
+        if let Some(fill) = fill.filter(|_| growth.is_deadly()) {
+            memory = format!("{memory}; {fill}% of the limit is used");
+        }
+        memory.push_str(describe_future(growth, adoption, is_patched));
+        Self { risk, incidents, growth, fill, memory, is_shown: true, counts }
+    }
+
+    /// Returns a key that is lowest for the workload to look at first.
+    pub(super) fn rank(&self) -> impl Ord + use<> {
+        let is_down = self.incidents.iter().any(|incident| incident.is_down);
+        let was_oom_killed = self.incidents.iter().any(|incident| incident.kind == IncidentKind::OomKilled);
+        let restarts = self.incidents.iter().map(|incident| incident.restarts).max();
+        let fill = self.fill.filter(|_| self.growth.is_deadly());
+        (self.risk, Reverse((is_down, was_oom_killed, fill, restarts, self.counts)))
+    }
+}
+
+/// Says what a restart and a rollout do to the maxmemory of a workload.
+fn describe_future(growth: Growth, adoption: Adoption, is_patched: bool) -> &'static str {
+    match growth {
+        Growth::StopsUntilRestart(_) if is_patched => {
+            "; a Pod that restarts loses it, until the next rollout through the webhook writes it into the template"
+        }
+        Growth::StopsUntilRestart(_) => "; a Pod that restarts loses it, unless the Pod's configuration has it",
+        Growth::Unbounded if is_patched && adoption != Adoption::None => {
+            "; it is adopted, so its next rollout through the webhook sets one, but a restart of a Pod does not"
+        }
+        _ => "",
+    }
+}

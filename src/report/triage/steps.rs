@@ -1,0 +1,215 @@
+//! Chooses the next steps of an audit, each with one command.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::causes::{find_high, harm_of, list_known};
+use super::commands::Commands;
+use super::incident::{Incident, IncidentKind};
+use super::ranking::{Assessed, Growth, Risk, Step};
+use crate::kubernetes::ObjectRef;
+use crate::report::ReportedWorkload;
+use crate::report::page::counted;
+use crate::rules::maxmemory::size;
+use crate::rules::{self, Finding, Harm, Severity};
+use crate::workload::Container;
+
+const MAX_STEPS: usize = 5;
+/// The percentage of its limit from which a server without maxmemory gets a step of its own.
+const NEARLY_FULL: u64 = 75;
+
+/// A workload with its risk.
+#[derive(Clone, Copy)]
+pub(super) struct Subject<'a> {
+    pub(super) reported: &'a ReportedWorkload,
+    pub(super) assessed: &'a Assessed,
+}
+
+/// Chooses the steps for these workloads, which come worst first.
+pub(super) fn choose_steps(subjects: &[Subject], commands: &Commands) -> Vec<Step> {
+    let dying: Vec<Step> = subjects.iter().filter_map(|subject| subject.stop_dying(commands)).collect();
+    let open: Vec<Step> = subjects.iter().filter_map(|subject| subject.close(commands)).collect();
+    let tiers = [dying, open, bound_memory(subjects, commands)];
+    let mut waiting = tiers.iter().filter(|tier| !tier.is_empty()).count();
+    let mut steps = Vec::new();
+    for mut tier in tiers.into_iter().filter(|tier| !tier.is_empty()) {
+        // Each later kind of risk keeps one place.
+        waiting -= 1;
+        let room = MAX_STEPS.saturating_sub(steps.len() + waiting).min(tier.len());
+        let left_out: usize = tier.split_off(room).iter().map(|step| step.workloads.len()).sum();
+        if let Some(last) = tier.last_mut().filter(|_| left_out > 0) {
+            last.message = format!("{} ({left_out} more with this risk above)", last.message);
+        }
+        steps.extend(tier);
+    }
+    steps.extend(keep_bounds(subjects, commands));
+    steps.extend(subjects.iter().find_map(|subject| subject.spread(commands)));
+    steps.extend(fix_common_findings(subjects, commands));
+    steps.truncate(MAX_STEPS);
+    steps
+}
+
+impl Subject<'_> {
+    fn object(&self) -> &ObjectRef {
+        &self.reported.workload.object
+    }
+
+    fn step(&self, risk: Risk, what: &str, command: String) -> Step {
+        let message = format!("{}: {what}", self.reported.workload.title());
+        Step { risk, message, command, workloads: vec![self.object().clone()] }
+    }
+
+    fn stop_dying(&self, commands: &Commands) -> Option<Step> {
+        let Some(incident) = self.assessed.incidents.iter().find(|incident| incident.is_current) else {
+            let finding = find_high(self.reported, Harm::Outage)?;
+            return Some(self.step(Risk::Dying, &with_fix(finding), commands.audit_live(self.object())));
+        };
+        let (advice, command) = self.advise(incident, commands);
+        Some(self.step(Risk::Dying, &format!("{}; {advice}", incident.label()), command))
+    }
+
+    /// Returns the advice for a container that was killed, and its command.
+    fn advise(&self, incident: &Incident, commands: &Commands) -> (String, String) {
+        let (object, name) = (self.object(), incident.container.as_deref().unwrap_or_default());
+        let pod = ObjectRef::new("v1", "Pod", &object.namespace, incident.pods.first().map_or("", String::as_str));
+        let container = self.reported.workload.containers.iter().find(|container| container.name == name);
+        let is_unbounded = self.assessed.growth == Growth::Unbounded && container.is_some_and(rules::is_unbounded);
+        let cause = incident.likely_cause.as_ref();
+        match (incident.kind, cause.and_then(|cause| Some((&cause.rule, cause.fix.as_ref()?)))) {
+            // A server that dies while it loads its data is not helped by a maxmemory, and can't be asked.
+            (IncidentKind::OomKilled, _) if incident.is_down => self.advise_more_memory(container, &pod, commands),
+            (IncidentKind::OomKilled, _) if is_unbounded => {
+                ("measure its data, and give it a maxmemory".to_owned(), commands.adopt(&[object]))
+            }
+            (_, Some((rule, fix))) => (fix.clone(), commands.audit_rule(&[object], rule)),
+            (IncidentKind::OomKilled, None) => {
+                ("compare the memory that it uses with its limit".to_owned(), commands.audit_live(object))
+            }
+            (IncidentKind::Crashed, None) => ("read the log of its last run".to_owned(), commands.logs(&pod, name)),
+            (_, None) => ("read the Pod's events".to_owned(), commands.kubectl("describe", &pod)),
+        }
+    }
+
+    fn advise_more_memory(
+        &self,
+        container: Option<&Container>,
+        pod: &ObjectRef,
+        commands: &Commands,
+    ) -> (String, String) {
+        let object = self.object();
+        let limited = container.and_then(|container| Some((container, container.memory.limit_bytes()?)));
+        let Some((container, limit)) = limited else {
+            return ("give it the memory that its data needs".to_owned(), commands.kubectl("describe", pod));
+        };
+        let then = if rules::is_unbounded(container) { ", then give it a maxmemory" } else { "" };
+        let raise = format!("raise its memory limit of {} until it starts", size::rounded_up(limit));
+        if object.api_version != "apps/v1" {
+            return (format!("{raise}{then}"), commands.kubectl("describe", pod));
+        }
+        // A StatefulSet waits for a Pod that is not ready.
+        let delete =
+            if object.kind == "StatefulSet" { format!(" (delete Pod {} afterwards)", pod.name) } else { String::new() };
+        let doubled = size::rounded_up(limit.saturating_mul(2));
+        (format!("{raise}{delete}{then}"), commands.set_limit(object, &container.name, &doubled))
+    }
+
+    fn close(&self, commands: &Commands) -> Option<Step> {
+        let finding = find_high(self.reported, Harm::Intrusion).filter(|_| self.assessed.risk != Risk::Idle)?;
+        Some(self.step(Risk::Open, &with_fix(finding), commands.kubectl("edit", &finding.at.object)))
+    }
+
+    fn spread(&self, commands: &Commands) -> Option<Step> {
+        let mut incidents = self.assessed.incidents.iter();
+        let incident = incidents.find(|incident| incident.kind == IncidentKind::SentinelsOnOneNode)?;
+        let what = format!("{}; require their Pods to run on different nodes", incident.label());
+        Some(self.step(Risk::AtRisk, &what, commands.kubectl("edit", self.object())))
+    }
+}
+
+fn with_fix(finding: &Finding) -> String {
+    finding
+        .fix
+        .as_ref()
+        .map_or_else(|| finding.message.clone(), |fix| format!("{}; {}", finding.message, fix.description))
+}
+
+/// Returns the steps for servers that will be killed: the fullest one, all without maxmemory, and each of the others.
+fn bound_memory(subjects: &[Subject], commands: &Commands) -> Vec<Step> {
+    let (mut steps, mut others) = (Vec::new(), Vec::new());
+    let mut unbounded = Vec::new();
+    for subject in subjects.iter().filter(|subject| subject.assessed.risk != Risk::Dying) {
+        let Assessed { growth, memory, fill, .. } = subject.assessed;
+        let command = match growth {
+            Growth::Stops | Growth::StopsUntilRestart(_) => continue,
+            Growth::Unbounded => {
+                unbounded.push(*subject);
+                continue;
+            }
+            Growth::Overfull => commands.audit(subject.object()),
+            Growth::OldPods | Growth::Measured => commands.audit_live(subject.object()),
+        };
+        let tier = if *fill > Some(NEARLY_FULL) { &mut steps } else { &mut others };
+        tier.push(subject.step(Risk::WillDie, memory, command));
+    }
+    let plan = "measure the data, and see which maxmemory fits";
+    let fullest = unbounded.iter().max_by_key(|subject| subject.assessed.fill);
+    let step = match (unbounded.as_slice(), fullest) {
+        ([only], _) => {
+            let what = format!("{}; {plan}", only.assessed.memory);
+            Some(only.step(Risk::WillDie, &what, commands.adopt(&[only.object()])))
+        }
+        (all, Some(fullest)) => {
+            let urgent = match fullest.assessed.fill.filter(|fill| *fill > NEARLY_FULL) {
+                Some(fill) => format!(", and {} uses {fill}% of its limit", fullest.reported.workload.title()),
+                None => String::new(),
+            };
+            let message = format!("No maxmemory in {}{urgent}; {plan}", counted(all.len(), "workload"));
+            let objects: Vec<&ObjectRef> = all.iter().map(Subject::object).collect();
+            Some(step_for_all(Risk::WillDie, message, commands.adopt(&objects), &objects))
+        }
+        (_, None) => None,
+    };
+    // It helps the most servers, so it is never crowded out.
+    step.into_iter().chain(steps).chain(others).collect()
+}
+
+fn step_for_all(risk: Risk, message: String, command: String, objects: &[&ObjectRef]) -> Step {
+    let distinct: BTreeSet<&ObjectRef> = objects.iter().copied().collect();
+    Step { risk, message, command, workloads: distinct.into_iter().cloned().collect() }
+}
+
+fn keep_bounds(subjects: &[Subject], commands: &Commands) -> Option<Step> {
+    let bounded = subjects.iter().filter(|subject| matches!(subject.assessed.growth, Growth::StopsUntilRestart(_)));
+    let objects: Vec<&ObjectRef> = bounded.map(Subject::object).collect();
+    let message = format!(
+        "The maxmemory lasts only until a restart in {}; roll them out through the webhook, or configure it",
+        counted(objects.len(), "workload")
+    );
+    (!objects.is_empty()).then(|| step_for_all(Risk::UntilRestart, message, commands.adopt(&objects), &objects))
+}
+
+/// Returns a step for each rule with high findings that no other step covers, the most common first.
+fn fix_common_findings(subjects: &[Subject], commands: &Commands) -> Vec<Step> {
+    let mut by_rule: BTreeMap<&str, Vec<&ObjectRef>> = BTreeMap::new();
+    for subject in subjects.iter().filter(|subject| subject.assessed.risk != Risk::Idle) {
+        let Assessed { growth, incidents, .. } = subject.assessed;
+        for finding in list_known(subject.reported).filter(|finding| finding.severity == Severity::High) {
+            let is_covered = match harm_of(finding) {
+                Some(Harm::Intrusion | Harm::Outage) => true,
+                Some(Harm::OomKill) if *growth != Growth::Stops => true,
+                harm => harm.is_some() && incidents.iter().any(|one| one.is_current && one.harm == harm),
+            };
+            if !is_covered {
+                by_rule.entry(finding.rule.as_str()).or_default().push(subject.object());
+            }
+        }
+    }
+    let mut steps = Vec::with_capacity(by_rule.len());
+    for (rule, mut objects) in by_rule {
+        objects.dedup();
+        let summary = rules::entry(rule).map_or(rule, |entry| entry.info.summary.trim());
+        let message = format!("{summary} ({})", counted(objects.len(), "workload"));
+        steps.push(step_for_all(Risk::AtRisk, message, commands.audit_rule(&objects, rule), &objects));
+    }
+    steps.sort_by_key(|step| std::cmp::Reverse(step.workloads.len()));
+    steps
+}

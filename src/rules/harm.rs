@@ -1,0 +1,20 @@
+//! The harm that a rule's findings lead to. The audit ranks workloads by it, and joins what has happened to its likely cause.
+
+/// The visible outcome of a finding. A rule names it in its line of the table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Harm {
+    /// The kernel kills the container for lack of memory.
+    OomKill,
+    /// The kubelet restarts the container because a probe fails.
+    ProbeKill,
+    /// The server exits at its start.
+    FailedStart,
+    /// The kubelet can't pull the image.
+    FailedPull,
+    /// All Pods are lost with one node.
+    NodeLoss,
+    /// Anybody outside the cluster has access, if the finding is high.
+    Intrusion,
+    /// A running server refuses commands now, if the finding is high.
+    Outage,
+}

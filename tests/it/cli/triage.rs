@@ -1,0 +1,274 @@
+//! The order of `plimsoll audit`: incidents with their causes, one line a workload, and the next steps.
+
+use serde_json::{Value, json};
+
+use crate::support::command::{Answer, conforms, piped};
+use crate::support::policy::file_with_only;
+use crate::support::statefulset::{StatefulSet, statefulset};
+
+const NOON: &str = "2026-03-10T12:00:00Z";
+
+fn audit(objects: &[Value], more: &[&str]) -> Answer {
+    piped(&[&["audit"], more, &["--from-dump", "-"]].concat(), json!(objects).to_string())
+}
+
+/// Returns the part of the JSON that only an audit has.
+#[track_caller]
+fn triage(objects: &[Value]) -> Value {
+    let mut report = audit(objects, &["-o", "json"]).json();
+    conforms(&report, "check.schema.json");
+    report["audit"].take()
+}
+
+fn set(name: &str) -> StatefulSet {
+    statefulset(name).namespace("shop")
+}
+
+fn bounded(name: &str) -> StatefulSet {
+    set(name).args(&["--maxmemory", "512mb", "--save", ""])
+}
+
+/// Returns a Pod of a set, whose container `redis` has this status.
+fn pod_of(set: &StatefulSet, ordinal: u32, mut status: Value) -> Value {
+    let mut pod = set.clone().build_pod();
+    let name = pod["metadata"]["name"].take();
+    pod["metadata"]["name"] = json!(format!("{}-{ordinal}", name.as_str().unwrap()));
+    pod["metadata"]["ownerReferences"] =
+        json!([{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": name, "controller": true}]);
+    status["name"] = json!("redis");
+    pod["spec"]["nodeName"] = json!("a");
+    pod["status"] = json!({"phase": "Running", "containerStatuses": [status]});
+    pod
+}
+
+fn running() -> Value {
+    json!({"restartCount": 0, "state": {"running": {"startedAt": NOON}}})
+}
+
+/// Returns the status of a container that runs again after a run from `start` to `end`.
+fn restarted(reason: &str, code: u8, [start, end]: [&str; 2]) -> Value {
+    let exit = json!({"reason": reason, "exitCode": code, "startedAt": start, "finishedAt": end});
+    json!({"restartCount": 1, "state": {"running": {"startedAt": end}}, "lastState": {"terminated": exit}})
+}
+
+fn looping(reason: &str, code: u8) -> Value {
+    let exit = json!({"reason": reason, "exitCode": code, "startedAt": "2026-03-10T11:59:59Z", "finishedAt": NOON});
+    json!({"restartCount": 214, "state": {"waiting": {"reason": "CrashLoopBackOff"}}, "lastState": {"terminated": exit}})
+}
+
+fn with_pod(set: &StatefulSet, status: Value) -> Vec<Value> {
+    vec![set.clone().build(), pod_of(set, 0, status)]
+}
+
+fn open(name: &str) -> Vec<Value> {
+    let spec = json!({"type": "LoadBalancer", "selector": {"app": name}, "ports": [{"port": 6379}]});
+    let metadata = json!({"name": name, "namespace": "shop"});
+    vec![bounded(name).build(), json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec})]
+}
+
+fn commands(triage: &Value) -> Vec<&str> {
+    triage["nextSteps"].as_array().unwrap().iter().map(|step| step["command"].as_str().unwrap()).collect()
+}
+
+#[test]
+fn each_kind_of_death_is_joined_to_its_cause_and_its_command() {
+    let probe = json!({"tcpSocket": {"port": 6380}, "initialDelaySeconds": 30, "timeoutSeconds": 5});
+    let probed = bounded("a").container("livenessProbe", probe);
+    let hour = ["2026-03-10T11:00:00Z", NOON];
+    let no_image = json!({"restartCount": 0, "state": {"waiting": {"reason": "ImagePullBackOff"}}});
+    for (set, status, kind, cause, command) in [
+        (
+            set("a"),
+            restarted("OOMKilled", 137, hour),
+            "oom-killed",
+            "maxmemory-missing",
+            "plimsoll adopt sts/a -n shop",
+        ),
+        (
+            set("a").args(&["--maxmemory", "2gb"]),
+            looping("OOMKilled", 137),
+            "oom-killed",
+            "maxmemory-above-ratio",
+            "kubectl set resources sts/a -n shop -c redis --limits=memory=2048Mi",
+        ),
+        (
+            probed.clone(),
+            restarted("Completed", 0, hour),
+            "probe-killed",
+            "probe-cannot-pass",
+            "plimsoll audit sts/a -n shop --rule probe-cannot-pass --from-dump -",
+        ),
+        (
+            set("a").args(&["--maxmemory", "1Gi"]),
+            looping("Error", 1),
+            "crashed",
+            "config-not-accepted",
+            "plimsoll audit sts/a -n shop --rule config-not-accepted --from-dump -",
+        ),
+        // It ended before the probe could have failed.
+        (probed, looping("Completed", 0), "crashed", "", "kubectl logs pod/a-0 -n shop -c redis --previous"),
+        (bounded("a"), no_image, "cannot-start", "", "kubectl describe pod/a-0 -n shop"),
+    ] {
+        let triage = triage(&with_pod(&set, status));
+        let incident = &triage["incidents"][0];
+        assert_eq!(incident["kind"], kind, "{triage:#}");
+        assert_eq!(incident["likelyCause"]["rule"].as_str().unwrap_or_default(), cause, "{triage:#}");
+        assert_eq!((&triage["risks"][0]["risk"], commands(&triage)[0]), (&json!("dying"), command));
+    }
+}
+
+#[test]
+fn an_old_kill_is_told_and_a_restart_of_the_node_is_not() {
+    let long_ago = ["2026-01-01T00:00:00Z", "2026-01-02T00:00:00Z"];
+    let old = [with_pod(&bounded("a"), restarted("OOMKilled", 137, long_ago)), with_pod(&bounded("b"), running())];
+    let old = triage(&old.concat());
+    assert_eq!((&old["incidents"][0]["current"], &old["risks"][0]["risk"]), (&json!(false), &json!("at-risk")));
+    let rebooted = triage(&with_pod(&bounded("a"), restarted("Unknown", 255, ["2026-03-10T11:00:00Z", NOON])));
+    assert_eq!(rebooted["incidents"], json!([]));
+    let mut evicted = with_pod(&bounded("a"), looping("Error", 137));
+    evicted[1]["status"]["phase"] = json!("Failed");
+    evicted[1]["status"]["reason"] = json!("Evicted");
+    assert_eq!(triage(&evicted)["incidents"], json!([]));
+}
+
+#[test]
+fn an_incident_changes_no_exit_code() {
+    let policy = file_with_only("baseline", &["maxmemory-missing"]);
+    let answer = audit(&with_pod(&bounded("a"), looping("OOMKilled", 137)), &["--policy", &policy]);
+    assert!(
+        answer.code == 0 && answer.out.contains("214 restarts") && !answer.out.contains("nothing wrong"),
+        "{}",
+        answer.out
+    );
+}
+
+#[test]
+fn sentinels_on_one_node_are_named() {
+    let start = "echo 'sentinel monitor m db 6379 2' > /tmp/s.conf; exec redis-sentinel /tmp/s.conf";
+    let sentinels = set("watch").replicas(3).command(&["sh", "-c", start]);
+    let mut objects = vec![sentinels.clone().build()];
+    objects.extend((0..3).map(|ordinal| pod_of(&sentinels, ordinal, running())));
+    assert_eq!(triage(&objects)["incidents"][0]["kind"], "sentinels-on-one-node");
+    objects[3]["spec"]["nodeName"] = json!("b");
+    assert_eq!(triage(&objects)["incidents"], json!([]));
+}
+
+/// Returns a fleet whose worst workloads come last by name.
+fn fleet(size: usize) -> Vec<Value> {
+    let mut objects: Vec<Value> = (3..size).map(|number| set(&format!("cache-{number}")).build()).collect();
+    objects.push(statefulset("asleep").namespace("test").replicas(0).build());
+    objects.extend(open("tokens"));
+    objects.extend(with_pod(&set("wiki"), looping("OOMKilled", 137)));
+    objects
+}
+
+#[test]
+fn the_dying_server_is_on_the_first_screen_and_the_steps_end_the_text() {
+    for (size, more) in [(10, &[][..]), (11, &[]), (30, &["--all"])] {
+        let out = audit(&fleet(size), more).out;
+        let first: Vec<&str> = out.lines().take(4).collect();
+        assert_eq!(first[..2], ["What has happened", "  StatefulSet shop/wiki"], "{out}");
+        assert!(first[2].contains("OOMKilled") && first[3].contains("likely cause: maxmemory-missing"), "{out}");
+        let steps: Vec<&str> = out.rsplit_once("\nNext steps\n").unwrap().1.lines().collect();
+        let commands: Vec<&str> = steps.iter().skip(1).step_by(2).map(|line| line.trim()).collect();
+        assert!(commands.len() <= 5 && commands[0].starts_with("kubectl set resources sts/wiki -n shop"), "{out}");
+        assert_eq!(commands[1..3], ["kubectl edit service/tokens -n shop", "plimsoll adopt -n shop"], "{out}");
+        assert_eq!(out.contains("webhook: "), size == 10 || !more.is_empty(), "{out}");
+    }
+}
+
+#[test]
+fn a_fleet_has_one_line_a_workload_in_the_order_of_its_page() {
+    let out = audit(&fleet(30), &[]).out;
+    let table: Vec<&str> = out.split("\n\n").find(|part| part.starts_with("RISK")).unwrap().lines().skip(1).collect();
+    assert_eq!(table.len(), 30, "{out}");
+    assert!(table[0].starts_with("dying now") && table[0].contains("sts/wiki"), "{out}");
+    assert!(table[1].starts_with("open") && table[1].contains("exposed-outside"), "{out}");
+    assert!(table[2].starts_with("will die") && table[2].contains("maxmemory-missing +"), "{out}");
+    assert!(table[29].starts_with("idle"), "{out}");
+    let page = audit(&fleet(30), &["-o", "html"]).out;
+    let rows: Vec<&str> = page.split("<summary>").skip(1).collect();
+    for (row, line) in rows.iter().zip(&table) {
+        let name = line.split_once("sts/").unwrap().1.split(' ').next().unwrap();
+        assert!(row.contains(&format!("<bdi>{name}</bdi>")), "{name}: {row}");
+    }
+    assert!(
+        rows[0].contains("Dying now") && rows[0].contains("214 restarts") && rows[1].contains("Open to the outside")
+    );
+    assert!(page.contains("1 of 30 workloads is dying now") && page.contains("plimsoll adopt -n shop"));
+}
+
+#[test]
+fn many_deaths_leave_a_step_for_each_other_risk() {
+    let mut objects = fleet(5);
+    objects.push(statefulset("far").namespace("other").build());
+    for number in 0..7 {
+        objects.extend(with_pod(&set(&format!("dead-{number}")), looping("OOMKilled", 137)));
+    }
+    let triage = triage(&objects);
+    assert_eq!(commands(&triage)[3..], ["kubectl edit service/tokens -n shop", "plimsoll adopt -A"]);
+    assert!(triage["nextSteps"][2]["message"].as_str().unwrap().contains("5 more"), "{triage:#}");
+}
+
+#[test]
+fn a_rule_or_a_name_narrows_the_audit() {
+    let by_rule = audit(&fleet(30), &["--rule", "exposed-outside"]);
+    assert!(by_rule.code == 14 && by_rule.out.contains("Service tokens opens"), "{}", by_rule.out);
+    assert!(!by_rule.out.contains("wiki") && !by_rule.out.contains("cache-"), "{}", by_rule.out);
+    assert_eq!(audit(&fleet(30), &["--rule", "too-few-sentinels"]).code, 0);
+    for name in ["sts/wiki", "wiki"] {
+        let out = audit(&fleet(30), &[name]).out;
+        assert!(out.contains("\n1 Redis workload in") && out.contains("high    maxmemory-missing"), "{out}");
+    }
+    for (wrong, says) in [
+        (&["deploy/wiki"][..], "no Redis workload deploy/wiki"),
+        (&["wiki", "-n", "test"], "in namespace test"),
+        (&["thing/wiki"], "does not name a workload"),
+        (&["--rule", "oom"], "no such rule"),
+    ] {
+        let answer = audit(&fleet(30), wrong);
+        assert!(answer.code == 2 && answer.err.contains(says), "{wrong:?}: {}", answer.err);
+    }
+}
+
+#[test]
+fn a_server_that_adopt_has_bounded_is_safe_until_it_restarts() {
+    for (time, is_bounded) in [("2026-03-10T13:00:00Z", true), ("2026-03-10T11:00:00Z", false)] {
+        let bound = json!({"pod": "a-0", "container": "redis", "run": "1", "bytes": 768 << 20});
+        let measured = json!({"v": 1, "time": time, "data": {"redis": 1 << 20}, "set": [bound]}).to_string();
+        let mut objects = with_pod(&set("a"), running());
+        objects[0]["metadata"]["annotations"] =
+            json!({"plimsoll.dev/adopt": "true", "plimsoll.dev/measured": measured});
+        let out = audit(&objects, &[]).out;
+        let seen = (out.contains("a Pod that restarts loses it"), out.contains("Will be OOMKilled"));
+        assert_eq!(seen, (is_bounded, !is_bounded), "{out}");
+    }
+}
+
+#[test]
+fn a_name_can_not_add_words_to_a_command() {
+    let triage = triage(&[statefulset("a; rm b\n").namespace("$(c)").build()]);
+    assert_eq!(commands(&triage)[0], "plimsoll adopt 'sts/a; rm b ' -n '$(c)'");
+}
+
+#[test]
+fn the_page_calls_an_unknown_role_unknown() {
+    let ports = json!([{"name": "redis", "containerPort": 6379}]);
+    let store = set("redis-store").image("registry.example.com/team/redis-store:5.1.0").container("ports", ports);
+    let store = store.build().to_string();
+    for command in [&["check", "-"][..], &["audit", "--from-dump", "-"]] {
+        let page = piped(&[command, &["-o", "html"]].concat(), store.clone()).out;
+        assert!(page.contains("cannot determine role") && page.contains(">Unknown<"), "{page}");
+        assert!(!page.contains("Runs no server") && !page.contains("without a server"), "{page}");
+    }
+}
+
+#[test]
+fn a_request_that_adoption_would_raise_is_adoptable() {
+    let mut stored = set("a").request("256Mi").build();
+    stored["metadata"]["uid"] = json!("a1");
+    let report = audit(&[stored.clone()], &["-o", "json"]).json();
+    stored["metadata"]["annotations"] = json!({"plimsoll.dev/adopt": "true"});
+    assert_eq!(report["adoptable"][0]["rules"], json!(["maxmemory-missing", "memory-request-below-limit"]));
+    assert_eq!(audit(&[stored], &["-o", "json"]).json()["rollouts"][0]["patched"], report["adoptable"][0]["rules"]);
+}
