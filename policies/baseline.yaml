@@ -28,6 +28,8 @@ spec:
     fork-headroom-thin: audit
     autoscaler-fights-memory: audit
     replica-smaller-than-master: warn
+    replica-buffer-not-sized: off
+    subscriber-buffer-not-sized: {action: mutate, otherwise: warn}
     cpu-request-low: audit
     cpu-limit-below-one-core: audit
     io-threads-exceed-cpu: audit
@@ -82,6 +84,7 @@ spec:
     data-on-memory-volume: warn
     aof-never-rewritten: warn
     aof-enabled-over-rdb: warn
+    snapshot-not-kept: {action: mutate, otherwise: warn, severities: {info: audit}}
     server-leaves-container: deny
     sentinel-config-read-only: deny
     config-file-not-read: warn

@@ -61,6 +61,7 @@ spec:
     empty-master-wipes-replicas: deny
     persistence-off: warn
     data-on-memory-volume: deny
+    snapshot-not-kept: off
     image-cannot-read-data: {action: warn, severities: {high: deny}}
     auth-missing: deny
     password-in-plain-text: warn

@@ -3,7 +3,7 @@
 # observe: log and count findings. warn: also warn users. enforce: patch and deny as the policies say.
 # Under enforce, creates and updates of Redis workloads are refused while no replica answers.
 mode: observe
-# The profile for workloads that no RedisPolicy matches: baseline, production or cache.
+# The profile for workloads that no RedisPolicy matches: baseline, production, cache or resilient.
 profile: baseline
 # The version whose rules the profile enforces; newer rules only audit. The newest is "0.3", which suits a new installation.
 # With "", rules newer than 0.1 warn at most.

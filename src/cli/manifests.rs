@@ -13,7 +13,7 @@ use super::args::policies::Mode;
 use super::args::text_file;
 use super::failure::Failure;
 use crate::kubernetes::is_label;
-use crate::policy::{PROFILE_NAMES, Policies, Ruleset};
+use crate::policy::{ALL_PROFILE_NAMES, Policies, Ruleset};
 
 const NAMESPACE: &str = include_str!("../../deploy/manifests/namespace.yaml");
 const RBAC: &str = include_str!("../../deploy/manifests/rbac.yaml");
@@ -61,7 +61,7 @@ pub(crate) struct Installation {
     #[arg(short, long, value_name = "NAMESPACE", default_value = DEFAULT_NAMESPACE, value_parser = parse_namespace)]
     namespace: String,
     /// The profile for workloads that no RedisPolicy matches; without it baseline.
-    #[arg(long, value_name = "NAME", value_parser = PROFILE_NAMES)]
+    #[arg(long, value_name = "NAME", value_parser = ALL_PROFILE_NAMES)]
     profile: Option<String>,
     /// The version whose rules the profile enforces, such as 0.2; without it, rules newer than 0.1 warn at most.
     #[arg(long, value_name = "VERSION")]

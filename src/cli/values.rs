@@ -11,7 +11,7 @@ use super::output::{print_bytes, print_document};
 use crate::kubernetes::Kind;
 use crate::patch::Mark;
 use crate::patch::ownership::{ChartValues, chart_values, extract_owned_lines, still_owned};
-use crate::patch::resource_lines::{describe_shared_lists, extract_resource_lines};
+use crate::patch::resource_lines::{describe_shared_lists, extract_resource_lines, find_option};
 use crate::redis::Redacted;
 
 /// The exit code where there is nothing to take over.
@@ -99,8 +99,8 @@ fn take_out_secrets(lines: &mut Value, owned: &Mark) -> Vec<String> {
             for (field, vias) in [("command", &["script"][..]), ("args", &["args", "script"]), ("env", &["env:"])] {
                 let is_open = container.get(field).is_none_or(|words| Redacted::object(words).value() == words);
                 if !is_open {
-                    container.shift_remove(field);
-                    by_hand.extend(describe_words(container, vias, owned));
+                    let words = container.shift_remove(field).unwrap_or_default();
+                    by_hand.extend(describe_words(container, vias, owned, &words));
                 }
             }
         }
@@ -109,10 +109,12 @@ fn take_out_secrets(lines: &mut Value, owned: &Mark) -> Vec<String> {
 }
 
 /// What is to be written at the end of a container's words.
-fn describe_words(container: &Map<String, Value>, vias: &[&str], owned: &Mark) -> Vec<String> {
+fn describe_words(container: &Map<String, Value>, vias: &[&str], owned: &Mark, words: &Value) -> Vec<String> {
     let name = container.get("name").and_then(Value::as_str).unwrap_or_default();
     let mut described = Vec::new();
-    for (key, entry) in owned.entries.iter().filter(|(key, _)| key.container == name) {
+    let mut entries: Vec<_> = owned.entries.iter().filter(|(key, _)| key.container == name).collect();
+    entries.sort_by_cached_key(|(key, _)| find_option(words, &key.path));
+    for (key, entry) in entries {
         let Some(path) = entry.via.as_deref().filter(|path| vias.iter().any(|via| path.starts_with(via))) else {
             continue;
         };

@@ -7,7 +7,7 @@ const SEPARATORS: [char; 6] = [' ', '\t', '"', '\'', '\\', '\n'];
 
 /// Returns true if two values mean the same, as `1gb` and `1024MB` do.
 pub(super) fn means_the_same(one: &str, other: &str) -> bool {
-    one.eq_ignore_ascii_case(other)
+    one.trim_matches('"').eq_ignore_ascii_case(other.trim_matches('"'))
         || size::of_directive(one).is_some_and(|bytes| size::of_directive(other) == Some(bytes))
 }
 

@@ -3,6 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use crate::kubernetes::{Pointer, plain, text};
+use crate::redis::{is_buffer_limit, split_directive, to_arguments};
 
 /// The container paths of the memory amounts.
 const AMOUNTS: [&str; 2] = ["resources.requests.memory", "resources.limits.memory"];
@@ -30,7 +31,7 @@ pub(crate) struct Field {
 pub(super) enum Form {
     /// As a member.
     Plain,
-    /// As two words of `command`: `--maxmemory`, `768mb`.
+    /// As words of `command`: `--maxmemory`, `768mb`.
     Options,
     /// As a line of this list, which the operator sends to running servers.
     Lines(&'static str),
@@ -157,11 +158,11 @@ impl Field {
         let Some(list) = place.as_array_mut() else { return false };
         let (name, value) = (&self.name, plain(value));
         let words = match self.form {
-            Form::Options => vec![json!(format!("--{name}")), json!(value)],
+            Form::Options => to_arguments(name, &value).into_iter().map(Value::from).collect(),
             _ => vec![json!(format!("{name} {value}"))],
         };
         let end = list.len();
-        let replaced = self.find_all(list).pop().map_or(end..end, |(index, _)| index..index + words.len());
+        let replaced = self.find_all(list).pop().map_or(end..end, |(index, _)| index..index + self.width());
         list.splice(replaced, words);
         true
     }
@@ -172,9 +173,8 @@ impl Field {
         let Some(place) = steps.iter().copied().try_fold(&mut *resource, make_step) else { return };
         match place.as_array_mut().filter(|_| self.list().is_some()) {
             Some(list) => {
-                let width = if self.form == Form::Options { 2 } else { 1 };
                 if let Some((index, _)) = self.find_all(list).into_iter().rfind(|(_, found)| found == value) {
-                    list.drain(index..index + width);
+                    list.drain(index..index + self.width());
                 }
             }
             None => *place = Value::Null,
@@ -195,14 +195,28 @@ impl Field {
         steps
     }
 
+    /// Returns the number of items that the directive takes in its list.
+    fn width(&self) -> usize {
+        match self.form {
+            // The option, the class, two sizes and seconds.
+            Form::Options if is_buffer_limit(&self.name) => 5,
+            Form::Options => 2,
+            _ => 1,
+        }
+    }
+
     /// Finds the directive in a list: the index of each occurrence, with its value.
     fn find_all(&self, list: &[Value]) -> Vec<(usize, Value)> {
         let mut found = Vec::new();
-        for (index, item) in list.iter().enumerate() {
-            let item = item.as_str().unwrap_or_default();
+        for (index, items) in list.windows(self.width()).enumerate() {
+            let line = items.iter().map(plain).collect::<Vec<_>>().join(" ");
             let pair = match self.form {
-                Form::Options => item.strip_prefix("--").zip(list.get(index + 1).map(plain)),
-                _ => item.split_once(' ').map(|(name, value)| (name, value.to_owned())),
+                // An option that has its value in the same word is not one that Plimsoll can replace.
+                Form::Options if items.first().and_then(Value::as_str).is_none_or(|option| option.contains(' ')) => {
+                    None
+                }
+                Form::Options => line.strip_prefix("--").and_then(split_directive),
+                _ => split_directive(&line),
             };
             if let Some((_, value)) = pair.filter(|(name, _)| name.eq_ignore_ascii_case(&self.name)) {
                 found.push((index, Value::from(value)));

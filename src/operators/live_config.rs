@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::component::CONTAINER;
 use super::draft::Draft;
 use crate::kubernetes::{Pointer, plain};
-use crate::redis::{HIDDEN, Server, SetAnswer, config_set, directive_name, is_secret_directive};
+use crate::redis::{HIDDEN, Server, SetAnswer, config_set, directive_name, is_secret_directive, split_buffer_limits};
 
 /// Lines of one list that are read. No real resource has as many.
 pub(super) const MAX_LINES: usize = 512;
@@ -38,6 +38,9 @@ pub(super) fn apply(draft: &mut Draft, lines: &[LiveLine]) -> Option<Refusal> {
         if !takes_options {
             let name = directive_name(&name).to_owned();
             let value = if is_secret_directive(&name) { HIDDEN.to_owned() } else { words.join(" ") };
+            for (name, value) in split_buffer_limits(&name, &words) {
+                draft.facts.set_later.push((name.to_owned(), value, Pointer::new(&line.field)));
+            }
             draft.facts.set_later.push((name, value, Pointer::new(&line.field)));
             continue;
         }

@@ -28,7 +28,10 @@ pub(crate) fn extract_resource_lines(resource: &Value) -> Option<Value> {
 pub(crate) fn describe_shared_lists(resource: &Value) -> Vec<String> {
     let Some(original) = read_original(resource) else { return Vec::new() };
     let mut described = Vec::new();
-    for (field, entry) in Marked::of(resource).owned.iter().filter(|(field, _)| is_shared(field, &original)) {
+    let owned = Marked::of(resource).owned;
+    let mut shared: Vec<_> = owned.iter().filter(|(field, _)| is_shared(field, &original)).collect();
+    shared.sort_by_cached_key(|(field, _)| find_option(field.list()?.find(resource)?, field.name()));
+    for (field, entry) in shared {
         let dashes = if field.is_live() { "" } else { "--" };
         let words = format!("{dashes}{} {}", field.name(), plain(&entry.set));
         described.push(format!(
@@ -37,6 +40,11 @@ pub(crate) fn describe_shared_lists(resource: &Value) -> Vec<String> {
         ));
     }
     described
+}
+
+/// Finds the last option of a name among a container's words. Appended in another order, options would restart the Pods.
+pub(crate) fn find_option(words: &Value, name: &str) -> Option<usize> {
+    words.to_string().replace("\",\"", " ").rfind(&format!("--{name} "))
 }
 
 /// Returns the resource as the user wrote it; `None` for any other object.

@@ -22,6 +22,7 @@ pub use self::custom_rules::Condition;
 pub(crate) use self::custom_rules::Facts;
 pub use self::exception::Exception;
 pub(crate) use self::exception_state::exception_findings;
+pub(crate) use self::profiles::ALL_PROFILE_NAMES;
 pub use self::profiles::PROFILE_NAMES;
 pub(crate) use self::reach::Reach;
 pub(crate) use self::ruleset::{Ruleset, RulesetSource};

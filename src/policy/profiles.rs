@@ -1,13 +1,17 @@
 //! The shipped profiles. The head of each file is written by hand; what is below its marker is written from the rules,
 //! each of which knows its own line in every profile.
 
-pub(crate) const PROFILES: [(&str, &str); 3] = [
+pub(crate) const PROFILES: [(&str, &str); 4] = [
     ("baseline", include_str!("../../policies/baseline.yaml")),
     ("production", include_str!("../../policies/production.yaml")),
     ("cache", include_str!("../../policies/cache.yaml")),
+    ("resilient", include_str!("../../policies/resilient.yaml")),
 ];
 
-/// The names of the shipped profiles.
+/// The names of all shipped profiles.
+pub(crate) const ALL_PROFILE_NAMES: [&str; 4] = ["baseline", "production", "cache", "resilient"];
+
+/// The names of the shipped profiles that have actions of their own. `resilient` is `production` with another derivation.
 pub const PROFILE_NAMES: [&str; 3] = ["baseline", "production", "cache"];
 
 #[cfg(test)]
@@ -76,7 +80,7 @@ mod tests {
 
     #[test]
     fn profiles_have_the_lines_of_the_rules() {
-        for (name, text) in PROFILES {
+        for (name, text) in PROFILES.into_iter().filter(|(name, _)| PROFILE_NAMES.contains(name)) {
             let (head, _) = text.split_once(MARKER).unwrap_or_else(|| panic!("{name} has no line {MARKER}"));
             let expected = format!("{head}{MARKER}{}", rules_of(name));
             if std::env::var_os("PLIMSOLL_BLESS").is_some() {
@@ -90,7 +94,7 @@ mod tests {
 
     #[test]
     fn names_are_those_of_the_files() {
-        assert_eq!(PROFILES.map(|(name, _)| name), PROFILE_NAMES);
+        assert_eq!(PROFILES.map(|(name, _)| name), ALL_PROFILE_NAMES);
     }
 
     #[test]

@@ -67,7 +67,7 @@ pub struct Reviewed {
 }
 
 impl Policies {
-    /// A shipped profile: `baseline`, `production` or `cache`.
+    /// A shipped profile: `baseline`, `production`, `cache` or `resilient`.
     ///
     /// # Errors
     /// When there is no profile of that name; the text lists them.

@@ -32,6 +32,7 @@ mod value;
 mod value_error;
 mod versions;
 mod word;
+mod written;
 
 pub(crate) use self::config_set::{SetAnswer, config_set, is_start_only};
 pub use self::image::is_official_image;
@@ -53,3 +54,7 @@ pub use self::settings::has_one_plain_value;
 pub(crate) use self::versions::Product;
 pub use self::versions::{directive_name, is_directive};
 pub use self::word::Word;
+pub(crate) use self::written::{
+    EMPTY_WORD, REPLICA_BUFFER, SUBSCRIBER_BUFFER, has_option, is_buffer_limit, split_buffer_limits, split_directive,
+    to_arguments, without_class,
+};

@@ -8,6 +8,7 @@ use super::loaded::{Applied, Loaded, Origin};
 use super::memory::Bytes;
 use super::value::client_class;
 use super::versions::{directive_name, usual_kind};
+use super::written::is_buffer_limit;
 
 const DEFAULT_SAVE: &str = "3600 1 300 100 60 10000";
 const CLASSES: [&str; 3] = ["normal", "slave", "pubsub"];
@@ -84,6 +85,9 @@ impl Loaded {
     /// it. An alias is as good as the name. A password reads `(redacted)`.
     #[must_use]
     pub fn setting(&self, name: &str) -> Option<(String, &Origin)> {
+        if is_buffer_limit(name) {
+            return self.buffer_setting(name);
+        }
         let applied = self.last(directive_name(name))?;
         let kind = usual_kind(&applied.name);
         let value = match (&*applied.name, kind) {

@@ -92,6 +92,15 @@ impl<'a> ChartFix<'a> {
         })
     }
 
+    /// Sets the directive that the fix adds.
+    pub(super) fn set_directive(&self) -> Option<Advice> {
+        let Some(Edit::Directive { name, value, .. }) = self.fix.edits.first() else { return None };
+        match self.assignment(name, value) {
+            Some(assignment) => Some(self.advise(&format!("set {assignment}"))),
+            None => self.lacks_directives(),
+        }
+    }
+
     /// Returns the value that the fix writes at a path with this ending.
     pub(super) fn edited(&self, ending: &str) -> Option<&'a Value> {
         self.fix.edits.iter().find_map(|edit| match edit {

@@ -89,8 +89,13 @@ impl<'a> Context<'a> {
         self.door == Door::Admission && workload.object.kind == "Pod" && self.old.is_some()
     }
 
-    fn not_below_owned(&self, container: &str, limit_bytes: u64, derived: u64) -> u64 {
+    pub(super) fn not_below_owned(&self, container: &str, limit_bytes: u64, derived: u64) -> u64 {
         match self.owned.maxmemory(container) {
+            // A higher limit may still give less than an earlier derivation did.
+            Some(owned) if owned.limit_bytes <= limit_bytes && self.derivation.is_resilient() => {
+                let most = if self.derivation.override_ { self.derivation.ratio.of(limit_bytes) } else { u64::MAX };
+                if owned.bytes <= most { derived.max(owned.bytes) } else { derived }
+            }
             Some(owned) if owned.limit_bytes == limit_bytes && !self.derivation.override_ => derived.max(owned.bytes),
             _ => derived,
         }

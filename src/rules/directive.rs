@@ -4,6 +4,9 @@ use super::context::Context;
 use super::finding::{Applicability, Derived, Edit, Fix};
 use crate::workload::{Container, Delivery, Fact, describe_assumptions};
 
+/// The directive of save points.
+pub(crate) const SAVE: &str = "save";
+
 /// A value for a directive.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DirectiveValue {
@@ -47,7 +50,7 @@ impl Fix {
     #[must_use]
     pub fn directive(context: &Context, server: &Container, name: &str, value: impl Into<DirectiveValue>) -> Self {
         let DirectiveValue { text, reason, derived } = value.into();
-        let reason = reason.map_or(String::new(), |reason| format!(" ({reason})"));
+        let reason = reason.or_else(|| describe_cost(&text)).map_or(String::new(), |reason| format!(" ({reason})"));
         let mut description = match &*server.delivery_of(name) {
             _ if server.delivers_in_script(name) => format!("add `--{name} {text}` to the start script{reason}"),
             Delivery::Args => match server.config.as_ref().and_then(|config| config.image_command) {
@@ -72,6 +75,16 @@ impl Fix {
         fix.replaces = is_set(server, name);
         fix.edit(Edit::Directive { container: server.name.clone(), name: name.to_owned(), value: text, derived })
     }
+}
+
+/// Says what users may lose by a value.
+pub(crate) fn describe_cost(value: &str) -> Option<String> {
+    value.starts_with("allkeys-").then(|| "evicts any key: queues can lose jobs".to_owned())
+}
+
+/// Returns true if a server's data directory is known to be on no volume.
+pub(crate) fn is_on_no_volume(server: &Container) -> bool {
+    server.storage.as_ref().is_some_and(|storage| storage.volume.is_unset() && storage.missed.is_empty())
 }
 
 /// Where a human writes the line.
@@ -127,10 +140,15 @@ mod tests {
         let new = context(Lifecycle::Creating, OwnedValues::default());
         let fix = |args: &[&str]| fix(&new, args);
         let added = fix(&["redis-server"]);
-        assert_eq!(added.description, "add `--maxmemory-policy allkeys-lru` to args");
+        assert_eq!(
+            added.description,
+            "add `--maxmemory-policy allkeys-lru` to args (evicts any key: queues can lose jobs)"
+        );
         assert_eq!(
             added.by_hand.as_deref(),
-            Some("set `maxmemory-policy allkeys-lru`; the policy's `delivery` leaves that to you")
+            Some(
+                "set `maxmemory-policy allkeys-lru` (evicts any key: queues can lose jobs); the policy's `delivery` leaves that to you"
+            )
         );
         assert!(!added.replaces);
         assert!(
@@ -143,8 +161,7 @@ mod tests {
     fn is_for_a_human_where_nothing_may_be_written() {
         let fix = fix(&context(Lifecycle::Creating, OwnedValues::default()), &["redis-server", "-"]);
         assert_eq!(fix.applicability, Applicability::Display);
-        let at =
-            "set `maxmemory-policy allkeys-lru`; it reads its configuration from standard input: write the line there";
+        let at = "set `maxmemory-policy allkeys-lru` (evicts any key: queues can lose jobs); it reads its configuration from standard input: write the line there";
         assert_eq!(fix.description, at);
         assert!(fix.edits.is_empty());
     }

@@ -47,6 +47,7 @@ mod withheld;
 pub(crate) use self::chart_fix::{Advice, ChartFix};
 pub use self::context::{Context, Lifecycle, OwnedMaxmemory, OwnedValue, OwnedValues};
 pub use self::directive::DirectiveValue;
+pub(crate) use self::directive::{SAVE, describe_cost, is_on_no_volume};
 pub(crate) use self::example::expand_fragment;
 pub(crate) use self::existing_data::is_unbounded;
 pub(crate) use self::finding::ALSO_HERE;
@@ -58,6 +59,7 @@ pub use self::maxmemory::derivation::Derivation;
 pub use self::maxmemory::existing::Existing;
 pub use self::maxmemory::headroom::{Demand, Peak, Writes};
 pub use self::maxmemory::ratio::Ratio;
+pub(crate) use self::maxmemory::resilient::Buffer;
 pub(crate) use self::measurement::{MEASURED, Measurement, SetMaxmemory};
 pub(crate) use self::memory::memory_limit_missing::give_first_limit;
 pub use self::notice::{

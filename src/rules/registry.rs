@@ -30,6 +30,12 @@ pub trait Rule: Described + Default + DeserializeOwned + JsonSchema + std::fmt::
     /// Helm sends Services first. A Safe fix is applied silently; other findings are reported.
     fn check_unnamed(&self, _findings: &mut Vec<Finding>, _object: &Value) {}
 
+    /// Adds the findings on a workload in its surroundings. A rule that works without them may know better with them.
+    #[doc(hidden)]
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        Rule::check(self, scene.context(), findings, scene.workload());
+    }
+
     /// Describes a fix to the user of an operator's resource; `None` if the usual description fits, followed by the field.
     #[doc(hidden)]
     fn describe_in_resource(&self, _fix: &ResourceFix) -> Option<String> {
@@ -108,6 +114,10 @@ impl<R: Rule> Check for R {
 
     fn check_unnamed(&self, findings: &mut Vec<Finding>, object: &Value) {
         Rule::check_unnamed(self, findings, object);
+    }
+
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        Rule::check_scene(self, scene, findings);
     }
 
     fn describe_in_resource(&self, fix: &ResourceFix) -> Option<String> {

@@ -110,6 +110,18 @@ fn patching_twice_is_patching_once() {
 }
 
 #[test]
+fn the_values_of_resilient_are_written_once_and_found_again() {
+    for_each_workload("resilient", |name, namespace, object| {
+        let (stored, _) = namespace.apply(object, None);
+        let again = namespace.decide(Hook::Mutate, &Namespace::request(&stored, None));
+        assert_eq!(again.patch, [], "{name}: {}", ObjectRef::of(object));
+        if !is_pod(object) {
+            assert_eq!(namespace.apply(object, Some(&stored)).0["spec"], stored["spec"], "{name}");
+        }
+    });
+}
+
+#[test]
 fn nothing_that_could_be_fixed_safely_is_left() {
     for_each_workload("baseline", |name, namespace, object| {
         if is_owned(object) {

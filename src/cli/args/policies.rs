@@ -17,7 +17,7 @@ use crate::policy::{self, Policies, Ruleset};
 #[derive(Debug, Clone, Args, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct PolicyArgs {
-    /// The built-in profile to check against: baseline, production or cache.
+    /// The built-in profile to check against: baseline, production, cache or resilient.
     ///
     /// `serve` uses it where no RedisPolicy of the cluster matches.
     #[arg(long, env = "PLIMSOLL_PROFILE", value_name = "NAME", default_value = "baseline")]

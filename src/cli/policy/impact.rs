@@ -16,7 +16,7 @@ use crate::cli::output::print_report;
 use crate::engine::Standing;
 use crate::impact::{Change, Impact, NO_POLICY, NamedPolicies, ReadScope};
 use crate::manifests::{ManifestSet, find_labels_to_give};
-use crate::policy::{PROFILE_NAMES, Policies};
+use crate::policy::{ALL_PROFILE_NAMES, Policies};
 use crate::report::Format;
 
 /// A path that was named is not there, or part of a cluster can't be read: whom it would have shown, nobody knows.
@@ -27,7 +27,7 @@ const NOTHING: u8 = 3;
 /// The arguments of `policy impact`.
 #[derive(Debug, Args)]
 pub(crate) struct ImpactCommand {
-    /// The new policy: a file with RedisPolicy objects, or a profile: baseline, production or cache.
+    /// The new policy: a file with RedisPolicy objects, or a profile: baseline, production, cache or resilient.
     #[arg(value_name = "NEW")]
     new: String,
     /// Manifests: files and folders, or `-` for standard input.
@@ -133,13 +133,13 @@ fn named_policies(name: &str) -> Result<NamedPolicies, Failure> {
         return Ok(NamedPolicies { name: "no policy".to_owned(), policies: None });
     }
     let path = PathBuf::from(name);
-    let (title, policies) = if PROFILE_NAMES.contains(&name) && !path.is_file() {
+    let (title, policies) = if ALL_PROFILE_NAMES.contains(&name) && !path.is_file() {
         let policies = Policies::profile(name).map_err(|error| Failure::Usage(error.to_string()))?;
         (format!("profile {name}"), policies.at(Timestamp::now()))
     } else if path.exists() {
         (format!("policy {name}"), load_policies(&[read_policies(&path)?])?)
     } else {
-        let what = format!("there is no file `{name}`, and no such profile: {}", PROFILE_NAMES.join(", "));
+        let what = format!("there is no file `{name}`, and no such profile: {}", ALL_PROFILE_NAMES.join(", "));
         return Err(Failure::Usage(what));
     };
     Ok(NamedPolicies { name: title, policies: Some(policies) })

@@ -6,7 +6,9 @@ use crate::patch::ownership::{PastRevision, Rollout};
 use crate::patch::{Entry, Key, Mark};
 use crate::policy::{Action, Policy};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{Context, Derivation, Derived, DirectiveValue, Door, Existing, Finding, Fix, Lifecycle};
+use crate::rules::{
+    Buffer, Context, Derivation, Derived, DirectiveValue, Door, Existing, Finding, Fix, Lifecycle, SAVE,
+};
 use crate::workload::{Container, Workload};
 
 /// How the mark names the origin of a maxmemory that was kept, not derived.
@@ -60,6 +62,13 @@ impl Bounds<'_> {
         let entry = owned().or_else(waiting)?;
         self.of_entry(entry, workload, server)
             .or_else(|| self.no_lower_than(bound_of(self.old, &server.name), workload, server))
+    }
+
+    /// Lists the `save ""` and the limits on output buffers that were owned in the revision of a rollback.
+    pub(super) fn returning_directives(&self) -> Vec<(Key, Entry)> {
+        let mut entries = self.revision.map(|revision| revision.mark.entries.clone()).unwrap_or_default();
+        entries.retain(|key, _| key.path == SAVE || Buffer::of_directive(&key.path).is_some());
+        entries.into_iter().collect()
     }
 
     /// Whether `existing: keep` holds: for a workload that Plimsoll never marked, and where the policy denies the update.

@@ -1,5 +1,5 @@
 //! A derived maxmemory in the mounted ConfigMap, where a policy wants it there (`delivery: configmap`), and with it the
-//! maxmemory-policy that the policy gives to servers without one.
+//! maxmemory-policy and the limits on output buffers that the policy gives to servers without them.
 //!
 //! It is written if exactly one known workload reads the ConfigMap and has no maxmemory: when the ConfigMap is created
 //! and no Pod of the workload is ready (it may be recreated, or optional); later only if it had an owned line. A
@@ -19,7 +19,7 @@ use crate::patch::{self, Line, Mark};
 use crate::policy::{Mode, Policies, Policy, Target};
 use crate::rules::maxmemory::size;
 use crate::rules::{Context, Derived, Door, Edit, Lifecycle, OwnedValues};
-use crate::workload::{Container, Workload};
+use crate::workload::{Container, ExternalSetting, Workload};
 
 /// The directive that is written.
 const MAXMEMORY: &str = "maxmemory";
@@ -74,7 +74,7 @@ pub(crate) fn choose_policy<'a>(policies: &'a Policies, review: &Review) -> &'a 
 fn wanted_lines(policies: &Policies, policy: &Policy, review: &Review, earlier: &Earlier, object: &Value) -> Vec<Line> {
     let Some((maxmemory, workload)) = maxmemory_line(policy, review, earlier, object) else { return Vec::new() };
     let before = &earlier.lines;
-    let mut beside = policy_lines(policies, review, &workload, &maxmemory.key);
+    let mut beside = policy_lines(policies, review, &workload, &maxmemory);
     if earlier.are_kept && !before.is_empty() {
         beside.clone_from(before);
         beside.retain(|line| line.name != MAXMEMORY && is_unset(&workload, &line.name));
@@ -95,18 +95,23 @@ fn is_unset(workload: &Workload, directive: &str) -> bool {
 }
 
 /// What the policy gives to a server together with a maxmemory.
-fn policy_lines(policies: &Policies, review: &Review, workload: &Arc<Workload>, key: &str) -> Vec<Line> {
+fn policy_lines(policies: &Policies, review: &Review, workload: &Workload, maxmemory: &Line) -> Vec<Line> {
     let Some(related) = review.related.first() else { return Vec::new() };
     let policy = Some(choose_policy(policies, review));
     let assessor = Assessor { policy, scope: Scope::Builtin, ..Assessor::new(policies, review.surroundings) };
+    let mut bounded = workload.clone();
+    for server in workload.servers() {
+        let (container, value) = (server.name.clone(), Some(maxmemory.value.clone()));
+        bounded.assume(&ExternalSetting { container, name: MAXMEMORY.to_owned(), value });
+    }
     let mut lines = Vec::new();
-    for one in assessor.assess_workload(&related.object, workload) {
+    for one in assessor.assess_workload(&related.object, &Arc::new(bounded)) {
         if one.reported_with() != Some(size::MAXMEMORY) || !one.is_asked_for() {
             continue;
         }
         for edit in one.finding.fix.into_iter().flat_map(|fix| fix.edits) {
             if let Edit::Directive { name, value, derived, .. } = edit {
-                lines.push(Line { key: key.to_owned(), name, value, derived });
+                lines.push(Line { key: maxmemory.key.clone(), name, value, derived });
             }
         }
     }

@@ -8,7 +8,7 @@ use crate::patch::ownership::{self, ObjectStates, Rollout};
 use crate::patch::{self, DeliveryPath, Entry, Key, Mark};
 use crate::policy::Policy;
 use crate::rules::maxmemory::size;
-use crate::rules::{Edit, Finding};
+use crate::rules::{Buffer, Edit, Finding, SAVE, is_on_no_volume};
 use crate::workload::{Container, LastWord, Surroundings, Workload};
 
 /// Whether a fix only restored the previous value, even by another derivation. Such a fix is not reported.
@@ -47,7 +47,9 @@ pub(super) fn restore_unseen(
     let stored = ownership::roll_out(before.stored, carried.clone()).object;
     for (key, entry) in carried.entries.iter().filter(|(_, entry)| entry.via.is_some()) {
         let Some(server) = workload.containers.iter().find(|server| server.name == key.container) else { continue };
-        if server.config.as_ref().is_some_and(|config| config.directive(&key.path).is_known()) {
+        if server.config.as_ref().is_some_and(|config| config.directive(&key.path).is_known())
+            || is_outgrown(key, server)
+        {
             continue;
         }
         let in_args = entry.via.as_deref().and_then(DeliveryPath::parse) == Some(DeliveryPath::Args);
@@ -58,13 +60,28 @@ pub(super) fn restore_unseen(
         if !is_reached && !patch::starts_alike(&stored, &rollout.object, &key.container) {
             continue;
         }
-        let wanted = lower_maxmemory(policy, &workload, server, entry).filter(|_| key.path == size::MAXMEMORY);
+        let wanted = match Buffer::of_directive(&key.path) {
+            Some(buffer) => buffer.derive(server).map(|(value, _)| value),
+            None => lower_maxmemory(policy, &workload, server, entry).filter(|_| key.path == size::MAXMEMORY),
+        };
         rollout.restore(before, key, wanted.as_deref());
     }
 }
 
-/// Lowers an owned maxmemory that exceeds what the current limit allows.
+/// Returns true if the reason for an owned directive is gone: a volume may keep snapshots, or the limit is large enough.
+pub(super) fn is_outgrown(key: &Key, server: &Container) -> bool {
+    match Buffer::of_directive(&key.path) {
+        Some(buffer) => server.memory.limit_bytes().is_some_and(|limit| !buffer.is_sized_under(limit)),
+        None => key.path == SAVE && !is_on_no_volume(server),
+    }
+}
+
+/// Lowers an owned maxmemory that exceeds what a lowered limit allows. Another derivation alone lowers nothing.
 fn lower_maxmemory(policy: &Policy, workload: &Workload, server: &Container, entry: &Entry) -> Option<String> {
-    let allowed = policy.derivation.maxmemory_for(workload, server, server.memory.limit_bytes()?)?;
+    let limit = server.memory.limit_bytes()?;
+    if !policy.derivation.override_ && entry.limit_bytes().is_some_and(|before| before <= limit) {
+        return None;
+    }
+    let allowed = policy.derivation.maxmemory_for(workload, server, limit)?;
     (allowed < entry.maxmemory_bytes()?).then(|| size::directive(allowed))
 }

@@ -1,4 +1,4 @@
-//! A Pod that a controller makes: an owned maxmemory follows a limit that somebody changed on the way (a
+//! A Pod that a controller makes: an owned maxmemory or buffer size follows a limit that somebody changed on the way (a
 //! VerticalPodAutoscaler, a LimitRange), in every mode. Nothing else is ever touched, or the controller would fight.
 //!
 //! A server that loads data at its start would refuse writes under a maxmemory below that data, and nobody sees the
@@ -13,7 +13,7 @@ use crate::kubernetes::Lookup;
 use crate::patch::{self, Key, Mark, ownership};
 use crate::policy::{Policies, Target};
 use crate::rules::maxmemory::headroom::most_data_under;
-use crate::rules::{self, Derivation, maxmemory::size};
+use crate::rules::{self, Buffer, Derivation, maxmemory::size};
 use crate::workload::{Container, Fact, Topology, VolumeSource, Workload};
 
 pub(crate) fn patch_pod(policies: &Policies, review: &Review) -> Verdict {
@@ -22,6 +22,10 @@ pub(crate) fn patch_pod(policies: &Policies, review: &Review) -> Verdict {
     let derivation = policies.of(&Target::workload(pod, &request.object)).derivation;
     let (mut object, mark) = ((*request.object).clone(), Mark::of(owner));
     let followed = ownership::follow_limits(&mut object, &mark, &|key, _| {
+        if let Some(buffer) = Buffer::of_directive(&key.path) {
+            let server = pod.servers().find(|server| server.name == key.container)?;
+            return server.memory.limit_bytes().map(|limit| buffer.value(limit));
+        }
         let server = find_resized(pod, &mark, key)?;
         let owned = mark.entries.get(key)?.maxmemory_bytes()?;
         choose_maxmemory(review, derivation, pod, server, owned).map(size::directive)

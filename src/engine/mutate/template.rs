@@ -23,7 +23,7 @@ use crate::kubernetes::{Inventory, KindRole, Lookup, field, is_updated_in_place,
 use crate::patch::ownership::{self, ObjectStates, REQUEST, Record, Rollout, Update};
 use crate::patch::{self, Entry, Evaluation, Key, MARK_ANNOTATION, Mark};
 use crate::policy::{Mode, Policies, Policy};
-use crate::rules::{Door, Edit, Finding, Lifecycle};
+use crate::rules::{Door, Edit, Finding, Lifecycle, SAVE};
 use crate::workload::{Surroundings, Workload};
 
 /// Returns the changes to a workload; `None` if the fixes do not settle.
@@ -100,6 +100,9 @@ fn patch_rollout<'p>(
     let surroundings = review.surroundings;
     if review.past.lifecycle == Lifecycle::Creating {
         rollout.waiting = awaited_directives(policy, &workload, surroundings.inventory);
+    }
+    for (key, entry) in bounds.returning_directives() {
+        rollout.waiting.entries.entry(key).or_insert(entry);
     }
     review.assessor(policies).return_requests(&mut rollout, &workload);
     if !is_opted_out {
@@ -223,7 +226,8 @@ fn awaited_directives(policy: &Policy, workload: &Workload, inventory: &dyn Inve
         return awaited;
     }
     for setting in policy.active_at(Door::Admission).filter(|setting| setting.fixes_workload()) {
-        let Some(name) = setting.info.adds_directive else { continue };
+        // A server that runs keeps its save points.
+        let Some(name) = setting.info.adds_directive.filter(|name| *name != SAVE) else { continue };
         for server in workload.servers() {
             if server.config.as_ref().is_some_and(|config| config.directive(name).is_unknown()) {
                 awaited.entries.insert(Key::directive(&server.name, name), Entry::awaited());

@@ -10,7 +10,7 @@ use crate::engine::resource::{Expanded, Part, Resource, find_readers};
 use crate::operators::{Field, choose_field};
 use crate::patch;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{Applicability, Edit};
+use crate::rules::{Applicability, Buffer, Edit};
 
 impl Assessor<'_, '_> {
     /// Chooses the fields for each fix, withholds what they can't take, and words the findings.
@@ -92,7 +92,7 @@ fn respect_written_lines(one: &mut Assessment, resource: &Value, expanded: &Expa
 }
 
 /// Gives components that share a directive one value. It becomes advice unless all of them ask for it, since it would
-/// override what the others have. So does a maxmemory under different limits: no value fits them all.
+/// override what the others have. So does a size under different limits: no value fits them all.
 fn share_directives(found: &mut [Assessment], resource: Resource) {
     let fields: BTreeSet<Field> = found.iter().flat_map(|one| &one.writes).map(|write| write.field.clone()).collect();
     for field in fields.iter().filter(|field| field.via().is_some()) {
@@ -100,9 +100,10 @@ fn share_directives(found: &mut [Assessment], resource: Resource) {
         let lowest = sharing.iter().filter_map(|one| one.writes.first()).min_by_key(|write| write.maxmemory()).cloned();
         let readers = find_readers(resource.object, resource.parts, field);
         let other = readers.iter().find(|(index, _)| sharing.iter().all(|one| one.part != *index));
+        let follows_limit = field.name() == MAXMEMORY || Buffer::of_directive(field.name()).is_some();
         for one in &mut sharing {
             let limit = resource.parts.get(one.part).and_then(Part::limit_bytes);
-            let unlike = readers.iter().find(|(_, part)| field.name() == MAXMEMORY && part.limit_bytes() != limit);
+            let unlike = readers.iter().find(|(_, part)| follows_limit && part.limit_bytes() != limit);
             let Some((_, other)) = other.or(unlike) else {
                 one.writes = Vec::from_iter(lowest.clone());
                 continue;

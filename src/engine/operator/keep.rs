@@ -11,8 +11,8 @@ use crate::operators::Field;
 use crate::patch::Entry;
 use crate::patch::resource::{Draft, Entries, has_original};
 use crate::policy::Mode;
-use crate::rules::is_unbounded;
 use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::{Buffer, is_unbounded};
 use crate::workload::Fact;
 
 const REQUEST: &str = "resources.requests.memory";
@@ -74,6 +74,14 @@ fn keep_directive(
         return;
     }
     if !is_unknown && !is_wanted(assessor, draft, (field, &readers), left) {
+        return;
+    }
+    let smallest =
+        readers.iter().filter_map(|(_, part)| part.server()).min_by_key(|server| server.memory.limit_bytes());
+    if let Some((buffer, server)) = Buffer::of_directive(field.name()).zip(smallest) {
+        if let Some((value, derived)) = buffer.derive(server) {
+            draft.put(field, &value.into(), Some(&derived));
+        }
         return;
     }
     let derivation = readers.first().map(|(_, part)| assessor.policy_of(&draft.object, part).derivation);

@@ -14,13 +14,14 @@ use crate::patch;
 use crate::patch::resource::Marked;
 use crate::policy::Action;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, Derivation, Derived};
+use crate::rules::{self, Buffer, Derivation, Derived};
 
 impl Assessor<'_, '_> {
     /// Bounds the fix of a finding by what runs, or withholds it.
     pub(super) fn bound_live_field(&self, one: &mut Assessment, resource: Resource, marked: &Marked) {
         let Some(write) = one.writes.first().filter(|write| write.field.is_live()).cloned() else { return };
-        if self.is_new() || !one.is_delivered {
+        // A limit on an output buffer evicts nothing.
+        if self.is_new() || !one.is_delivered || Buffer::of_directive(write.field.name()).is_some() {
             return;
         }
         if !one.is_safe() {

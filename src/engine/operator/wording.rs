@@ -43,7 +43,9 @@ impl Assessor<'_, '_> {
         let (field, path) = (&write.field, write.field.path());
         let description = match (&write.value, one.added_directive()) {
             (Value::String(value), Some(name)) => {
-                let sum = explain_sum(one, write, part).map_or(String::new(), |sum| format!(" ({sum})"));
+                let sum = explain_sum(one, write, part)
+                    .or_else(|| rules::describe_cost(value))
+                    .map_or(String::new(), |sum| format!(" ({sum})"));
                 let option = if field.is_live() { "" } else { "--" };
                 format!("add `{option}{name} {value}` to {path}{sum}")
             }

@@ -8,6 +8,7 @@ use super::list::insert;
 use super::tail::{Form, Tail};
 use crate::kubernetes::Pointer;
 use crate::patch::edit::{self, TreeError};
+use crate::redis::has_option;
 
 static EMPTY: Value = Value::String(String::new());
 
@@ -69,8 +70,7 @@ impl Variable<'_> {
     /// Whether there is an option of this name, whoever wrote it.
     pub(crate) fn is_occupied(&self, object: &Value, name: &str) -> bool {
         let value = self.find(object).and_then(|(_, value)| value.as_str()).unwrap_or_default();
-        let options = value.split_whitespace().filter_map(|word| word.strip_prefix("--"));
-        options.into_iter().any(|option| option.eq_ignore_ascii_case(name))
+        has_option(value.split_whitespace(), name)
     }
 
     /// What the user has in the variable besides the owned directives; `None` if there is no such variable.

@@ -1,4 +1,4 @@
-//! How owned directives are stored in an object: pairs of words in `args`, options in an inline script, words of an
+//! How owned directives are stored in an object: words in `args`, options in an inline script, words of an
 //! environment variable, lines of the overlay, or lines of a ConfigMap. Any set can be added; each can be recognised,
 //! removed, restored from the stored object, and rewritten.
 

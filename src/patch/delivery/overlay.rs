@@ -13,6 +13,7 @@ use super::tail::{Form, Tail};
 use crate::kubernetes::{Pointer, text};
 use crate::patch::container_path;
 use crate::patch::edit::{self, TreeError};
+use crate::redis::split_directive;
 use crate::workload::{OVERLAY_ANNOTATION, OVERLAY_FOLDER, Overlay, Workload, is_overlay_volume, overlay_volume_name};
 
 /// Lines of the winning file that may be owned. Anybody can write more into its annotation.
@@ -62,7 +63,7 @@ fn with_line(text: &str, directive: Directive) -> String {
     let lines = text.split_once('\n').map_or("", |(_, lines)| lines);
     let mut names = vec![directive];
     for line in lines.lines().rev().take(MAX_LINES) {
-        let name = line.split_once(' ').map_or(line, |(name, _)| name);
+        let name = split_directive(line).map_or(line, |(name, _)| name);
         names.push(Directive { name, value: "" });
     }
     let mut tail = Tail::read(Form::Lines, text, &names);

@@ -8,6 +8,7 @@ use super::directive::Directive;
 use super::tail::{Form, Tail};
 use crate::kubernetes::Pointer;
 use crate::patch::edit::{self, TreeError};
+use crate::redis::{EMPTY_WORD, has_option};
 use crate::workload::InlineScript;
 
 /// The inline script of a container, and the directives in it that are owned.
@@ -24,7 +25,7 @@ impl Script<'_> {
     pub(crate) fn append(&self, object: &mut Value, directive: Directive) -> Result<(), TreeError> {
         let script =
             self.find(object).ok_or_else(|| edit::error(self.container, "no inline script starts a server"))?;
-        if !is_plain_word(directive.name) || !is_plain_word(directive.value) {
+        if !are_plain_words(directive.name) || !are_plain_words(directive.value) {
             return Err(edit::error(self.container, "the value is not a plain word"));
         }
         let ends = script.commands.iter().map(|command| command.end..command.end).collect();
@@ -42,8 +43,8 @@ impl Script<'_> {
     /// Returns true if a command has an option of this name, whoever wrote it.
     pub(crate) fn is_occupied(&self, object: &Value, name: &str) -> bool {
         let Some(script) = self.find(object) else { return false };
-        let mut words = script.command_texts().flat_map(|command| command.split([' ', '\t', '\n', '"', '\'']));
-        words.any(|word| word.strip_prefix("--").is_some_and(|option| option.eq_ignore_ascii_case(name)))
+        let words = script.command_texts().flat_map(|command| command.split([' ', '\t', '\n', '"', '\'']));
+        has_option(words, name)
     }
 
     pub(crate) fn take_out(&self, object: &mut Value, directive: Directive) {
@@ -52,7 +53,7 @@ impl Script<'_> {
 
     /// Changes the value of an existing directive.
     pub(crate) fn rewrite(&self, object: &mut Value, directive: Directive, wanted: &str) {
-        if is_plain_word(wanted) {
+        if are_plain_words(wanted) {
             self.replace_owned(object, directive, &format_option(Directive { value: wanted, ..directive }));
         }
     }
@@ -89,6 +90,10 @@ impl Script<'_> {
 
 fn format_option(directive: Directive) -> String {
     format!(" {}", Form::Words.write(directive))
+}
+
+fn are_plain_words(text: &str) -> bool {
+    text == EMPTY_WORD || text.split(' ').all(is_plain_word)
 }
 
 fn is_plain_word(word: &str) -> bool {

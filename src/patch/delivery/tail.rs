@@ -2,6 +2,7 @@
 //! before them is the user's. A text has a tail only as far as it ends in directives of the names asked for.
 
 use super::directive::Directive;
+use crate::redis::split_directive;
 
 /// Bytes at the end of a text in which a directive is sought. Our directives are short, and the text may have a million.
 const MAX_BYTES: usize = 1024;
@@ -100,7 +101,7 @@ impl Form {
             Self::Words => (before.trim_end(), last.strip_prefix("--")?),
             Self::Lines => (before, last.strip_suffix('\n')?),
         };
-        let (name, value) = last.split_once(' ')?;
+        let (name, value) = split_directive(last)?;
         Some((before, Directive { name, value }))
     }
 

@@ -286,9 +286,10 @@ fn cases() -> impl Strategy<Value = (Server, Vec<(&'static str, &'static str)>)>
         ("maxmemory", "768mb"),
         ("maxmemory-policy", "allkeys-lru"),
         ("appendfsync", "everysec"),
-        ("client-output-buffer-limit", "replica 256mb 64mb 60"),
+        ("client-output-buffer-limit replica", "64mb 0 0"),
+        ("client-output-buffer-limit pubsub", "25mb 6400kb 60"),
     ];
-    (servers, subsequence(wanted, 1..=4).prop_shuffle())
+    (servers, subsequence(wanted, 1..=5).prop_shuffle())
 }
 
 proptest! {

@@ -10,8 +10,9 @@ use crate::patch::delivery::delivered::Delivered;
 use crate::patch::delivery::directive::Directive;
 use crate::patch::delivery::overlay;
 use crate::patch::{container_path, edit};
+use crate::rules::maxmemory::resilient::Forks;
 use crate::rules::maxmemory::size;
-use crate::rules::{Derivation, OwnedValues};
+use crate::rules::{Buffer, Derivation, OwnedValues};
 use crate::workload::declared_limit;
 
 pub(crate) const REQUEST: &str = "resources.requests.memory";
@@ -133,15 +134,25 @@ pub(crate) fn is_in_manifest(manifest: &Value, received: &Value, owned: &Mark, k
 /// The owned value in an object: the entry's, or the one derived from the object's limit. A rollback restores an older
 /// patched template, but not the older mark.
 fn find_owned_value(object: &Value, delivered: &Delivered, key: &Key, entry: &Entry) -> Option<String> {
-    let values = [entry.set.as_str().map(str::to_owned), derive_value(object, key, entry)];
-    values.into_iter().flatten().find(|value| delivered.holds(object, Directive { name: &key.path, value }))
+    let derived = derive_values(object, key, entry).unwrap_or_default();
+    entry
+        .set
+        .as_str()
+        .map(str::to_owned)
+        .into_iter()
+        .chain(derived)
+        .find(|value| delivered.holds(object, Directive { name: &key.path, value }))
 }
 
-/// What the derivation of an entry makes of the object's own limit.
-fn derive_value(object: &Value, key: &Key, entry: &Entry) -> Option<String> {
+/// Lists the values that the derivation of an entry may make of the object's own limit.
+fn derive_values(object: &Value, key: &Key, entry: &Entry) -> Option<Vec<String>> {
     let limit = declared_limit(object, &container_path::template(object), &key.container)?;
-    let bytes = Derivation::parse(entry.derive.as_deref()?)?.maxmemory(limit)?;
-    Some(size::directive(bytes))
+    if let Some(buffer) = Buffer::of_directive(&key.path) {
+        return buffer.is_sized_under(limit).then(|| vec![buffer.value(limit)]);
+    }
+    let derivation = Derivation::parse(entry.derive.as_deref()?)?;
+    let sizes = [Forks::Maybe, Forks::Never].map(|forks| derivation.maxmemory_if(forks, limit));
+    Some(sizes.into_iter().flatten().map(size::directive).collect())
 }
 
 /// The entry of a request at the time this template was stored. A rollback restores an older owned request, which

@@ -15,9 +15,9 @@ use super::schema::{
 use crate::kubernetes::ObjectRef;
 use crate::policy::action::{Action, Mode};
 use crate::policy::custom_rules::{self, CustomRule};
-use crate::policy::profiles::{PROFILE_NAMES, PROFILES};
+use crate::policy::profiles::{ALL_PROFILE_NAMES, PROFILES};
 use crate::policy::ruleset::Ruleset;
-use crate::rules::{self, Check, Derivation, Door, Finding, RuleInfo, Severity, Writes};
+use crate::rules::{self, Buffer, Check, Derivation, Door, Finding, RuleInfo, Severity, Writes};
 use crate::yaml::{self, Diagnostic, Diagnostics, Path, hint};
 
 /// One policy, ready to judge.
@@ -84,6 +84,11 @@ impl RuleSetting {
         self.info.adds_directive == Some(directive) && self.response(self.info.severity).action == Action::Mutate
     }
 
+    /// Returns true if its fix limits an output buffer. `derive: resilient` asks for those under any ruleset.
+    fn sizes_buffer(&self) -> bool {
+        self.info.adds_directive.and_then(Buffer::of_directive).is_some()
+    }
+
     fn is_off(&self) -> bool {
         self.response.action == Action::Off && self.severities.values().all(|response| response.action == Action::Off)
     }
@@ -124,14 +129,16 @@ impl Policy {
     /// Caps the rules that the policy's author can't have known, so that an upgrade never starts to deny or patch.
     fn cap_new_rules(&mut self, ruleset: Option<Ruleset>, named: &[String]) {
         self.ruleset = ruleset;
-        for setting in self.rules.values_mut() {
+        let is_resilient = self.derivation.is_resilient();
+        for setting in self.rules.values_mut().filter(|setting| !(is_resilient && setting.sizes_buffer())) {
+            let is_named = named.iter().any(|id| id == setting.info.id);
             let cap = match ruleset {
                 Some(Ruleset(version)) if setting.info.since > version => Action::Audit,
-                None if setting.info.since > Ruleset::FIRST.0 && !named.iter().any(|id| id == setting.info.id) => {
-                    Action::Warn
-                }
+                None if setting.info.since > Ruleset::FIRST.0 && !is_named => Action::Warn,
                 _ => continue,
             };
+            // A further directive is for most servers, and `fix` would write it under any other action.
+            let cap = if setting.info.adds_directive.is_some() && !is_named { Action::Off } else { cap };
             self.uncapped.insert(setting.info.id, setting.clone());
             for response in std::iter::once(&mut setting.response).chain(setting.severities.values_mut()) {
                 response.action = response.action.min(cap);
@@ -202,7 +209,7 @@ pub(crate) fn profile(name: &str, ruleset: Option<Ruleset>) -> Result<Policy, Di
 fn uncapped_profile(name: &str) -> Result<Policy, Diagnostics> {
     let text = PROFILES.iter().find(|(profile, _)| *profile == name).map(|(_, text)| *text);
     let Some(text) = text else {
-        let what = format!("`{name}` does not exist; write one of {}", PROFILE_NAMES.join(", "));
+        let what = format!("`{name}` does not exist; write one of {}", ALL_PROFILE_NAMES.join(", "));
         return Err(Diagnostic::of_file("profile", what).into());
     };
     let file = format!("policies/{name}.yaml");
@@ -281,6 +288,11 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
         exceptions: spec.exceptions,
         exempt_users: spec.exempt_users,
     };
+    if spec.maxmemory.derive == Some(Derive::Resilient) {
+        for setting in policy.rules.values_mut().filter(|setting| setting.sizes_buffer()) {
+            setting.response = Response { action: Action::Mutate, otherwise: Action::Warn };
+        }
+    }
     for (id, rule) in spec.rules {
         let at = at.key("rules").key(&id);
         match rules::entry(&id) {
@@ -315,11 +327,12 @@ fn build_derivation(raw: &RawMaxmemory, base: Derivation, writes: Writes) -> Der
         override_: raw.override_.unwrap_or(base.override_),
         headroom: match raw.derive {
             Some(Derive::Headroom) => Some(writes),
-            Some(Derive::Ratio) => None,
+            Some(Derive::Ratio | Derive::Resilient) => None,
             None => base.headroom.map(|_| writes),
         },
         existing: raw.existing.unwrap_or(base.existing),
     }
+    .resilient(raw.derive.map_or(base.is_resilient(), |derive| derive == Derive::Resilient))
 }
 
 /// What the name of each service account begins with.

@@ -89,6 +89,8 @@ pub(crate) enum Profile {
     Production,
     /// For caches whose loss is acceptable.
     Cache,
+    /// As production, with `derive: resilient`.
+    Resilient,
 }
 
 impl Profile {
@@ -97,6 +99,7 @@ impl Profile {
             Self::Baseline => "baseline",
             Self::Production => "production",
             Self::Cache => "cache",
+            Self::Resilient => "resilient",
         }
     }
 }
@@ -105,7 +108,8 @@ impl Profile {
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default, deny_unknown_fields)]
 pub(crate) struct RawMaxmemory {
-    /// The way it is derived.
+    /// The way it is derived. `resilient` gives (limit - 12Mi) / 2.1, or / 1.6 where the server never forks, and limits the
+    /// output buffers of replicas and subscribers with it.
     pub(crate) derive: Option<Derive>,
     /// The share of the memory limit that maxmemory may take at most: above 0, up to 1. Profiles say 0.75.
     pub(crate) ratio: Option<Ratio>,
@@ -129,6 +133,9 @@ pub(crate) enum Derive {
     Ratio,
     /// What is left of the memory limit after fragmentation, a fork and the replica buffers, never above the ratio.
     Headroom,
+    /// What leaves room for a fork under any writes, never above the ratio. The output buffers of replicas and subscribers
+    /// are limited with it.
+    Resilient,
 }
 
 /// How a derived maxmemory gets to the server.

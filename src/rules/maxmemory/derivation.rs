@@ -3,6 +3,7 @@
 use super::existing::Existing;
 use super::headroom::{Demand, Writes, floor_of_use};
 use super::ratio::Ratio;
+use super::resilient::{Forks, SMALLEST_LIMIT};
 use super::size;
 use crate::workload::{Container, Workload};
 
@@ -25,32 +26,50 @@ impl Default for Derivation {
     }
 }
 
-/// Below this limit nothing is derived: a result of `0mb` would be unlimited.
-const SMALLEST_LIMIT: u64 = 32 << 20;
 const MIB: u64 = 1 << 20;
+const RESILIENT: &str = "resilient";
 
 impl Derivation {
-    /// `floor(limit x ratio)` to a whole MiB, in bytes; nothing for a limit below 32 MiB.
+    /// `floor(limit x ratio)` to a whole MiB, in bytes; nothing for a limit below 32 MiB, since `0mb` would be unlimited.
+    /// Under `derive: resilient` it is at most what a server that forks gets.
     #[must_use]
     pub fn maxmemory(&self, limit_bytes: u64) -> Option<u64> {
-        let derived = self.ratio.of(limit_bytes) / MIB * MIB;
+        self.maxmemory_if(Forks::Maybe, limit_bytes)
+    }
+
+    /// Returns true under `derive: resilient`.
+    pub(crate) fn is_resilient(&self) -> bool {
+        self.ratio.is_resilient
+    }
+
+    /// Turns `derive: resilient` on or off.
+    pub(crate) fn resilient(mut self, is_resilient: bool) -> Self {
+        self.ratio.is_resilient = is_resilient;
+        self
+    }
+
+    /// Returns [`Derivation::maxmemory`] for a server that forks, or never does.
+    pub(crate) fn maxmemory_if(&self, forks: Forks, limit_bytes: u64) -> Option<u64> {
+        let share = self.ratio.of(limit_bytes) / MIB * MIB;
+        let derived = if self.is_resilient() { share.min(forks.maxmemory(limit_bytes)) } else { share };
         (limit_bytes >= SMALLEST_LIMIT && derived > 0).then_some(derived)
     }
 
     /// The maxmemory of a server: [`Derivation::maxmemory`], lowered under `derive: headroom` to what its peak leaves.
     #[must_use]
     pub fn maxmemory_for(&self, workload: &Workload, server: &Container, limit_bytes: u64) -> Option<u64> {
-        let derived = self.maxmemory(limit_bytes)?;
+        let derived = self.maxmemory_if(Forks::of(workload, server), limit_bytes)?;
         let Some(writes) = self.headroom else { return Some(derived) };
         let fitting = Demand::of(workload, server, writes).maxmemory(limit_bytes, self.ratio);
         (fitting > 0).then(|| fitting.min(derived))
     }
 
     /// The smallest limit, in whole MiB, for which `maxmemory` does not exceed the ratio, and which holds what a full server
-    /// needs beside it (1.1 x maxmemory + 12 MiB); in bytes.
+    /// needs beside it (1.1 x maxmemory + 12 MiB, and a fork under `derive: resilient`); in bytes.
     #[must_use]
     pub fn limit_for(&self, maxmemory: u64) -> u64 {
-        let bytes = self.ratio.smallest_whole(maxmemory).max(u128::from(floor_of_use(maxmemory)));
+        let peak = if self.is_resilient() { Forks::Maybe.limit_for(maxmemory) } else { floor_of_use(maxmemory).into() };
+        let bytes = self.ratio.smallest_whole(maxmemory).max(peak);
         u64::try_from(bytes.div_ceil(u128::from(MIB)) * u128::from(MIB)).unwrap_or(u64::MAX)
     }
 
@@ -67,17 +86,19 @@ impl Derivation {
         format!("with a limit of {limit} maxmemory becomes {maxmemory}")
     }
 
-    /// Reads the mark's name of one that needs the limit alone: `ratio:0.75`.
+    /// Reads the mark's name of one that needs the limit alone: `ratio:0.75`, `resilient:0.75`.
     #[must_use]
     pub fn parse(name: &str) -> Option<Self> {
-        let ratio: f64 = name.strip_prefix("ratio:")?.parse().ok()?;
-        Some(Self { ratio: Ratio::try_from(ratio).ok()?, ..Self::default() })
+        let (way, ratio) = name.split_once(':').filter(|(way, _)| ["ratio", RESILIENT].contains(way))?;
+        let ratio = Ratio::try_from(ratio.parse::<f64>().ok()?).ok()?;
+        Some(Self { ratio, ..Self::default() }.resilient(way == RESILIENT))
     }
 
-    /// How the mark names it: `ratio:0.75`, or `headroom:0.75` with the writes a second and the seconds of a snapshot.
+    /// How the mark names it: `ratio:0.75`, `resilient:0.75`, or `headroom:0.75` with the writes a second and the seconds of a snapshot.
     #[must_use]
     pub fn name(&self) -> String {
         match self.headroom {
+            None if self.is_resilient() => format!("{RESILIENT}:{}", self.ratio),
             None => format!("ratio:{}", self.ratio),
             Some(writes) => format!("headroom:{}:{}:{}", self.ratio, writes.per_second, writes.snapshot_seconds),
         }
@@ -86,6 +107,14 @@ impl Derivation {
     /// How a message says where a maxmemory comes from; `limit` as it is written.
     #[must_use]
     pub fn sum(&self, workload: &Workload, server: &Container, maxmemory: u64, limit: &str) -> String {
+        if self.is_resilient() {
+            let bytes = server.memory.limit_bytes().unwrap_or_default();
+            return match [Forks::Maybe, Forks::Never].map(|forks| maxmemory <= forks.maxmemory(bytes)) {
+                [true, _] => format!("leaves room for a fork and buffers in the limit {limit}"),
+                [false, true] => format!("leaves room for buffers, but no fork, in the limit {limit}"),
+                [false, false] => "it had as much before".to_owned(),
+            };
+        }
         let Some(writes) = self.headroom else { return format!("{} of the limit {limit}", self.ratio) };
         let peak = size::quantity(Demand::of(workload, server, writes).peak(maxmemory).div_ceil(MIB) * MIB);
         format!("with fork and replica buffers a peak of {peak} within the limit {limit}, at most {} of it", self.ratio)

@@ -5,4 +5,5 @@ pub(crate) mod disk;
 pub(crate) mod existing;
 pub(crate) mod headroom;
 pub(crate) mod ratio;
+pub(crate) mod resilient;
 pub(crate) mod size;

@@ -11,13 +11,15 @@ use serde::{Deserialize, Serialize};
 #[serde(try_from = "f64", into = "f64")]
 pub struct Ratio {
     millionths: u32,
+    /// Whether the share is only the cap of `derive: resilient`. The released `Derivation` takes no further field.
+    pub(super) is_resilient: bool,
 }
 
 impl Ratio {
     const ONE: u32 = 1_000_000;
 
     /// 0.75, the guide's number.
-    pub const GUIDE: Self = Self { millionths: 750_000 };
+    pub const GUIDE: Self = Self { millionths: 750_000, is_resilient: false };
 
     /// This share of an amount in bytes, rounded down.
     #[must_use]
@@ -45,7 +47,7 @@ impl TryFrom<f64> for Ratio {
     fn try_from(ratio: f64) -> Result<Self, RatioError> {
         let millionths = (ratio * f64::from(Self::ONE)).round();
         if millionths >= 1.0 && ratio <= 1.0 {
-            Ok(Self { millionths: millionths as u32 })
+            Ok(Self { millionths: millionths as u32, is_resilient: false })
         } else {
             Err(RatioError(ratio))
         }

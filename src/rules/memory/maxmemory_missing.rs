@@ -9,6 +9,7 @@ use crate::rules::live_check::measure_limit;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::{Rule, rule};
+use crate::rules::scene::Scene;
 use crate::workload::{Container, Fact, Workload, Wrong};
 
 rule! {
@@ -36,7 +37,8 @@ rule! {
     ///
     /// ## Parameters
     /// None; the policy's `spec.maxmemory.ratio` is the share of the memory limit, 0.75 by default. Under `derive: headroom`
-    /// it is less where a snapshot forks or replicas are fed, for `writesPerSecond` over `snapshotSeconds`.
+    /// it is less where a snapshot forks or replicas are fed, for `writesPerSecond` over `snapshotSeconds`. Under
+    /// `derive: resilient` it is (limit - 12Mi) / 2.1, or / 1.6 for a server that never forks.
     ///
     /// ## Fix safety
     /// Safe on CREATE: maxmemory becomes the share of the limit, in whole MiB, written where it takes effect. Unsafe on a
@@ -60,6 +62,20 @@ rule! {
 
 impl Rule for MaxmemoryMissing {
     fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+        Self::find(context, findings, workload, false);
+    }
+
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        // Admission sees no other workloads, so a name such as `cart-master` counts as a sign of replicas.
+        let is_followed =
+            scene.context().derivation.is_resilient() && (scene.is_named_as_part() || scene.has_followers());
+        Self::find(scene.context(), findings, scene.workload(), is_followed);
+    }
+}
+
+impl MaxmemoryMissing {
+    /// `is_followed` says that syncs of another workload's replicas count as forks.
+    fn find(context: &Context, findings: &mut Vec<Finding>, workload: &Workload, is_followed: bool) {
         for server in workload.servers() {
             let Some(config) = &server.config else { continue };
             let place = match &config.maxmemory {
@@ -74,7 +90,7 @@ impl Rule for MaxmemoryMissing {
                 Some(outdated) if !is_zero => outdated,
                 _ => format!("container {} runs a Redis server without maxmemory{zero}", server.name),
             };
-            let fix = derive(context, workload, server);
+            let fix = derive(context, workload, server, is_followed);
             findings.push(Self::finding(workload, &server.name, place, message).fix(fix).gap(1.0));
         }
     }
@@ -89,7 +105,7 @@ fn describe_outdated(context: &Context, server: &Container) -> Option<String> {
     is_outdated.then(|| format!("container {}: maxmemory {maxmemory} was for the limit {limit}", server.name))
 }
 
-fn derive(context: &Context, workload: &Workload, server: &Container) -> Fix {
+fn derive(context: &Context, workload: &Workload, server: &Container, is_followed: bool) -> Fix {
     let Some((limit, text)) = server.memory.limit_bytes().zip(server.memory.limit_text()) else {
         let request =
             server.memory.request.as_ref().filter(|request| context.derivation.maxmemory(request.bytes).is_some());
@@ -109,7 +125,12 @@ fn derive(context: &Context, workload: &Workload, server: &Container) -> Fix {
         };
         return Fix::display(&format!("{}: {example}", first_step(workload, server)));
     };
-    let Some(bytes) = context.maxmemory_for(workload, server, limit) else {
+    let bytes = if is_followed {
+        context.derivation.maxmemory(limit).map(|bytes| context.not_below_owned(&server.name, limit, bytes))
+    } else {
+        context.maxmemory_for(workload, server, limit)
+    };
+    let Some(bytes) = bytes else {
         return Fix::display(&format!(
             "first raise the memory limit: {text} leaves no room for a data set, {}",
             context.derivation.example()
@@ -146,6 +167,9 @@ pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
         let description = &chart.fix.description;
         return description.contains(LIMIT).then(|| chart.advise(&description.replacen(LIMIT, &chart.limit_key(), 1)));
     };
+    if chart.context.derivation.is_resilient() && !chart.fix.edits.is_empty() {
+        return chart.set_directive(); // Only the fix knows of replicas in other workloads.
+    }
     match chart.assignment(size::MAXMEMORY, &size::directive(bytes)) {
         Some(assignment) => Some(chart.advise(&format!("set {assignment}"))),
         None => chart.lacks_directives(),

@@ -80,7 +80,8 @@ rule! {
     ///
     /// ## Fix safety
     /// Safe on CREATE, with `default`: the directive is written where it takes effect. Unsafe on a running data set, which
-    /// may lose keys that it kept until then.
+    /// may lose keys that it kept until then. An `allkeys` policy evicts whole lists and streams, so a queue loses jobs
+    /// without an error; set `noeviction` for one.
     ///
     /// ## Sources
     /// redis.conf, "maxmemory-policy"; Redis documentation, "Key eviction".

@@ -14,7 +14,9 @@ pub(crate) mod memory_limit_missing;
 pub(crate) mod memory_quantity_invalid;
 pub(crate) mod memory_request_below_limit;
 pub(crate) mod memory_request_missing;
+mod replica_buffer_not_sized;
 pub(crate) mod replica_smaller_than_master;
+mod subscriber_buffer_not_sized;
 
 use super::harm::Harm;
 use super::registry::Entry;
@@ -50,4 +52,8 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<replica_smaller_than_master::ReplicaSmallerThanMaster>()
         .leads_to(Harm::OomKill)
         .with_values(replica_smaller_than_master::in_values),
+    Entry::with_scene::<replica_buffer_not_sized::ReplicaBufferNotSized>()
+        .with_values(replica_buffer_not_sized::in_values),
+    Entry::with_scene::<subscriber_buffer_not_sized::SubscriberBufferNotSized>()
+        .with_values(subscriber_buffer_not_sized::in_values),
 ];

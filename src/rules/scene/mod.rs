@@ -2,6 +2,7 @@
 //!
 //! A fact that the model lacks gets a small reader here, one file a topic. Readers run only when a rule asks.
 
+mod added;
 mod answers;
 mod auth;
 mod auth_variables;

@@ -8,6 +8,7 @@ pub(crate) mod dir_off_volume;
 pub(crate) mod empty_master_wipes_replicas;
 pub(crate) mod persistence_off;
 pub(crate) mod save_cannot_write;
+mod snapshot_not_kept;
 pub(crate) mod storage_ephemeral;
 mod volume_not_ssd;
 pub(crate) mod volume_too_small;
@@ -32,4 +33,5 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::new::<data_on_memory_volume::DataOnMemoryVolume>().leads_to(Harm::OomKill),
     Entry::with_scene::<aof_never_rewritten::AofNeverRewritten>().with_values(aof_never_rewritten::in_values),
     Entry::with_scene::<aof_enabled_over_rdb::AofEnabledOverRdb>(),
+    Entry::with_scene::<snapshot_not_kept::SnapshotNotKept>().with_values(snapshot_not_kept::in_values),
 ];

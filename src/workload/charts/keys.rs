@@ -113,6 +113,9 @@ impl Directives {
             Self::Named { policy, .. } if name == "maxmemory" => format!("{key} to {value} and choose {policy}"),
             Self::LineList(_) | Self::Named { .. } => format!("`[{name} {value}]` in {key}"),
             Self::MapList(_) => format!("`[{name}: {value}]` in {key}"),
+            Self::Options(_) if crate::redis::is_buffer_limit(name) => {
+                format!("`{:?}` in {key}", crate::redis::to_arguments(name, value))
+            }
             Self::Options(_) => format!("`[--{name}, {value}]` in {key}"),
         }
     }

@@ -95,7 +95,7 @@ impl LoadedWay {
 /// Whether a line of this directive is refused.
 fn refuses_line(problem: &redis::Problem, name: &str) -> bool {
     let directive = problem.directive.as_deref().map(redis::directive_name);
-    problem.stage == Stage::Config && directive == Some(name)
+    problem.stage == Stage::Config && directive == Some(redis::without_class(name))
 }
 
 #[cfg(test)]

@@ -20,6 +20,7 @@ mod operators;
 mod pods;
 mod quotas;
 mod ratchet;
+mod resilient;
 mod scheduling;
 mod secrets;
 mod sentinels;

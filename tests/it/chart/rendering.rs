@@ -106,7 +106,7 @@ fn the_chart_has_the_version_ruleset_and_profiles_of_the_program() {
     assert_eq!(read("values.yaml")["ruleset"], "0.2", "a newer default would make an upgrade deny more");
     let newest = schema["properties"]["ruleset"]["enum"].as_array().unwrap().last().unwrap();
     assert_eq!(newest, version.rsplit_once('.').unwrap().0);
-    assert_eq!(schema["properties"]["profile"]["enum"], json!(PROFILE_NAMES));
+    assert_eq!(schema["properties"]["profile"]["enum"], json!([&PROFILE_NAMES[..], &["resilient"]].concat()));
 }
 
 #[test]

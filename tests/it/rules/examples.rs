@@ -68,6 +68,11 @@ fn said(rule: &RuleInfo, objects: &[Value]) -> String {
 /// Returns a policy file in which only this rule is on: as in `baseline`, or as a warning if it is off there.
 fn policy_for(rule: &RuleInfo) -> String {
     if rule.profiles.baseline.action != rules::ProfileAction::Off {
+        // A later rule that adds a directive is off until its ruleset is named.
+        if rule.adds_directive.is_some() && rule.since > (0, 1) {
+            let ruleset = format!("ruleset: '{}.{}'", rule.since.0, rule.since.1);
+            return policy_file(&format!("{}-named", rule.id), &only("baseline", &[rule.id], &ruleset));
+        }
         return file_with_only("baseline", &[rule.id]);
     }
     policy_file(&format!("{}-on", rule.id), &format!("{}    {}: warn\n", only("baseline", &[rule.id], ""), rule.id))

@@ -65,8 +65,13 @@ pub(crate) fn first_lookups(policies: &Policies, hook: Hook, request: Request, s
 impl Namespace {
     pub(crate) fn with_all_rules(profile: &str) -> Self {
         // Read once: the laws make thousands of namespaces.
-        static PROFILES: LazyLock<BTreeMap<&str, Policies>> =
-            LazyLock::new(|| PROFILE_NAMES.map(|name| (name, Policies::profile(name).unwrap())).into());
+        static PROFILES: LazyLock<BTreeMap<&str, Policies>> = LazyLock::new(|| {
+            PROFILE_NAMES
+                .into_iter()
+                .chain(["resilient"])
+                .map(|name| (name, Policies::profile(name).unwrap()))
+                .collect()
+        });
         Self::under(PROFILES[profile].clone())
     }
 

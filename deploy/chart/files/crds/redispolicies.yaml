@@ -53,12 +53,13 @@ spec:
             type: object
             properties:
               extends:
-                description: "The shipped profile that this policy starts from; baseline where unset. What is written here goes over it, rule by rule. baseline: For everybody: it kills nothing that works. production: For data sets that must survive. cache: For caches whose loss is acceptable."
+                description: "The shipped profile that this policy starts from; baseline where unset. What is written here goes over it, rule by rule. baseline: For everybody: it kills nothing that works. production: For data sets that must survive. cache: For caches whose loss is acceptable. resilient: As production, with `derive: resilient`."
                 type: string
                 enum:
                 - baseline
                 - production
                 - cache
+                - resilient
               priority:
                 description: >-
                   Of all policies that match a workload the one with the highest priority holds,
@@ -183,11 +184,12 @@ spec:
                 type: object
                 properties:
                   derive:
-                    description: "The way it is derived. ratio: The ratio of the memory limit. headroom: What is left of the memory limit after fragmentation, a fork and the replica buffers, never above the ratio."
+                    description: "The way it is derived. `resilient` gives (limit - 12Mi) / 2.1, or / 1.6 where the server never forks, and limits the output buffers of replicas and subscribers with it. ratio: The ratio of the memory limit. headroom: What is left of the memory limit after fragmentation, a fork and the replica buffers, never above the ratio. resilient: What leaves room for a fork under any writes, never above the ratio. The output buffers of replicas and subscribers are limited with it."
                     type: string
                     enum:
                     - ratio
                     - headroom
+                    - resilient
                   ratio:
                     description: "The share of the memory limit that maxmemory may take at most: above 0, up to 1. Profiles say 0.75."
                     type: number
@@ -296,6 +298,12 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   replica-smaller-than-master:
                     description: A replica's memory limit can't hold its master's data set
+                    x-kubernetes-preserve-unknown-fields: true
+                  replica-buffer-not-sized:
+                    description: A replica's output buffer is not sized to the memory limit
+                    x-kubernetes-preserve-unknown-fields: true
+                  subscriber-buffer-not-sized:
+                    description: A subscriber's output buffer is not sized to a small memory limit
                     x-kubernetes-preserve-unknown-fields: true
                   cpu-request-low:
                     description: A server requests too little CPU
@@ -458,6 +466,9 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   aof-enabled-over-rdb:
                     description: Turning the append-only file on by a restart loses the data set
+                    x-kubernetes-preserve-unknown-fields: true
+                  snapshot-not-kept:
+                    description: The server makes default snapshots that no volume keeps
                     x-kubernetes-preserve-unknown-fields: true
                   server-leaves-container:
                     description: "`daemonize yes` makes the container exit"

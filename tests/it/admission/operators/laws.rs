@@ -14,8 +14,8 @@ use crate::support::left_out::left_out;
 use crate::support::operators::{edited, resources_to_fix};
 use crate::support::releases::documents;
 
-/// One profile denies, and the other also writes maxmemory-policy.
-const PROFILES: [&str; 2] = ["production", "cache"];
+/// One profile denies, one also writes maxmemory-policy, and one limits on output buffers.
+const PROFILES: [&str; 3] = ["production", "cache", "resilient"];
 
 /// Lists the folders of the recorded resources.
 fn recorded(test: &str) -> Vec<PathBuf> {

@@ -320,7 +320,7 @@ fn walk_all(profile: &str, mut random: Random) {
                 let mut walk = Walk::start(&subject, surround(profile, &objects), seed == 0);
                 for (index, (step, route)) in steps.iter().enumerate() {
                     let taken = walk.take(*step, *route);
-                    if let Err(why) = taken.and_then(|()| walk.check_way_back(profile == "production")) {
+                    if let Err(why) = taken.and_then(|()| walk.check_way_back(profile != "baseline")) {
                         broken.push(format!("{}, {}: {why}, after {:?}", release.name, subject.via, &steps[..=index]));
                         break;
                     }
@@ -347,4 +347,9 @@ fn no_sequence_restarts_a_redis_or_loses_its_bound_under_baseline() {
 #[test]
 fn no_sequence_restarts_a_redis_or_loses_its_bound_under_production() {
     walk_all("production", seed(1));
+}
+
+#[test]
+fn no_sequence_restarts_a_redis_or_loses_its_bound_under_resilient() {
+    walk_all("resilient", seed(1));
 }

@@ -1,0 +1,103 @@
+//! A server whose replicas may buffer the same amount under any memory limit.
+
+use crate::redis::REPLICA_BUFFER;
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Finding, Severity};
+use crate::rules::info::{FixSafety, Stage};
+use crate::rules::maxmemory::resilient::{Buffer, has_room_for_buffers};
+use crate::rules::maxmemory::size;
+use crate::rules::profile::{OFF, Profiles};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+
+rule! {
+    /// A replica's output buffer is not sized to the memory limit
+    ///
+    /// ## What it checks
+    /// A server whose maxmemory leaves room for it sets `client-output-buffer-limit replica`, to any value. That holds for
+    /// servers without replicas too, since one may attach later. `derive: resilient`, and so the profile `resilient`, makes
+    /// the action `mutate` under any ruleset. The rule is silent where it has no fix.
+    ///
+    /// ## Why it matters
+    /// The buffer for a replica that stalls is outside maxmemory, and may take 256mb by default. Under a smaller memory limit
+    /// the master is killed before it drops the replica. Under a large one the default ends a sync that there was room for.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--maxmemory, 116mb]
+    /// resources: {requests: {memory: 256Mi}, limits: {memory: 256Mi}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--maxmemory, 116mb, --client-output-buffer-limit, replica, 64mb, "0", "0"]
+    /// resources: {requests: {memory: 256Mi}, limits: {memory: 256Mi}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Safe on CREATE, and under `derive: resilient` at a rollout: the hard limit becomes a quarter of the memory limit and
+    /// follows it, with no soft limit. A replica that falls further behind syncs anew. A lower value is worse than none, since
+    /// each new sync forks. So nothing is written beside a maxmemory above what `derive: resilient` gives a server that never
+    /// forks.
+    ///
+    /// ## Sources
+    /// redis.conf, "client-output-buffer-limit"; Redis documentation, "Redis client handling".
+    pub(crate) struct ReplicaBufferNotSized = RuleInfo {
+        id: "replica-buffer-not-sized",
+        group: "memory",
+        severity: Severity::Info,
+        fix: FixSafety::SafeOnCreate,
+        profiles: Profiles::all(OFF),
+        stage: Some(Stage::Maxmemory),
+        adds_directive: Some(REPLICA_BUFFER),
+        reported_with: Some(size::MAXMEMORY),
+        since: (0, 3),
+    }
+}
+
+impl SceneRule for ReplicaBufferNotSized {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for server in workload.servers().filter(|server| has_room_for_buffers(server)) {
+            let Some(fix) = scene.size_buffer(server, Buffer::Replica) else { continue };
+            let message = format!(
+                "container {}: a replica's buffer is not sized to the limit {}",
+                server.name,
+                server.memory.limit_text().unwrap_or_default()
+            );
+            findings.push(Self::finding(workload, &server.name, workload.place(server.at.clone()), message).fix(fix));
+        }
+    }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    chart.set_directive()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ReplicaBufferNotSized as Rule;
+    use crate::rules::testing::{fixes, passes};
+
+    fn server(args: &str) -> String {
+        format!("{{args: [{args}], resources: {{limits: {{memory: 256Mi}}}}}}")
+    }
+
+    #[test]
+    fn is_written_only_where_there_is_room() {
+        let bounded = "--maxmemory, 116mb, --client-output-buffer-limit, replica, 64mb, '0', '0'";
+        fixes::<Rule>(&server("--maxmemory, 116mb"), &server(bounded));
+        for args in ["--maxmemory, 192mb", "--maxmemory, '0'", "--hz, '10'"] {
+            passes::<Rule>(&server(args));
+        }
+    }
+
+    #[test]
+    fn the_users_own_value_stays() {
+        passes::<Rule>(&server("--maxmemory, 116mb, --client-output-buffer-limit, 'slave 0 0 0'"));
+    }
+}

@@ -1,0 +1,112 @@
+//! A small server that lets each subscriber buffer as much as a large one does.
+
+use crate::redis::SUBSCRIBER_BUFFER;
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::finding::{Finding, Severity};
+use crate::rules::info::{FixSafety, Stage};
+use crate::rules::maxmemory::resilient::{Buffer, DEFAULT_SUBSCRIBER_BYTES};
+use crate::rules::maxmemory::size;
+use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+
+rule! {
+    /// A subscriber's output buffer is not sized to a small memory limit
+    ///
+    /// ## What it checks
+    /// A new server with a memory limit below 320Mi sets `client-output-buffer-limit pubsub`, to any value. The rule is off
+    /// until ruleset 0.3 or the rule is named, or the policy has `derive: resilient`. It is silent where it has no fix.
+    ///
+    /// ## Why it matters
+    /// A subscriber that stops reading may take 32mb by default. That is all that a maxmemory of 96mb leaves of 128Mi, and
+    /// evicting keys does not save the server.
+    ///
+    /// Two related settings are left to you. `maxmemory-clients` (Redis 7) limits all clients together, but disconnects them
+    /// at loads that the server would survive. `activedefrag yes` helps against fragmentation only with a low
+    /// `active-defrag-ignore-bytes`, and a server that is built without Redis' own jemalloc refuses to start with it.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--maxmemory, 96mb]
+    /// resources: {requests: {memory: 128Mi}, limits: {memory: 128Mi}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--maxmemory, 96mb, --client-output-buffer-limit, pubsub, 12mb, 3mb, "60"]
+    /// resources: {requests: {memory: 128Mi}, limits: {memory: 128Mi}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Safe on CREATE: the hard limit becomes a tenth of the memory limit, and the soft limit a quarter of that. Both follow
+    /// the memory limit. A subscriber that falls further behind, or gets a larger message, is disconnected. A running server
+    /// gets them only under `derive: resilient`, at a rollout, once its maxmemory leaves room for a replica's buffer too.
+    ///
+    /// ## Sources
+    /// redis.conf, "client-output-buffer-limit"; Redis documentation, "Redis client handling".
+    pub(crate) struct SubscriberBufferNotSized = RuleInfo {
+        id: "subscriber-buffer-not-sized",
+        group: "memory",
+        severity: Severity::Info,
+        fix: FixSafety::SafeOnCreate,
+        profiles: Profiles::all(MUTATE_OR_WARN),
+        stage: Some(Stage::Maxmemory),
+        adds_directive: Some(SUBSCRIBER_BUFFER),
+        reported_with: Some(size::MAXMEMORY),
+        since: (0, 3),
+    }
+}
+
+impl SceneRule for SubscriberBufferNotSized {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for server in workload.servers() {
+            let Some(fix) = scene.size_buffer(server, Buffer::Subscriber) else { continue };
+            let message = format!(
+                "container {}: one slow subscriber may take {} of the limit {}",
+                server.name,
+                size::directive(DEFAULT_SUBSCRIBER_BYTES),
+                server.memory.limit_text().unwrap_or_default()
+            );
+            findings.push(Self::finding(workload, &server.name, workload.place(server.at.clone()), message).fix(fix));
+        }
+    }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    chart.set_directive()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::SubscriberBufferNotSized as Rule;
+    use crate::rules::testing::{finds, fixes, passes};
+
+    fn server(args: &str, limit: &str) -> String {
+        format!("{{args: [--hz, '10'{args}], resources: {{limits: {{memory: {limit}}}}}}}")
+    }
+
+    #[test]
+    fn only_a_small_limit_lowers_it() {
+        fixes::<Rule>(
+            &server("", "64Mi"),
+            &server(", --client-output-buffer-limit, pubsub, 6mb, 1536kb, '60'", "64Mi"),
+        );
+        passes::<Rule>(&server("", "320Mi"));
+        passes::<Rule>(&server("", "16Mi"));
+        passes::<Rule>("{}");
+    }
+
+    #[test]
+    fn only_a_line_for_subscribers_counts() {
+        let with = |limits: &str| server(&format!(", --client-output-buffer-limit, '{limits}'"), "64Mi");
+        passes::<Rule>(&with("normal 0 0 0 PubSub 0 0 0"));
+        passes::<Rule>(&with("${LIMITS}"));
+        passes::<Rule>(&with("pubsub ${HARD} 0 0"));
+        finds::<Rule>(&with("replica 1mb 0 0"), "may take 32mb of the limit 64Mi");
+    }
+}

@@ -1,0 +1,153 @@
+//! Default save points where no volume keeps the snapshot.
+
+use serde_json::Value;
+
+use crate::kubernetes::{json, list};
+use crate::redis::{EMPTY_WORD, Server};
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::directive::{SAVE, is_on_no_volume};
+use crate::rules::finding::{Applicability, Finding, Fix, Severity};
+use crate::rules::info::{FixSafety, Stage};
+use crate::rules::profile::{MUTATE_OR_WARN, OFF, ProfileAction, Profiles};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+use crate::workload::{Container, Delivery, Persistence, VolumeSource};
+
+/// The kinds of volumes to which no script can copy a snapshot for keeping.
+const PASSING_VOLUMES: [&str; 5] = ["configMap", "secret", "projected", "downwardAPI", "emptyDir"];
+
+rule! {
+    /// The server makes default snapshots that no volume keeps
+    ///
+    /// ## What it checks
+    /// A server that has only redis-server's default save points, and no append-only file, has its data directory on a volume
+    /// that outlives the Pod. Low on an emptyDir and for a new server without a volume; info where Plimsoll can't fix the latter.
+    /// A Pod that has a lasting volume elsewhere, or names an `.rdb` file, passes: it may copy its snapshot.
+    ///
+    /// The rule is off until ruleset 0.3 or the rule is named. Under `production`, `storage-ephemeral` denies such a server
+    /// instead.
+    ///
+    /// ## Why it matters
+    /// A busy server forks for a snapshot every minute, and copies each page that is written meanwhile. That can kill a full
+    /// cache, for a file that is lost with the container or the Pod.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--maxmemory, 384mb]
+    /// resources: {requests: {memory: 512Mi}, limits: {memory: 512Mi}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--maxmemory, 384mb, --save, ""]
+    /// resources: {requests: {memory: 512Mi}, limits: {memory: 512Mi}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Safe on CREATE where the directory is on no volume, since no restarted container could read the snapshot. The webhook
+    /// takes its `save ""` out again at the rollout that adds a volume; one that `fix` wrote is yours to remove. Manual on an
+    /// emptyDir, whose snapshot survives a restart of the container, and for a running server or an operator's resource.
+    ///
+    /// ## Sources
+    /// redis.conf, "save"; Redis documentation, "Redis administration".
+    pub(crate) struct SnapshotNotKept = RuleInfo {
+        id: "snapshot-not-kept",
+        group: "storage",
+        severity: Severity::Low,
+        fix: FixSafety::SafeOnCreate,
+        profiles: Profiles::all(MUTATE_OR_WARN.by_severity(&[(Severity::Info, ProfileAction::Audit)])).production(OFF),
+        // A maxmemory may depend on whether the server forks, as it does on the limit.
+        stage: Some(Stage::Limit),
+        adds_directive: Some(SAVE),
+        since: (0, 3),
+    }
+}
+
+impl SceneRule for SnapshotNotKept {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for server in workload.servers().filter(|server| saves_by_default(server) && !may_copy_snapshot(scene)) {
+            let volume = server.storage.as_ref().and_then(|storage| storage.volume.value());
+            let (lost_with, severity, fix) = if is_on_no_volume(server) {
+                let fix = turn_off(scene, server);
+                let severity = if fix.applicability == Applicability::Safe { Severity::Low } else { Severity::Info };
+                ("no volume keeps them", severity, fix)
+            } else if volume.is_some_and(|it| matches!(it.source, VolumeSource::EmptyDir | VolumeSource::Memory)) {
+                ("their emptyDir ends with the Pod", Severity::Low, by_hand())
+            } else {
+                continue;
+            };
+            let message = format!("container {}: it forks for default snapshots, and {lost_with}", server.name);
+            let finding = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
+            findings.push(finding.severity(severity).fix(fix));
+        }
+    }
+}
+
+fn saves_by_default(server: &Container) -> bool {
+    server.config.as_ref().is_some_and(|config| {
+        config.persistence.value() == Some(&Persistence::Rdb) && config.directive(SAVE).is_unset()
+    })
+}
+
+fn may_copy_snapshot(scene: &Scene) -> bool {
+    let may_last = |volume: &Value| PASSING_VOLUMES.iter().all(|kind| volume.get(kind).is_none());
+    list(scene.pod_spec(), "/volumes").iter().any(may_last)
+        || !list(scene.object(), "/spec/volumeClaimTemplates").is_empty()
+        || json::mentions(scene.pod_spec(), ".rdb")
+}
+
+fn turn_off(scene: &Scene, server: &Container) -> Fix {
+    let is_split = matches!(server.delivery, Delivery::Env(_));
+    let arrives = !is_split || Server::of_image(&server.image).reads_quoted_argument();
+    let is_proven = scene.workload().assumed_facts().next().is_none();
+    if arrives && is_proven && scene.operator_kind().is_none() && scene.is_new_or_had(server, SAVE) {
+        return scene.add_directive(server, SAVE, EMPTY_WORD.into());
+    }
+    by_hand()
+}
+
+fn by_hand() -> Fix {
+    Fix::display("set `save \"\"`, or mount a PersistentVolumeClaim at the data directory")
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    chart.set_directive()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::SnapshotNotKept as Rule;
+    use crate::rules::testing::{fixes, passes, shows};
+
+    fn mounting(path: &str, volume: &str) -> String {
+        format!("{{volumeMounts: [{{name: a, mountPath: {path}}}], pod: {{volumes: [{{name: a, {volume}}}]}}}}")
+    }
+
+    #[test]
+    fn only_default_save_points_are_turned_off() {
+        fixes::<Rule>("args: [--appendonly, 'no']", "args: [--appendonly, 'no', --save, '']");
+        for args in ["--save, '60', '1'", "--appendonly, 'yes'", "/etc/unseen.conf"] {
+            passes::<Rule>(&format!("args: [{args}]"));
+        }
+    }
+
+    #[test]
+    fn a_snapshot_that_may_be_read_stays() {
+        shows::<Rule>(&mounting("/data", "emptyDir: {}"));
+        passes::<Rule>(&mounting("/data", "persistentVolumeClaim: {claimName: a}"));
+        passes::<Rule>(&mounting("/backup", "hostPath: {path: /backup}"));
+        passes::<Rule>("lifecycle: {preStop: {exec: {command: [upload, /data/dump.rdb]}}}");
+    }
+
+    #[test]
+    fn a_variable_takes_it_only_for_a_server_that_reads_quotes() {
+        let valkey = "image: valkey/valkey:9.0.0";
+        fixes::<Rule>(valkey, &format!("{valkey}\nenv: [{{name: VALKEY_EXTRA_FLAGS, value: '--save \"\"'}}]"));
+        shows::<Rule>("image: redis/redis-stack-server:latest");
+    }
+}
