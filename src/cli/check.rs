@@ -19,9 +19,12 @@ use crate::manifests::{
     ManifestSet, ManifestWorkload, Manifests, Project, RenderOptions, find_labels_to_give, find_misplaced,
     find_wrong_types, locate_places,
 };
-use crate::policy::{Policies, Reach};
+use crate::policy::{Policies, Reach, Ruleset};
 use crate::report::{self, Report};
 use crate::yaml::{Diagnostic, Location};
+
+/// The first ruleset under which a Redis that is not judged fails the run.
+const FAILS_UNJUDGED: Ruleset = Ruleset((0, 3));
 
 #[derive(Debug, Args)]
 pub(crate) struct Check {
@@ -64,6 +67,7 @@ impl Check {
             self.input.resolve(&settings)?
         };
         input.leave_out(baseline_file);
+        input.shows_all = outputs.shows_all;
         let project = input.read(&settings)?;
         let policies = policies.with_namespaces(project.sets().flat_map(ManifestSet::namespaces).collect());
         let workloads = find_workloads(&project, &policies, &input.options);
@@ -71,6 +75,7 @@ impl Check {
         let mut report = report_workloads(project.objects(), workloads, &policies, outputs.detail());
         report.find_excluded(&policies, &Reach::default());
         add_gaps(&mut report, &project);
+        report.unjudged.fails = policies.names_ruleset(FAILS_UNJUDGED);
         report.add_unread(&refused, 0);
         let mut threshold = self.threshold.with_settings(&settings);
         threshold.may_be_empty = self.changed || project.has_sources;
@@ -117,7 +122,11 @@ fn print_mistakes(workloads: &[ManifestWorkload], policies: &Policies) -> Vec<Di
 fn add_gaps(report: &mut Report, project: &Project) {
     report.add_unread(&project.gaps.errors, project.gaps.errors.len());
     report.add_not_judged(&project.gaps.passed_over);
+    report.add_not_judged(&project.gaps.suspected);
+    report.unjudged.suspected = project.gaps.suspected.len();
+    report.unjudged.servers = project.gaps.servers;
     for set in project.sets() {
+        report.unjudged.servers += set.count_unjudged_servers();
         report.add_unread(&set.diagnostics, set.unread_redis);
         report.add_not_judged(&set.list_passed_over());
     }

@@ -13,6 +13,8 @@ use crate::yaml::Diagnostic;
 
 /// The endings of files that are read in folders.
 const ENDINGS: [&str; 3] = ["yaml", "yml", "json"];
+/// The endings of the files of helmfile and Terraform.
+const TOOL_ENDINGS: [&str; 3] = ["gotmpl", "tf", "tofu"];
 /// The names that Kustomize looks for.
 pub(super) const KUSTOMIZATIONS: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 /// The file that makes a folder a Helm chart.
@@ -28,6 +30,8 @@ pub(super) struct Listing {
     pub(super) kustomizations: Vec<PathBuf>,
     /// The folders of charts; their templates and subcharts are not searched.
     pub(super) charts: Vec<PathBuf>,
+    /// The files of helmfile and Terraform; they are not among `files`.
+    pub(super) tool_files: Vec<PathBuf>,
     pub(super) errors: Vec<Diagnostic>,
     /// The links out of the boundary that may hide a Redis.
     pub(super) links_out: Vec<Diagnostic>,
@@ -133,6 +137,12 @@ impl Walk<'_> {
             is_manifest || self.is_kustomization(&path)
         };
         if !is_wanted {
+            if !is_link
+                && !is_folder
+                && path.extension().is_some_and(|own| TOOL_ENDINGS.iter().any(|ending| own == *ending))
+            {
+                self.listing.tool_files.push(path);
+            }
             return;
         }
         let target = if is_link { fs::canonicalize(&path).ok() } else { None };

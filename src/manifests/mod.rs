@@ -45,8 +45,8 @@ pub(crate) use self::read::{Manifests, STDIN};
 pub(crate) use self::read_bounded::{read_file, read_stdin, set_max_file_size};
 pub(crate) use self::render::{Address, Drafts, Form, Hop, Overlay, PatchList, Piece, Pieces, is_deployer};
 pub(crate) use self::render::{
-    Capabilities, ChartStore, ChartValues, Project, RenderOptions, Sources, answer_as_helm, find_sources, list_sources,
-    normalize,
+    Capabilities, ChartStore, ChartValues, Project, RenderOptions, Sources, Survey, answer_as_helm, find_sources,
+    list_sources, normalize,
 };
 pub(crate) use self::render::{ChartFolder, HelmRelease, HelmReleases, ReleaseEdits, ValuesKind, ValuesSource};
 pub(crate) use self::resource::has_resource;

@@ -60,6 +60,8 @@ pub(crate) struct Manifests {
     pub(crate) skipped: Vec<Diagnostic>,
     /// What was read and is not judged as it is.
     pub(crate) unjudged: Vec<Unjudged>,
+    /// The files without a Kubernetes object.
+    pub(crate) other_files: Vec<PathBuf>,
     /// How many Kubernetes objects there were, kept or not.
     pub(crate) objects: usize,
     /// Whether a path that was named is not there, or may not be read.
@@ -94,7 +96,10 @@ impl Manifests {
         let mut manifests = self;
         let read = map_in_parallel(inputs, |path| read_file(path, choose));
         manifests.documents.reserve_exact(read.iter().map(|one| one.documents.len()).sum());
-        for one in read {
+        for (path, one) in inputs.iter().zip(read) {
+            if one.objects == 0 && one.diagnostics.is_empty() {
+                manifests.other_files.push(path.clone());
+            }
             manifests.append(one);
         }
         manifests

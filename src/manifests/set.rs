@@ -15,7 +15,9 @@ use super::read::{Keep, Manifests};
 use super::render::{Origin, describes_release};
 use super::unjudged::{Unjudged, name_unjudged};
 use super::unseen::Unseen;
-use crate::kubernetes::{ClientIndex, Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, index_clients};
+use crate::kubernetes::{
+    ClientIndex, Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, index_clients, may_concern_redis,
+};
 use crate::policy::{self, Labels};
 use crate::workload::Reading;
 use crate::yaml::Diagnostic;
@@ -32,6 +34,8 @@ pub(crate) struct ManifestSet {
     pub(crate) unjudged: Vec<Unjudged>,
     /// Names that are defined more than once in one folder.
     pub(crate) repeats: Vec<Diagnostic>,
+    /// The files without a Kubernetes object.
+    pub(crate) other_files: Vec<PathBuf>,
     /// How many Kubernetes objects were read.
     pub(crate) objects: usize,
     /// Whether a path that was named is not there, or may not be read.
@@ -71,7 +75,8 @@ impl ManifestSet {
 
     fn index(mut manifests: Manifests) -> Self {
         let notes = manifests.take_notes();
-        let Manifests { documents, mut diagnostics, unread_redis, unjudged, objects, absent, .. } = manifests;
+        let Manifests { documents, mut diagnostics, unread_redis, unjudged, other_files, objects, absent, .. } =
+            manifests;
         let (of_redis, others) = diagnostics.split_at_mut(unread_redis);
         for diagnostics in [of_redis, others] {
             diagnostics.sort_by(|one, other| place_of(one).cmp(&place_of(other)));
@@ -94,6 +99,7 @@ impl ManifestSet {
             notes,
             unjudged,
             repeats,
+            other_files,
             objects,
             absent,
             assuming: None,
@@ -173,6 +179,11 @@ impl ManifestSet {
     pub(crate) fn list_passed_over(&self) -> Vec<Diagnostic> {
         let passed_over = self.unjudged.iter().filter(|unjudged| unjudged.is_passed_over());
         passed_over.flat_map(|one| name_unjudged(std::slice::from_ref(one))).collect()
+    }
+
+    /// Counts the objects that probably run Redis and are not judged.
+    pub(crate) fn count_unjudged_servers(&self) -> usize {
+        self.unjudged.iter().filter(|unjudged| unjudged.is_server()).count()
     }
 
     /// Whether its objects are those of a cluster, and not of files that somebody edits.
@@ -380,7 +391,7 @@ fn place_of(diagnostic: &Diagnostic) -> (Option<&str>, Option<usize>) {
 fn find_repeats(documents: &[Document], by_name: &NameIndex) -> Vec<Diagnostic> {
     let namesakes = by_name.find_shared().into_iter().filter_map(|index| documents.get(index));
     let mut last: HashMap<(&str, &ObjectRef), &Document> = HashMap::new();
-    let mut repeats = Vec::new();
+    let (mut repeats, mut unrelated) = (Vec::new(), Vec::new());
     for document in namesakes.rev().filter(|document| document.is_named) {
         match last.entry((folder(&document.file), &document.name)) {
             Entry::Vacant(free) => drop(free.insert(document)),
@@ -388,12 +399,27 @@ fn find_repeats(documents: &[Document], by_name: &NameIndex) -> Vec<Diagnostic> 
                 let (name, file, line) = (&document.name, &winner.get().file, winner.get().line);
                 let message =
                     format!("{name} is defined again at {file}:{line}; applied together, only that one counts");
-                repeats.push(document.diagnostic(message));
+                let list = if concerns_server(document) { &mut repeats } else { &mut unrelated };
+                list.push(document.diagnostic(message));
             }
         }
     }
     repeats.reverse();
+    if let Some(mut first) = unrelated.pop() {
+        if !unrelated.is_empty() {
+            first.message = format!("{} (and {} more without a sign of Redis)", first.message, unrelated.len());
+        }
+        repeats.push(first);
+    }
     repeats
+}
+
+/// Returns true for a Redis workload, and for an object that seems to belong to one.
+fn concerns_server(document: &Document) -> bool {
+    let Some(object) = document.value.get() else { return may_concern_redis(document.name.name.as_bytes()) };
+    may_concern_redis(document.name.name.as_bytes())
+        || may_be_redis(object)
+        || (document.name.kind == "Service" && may_concern_redis(object.to_string().as_bytes()))
 }
 
 /// The folder that a file is in.

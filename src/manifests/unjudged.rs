@@ -111,6 +111,11 @@ impl Unjudged {
     pub(crate) fn is_passed_over(&self) -> bool {
         !matches!(self.reason, Reason::Former(_))
     }
+
+    /// Returns true if it is passed over and probably runs Redis.
+    pub(super) fn is_server(&self) -> bool {
+        self.is_passed_over() && self.reason != Reason::Kustomization
+    }
 }
 
 /// What is said of them: of each kind once, at its first object.

@@ -163,6 +163,11 @@ impl Policies {
         }
     }
 
+    /// Returns true if the profile or any policy names this ruleset or a later one.
+    pub(crate) fn names_ruleset(&self, ruleset: Ruleset) -> bool {
+        self.ranked.iter().chain([&*self.fallback]).any(|policy| policy.ruleset >= Some(ruleset))
+    }
+
     /// Says where the ruleset is named for a policy that [`Self::of`] returned.
     pub(crate) fn ruleset_source(&self, policy: &Policy) -> RulesetSource {
         if std::ptr::eq(policy, Arc::as_ptr(&self.fallback)) { self.fallback_source } else { RulesetSource::Policy }

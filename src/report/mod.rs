@@ -18,6 +18,7 @@ mod page;
 mod pairing;
 mod policy_check;
 mod repair;
+mod repeats;
 mod rollout;
 mod rule_table;
 mod ruleset_note;
@@ -87,6 +88,8 @@ pub struct Report {
     pub passed_over: usize,
     /// Those objects, each with the reason.
     pub(crate) not_judged: Vec<Diagnostic>,
+    /// Their weight for the exit code of `check`.
+    pub(crate) unjudged: UnjudgedCounts,
     /// The one namespace of a cluster that was audited; nothing where there is no such bound.
     pub namespace: Option<String>,
     /// The name of the cluster that was audited.
@@ -119,6 +122,17 @@ pub struct Report {
     pub(crate) rendered: BTreeSet<Location>,
     /// The stronger actions that findings would get under a newer ruleset.
     pub(crate) newer: NewerActions,
+}
+
+/// Counts of the objects that are not judged.
+#[derive(Debug, Default)]
+pub(crate) struct UnjudgedCounts {
+    /// Those that probably run Redis, and don't only mention it.
+    pub(crate) servers: usize,
+    /// Those of the `servers` that `--strict` lets pass.
+    pub(crate) suspected: usize,
+    /// True if the ruleset fails a run for the `servers`.
+    pub(crate) fails: bool,
 }
 
 /// A workload and what was found on it.

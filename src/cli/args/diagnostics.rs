@@ -11,15 +11,20 @@ const MAX_PRINTED: usize = 20;
 
 /// Says on standard error what is wrong with what was given.
 pub(crate) fn print_diagnostics(diagnostics: &[Diagnostic]) {
-    progress::suspend(|| write_diagnostics(diagnostics));
+    progress::suspend(|| write_diagnostics(diagnostics, MAX_PRINTED));
 }
 
-fn write_diagnostics(diagnostics: &[Diagnostic]) {
+/// Prints every one, however many there are.
+pub(crate) fn print_all_diagnostics(diagnostics: &[Diagnostic]) {
+    progress::suspend(|| write_diagnostics(diagnostics, usize::MAX));
+}
+
+fn write_diagnostics(diagnostics: &[Diagnostic], most: usize) {
     let mut stderr = io::stderr().lock();
-    for diagnostic in diagnostics.iter().take(MAX_PRINTED) {
+    for diagnostic in diagnostics.iter().take(most) {
         let _ = writeln!(stderr, "plimsoll: {}", printable(&diagnostic.to_string()));
     }
-    if diagnostics.len() > MAX_PRINTED {
-        let _ = writeln!(stderr, "plimsoll: and {} more like these", diagnostics.len() - MAX_PRINTED);
+    if diagnostics.len() > most {
+        let _ = writeln!(stderr, "plimsoll: and {} more like these", diagnostics.len() - most);
     }
 }

@@ -54,7 +54,7 @@ pub(crate) struct Output {
 /// Where findings go: at most one format to standard output.
 pub(crate) struct Outputs {
     targets: Vec<Output>,
-    shows_all: bool,
+    pub(crate) shows_all: bool,
     options: FormatOptions,
 }
 

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use super::diagnostics::print_diagnostics;
+use super::diagnostics::{print_all_diagnostics, print_diagnostics};
 use super::links::refuse_links_out;
 use super::manifests::{ManifestArgs, print_notes};
 use super::settings::{Settings, SettingsArgs};
@@ -16,7 +16,7 @@ use super::text_file;
 use crate::cli::failure::Failure;
 use crate::cli::progress;
 use crate::manifests::{
-    Boundary, Capabilities, ChartStore, ChartValues, Manifests, Project, RenderOptions, Sources, find_sources,
+    Boundary, Capabilities, ChartStore, ChartValues, Manifests, Project, RenderOptions, Sources, Survey, find_sources,
     folder_of, list_sources,
 };
 use crate::yaml::Diagnostic;
@@ -62,6 +62,8 @@ pub(crate) struct Input {
     pub(crate) options: RenderOptions,
     /// The canonical paths of the files that configure the run, and are no manifests.
     own_files: BTreeSet<PathBuf>,
+    /// True if each overlay or chart that is skipped gets a line.
+    pub(crate) shows_all: bool,
 }
 
 impl ProjectArgs {
@@ -156,7 +158,7 @@ impl ProjectArgs {
             changed: None,
         };
         let own_files = canonicalize_all(settings.file.policy.iter().chain(&self.values));
-        Ok(Input { paths, options, own_files })
+        Ok(Input { paths, options, own_files, shows_all: false })
     }
 }
 
@@ -224,17 +226,28 @@ impl Input {
     fn read_sources(&self, mut sources: Sources) -> Result<Project, Failure> {
         self.check_values(&sources)?;
         sources.leave_out(&self.own_files);
+        let survey = Survey::new(&sources);
         let mut project = Project::read(sources, &self.options);
+        survey.add_gaps(&mut project, &self.options);
         if self.options.changed.is_some() {
             project.plain.keep_notes(|file| self.options.is_changed(file.as_ref()));
         }
         project.sets().for_each(print_notes);
         print_diagnostics(&project.overlays.notes);
         print_diagnostics(&project.patches.describe(project.sets()));
-        print_diagnostics(&project.gaps.notes);
-        print_diagnostics(&project.gaps.errors);
-        let is_explained =
-            project.has_sources || !project.plain.diagnostics.is_empty() || !project.plain.notes.is_empty();
+        if self.shows_all {
+            print_all_diagnostics(&project.gaps.skipped);
+            print_all_diagnostics(&project.gaps.notes);
+        } else {
+            print_diagnostics(&project.gaps.count_skipped());
+            print_diagnostics(&project.gaps.notes);
+        }
+        print_all_diagnostics(&project.gaps.warnings);
+        print_all_diagnostics(&project.gaps.errors);
+        let is_explained = project.has_sources
+            || project.gaps.servers > 0
+            || !project.plain.diagnostics.is_empty()
+            || !project.plain.notes.is_empty();
         if project.objects() == 0 && !is_explained && self.options.changed.is_none() {
             progress::finish();
             let _ = writeln!(io::stderr(), "plimsoll: no Kubernetes object was given");

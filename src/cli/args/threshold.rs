@@ -11,7 +11,7 @@ use crate::rules::Severity;
 const INCOMPLETE: u8 = 2;
 /// Nothing readable, or no workload where one is required.
 const NOTHING: u8 = 3;
-/// A document that may hold Redis could not be read; under `--strict`, anything could not be read or determined.
+/// A document that may hold Redis could not be read; under ruleset 0.3, a Redis was not judged; under `--strict`, anything could not be read or determined.
 const UNSEEN: u8 = 1;
 
 /// How findings become an exit code.
@@ -56,10 +56,12 @@ impl ThresholdArgs {
         if self.no_exit_codes {
             return 0;
         }
-        if report.unread_redis > 0 {
+        if report.unread_redis > 0 || (report.unjudged.fails && report.unjudged.servers > 0) {
             return UNSEEN;
         }
-        if self.strict && (report.unknown() > 0 || !report.unreadable.is_empty() || report.passed_over > 0) {
+        if self.strict
+            && (report.unknown() > 0 || !report.unreadable.is_empty() || report.passed_over > report.unjudged.suspected)
+        {
             return UNSEEN;
         }
         if (report.objects == 0 && !self.may_be_empty) || (self.require_workloads && report.workloads.is_empty()) {

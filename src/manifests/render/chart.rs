@@ -150,7 +150,13 @@ impl Chart {
             if listed.refusal.is_some() {
                 return Sign::Server;
             }
-            sign = listed.files.iter().map(sign_of_file).fold(sign, Sign::max);
+            let libraries = list_libraries(&listed.files);
+            for file in &listed.files {
+                // A library such as Bitnami's `common` has helpers for Redis, whoever uses it.
+                let own = sign_of_file(file);
+                let is_helper = own == Sign::Mention && libraries.iter().any(|library| file.path.starts_with(library));
+                sign = sign.max(if is_helper { Sign::Faint } else { own });
+            }
         }
         sign
     }
@@ -231,6 +237,17 @@ fn copy_remote(
         }
         Err(obstacle) => Err(obstacle),
     }
+}
+
+/// Lists the folders of the library charts among a chart's files.
+fn list_libraries(files: &[ChartFile]) -> Vec<&Path> {
+    let mut folders = Vec::new();
+    for ChartFile { path, file } in files.iter().filter(|file| file.path.ends_with(CHART)) {
+        if Layer::of_file(file).iter().any(|fields| fields.text("type") == "library") {
+            folders.extend(path.parent());
+        }
+    }
+    folders
 }
 
 fn sign_of_file(ChartFile { path, file }: &ChartFile) -> Sign {

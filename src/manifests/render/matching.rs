@@ -157,6 +157,18 @@ pub(super) fn find_value(layers: &[Layer], sought: &Sought) -> Option<Location> 
     best.layer.locate(&best.keys, (best.line > 0).then_some((best.line, None)))
 }
 
+/// Returns the location of the value under `path`, if it holds the sought one.
+pub(super) fn find_value_at(layers: &[Layer], path: &[String], sought: &Sought) -> Option<Location> {
+    for layer in layers {
+        let Some(keys) = path.strip_prefix(layer.target.as_slice()) else { continue };
+        if let Some(value) = find(&layer.value, keys) {
+            let line = sought.find_in(value)?;
+            return layer.locate(keys, (line > 0).then_some((line, None)));
+        }
+    }
+    None
+}
+
 fn collect(value: &Value, keys: &mut Vec<String>, sought: &Sought, found: &mut Vec<(Vec<String>, usize)>) {
     if let Some(line) = sought.find_in(value) {
         found.push((keys.clone(), line));

@@ -4,11 +4,13 @@
 //! `sources` finds what can be rendered, `project` renders it, `origin` traces. The files are not trusted: `paths` keeps
 //! to the boundary, `tools` run on a `vetted_copy` under `confine`, and Kustomize reaches Helm through `helm_guard`.
 
+mod actions;
 mod application_set;
 mod archive;
 mod argo;
 mod builds;
 mod built;
+mod bundled;
 mod capabilities;
 mod caveats;
 mod chart;
@@ -33,9 +35,12 @@ mod project;
 mod release;
 mod remote_chart;
 mod rendered_again;
+mod section;
 mod signs;
 mod sources;
 mod store;
+mod survey;
+mod template;
 mod tools;
 mod unrendered;
 mod variables;
@@ -55,4 +60,5 @@ pub(crate) use self::rendered_again::{ChartFolder, HelmRelease, HelmReleases, Re
 pub(super) use self::signs::describes_release;
 pub(crate) use self::sources::{Sources, find_sources, list_sources};
 pub(crate) use self::store::ChartStore;
+pub(crate) use self::survey::Survey;
 pub(crate) use self::written::{Address, Form, Hop, PatchList, Piece, Pieces};

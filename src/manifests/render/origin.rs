@@ -1,13 +1,17 @@
 //! Traces a place in a rendering to the user's files: to the patch, base, values file or template that holds its value,
-//! or else to the chart or overlay. A line of the rendering itself is never returned.
+//! or else to the nearest of these that holds its surroundings. A line of the rendering itself is never returned.
 
 use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::actions::{MASK, may_print};
+use super::chart::Chart;
 use super::layer::{Layer, Line, Written, child, find, scalar};
-use super::matching::{Sought, find_value};
+use super::matching::{Sought, find_value, find_value_at};
 use super::paths::Named;
+use super::section::Subject;
+use super::template::Template;
 use crate::kubernetes::{ObjectRef, Place, Pointer};
 use crate::manifests::document::Document;
 use crate::manifests::locate::locate_places;
@@ -62,23 +66,72 @@ impl Origin {
     fn search(&self, document: &Document, keys: &[String], line: Option<Line>) -> Option<Location> {
         let object: &Value = document.value();
         let sources = self.sources_of(&document.name);
-        let Some(sought) = Sought::new(object, keys, line) else { return locate_nearest(&sources, object, keys) };
-        for source in &sources {
-            let (written, value) = follow(object, &source.layer.value, keys);
-            if written.len() == keys.len() && is_same(value, sought.value) {
-                return source.layer.locate(&written, line);
+        let path = read_template_path(document).unwrap_or_default();
+        let template = self.find_template(&path, &document.name);
+        let sought = Sought::new(object, keys, line);
+        if let Some(sought) = &sought {
+            for source in &sources {
+                let (written, value) = follow(object, &source.layer.value, keys);
+                if written.len() == keys.len() && is_same(value, sought.value) {
+                    return source.layer.locate(&written, line);
+                }
+            }
+            let found = (self.texts.iter().find_map(|file| locate_in_text(file, sought, line)))
+                .or_else(|| self.trace_in_template(template.as_ref()?, object, keys, sought))
+                .or_else(|| find_value(&self.values, sought))
+                .or_else(|| template.as_ref()?.locate_word(sought));
+            if found.is_some() {
+                return found;
             }
         }
-        if let Some(location) = self.texts.iter().find_map(|file| locate_in_text(file, &sought, line)) {
+        if !sources.is_empty() && path.is_empty() {
+            // Kustomize may have computed a scalar.
+            let is_scalar = sought.is_some_and(|sought| scalar(sought.value).is_some());
+            return if is_scalar { None } else { locate_nearest(&sources, object, keys) };
+        }
+        // Users change a dependency by its values, and their own chart by its templates.
+        let in_values = || Subject::new(object, keys, &path).locate_in(&self.values);
+        let Some(template) = template else { return in_values().or_else(|| self.locate_values()) };
+        let in_values = if template.is_dependency { in_values() } else { None };
+        let in_template = || {
+            let written = template.object.as_ref()?;
+            written.locate(&follow(object, &written.value, keys).0, None)
+        };
+        in_values.or_else(in_template).or_else(|| Some(template.locate_kind(&document.name.kind)))
+    }
+
+    /// Locates a value at its place in a template: as a literal, or in the values that the template prints there.
+    fn trace_in_template(
+        &self,
+        template: &Template,
+        object: &Value,
+        keys: &[String],
+        sought: &Sought,
+    ) -> Option<Location> {
+        let layer = template.object.as_ref()?;
+        let (written, value) = follow(object, &layer.value, keys);
+        if written.len() < keys.len() {
+            return None;
+        }
+        if let Some(text) = value.as_str().filter(|text| text.contains('\n')) {
+            let index = text.lines().position(|line| line.trim() == sought.text && !sought.text.is_empty())?;
+            return layer.locate(&written, Some((index + 1, None)));
+        }
+        let location = layer.locate(&written, None)?;
+        if is_same(value, sought.value) {
             return Some(location);
         }
-        if let Some(location) = find_value(&self.values, &sought) {
-            return Some(location);
-        }
-        if scalar(sought.value).is_none() {
-            return locate_nearest(&sources, object, keys);
-        }
-        locate_in_template(&self.template_of(document)?, &sought)
+        let printed = template.list_printed_values(&location);
+        let found = printed.iter().find_map(|path| find_value_at(&self.values, path, sought));
+        // The items of a list may have moved, so this one need not be the sought one.
+        let is_certain = !printed.is_empty() && value.is_string() && keys.last()?.parse::<usize>().is_err();
+        found.or(is_certain.then_some(location))
+    }
+
+    /// Locates the values of a chart that is not the user's own.
+    fn locate_values(&self) -> Option<Location> {
+        let mut layers = self.values.iter().filter(|layer| self.chart.is_none() && layer.target.is_empty());
+        layers.find_map(|layer| layer.locate(&[], None))
     }
 
     /// Returns the resource and the patches of a rendered object. Kustomize may have added a prefix and a suffix to its name.
@@ -96,14 +149,24 @@ impl Origin {
         sources
     }
 
-    /// Returns the template that Helm names in a comment above the document.
-    fn template_of(&self, document: &Document) -> Option<Named> {
-        let chart = self.chart.as_ref()?;
-        let bytes = document.source.read();
-        let text = std::str::from_utf8(document.part.slice(&bytes)).ok()?;
-        let (_, path) = text.lines().find_map(|line| line.strip_prefix("# Source: "))?.split_once('/')?;
-        chart.join_inside(path.trim())
+    /// Finds a template by the path that Helm gives it. A `file://` dependency is not in the chart's folder.
+    fn find_template(&self, path: &str, rendered: &ObjectRef) -> Option<Template> {
+        let (chart, (_, path)) = (self.chart.as_ref()?, path.split_once('/')?);
+        let dependency = path.strip_prefix("charts/").and_then(|rest| rest.split_once('/'));
+        let file = chart.join_inside(path).or_else(|| {
+            let (name, path) = dependency?;
+            let mut charts = Chart::read(chart.clone()).local_dependencies().into_iter().map(Chart::read);
+            charts.find(|chart| chart.name == name)?.folder.join_inside(path)
+        });
+        Template::read(file?, rendered, dependency.is_some())
     }
+}
+
+/// Returns the path of the template that Helm names in a comment above the document.
+fn read_template_path(document: &Document) -> Option<String> {
+    let bytes = document.source.read();
+    let text = std::str::from_utf8(document.part.slice(&bytes)).ok()?;
+    text.lines().find_map(|line| line.strip_prefix("# Source: ")).map(|path| path.trim().to_owned())
 }
 
 /// Moves from a flag to the argument after it: a patch or a value may replace that alone.
@@ -145,11 +208,20 @@ fn follow<'a>(rendered: &Value, mut source: &'a Value, keys: &[String]) -> (Vec<
 
 fn find_item(items: &[Value], item: &Value, key: &str) -> Option<usize> {
     if let Some(name) = item.get("name") {
-        return items.iter().position(|own| own.get("name") == Some(name));
+        let exact = items.iter().position(|own| own.get("name") == Some(name));
+        return exact.or_else(|| items.iter().position(|own| is_printed(&own["name"], name)));
     }
     let same_index = key.parse::<usize>().ok();
     let is_kept = same_index.and_then(|index| items.get(index)).is_some_and(|own| own == item || item.is_object());
     if is_kept { same_index } else { items.iter().position(|own| own == item) }
+}
+
+/// Returns true if a scalar of a template has an action, and may print a rendered one.
+fn is_printed(masked: &Value, rendered: &Value) -> bool {
+    masked
+        .as_str()
+        .zip(rendered.as_str())
+        .is_some_and(|(masked, text)| masked.contains(MASK) && may_print(masked, text))
 }
 
 /// Locates an absent or merged value in the source that has most of its path. Of equal ones, the base wins.
@@ -166,51 +238,6 @@ fn locate_in_text(file: &Named, sought: &Sought, line: Option<Line>) -> Option<L
     let text = file.read().filter(|text| sought.value.as_str() == Some(text.as_str()))?;
     let (line, column) = line.unwrap_or((1, None));
     Some(Location { file: file.label(), span: Span::of_line(&text, line, column.unwrap_or(1)) })
-}
-
-/// Locates a value that is spelled out once in a template, under the same keys.
-fn locate_in_template(template: &Named, sought: &Sought) -> Option<Location> {
-    let text = template.read().filter(|_| !sought.text.is_empty())?;
-    let lines: Vec<&str> = text.lines().collect();
-    let mut found = Vec::new();
-    for (index, line) in lines.iter().enumerate() {
-        let Some(at) = find_word(line, &sought.text).filter(|_| !line.trim_start().starts_with('#')) else { continue };
-        let before = line.get(..at)?;
-        let context = format!("{} {before}", list_parents(lines.get(..=index)?).join(" "));
-        let is_own_line = line.trim() == sought.text;
-        if is_own_line || sought.fields.iter().rev().take(2).all(|field| context.contains(field.as_str())) {
-            found.push((index + 1, before.chars().count() + 1));
-        }
-    }
-    let [(line, column)] = found.as_slice() else { return None };
-    let start = Span::of_line(&text, *line, *column).start;
-    Some(Location { file: template.label(), span: Span { start, end: start.after(&sought.text) } })
-}
-
-/// Returns the byte at which `word` stands in a line, apart from other letters and digits.
-fn find_word(line: &str, word: &str) -> Option<usize> {
-    let mut starts = line.match_indices(word).map(|(at, _)| at);
-    starts.find(|at| {
-        let (before, after) = (line.get(..*at).unwrap_or_default(), line.get(at + word.len()..).unwrap_or_default());
-        !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
-    })
-}
-
-/// Returns the lines that the last line is nested in, by indentation.
-fn list_parents<'a>(lines: &[&'a str]) -> Vec<&'a str> {
-    let mut parents = Vec::new();
-    let mut depth = usize::MAX;
-    for line in lines.iter().rev() {
-        let content = line.trim_start_matches([' ', '-']);
-        let indent = line.len() - content.len();
-        if depth == usize::MAX {
-            depth = indent;
-        } else if indent < depth && !content.is_empty() && !content.starts_with("{{") {
-            depth = indent;
-            parents.push(content);
-        }
-    }
-    parents
 }
 
 /// An object among the manifests, which may itself be rendered.

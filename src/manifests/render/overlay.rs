@@ -5,6 +5,7 @@ use std::path::{Component, Path, PathBuf};
 
 use serde_json::{Map, Value};
 
+use super::bundled::overlay_implies_server;
 use super::chart::{Chart, ChartSource};
 use super::deployer::Deployer;
 use super::kustomization::{Drafts, Input, Role, Scan};
@@ -105,7 +106,8 @@ impl Overlay {
                 sign = sign.max(Sign::Faint);
             }
         }
-        charts.iter().map(|folder| Chart::read(folder.clone()).sign()).fold(sign, Sign::max)
+        sign = charts.iter().map(|folder| Chart::read(folder.clone()).sign()).fold(sign, Sign::max);
+        if sign < Sign::Server && overlay_implies_server(&self.scan) { sign.with_bundle() } else { sign }
     }
 
     pub(super) fn build(&self, tools: &Tools) -> Result<String, Obstacle> {

@@ -83,8 +83,23 @@ impl Plan {
     /// Guesses from the user's own chart and values files whether the rendering holds Redis.
     pub(super) fn sign(&self) -> Sign {
         let mut sign = self.local_chart().map(Chart::sign).unwrap_or_default();
+        for layer in self.list_layers() {
+            sign = sign.max(Sign::of_values(&layer.value));
+            // A generic chart may take its image under any key.
+            sign = sign.max(match Sign::of_text(&layer.value.to_string()) {
+                of_text if self.local_chart().is_some() => of_text.min(Sign::Mention),
+                Sign::Server => Sign::Faint,
+                _ => Sign::Absent,
+            });
+        }
+        sign
+    }
+
+    /// Reads the user's values, each source as a whole map.
+    pub(super) fn list_layers(&self) -> Vec<Layer> {
+        let mut layers = Vec::new();
         for values in &self.values {
-            let layers = match values {
+            layers.extend(match values {
                 Values::File(file) => Layer::of_file(file),
                 Values::Inline(layer) => [layer.embedded(), vec![layer.clone()]].concat(),
                 Values::Set(_, _, layer) => {
@@ -93,18 +108,9 @@ impl Plan {
                     vec![layer.with_value(nested)]
                 }
                 Values::InChart(path, _) => read_in_chart(self.local_chart().map(|chart| &chart.folder), path),
-            };
-            for layer in layers {
-                sign = sign.max(Sign::of_values(&layer.value));
-                // A generic chart may take its image under any key.
-                sign = sign.max(match Sign::of_text(&layer.value.to_string()) {
-                    of_text if self.local_chart().is_some() => of_text.min(Sign::Mention),
-                    Sign::Server => Sign::Faint,
-                    _ => Sign::Absent,
-                });
-            }
+            });
         }
-        sign
+        layers
     }
 
     /// Lists the user's files and folders that the rendering depends on.

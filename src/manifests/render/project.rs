@@ -89,11 +89,13 @@ pub(crate) struct Project {
     pub(crate) releases: HelmReleases,
     /// True if there were overlays or charts, rendered or not.
     pub(crate) has_sources: bool,
+    /// The canonical paths of the charts and values files of all releases, rendered or not.
+    pub(super) inputs: BTreeSet<PathBuf>,
 }
 
 impl Project {
     pub(crate) fn read(sources: Sources, options: &RenderOptions) -> Self {
-        let Sources { files, overlays, inner, charts, errors, mut links_out, absent } = sources;
+        let Sources { files, overlays, inner, charts, errors, mut links_out, absent, .. } = sources;
         let has_sources = !overlays.is_empty() || !charts.is_empty();
         let tools = options.tools();
         let builder = Builder {
@@ -116,6 +118,7 @@ impl Project {
             installers: HashSet::new(),
             unbuilt: list_kustomizations(overlays.skipped.iter().map(|overlay| &**overlay)),
             texts: BTreeMap::new(),
+            inputs: BTreeSet::new(),
         };
         run.add_overlays(built);
         // Releases come first: a chart that one installs is not rendered with its defaults too.
@@ -133,7 +136,7 @@ impl Project {
         links_out.retain(|link| link.file.as_deref().is_some_and(|file| options.is_changed(Path::new(file))));
         gaps.errors.extend(links_out);
         let releases = HelmReleases { tools: run.tools, all: run.releases, vendored: options.vendored.clone() };
-        Self { plain: run.plain, renderings, gaps, patches, overlays, releases, has_sources }
+        Self { plain: run.plain, renderings, gaps, patches, overlays, releases, has_sources, inputs: run.inputs }
     }
 
     /// Builds an overlay as if the drafts were written. The error is a sentence.
@@ -171,6 +174,7 @@ struct Run<'a> {
     unbuilt: Vec<Named>,
     /// The output of Helm for each plan so far.
     texts: BTreeMap<String, Result<String, Obstacle>>,
+    inputs: BTreeSet<PathBuf>,
 }
 
 impl Run<'_> {
@@ -286,6 +290,7 @@ impl Run<'_> {
     }
 
     fn render(&mut self, mut jobs: Vec<Job>) {
+        self.inputs.extend(jobs.iter().filter_map(|job| job.release.plan.as_ref().ok()).flat_map(Plan::inputs));
         self.add_signs_of_remote_charts(&mut jobs);
         for job in jobs.extract_if(.., |job| job.release.sign == Sign::Absent) {
             self.releases.extend(HelmRelease::new(&job.title, &job.location, &job.release, None));

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::bundled::{bundles_server, depends_on_bundle};
 use super::chart::{Chart, ChartSource};
 use super::layer::{Layer, scalar};
 use super::obstacle::Obstacle;
@@ -33,6 +34,15 @@ impl Release {
         }
         if let Ok(plan) = &plan {
             sign = sign.max(plan.sign());
+        }
+        let mut layers = plan.as_ref().map(Plan::list_layers).unwrap_or_default();
+        layers.extend(values.iter().flat_map(Layer::embedded).chain(values.iter().cloned()));
+        let is_bundled = match plan.as_ref().ok().and_then(Plan::local_chart) {
+            Some(local) => depends_on_bundle(local, &layers),
+            None => bundles_server(chart, &layers),
+        };
+        if is_bundled {
+            sign = sign.with_bundle();
         }
         Self { sign, chart: plan.as_ref().ok().map(|plan| plan.chart.clone()), plan }
     }

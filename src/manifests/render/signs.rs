@@ -14,6 +14,13 @@ const SERVER_WORDS: [&str; 6] =
 const NAMING_KEYS: [&str; 7] = ["image", "repository", "name", "newname", "chart", "kind", "imagename"];
 /// Keys of chart values that configure a server, not a client.
 const SERVER_KEYS: [&str; 7] = ["architecture", "image", "master", "persistence", "primary", "replica", "resources"];
+/// Keys that a bundled chart is likelier to have than a client.
+const BUNDLE_KEYS: [&str; 8] =
+    ["auth", "commonConfiguration", "metrics", "nodeSelector", "replicaCount", "statefulSet", "storage", "tolerations"];
+/// Keys besides `enabled` that say whether a chart runs its own server.
+const SWITCHES: [&str; 3] = ["create", "deploy", "install"];
+/// Keys that tell a client where its server is.
+const ADDRESS_KEYS: [&str; 8] = ["addr", "address", "endpoint", "host", "hostname", "hosts", "uri", "url"];
 
 /// The strength of the evidence for Redis, weakest first.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,8 +29,12 @@ pub(super) enum Sign {
     Absent,
     /// A comment or a number suggests it: worth rendering, but a failure does not count.
     Faint,
+    /// The chart or its values imply a server: a failure counts under ruleset 0.3.
+    Implied,
     /// Redis is mentioned, as a client would: a failure counts under `--strict`.
     Mention,
+    /// Both of these.
+    ImpliedMention,
     /// A server is likely: a failure fails the run.
     Server,
 }
@@ -57,30 +68,84 @@ impl Sign {
 
     /// Judges chart values: they may turn on a bundled Redis, or give a generic chart its image.
     pub(super) fn of_values(values: &Value) -> Self {
+        Self::of_level(values, true)
+    }
+
+    fn of_level(values: &Value, is_top: bool) -> Self {
         let mut sign = Self::Absent;
         for (key, value) in values.as_object().into_iter().flatten() {
             let key = key.to_ascii_lowercase();
-            let enabled = value.get("enabled").and_then(Value::as_bool);
-            let is_configured = enabled == Some(true) || SERVER_KEYS.iter().any(|key| value.get(key).is_some());
-            let names_image = matches!(key.as_str(), "image" | "repository")
-                && value.as_str().is_some_and(|image| is_server(&image.to_ascii_lowercase()));
-            if names_image || (is_server(&key) && !key.contains("external") && is_configured && enabled != Some(false))
-            {
+            let is_image = |image: &Value| image.as_str().is_some_and(|image| is_server(&image.to_ascii_lowercase()));
+            if matches!(key.as_str(), "image" | "repository") && is_image(value) {
                 return Self::Server;
             }
-            if enabled != Some(false) {
-                sign = sign.max(Self::of_values(value));
+            if key == "image" && is_image(&value["name"]) {
+                sign = sign.max(Self::Implied);
             }
+            let is_section = is_server(&key) && !key.contains("external");
+            if value["enabled"] == false || (is_section && is_turned_off(value)) {
+                continue;
+            }
+            if is_section {
+                sign = sign.max(Self::of_section(value, is_top));
+            }
+            sign = sign.max(Self::of_level(value, false));
         }
-        values.as_array().into_iter().flatten().map(Self::of_values).fold(sign, Self::max)
+        values.as_array().into_iter().flatten().map(|item| Self::of_level(item, false)).fold(sign, Self::max)
     }
+
+    /// Judges the values under a key such as `redis`, which may be a server's or a client's.
+    fn of_section(section: &Value, is_top: bool) -> Self {
+        // A client's `master` is a name or an address.
+        let has_server_key = SERVER_KEYS.iter().any(|key| match section.get(key) {
+            Some(value) if value.is_object() => !has_address(value),
+            Some(_) => !["master", "primary", "replica"].contains(key),
+            None => false,
+        });
+        let is_enabled = section["enabled"] == true;
+        let is_internal = SWITCHES.iter().any(|key| section[key] == true)
+            || section["type"] == "internal"
+            || section["internal"]["enabled"] == true;
+        let is_client = has_address(section) && !is_internal;
+        if has_server_key || (is_enabled && !is_client) {
+            Self::Server
+        } else if is_enabled && is_top {
+            Self::Mention
+        } else if is_internal || (is_top && !is_client && BUNDLE_KEYS.iter().any(|key| section.get(key).is_some())) {
+            Self::Implied
+        } else {
+            Self::Absent
+        }
+    }
+
+    /// Adds that the chart bundles a server.
+    pub(super) fn with_bundle(self) -> Self {
+        self.max(if self >= Self::Mention { Self::ImpliedMention } else { Self::Implied })
+    }
+
+    /// Returns true if there is probably a server.
+    pub(super) fn is_likely(self) -> bool {
+        matches!(self, Self::Implied | Self::ImpliedMention | Self::Server)
+    }
+}
+
+/// Returns true if the values under a key such as `redis` turn the chart's own server off.
+pub(super) fn is_turned_off(section: &Value) -> bool {
+    SWITCHES.iter().chain(&["enabled"]).any(|key| section[key] == false)
+        || section["type"] == "external"
+        || section["external"] == true
+        || section["external"]["enabled"] == true
+}
+
+pub(super) fn has_address(section: &Value) -> bool {
+    ADDRESS_KEYS.iter().filter_map(|key| section.get(key)).any(|address| !address.is_null() && address != "")
 }
 
 fn names_server(text: &str) -> bool {
     SERVERS.iter().any(|server| text.contains(server))
 }
 
-fn is_server(name: &str) -> bool {
+pub(super) fn is_server(name: &str) -> bool {
     names_server(name) && !COMPANIONS.iter().any(|companion| name.contains(companion))
 }
 

@@ -27,6 +27,8 @@ pub(crate) struct Sources {
     pub(crate) inner: Vec<Overlay>,
     /// The charts that are no dependency of another chart or of an overlay.
     pub(crate) charts: Vec<Chart>,
+    /// The files of helmfile and Terraform that are no YAML.
+    pub(crate) tool_files: Vec<PathBuf>,
     pub(crate) errors: Vec<Diagnostic>,
     /// The links that were not followed, and may hide a Redis.
     pub(crate) links_out: Vec<Diagnostic>,
@@ -39,6 +41,7 @@ pub(crate) fn find_sources(paths: &[PathBuf], excludes: &Excludes, boundary: &Bo
     let (listing, absent) = search_all(paths, excludes, boundary, true);
     let mut sources = Sources {
         files: listing.files,
+        tool_files: listing.tool_files,
         errors: listing.errors,
         links_out: listing.links_out,
         absent,
@@ -80,7 +83,8 @@ pub(crate) fn find_sources(paths: &[PathBuf], excludes: &Excludes, boundary: &Bo
 /// Searches paths for files alone: kustomizations, patches and templates are files like any other.
 pub(crate) fn list_sources(paths: &[PathBuf], excludes: &Excludes, boundary: &Boundary) -> Sources {
     let (listing, absent) = search_all(paths, excludes, boundary, false);
-    Sources { files: listing.files, errors: listing.errors, links_out: listing.links_out, absent, ..Sources::default() }
+    let Listing { files, tool_files, errors, links_out, .. } = listing;
+    Sources { files, tool_files, errors, links_out, absent, ..Sources::default() }
 }
 
 impl Sources {
@@ -130,6 +134,7 @@ fn search_all(paths: &[PathBuf], excludes: &Excludes, boundary: &Boundary, finds
         all.files.extend(found.files.into_iter().filter(|file| paths.len() == 1 || listed.insert(file.clone())));
         all.kustomizations.extend(found.kustomizations);
         all.charts.extend(found.charts);
+        all.tool_files.extend(found.tool_files);
         all.errors.extend(found.errors);
         all.links_out.extend(found.links_out);
     }

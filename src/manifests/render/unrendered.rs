@@ -20,12 +20,20 @@ pub(super) struct Unrendered {
 /// The messages about all of them.
 #[derive(Debug, Default)]
 pub(crate) struct Gaps {
-    /// Those that probably hold Redis: they fail the run.
+    /// Those that probably hold Redis, and fail every run.
     pub(crate) errors: Vec<Diagnostic>,
-    /// The others.
+    /// The others that probably hold Redis.
+    pub(crate) warnings: Vec<Diagnostic>,
+    /// Those that only mention it.
     pub(crate) notes: Vec<Diagnostic>,
-    /// One for each of the others that fails the run under `--strict`.
+    /// Those without a sign of it.
+    pub(crate) skipped: Vec<Diagnostic>,
+    /// One for each of the warnings and notes that fails the run under `--strict`.
     pub(crate) passed_over: Vec<Diagnostic>,
+    /// One for each of the other warnings. Release 0.2 did not name these, so only ruleset 0.3 fails for them.
+    pub(crate) suspected: Vec<Diagnostic>,
+    /// How many of `passed_over` and `suspected` probably hold Redis.
+    pub(crate) servers: usize,
 }
 
 impl Gaps {
@@ -33,9 +41,11 @@ impl Gaps {
         let mut gaps = Self::default();
         let mut by_tool: BTreeMap<&str, Vec<&Unrendered>> = BTreeMap::new();
         for one in unrendered {
-            let is_related = one.sign >= Sign::Mention;
+            let is_related = one.sign >= Sign::Implied;
             if is_related && !one.is_error() {
-                gaps.passed_over.push(one.describe(0));
+                let list = if one.sign == Sign::Implied { &mut gaps.suspected } else { &mut gaps.passed_over };
+                list.push(one.describe(0));
+                gaps.servers += usize::from(one.sign.is_likely());
             }
             match &one.obstacle {
                 Obstacle::MissingTool(tool) if is_related => by_tool.entry(*tool).or_default().push(one),
@@ -46,7 +56,7 @@ impl Gaps {
             }
         }
         for waiting in by_tool.into_values() {
-            if let Some(worst) = waiting.iter().rev().max_by_key(|one| one.sign) {
+            if let Some(worst) = waiting.iter().rev().max_by_key(|one| (one.sign.is_likely(), one.sign)) {
                 gaps.add(worst, worst.describe(waiting.len() - 1));
             }
         }
@@ -54,7 +64,35 @@ impl Gaps {
     }
 
     fn add(&mut self, unrendered: &Unrendered, diagnostic: Diagnostic) {
-        if unrendered.is_error() { self.errors.push(diagnostic) } else { self.notes.push(diagnostic) }
+        let list = match unrendered.sign {
+            _ if unrendered.is_error() => &mut self.errors,
+            sign if sign.is_likely() => &mut self.warnings,
+            Sign::Mention => &mut self.notes,
+            _ => &mut self.skipped,
+        };
+        list.push(diagnostic);
+    }
+
+    /// Adds servers that no rendering would hold.
+    pub(super) fn add_suspected(&mut self, found: Vec<Diagnostic>) {
+        self.servers += found.len();
+        self.warnings.extend_from_slice(&found);
+        self.suspected.extend(found);
+    }
+
+    /// Returns true if a file is named as not judged.
+    pub(super) fn names(&self, file: &str) -> bool {
+        self.errors.iter().chain(&self.passed_over).chain(&self.suspected).any(|gap| gap.file.as_deref() == Some(file))
+    }
+
+    /// Returns one line for all that show no sign of Redis.
+    pub(crate) fn count_skipped(&self) -> Vec<Diagnostic> {
+        if self.skipped.len() < 2 {
+            return self.skipped.clone();
+        }
+        let count = self.skipped.len();
+        let message = format!("{count} overlays, charts or releases can't be rendered, and show no sign of Redis");
+        vec![Diagnostic { message, ..Diagnostic::default() }.with_help("`check --all` lists them")]
     }
 }
 
@@ -71,6 +109,9 @@ impl Unrendered {
     fn describe(&self, others: usize) -> Diagnostic {
         let (reason, help) = match &self.obstacle {
             Obstacle::MissingTool(tool) => (format!("{tool} was not found on PATH"), Some("install it")),
+            Obstacle::Download(what) if what.starts_with("chart ") => {
+                (format!("{what} must be downloaded"), Some("pass --allow-download or --charts DIR"))
+            }
             Obstacle::Download(what) => (format!("{what} must be downloaded"), Some("pass --allow-download")),
             Obstacle::MissingSource(source) => {
                 (format!("{source} is not among the files"), Some("name its file too, and pass --allow-download"))
@@ -84,7 +125,7 @@ impl Unrendered {
         };
         let more = if others == 0 { String::new() } else { format!(" (and {others} more)") };
         let verdict = match self.sign {
-            Sign::Server => "may run Redis and is not judged",
+            Sign::Server | Sign::Implied | Sign::ImpliedMention => "may run Redis and is not judged",
             Sign::Mention => "mentions Redis and is not judged",
             Sign::Faint | Sign::Absent => "shows no sign of Redis and is skipped",
         };

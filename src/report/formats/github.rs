@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use super::checkout::Checkout;
 use crate::kubernetes::printable;
 use crate::report::forecast::Forecast;
+use crate::report::repeats::Repeats;
 use crate::report::saved::{SavedFinding, SavedReport};
 use crate::rules::Severity;
 
@@ -32,13 +33,15 @@ pub(super) fn annotate<'a>(
     forecast: &Forecast,
     checkout: &Checkout,
 ) -> io::Result<()> {
-    for finding in findings {
+    let findings: Vec<&SavedFinding> = findings.into_iter().collect();
+    let repeats = Repeats::of_saved(findings.iter().copied());
+    for finding in findings.into_iter().filter(|finding| repeats.is_first(*finding)) {
         writeln!(
             out,
             "::{} {}::{}",
             choose_command(finding.severity),
             format_properties(finding, checkout),
-            escape_data(&format_message(finding, forecast))
+            escape_data(&format_message(finding, forecast, &repeats))
         )?;
     }
     Ok(())
@@ -75,9 +78,9 @@ fn format_properties(finding: &SavedFinding, checkout: &Checkout) -> String {
     properties.join(",")
 }
 
-fn format_message(finding: &SavedFinding, forecast: &Forecast) -> String {
+fn format_message(finding: &SavedFinding, forecast: &Forecast, repeats: &Repeats) -> String {
     let advice = forecast.advice(finding).map_or(String::new(), |advice| format!("\n{advice}"));
-    format!("{}: {}{advice}", finding.workload, finding.message)
+    format!("{}: {}{advice}", finding.workload, repeats.message(finding))
 }
 
 /// Text behind the last `::`: a new line would start another command.

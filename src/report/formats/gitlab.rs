@@ -8,6 +8,7 @@ use sha2::{Digest, Sha256};
 
 use super::checkout::Checkout;
 use crate::report::forecast::Forecast;
+use crate::report::repeats::Repeats;
 use crate::report::saved::{SavedFinding, SavedReport, SavedUnread, UNREAD_REDIS};
 use crate::rules::Severity;
 
@@ -33,9 +34,10 @@ struct Lines {
 
 /// Without suppressed findings and unknown facts: GitLab has no word for either.
 pub(super) fn issues<'a>(report: &'a SavedReport, forecast: &Forecast, checkout: &Checkout) -> Vec<Issue<'a>> {
-    let known = report.counted().filter(|finding| !finding.is_unknown());
+    let repeats = Repeats::of_saved(report.counted());
+    let known = report.counted().filter(|finding| !finding.is_unknown() && repeats.is_first(*finding));
     let unread = report.split_unread().0.iter().map(|unread| build_unread_issue(unread, checkout));
-    unread.chain(known.map(|finding| build_issue(finding, forecast, checkout))).collect()
+    unread.chain(known.map(|finding| build_issue(finding, forecast, checkout, &repeats))).collect()
 }
 
 fn build_unread_issue(unread: &SavedUnread, checkout: &Checkout) -> Issue<'static> {
@@ -49,14 +51,19 @@ fn build_unread_issue(unread: &SavedUnread, checkout: &Checkout) -> Issue<'stati
     }
 }
 
-fn build_issue<'a>(finding: &'a SavedFinding, forecast: &Forecast, checkout: &Checkout) -> Issue<'a> {
+fn build_issue<'a>(
+    finding: &'a SavedFinding,
+    forecast: &Forecast,
+    checkout: &Checkout,
+    repeats: &Repeats,
+) -> Issue<'a> {
     let advice = forecast.advice(finding).map_or(String::new(), |advice| format!("; {advice}"));
     let given = finding.path();
     let path = finding.real_file().map_or_else(|| given.clone(), |file| checkout.path_of(file));
     // An absolute path differs from runner to runner, and would make every issue new.
     let stable = if Path::new(&given).is_absolute() { &path } else { &given };
     Issue {
-        description: format!("{}: {}{advice}", finding.workload, finding.message),
+        description: format!("{}: {}{advice}", finding.workload, repeats.message(finding)),
         check_name: &finding.rule,
         fingerprint: compute_fingerprint(&finding.fingerprint, stable),
         severity: map_severity(finding.severity),

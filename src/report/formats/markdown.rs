@@ -7,6 +7,7 @@ use crate::kubernetes::is_unprintable;
 use crate::report::difference::{DiffStatus, Difference};
 use crate::report::forecast::Forecast;
 use crate::report::page::counted;
+use crate::report::repeats::Repeats;
 use crate::report::saved::{SavedFinding, SavedReport, SavedUnread, describe_unread_redis};
 use crate::rules::Severity;
 
@@ -56,13 +57,14 @@ impl Room {
 }
 
 pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Forecast) -> io::Result<()> {
-    writeln!(out, "## Plimsoll: {}", format_headline(report))?;
+    let repeats = Repeats::of_saved(report.counted());
+    writeln!(out, "## Plimsoll: {}", format_headline(report, &repeats))?;
     let (workloads, others) = report.by_workload();
     let sections = workloads.into_iter().map(|reported| (reported.workload.title(), reported.findings));
     let mut room = Room::new(MAX_BYTES);
     for (title, findings) in sections.chain([("Exceptions".to_owned(), others)]) {
-        let rows =
-            findings.into_iter().filter(|finding| is_shown(finding)).map(|finding| format_row(finding, forecast));
+        let shown = findings.into_iter().filter(|finding| is_shown(finding) && repeats.is_first(*finding));
+        let rows = shown.map(|finding| format_row(finding, forecast, &repeats));
         room.write(out, &format!("\n### {}\n\n{COLUMNS}", escape_markdown(&title)), rows)?;
     }
     room.finish(out, "html")?;
@@ -84,15 +86,17 @@ pub(super) fn write_difference(out: &mut dyn Write, difference: &Difference) -> 
     for status in DiffStatus::ALL.into_iter().filter(|status| *status != DiffStatus::Unchanged) {
         let mut findings: Vec<&SavedFinding> = difference.of(status).collect();
         findings.sort_by_key(|finding| Reverse(finding.severity));
+        let repeats = Repeats::of_saved(findings.iter().copied());
+        findings.retain(|finding| repeats.is_first(*finding));
         let head = format!("\n### {}\n\n{CHANGE_COLUMNS}", status.title());
-        room.write(out, &head, findings.into_iter().map(format_change))?;
+        room.write(out, &head, findings.into_iter().map(|finding| format_change(finding, &repeats)))?;
     }
     room.finish(out, "text")
 }
 
-fn format_change(finding: &SavedFinding) -> String {
+fn format_change(finding: &SavedFinding, repeats: &Repeats) -> String {
     let (rule, workload) = (escape_markdown(&finding.rule), escape_markdown(&finding.workload_with_file()));
-    format!("| {} | {rule} | {workload} | {} |", finding.severity, escape_markdown(&finding.message))
+    format!("| {} | {rule} | {workload} | {} |", finding.severity, escape_markdown(&repeats.message(finding)))
 }
 
 fn is_shown(finding: &SavedFinding) -> bool {
@@ -100,10 +104,11 @@ fn is_shown(finding: &SavedFinding) -> bool {
 }
 
 /// `2 high, 1 low on 3 Redis workloads`.
-fn format_headline(report: &SavedReport) -> String {
+fn format_headline(report: &SavedReport, repeats: &Repeats) -> String {
     let mut parts = Vec::new();
     for severity in Severity::ALL.into_iter().rev() {
-        let count = report.counted().filter(|finding| !finding.is_unknown() && finding.severity == severity).count();
+        let known = report.counted().filter(|finding| !finding.is_unknown() && repeats.is_first(*finding));
+        let count = known.filter(|finding| finding.severity == severity).count();
         if count > 0 {
             parts.push(format!("{count} {severity}"));
         }
@@ -121,9 +126,9 @@ fn format_failure(report: &SavedReport) -> String {
     describe_unread_redis(report.unread_redis).map_or(String::new(), |why| format!("failed, {why}; "))
 }
 
-fn format_row(finding: &SavedFinding, forecast: &Forecast) -> String {
+fn format_row(finding: &SavedFinding, forecast: &Forecast, repeats: &Repeats) -> String {
     let advice = forecast.advice(finding).map_or(String::new(), |advice| format!("<br>{}", escape_markdown(&advice)));
-    let (rule, message) = (escape_markdown(&finding.rule), escape_markdown(&finding.message));
+    let (rule, message) = (escape_markdown(&finding.rule), escape_markdown(&repeats.message(finding)));
     let (severity, place, action) = (finding.severity, escape_markdown(&finding.place()), finding.action.name());
     format!("| {severity} | {rule} | {message}{advice} | {place} | {action} |")
 }

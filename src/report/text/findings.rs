@@ -12,8 +12,9 @@ use crate::kubernetes::printable;
 use crate::policy::{Action, RulesetSource};
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page, counted, fill};
+use crate::report::repeats::Repeats;
 use crate::report::saved::{describe_unread_redis, introduce_fix};
-use crate::report::{LocatedFinding, NewerAction, Report, ReportedWorkload};
+use crate::report::{LocatedFinding, NewerAction, Report, ReportedWorkload, UnjudgedCounts};
 use crate::rules::{Applicability, Finding, Severity};
 
 /// The indentation of what belongs to a finding: that of its rule id.
@@ -46,8 +47,10 @@ impl Report {
         // A finding that was asked for is not minor.
         let is_folded = is_folded && self.chosen_rules().is_empty();
         let mut folded: BTreeMap<&str, usize> = BTreeMap::new();
+        let repeats = Repeats::of_report(self);
         for reported in &self.workloads {
             let shown = reported.findings.iter().filter(|found| found.counts() && !found.is_unknown());
+            let shown = shown.filter(|found| repeats.is_first(*found));
             let (minor, shown): (Vec<_>, Vec<_>) = shown.partition(|found| is_folded && is_minor(found));
             for found in minor {
                 *folded.entry(&found.judged.finding.rule).or_default() += 1;
@@ -55,13 +58,13 @@ impl Report {
             if !shown.is_empty() {
                 page.title(&reported.workload.title(), reported.spot.as_ref())?;
                 for found in shown {
-                    page.finding(found, self)?;
+                    page.finding(found, self, repeats.list(found))?;
                 }
             }
         }
         for found in &self.exceptions {
             page.title(&found.judged.finding.at.object, None)?;
-            page.finding(found, self)?;
+            page.finding(found, self, None)?;
         }
         page.folded(&folded)?;
         page.quiet_section("Not determined", self, |found| found.counts() && found.is_unknown())?;
@@ -72,7 +75,7 @@ impl Report {
         page.repairs(&self.repairs)?;
         page.rollouts(self, Naming::All)?;
         page.deaths(self)?;
-        page.summary(self)?;
+        page.summary(self, &repeats)?;
         page.next_steps(self)
     }
 
@@ -81,17 +84,17 @@ impl Report {
         page.fleet(self)?;
         for found in &self.exceptions {
             page.title(&found.judged.finding.at.object, None)?;
-            page.finding(found, self)?;
+            page.finding(found, self, None)?;
         }
         page.repairs(&self.repairs)?;
         page.rollouts(self, Naming::Denied)?;
-        page.summary(self)?;
+        page.summary(self, &Repeats::default())?;
         page.next_steps(self)
     }
 }
 
 impl Page<'_> {
-    fn finding(&mut self, found: &LocatedFinding, report: &Report) -> io::Result<()> {
+    fn finding(&mut self, found: &LocatedFinding, report: &Report, repeats: Option<&str>) -> io::Result<()> {
         let finding = &found.judged.finding;
         let style = color(finding.severity);
         let spot = found.spot.as_ref().map_or_else(|| place(&finding.at), |spot| printable(&spot.to_string()));
@@ -111,6 +114,9 @@ impl Page<'_> {
             writeln!(self.out, "{start}\n{0:INDENT$}{end}\n{0:INDENT$}{DIM}{spot}{DIM:#}", "")?;
         }
         self.wrapped(&finding.message, INDENT)?;
+        if let Some(repeats) = repeats {
+            self.wrapped(repeats, INDENT)?;
+        }
         self.excerpts(found, &report.excerpts, style)?;
         if let Some(fix) = &finding.fix {
             let introduction = introduce_fix(fix.applicability, action);
@@ -180,10 +186,10 @@ impl Page<'_> {
         writeln!(self.out, "  {DIM}{object}{}{DIM:#}", printable(&spot))
     }
 
-    fn summary(&mut self, report: &Report) -> io::Result<()> {
+    fn summary(&mut self, report: &Report, repeats: &Repeats) -> io::Result<()> {
         let mut parts = Vec::new();
         for severity in Severity::ALL.into_iter().rev() {
-            let known = report.counted().filter(|found| !found.is_unknown());
+            let known = report.counted().filter(|found| !found.is_unknown() && repeats.is_first(*found));
             let count = known.filter(|found| found.judged.finding.severity == severity).count();
             if count > 0 {
                 parts.push(format!("{0}{count} {severity}{0:#}", color(severity)));
@@ -213,6 +219,7 @@ impl Page<'_> {
         if let Some(why) = describe_unread_redis(report.unread_redis) {
             writeln!(self.out, "{0}Failed: {why}.{0:#}", color(Severity::High))?;
         }
+        self.unjudged(&report.unjudged)?;
         if report.workloads.is_empty() && report.namespace.is_some() {
             writeln!(self.out, "{DIM}`-n NAMESPACE` audits another namespace, `-A` all of them.{DIM:#}")?;
         }
@@ -221,6 +228,20 @@ impl Page<'_> {
             writeln!(self.out, "{DIM}`plimsoll explain RULE` says why a rule matters and how to fix it.{DIM:#}")?;
         }
         Ok(())
+    }
+
+    /// Says that the numbers above leave out a Redis.
+    fn unjudged(&mut self, counts: &UnjudgedCounts) -> io::Result<()> {
+        let what = match counts.servers {
+            0 => return Ok(()),
+            1 => "1 input that may run Redis was not judged".to_owned(),
+            count => format!("{count} inputs that may run Redis were not judged"),
+        };
+        if counts.fails {
+            writeln!(self.out, "{0}Failed: {what}.{0:#}", color(Severity::High))
+        } else {
+            writeln!(self.out, "{0}{what}; that fails with --ruleset 0.3.{0:#}", color(Severity::Medium))
+        }
     }
 
     /// Counts the findings that `plimsoll fix` repairs.

@@ -117,11 +117,11 @@ fn a_chart_is_rendered_with_the_users_values_by_helm_3_and_4() {
         assert_eq!(repository.places(".", "memory-request-below-limit"), in_template);
         let in_values = ["a/b-master prod.yaml:3", "a/b-replica prod.yaml:5"];
         assert_eq!(repository.places(". --values prod.yaml -n a --release-name b", TOO_HIGH), in_values);
-        let at_chart = ["default/redis-master chart/Chart.yaml:1"];
-        assert_eq!(repository.places("chart --set master.maxmemory=4gb", TOO_HIGH), at_chart);
+        let at_action = ["default/redis-master chart/templates/redis.yaml:14"];
+        assert_eq!(repository.places("chart --set master.maxmemory=4gb", TOO_HIGH), at_action);
     }
     let sarif = repository.check("chart --set master.maxmemory=4gb -o sarif").out;
-    assert!(sarif.contains("chart/Chart.yaml") && !sarif.contains("stdin"), "{sarif}");
+    assert!(sarif.contains("chart/templates/redis.yaml") && !sarif.contains("stdin"), "{sarif}");
 }
 
 #[test]

@@ -1,0 +1,171 @@
+//! Finds the releases of helmfile that may run Redis. Its files are Go templates, and are read with their actions masked.
+
+use std::path::Path;
+
+use regex::Regex;
+use serde_json::{Value, json};
+
+use super::command::{PIPE, describe, quote};
+use super::inventory::{Inventory, ToolRelease, has_ending, parse_values, read_values};
+use crate::manifests::render::actions::{MASK, may_print};
+use crate::manifests::render::layer::Layer;
+use crate::manifests::render::paths::{Named, normalize};
+use crate::manifests::render::signs::Sign;
+use crate::yaml::{Diagnostic, Location, Span};
+
+/// Stands for `{{ .Release.Name }}`, which is known for each release.
+const RELEASE_NAME: &str = "RELEASE.NAME";
+/// The names that helmfile looks for.
+const ENTRIES: [&str; 2] = ["helmfile.yaml", "helmfile.yaml.gotmpl"];
+
+pub(super) fn name_releases(inventory: &mut Inventory) -> Vec<Diagnostic> {
+    let (mut found, mut used) = (Vec::new(), Vec::new());
+    for file in inventory.files.iter().filter(|file| has_ending(&file.name, &["yaml", "yml", "gotmpl"])) {
+        let text = file.read().unwrap_or_default();
+        if !text.lines().any(|line| line.starts_with("releases:")) || !(text.contains("chart:") || is_named_so(file)) {
+            continue;
+        }
+        used.push(file.real.clone());
+        let documents = parse_values(file, &unescape(&text));
+        let releases: Vec<Layer> = documents.iter().flat_map(|document| document.items("releases")).collect();
+        if releases.is_empty() && inventory.options.is_changed(&file.real) {
+            found.extend(name_unparsed(inventory, file, &text));
+        }
+        for written in releases {
+            let parts = list_parts(&written, &documents);
+            let release = read_release(inventory, file, &parts);
+            used.extend(release.files.iter().map(|values| values.real.clone()));
+            if find_text(&parts, "installed") != "false" && inventory.is_suspect(&release) {
+                let location = written.locate(&[], None).unwrap_or_else(|| file.start());
+                found.push(describe_release(inventory, file, &location, &find_text(&parts, "name")));
+            }
+        }
+    }
+    inventory.used.extend(used);
+    found
+}
+
+fn is_named_so(file: &Named) -> bool {
+    file.name.to_string_lossy().contains("helmfile")
+}
+
+/// Removes the quotes around the actions that helmfile fills in for each release.
+fn unescape(text: &str) -> String {
+    let mut text = text.to_owned();
+    for (pattern, replacement) in [(r"\{\{ *`|` *\}\}", ""), (r"\{\{ *\.Release\.Name *\}\}", RELEASE_NAME)] {
+        if let Ok(pattern) = Regex::new(pattern) {
+            text = pattern.replace_all(&text, replacement).into_owned();
+        }
+    }
+    text
+}
+
+/// Lists a release, then the templates that it inherits from.
+fn list_parts(release: &Layer, documents: &[Layer]) -> Vec<Layer> {
+    let mut parts = vec![release.clone()];
+    for inherited in release.items("inherit") {
+        let keys = ["templates".to_owned(), inherited.text("template")];
+        parts.extend(documents.iter().filter_map(|document| document.below_keys(&keys)));
+    }
+    parts
+}
+
+fn find_text(parts: &[Layer], key: &str) -> String {
+    parts.iter().map(|part| part.text(key)).find(|text| !text.is_empty()).unwrap_or_default()
+}
+
+fn read_release<'a>(inventory: &Inventory, file: &'a Named, parts: &[Layer]) -> ToolRelease<'a> {
+    let name = find_text(parts, "name");
+    let chart = find_text(parts, "chart").replace(RELEASE_NAME, &name);
+    let is_computed = chart.is_empty() || chart.ends_with(MASK);
+    let chart = if is_computed { name.clone() } else { chart };
+    let mut release = ToolRelease { file, chart, files: Vec::new(), inline: Vec::new() };
+    for part in parts {
+        for values in [part.items("values"), part.items("valuesTemplate")].concat() {
+            match values.value.as_str() {
+                Some(path) => release.files.extend(find_files(inventory, file, &path.replace(RELEASE_NAME, &name))),
+                None => release.inline.push(values),
+            }
+        }
+        for set in part.items("set") {
+            let value = set.value.get("value").cloned().unwrap_or_default();
+            release
+                .inline
+                .push(set.with_value(set.text("name").rsplit('.').fold(value, |value, key| json!({key: value}))));
+        }
+    }
+    release
+}
+
+/// Finds the files that a path may mean. An action in it may print anything, such as the name of any environment.
+fn find_files(inventory: &Inventory, helmfile: &Named, path: &str) -> Vec<Named> {
+    let Some(folder) = inventory.folder_of(helmfile) else { return Vec::new() };
+    if !path.contains(MASK) {
+        return folder.join(path).into_iter().collect();
+    }
+    // Without a word of its own, the path would take every file for this release's.
+    if Path::new(path).file_name().is_some_and(|name| name.to_string_lossy().starts_with(MASK)) && !path.contains('/') {
+        return Vec::new();
+    }
+    let pattern = normalize(&folder.real.join(path));
+    let mut files = inventory.files.clone();
+    files.retain(|file| {
+        file.real.components().count() == pattern.components().count()
+            && may_print(&pattern.to_string_lossy(), &file.real.to_string_lossy())
+    });
+    files
+}
+
+/// Names the lines that install a Redis chart, in a file whose releases don't parse.
+fn name_unparsed(inventory: &Inventory, file: &Named, text: &str) -> Vec<Diagnostic> {
+    let is_chart = |line: &str| line.trim_start_matches([' ', '-']).starts_with("chart:");
+    let index = text.lines().position(|line| is_chart(line) && Sign::of_text(line) == Sign::Server);
+    let location = index.map(|index| Location { file: file.label(), span: Span::of_line(text, index + 1, 1) });
+    location.map(|location| describe_release(inventory, file, &location, "")).into_iter().collect()
+}
+
+fn describe_release(inventory: &Inventory, file: &Named, location: &Location, name: &str) -> Diagnostic {
+    let entry = find_entry(inventory, file);
+    let mut words = vec!["helmfile".to_owned(), "-f".to_owned(), quote(&entry.label())];
+    words.extend(choose_environment(inventory, &entry).map(|name| format!("-e {}", quote(&name))));
+    let mut title = "a helmfile release".to_owned();
+    if !name.is_empty() && !name.contains(MASK) {
+        words.push(format!("-l {}", quote(&format!("name={name}"))));
+        title = format!("the helmfile release {name}");
+    }
+    let message = format!("{title} may run Redis and is not judged: Plimsoll does not run helmfile");
+    describe(location, message, &format!("{} template {PIPE}", words.join(" ")))
+}
+
+/// Returns the helmfile that includes a file, and may give it values; else the file itself.
+fn find_entry(inventory: &Inventory, file: &Named) -> Named {
+    let mut entries: Vec<&Named> = inventory.files.iter().collect();
+    entries.retain(|entry| ENTRIES.iter().any(|name| entry.name.ends_with(name)));
+    entries.sort_by_key(|entry| entry.real.components().count());
+    for entry in entries {
+        let Some(folder) = entry.real.parent() else { continue };
+        for document in read_values(entry) {
+            for included in [document.items("helmfiles"), document.items("bases")].concat() {
+                let path = included.value.as_str().map_or_else(|| included.text("path"), str::to_owned);
+                let pattern = normalize(&folder.join(path.replace('*', MASK)));
+                if may_print(&pattern.to_string_lossy(), &file.real.to_string_lossy()) {
+                    return entry.clone();
+                }
+            }
+        }
+    }
+    file.clone()
+}
+
+/// Chooses among the environments of a helmfile and its bases: production, or else the first.
+fn choose_environment(inventory: &Inventory, entry: &Named) -> Option<String> {
+    let (folder, mut documents) = (inventory.folder_of(entry)?, read_values(entry));
+    let bases: Vec<Layer> = documents.iter().flat_map(|document| document.items("bases")).collect();
+    for base in bases.iter().filter_map(|base| folder.join(base.value.as_str()?)) {
+        documents.extend(read_values(&base));
+    }
+    let maps = documents.iter().filter_map(|document| document.value.get("environments").and_then(Value::as_object));
+    let names: Vec<&String> = maps.flat_map(|map| map.keys()).filter(|name| !name.contains(MASK)).collect();
+    let chosen = names.iter().find(|name| name.starts_with("prod")).or(names.first())?;
+    (*chosen != "default").then(|| (*chosen).clone())
+}

@@ -1,0 +1,114 @@
+//! The files that are no manifests, and the facts about charts and values that all parts of the survey need.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::manifests::files::{CHART, folder_of};
+use crate::manifests::render::actions::mask_actions;
+use crate::manifests::render::bundled::{bundles_server, depends_on_bundle, name_chart, turns_off};
+use crate::manifests::render::chart::Chart;
+use crate::manifests::render::layer::Layer;
+use crate::manifests::render::paths::Named;
+use crate::manifests::render::project::{Project, RenderOptions};
+use crate::manifests::render::signs::Sign;
+use crate::manifests::set::ManifestSet;
+
+/// A larger file holds data.
+const MAX_BYTES: u64 = 1 << 20;
+
+pub(super) struct Inventory<'a> {
+    pub(super) project: &'a Project,
+    pub(super) options: &'a RenderOptions,
+    pub(super) charts: &'a [Chart],
+    pub(super) files: Vec<Named>,
+    /// The canonical paths of the values files that a release uses.
+    pub(super) used: BTreeSet<PathBuf>,
+}
+
+/// A release of a tool that Plimsoll does not run.
+pub(super) struct ToolRelease<'a> {
+    /// The file that defines it.
+    pub(super) file: &'a Named,
+    /// The address or path of its chart; its own name if that is computed.
+    pub(super) chart: String,
+    pub(super) files: Vec<Named>,
+    pub(super) inline: Vec<Layer>,
+}
+
+impl<'a> Inventory<'a> {
+    pub(super) fn new(
+        project: &'a Project,
+        options: &'a RenderOptions,
+        charts: &'a [Chart],
+        paths: &[PathBuf],
+    ) -> Self {
+        let mut files = Vec::new();
+        for path in paths.iter().filter(|path| !has_ending(path, &["json"])) {
+            if fs::metadata(path).is_ok_and(|metadata| metadata.is_file() && metadata.len() <= MAX_BYTES) {
+                files.extend(Named::new(path, &options.boundary));
+            }
+        }
+        files.sort_by(|one, other| one.name.cmp(&other.name));
+        Self { project, options, charts, files, used: project.inputs.clone() }
+    }
+
+    pub(super) fn folder_of(&self, file: &Named) -> Option<Named> {
+        Named::new(&folder_of(&file.name), &self.options.boundary)
+    }
+
+    /// Lists the values files that no release uses.
+    pub(super) fn list_unused(&self) -> impl Iterator<Item = &Named> {
+        self.files.iter().filter(|file| has_ending(&file.name, &["yaml", "yml"]) && !self.used.contains(&file.real))
+    }
+
+    /// Lists the renderings of a chart.
+    pub(super) fn list_renderings(&self, chart: &Chart) -> Vec<&'a ManifestSet> {
+        let mut sets: Vec<&ManifestSet> = self.project.renderings.iter().collect();
+        sets.retain(|set| {
+            let folder = set.origin().and_then(|origin| origin.chart.as_ref());
+            folder.is_some_and(|folder| folder.real == chart.folder.real)
+        });
+        sets
+    }
+
+    /// Returns true if a release may run Redis, and counts as changed.
+    pub(super) fn is_suspect(&self, release: &ToolRelease) -> bool {
+        if !release.files.iter().chain([release.file]).any(|file| self.options.is_changed(&file.real)) {
+            return false;
+        }
+        let mut values = release.inline.clone();
+        values.extend(release.files.iter().flat_map(read_values));
+        if Sign::of_name(name_chart(&release.chart)) == Sign::Server
+            || values.iter().any(|layer| Sign::of_values(&layer.value).is_likely())
+        {
+            return true;
+        }
+        let folder = self.folder_of(release.file).and_then(|folder| folder.join(&release.chart));
+        let Some(chart) = folder.filter(|folder| folder.join(CHART).is_some()).map(Chart::read) else {
+            return bundles_server(&release.chart, &values);
+        };
+        let is_on = !values.iter().any(|layer| turns_off(&layer.value));
+        depends_on_bundle(&chart, &values) || (is_on && self.list_renderings(&chart).into_iter().any(holds_redis))
+    }
+}
+
+pub(super) fn holds_redis(set: &ManifestSet) -> bool {
+    !set.unjudged.is_empty() || !set.workloads().is_empty()
+}
+
+pub(super) fn has_ending(path: &Path, endings: &[&str]) -> bool {
+    path.extension().is_some_and(|own| endings.iter().any(|ending| own == *ending))
+}
+
+/// Reads a values file that may be a template of helmfile or Terraform.
+pub(super) fn read_values(file: &Named) -> Vec<Layer> {
+    parse_values(file, &file.read().unwrap_or_default())
+}
+
+pub(super) fn parse_values(file: &Named, text: &str) -> Vec<Layer> {
+    let masked = mask_actions(text);
+    let lines: Vec<&str> =
+        masked.lines().map(|line| if line.trim_start().starts_with("%{") { "" } else { line }).collect();
+    Layer::of_text(&lines.join("\n"), file.label())
+}

@@ -1,0 +1,44 @@
+//! Names the Redis that no rendering holds: the releases of helmfile and Terraform, a chart's Redis that its defaults turn
+//! off, and values files that nothing uses. Each message has the command that would judge it.
+
+mod command;
+mod hcl;
+mod helmfile;
+mod inventory;
+mod lone_values;
+mod terraform;
+mod turned_off;
+
+use std::path::PathBuf;
+
+use self::inventory::Inventory;
+use super::chart::Chart;
+use super::project::{Project, RenderOptions};
+use super::sources::Sources;
+
+/// The sources that are looked at again after the rendering.
+pub(crate) struct Survey {
+    charts: Vec<Chart>,
+    /// The files of helmfile and Terraform.
+    tool_files: Vec<PathBuf>,
+}
+
+impl Survey {
+    pub(crate) fn new(sources: &Sources) -> Self {
+        Self { charts: sources.charts.clone(), tool_files: sources.tool_files.clone() }
+    }
+
+    /// Adds what it finds to the project's gaps.
+    pub(crate) fn add_gaps(self, project: &mut Project, options: &RenderOptions) {
+        let paths = [self.tool_files, std::mem::take(&mut project.plain.other_files)].concat();
+        let mut inventory = Inventory::new(project, options, &self.charts, &paths);
+        // These two mark the values files that they use.
+        let mut found = helmfile::name_releases(&mut inventory);
+        found.extend(terraform::name_releases(&mut inventory));
+        if !options.is_off {
+            found.extend(turned_off::name_charts(&inventory));
+            found.extend(lone_values::name_files(&inventory));
+        }
+        project.gaps.add_suspected(found);
+    }
+}

@@ -1,0 +1,197 @@
+//! Finds the Helm releases and workloads of Terraform that may run Redis.
+
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+
+use super::command::{PIPE, describe, quote};
+use super::hcl::{Block, read_blocks, read_literal};
+use super::inventory::{Inventory, ToolRelease, has_ending, parse_values};
+use crate::manifests::render::layer::Layer;
+use crate::manifests::render::paths::Named;
+use crate::manifests::render::signs::Sign;
+use crate::yaml::{Diagnostic, Location, Position, Span};
+
+/// Bounds a chain of variables and locals.
+const MAX_STEPS: usize = 4;
+/// The endings of values files and their templates.
+const VALUES: [&str; 6] = ["yaml", "yml", "tpl", "tftpl", "tmpl", "template"];
+/// The resources of the Kubernetes provider that run Pods, with their kinds.
+const WORKLOADS: [(&str, &str); 2] =
+    [("kubernetes_deployment", "deployment"), ("kubernetes_stateful_set", "statefulset")];
+
+/// The blocks of one folder, each with its file.
+struct Module<'a> {
+    blocks: Vec<(&'a Named, Block)>,
+}
+
+pub(super) fn name_releases(inventory: &mut Inventory) -> Vec<Diagnostic> {
+    let (mut found, mut used) = (Vec::new(), Vec::new());
+    let mut files: Vec<&Named> =
+        inventory.files.iter().filter(|file| has_ending(&file.name, &["tf", "tofu"])).collect();
+    files.sort_by(|one, other| one.name.parent().cmp(&other.name.parent()));
+    for of_folder in files.chunk_by(|one, other| one.name.parent() == other.name.parent()) {
+        let mut module = Module { blocks: Vec::new() };
+        for file in of_folder {
+            module.blocks.extend(read_blocks(&file.read().unwrap_or_default()).into_iter().map(|block| (*file, block)));
+        }
+        for (file, block) in &module.blocks {
+            let start = Position { line: block.line, ..Position::START };
+            let location = Location { file: file.label(), span: Span::at(start) };
+            let (command, release) = match module.read_release(inventory, file, block) {
+                Some(release) => (module.write_command(inventory, block, &release), Some(release)),
+                None => (module.read_workload(block).unwrap_or_default(), None),
+            };
+            used.extend(release.iter().flat_map(|release| &release.files).map(|values| values.real.clone()));
+            let is_suspect = match &release {
+                Some(release) => inventory.is_suspect(release),
+                None => !command.is_empty() && inventory.options.is_changed(&file.real),
+            };
+            if is_suspect {
+                let address = block.labels.join(".").replacen("resource.", "", 1);
+                let message = format!("{address} may run Redis and is not judged: Plimsoll does not run Terraform");
+                found.push(describe(&location, message, &format!("{command} {PIPE}")));
+            }
+        }
+    }
+    inventory.used.extend(used);
+    found
+}
+
+impl Module<'_> {
+    /// Reads a `helm_release`, or the call of a module that takes a chart.
+    fn read_release<'a>(&self, inventory: &Inventory, file: &'a Named, block: &Block) -> Option<ToolRelease<'a>> {
+        let is_release = block.labels.get(1).is_some_and(|kind| kind == "helm_release");
+        if !block.labels.first().is_some_and(|word| word == "module" || (word == "resource" && is_release)) {
+            return None;
+        }
+        let outline = block.outline();
+        if (!is_release && outline.get("chart").is_none()) || outline["count"] == "0" {
+            return None;
+        }
+        let chart = self.resolve(&outline["chart"]).or_else(|| self.resolve(&outline["name"]));
+        let chart = chart.or_else(|| block.labels.last().cloned())?;
+        let folder = inventory.folder_of(file)?;
+        let paths = block.list_strings().filter(|path| has_ending(path.as_ref(), &VALUES));
+        let files = paths.filter_map(|path| folder.join(to_relative(path))).collect();
+        let mut inline: Vec<Layer> = block.heredocs.iter().flat_map(|text| parse_values(file, text)).collect();
+        let mut values = Vec::new();
+        collect_values(&outline, &mut values);
+        inline.extend(values.into_iter().map(|value| Layer::new(Arc::new(value), None)));
+        Some(ToolRelease { file, chart, files, inline })
+    }
+
+    /// Returns the command that prints a workload of the Kubernetes provider, if its image is a server's.
+    fn read_workload(&self, block: &Block) -> Option<String> {
+        let [word, resource, _] = block.labels.as_slice() else { return None };
+        let (_, kind) = WORKLOADS.iter().find(|(start, _)| word == "resource" && resource.starts_with(start))?;
+        let outline = block.outline();
+        let pod = outline.pointer("/spec/template/spec")?.as_object()?;
+        let mut containers = pod.iter().filter(|(key, _)| key.starts_with("container"));
+        containers.find(|(_, container)| {
+            let image = self.resolve(&container["image"]).unwrap_or_else(|| container["image"].to_string());
+            Sign::of_name(image.rsplit('/').next().unwrap_or_default()) == Sign::Server
+        })?;
+        Some(format!("kubectl get {kind},service,configmap -n {} -o yaml", self.name_namespace(&outline["metadata"])))
+    }
+
+    /// Writes `helm template` if the files say all that it needs; else the command that asks the cluster.
+    fn write_command(&self, inventory: &Inventory, block: &Block, release: &ToolRelease) -> String {
+        let outline = block.outline();
+        let name = self.resolve(&outline["name"]).map_or_else(|| "NAME".to_owned(), |name| quote(&name));
+        // A module's inputs mean what its author likes.
+        if block.labels.first().is_some_and(|word| word == "module") {
+            let namespace = self.resolve(&outline["namespace"]);
+            let namespace = namespace.map_or_else(|| "NAMESPACE".to_owned(), |name| quote(&name));
+            return format!("helm get manifest {name} -n {namespace}");
+        }
+        let namespace = self.name_namespace(&outline);
+        match self.list_arguments(inventory, block, release) {
+            Some(arguments) if name != "NAME" && namespace != "NAMESPACE" => {
+                format!("helm template {name} {} -n {namespace}", arguments.join(" "))
+            }
+            _ => format!("helm get manifest {name} -n {namespace}"),
+        }
+    }
+
+    /// Lists the chart and its values as arguments of Helm; `None` if Terraform computes any.
+    fn list_arguments(&self, inventory: &Inventory, block: &Block, release: &ToolRelease) -> Option<Vec<String>> {
+        let (outline, text) = (block.outline(), block.lines.join("\n"));
+        let is_computed = ["templatefile", "encode(", "<<"].iter().any(|word| text.contains(word))
+            || outline.as_object()?.keys().any(|key| key.starts_with("set") || key.starts_with("dynamic"))
+            || text.matches("file(").count() != release.files.len()
+            || outline.get("values").is_some() == release.files.is_empty();
+        if is_computed {
+            return None;
+        }
+        let chart = self.resolve(&outline["chart"])?;
+        let repository =
+            if outline["repository"].is_null() { String::new() } else { self.resolve(&outline["repository"])? };
+        // An address may hold a password.
+        if chart.contains(['@', '?']) || repository.contains(['@', '?']) {
+            return None;
+        }
+        let mut arguments = if repository.starts_with("http") {
+            vec![quote(&chart), "--repo".to_owned(), quote(&repository)]
+        } else if repository.starts_with("oci://") {
+            vec![quote(&format!("{}/{chart}", repository.trim_end_matches('/')))]
+        } else if chart.contains("://") {
+            vec![quote(&chart)]
+        } else {
+            let folder = inventory.folder_of(release.file)?.join(std::path::Path::new(&repository).join(&chart))?;
+            vec![quote(&folder.label())]
+        };
+        if !outline["version"].is_null() {
+            arguments.push(format!("--version {}", quote(&self.resolve(&outline["version"])?)));
+        }
+        arguments.extend(release.files.iter().map(|file| format!("-f {}", quote(&file.label()))));
+        Some(arguments)
+    }
+
+    fn name_namespace(&self, fields: &Value) -> String {
+        match fields.get("namespace") {
+            None => "default".to_owned(),
+            Some(expression) => self.resolve(expression).map_or_else(|| "NAMESPACE".to_owned(), |name| quote(&name)),
+        }
+    }
+
+    /// Follows an expression to a string: through the default of a variable, a local, or the name of a namespace.
+    fn resolve(&self, expression: &Value) -> Option<String> {
+        let mut expression = expression.as_str()?.to_owned();
+        for _ in 0..MAX_STEPS {
+            if let Some(text) = read_literal(&to_relative(&expression)) {
+                return Some(text.to_owned());
+            }
+            let words: Vec<&str> = expression.split('.').collect();
+            let (labels, pointer) = match words.as_slice() {
+                ["var", name] => (vec!["variable", *name], "/default".to_owned()),
+                ["local", name] => (vec!["locals"], format!("/{name}")),
+                [kind, name, ..] if kind.starts_with("kubernetes_namespace") => {
+                    (vec!["resource", *kind, *name], "/metadata/name".to_owned())
+                }
+                _ => return None,
+            };
+            let mut blocks = self.blocks.iter().filter(|(_, block)| block.labels == labels);
+            let next = blocks.find_map(|(_, block)| Some(block.outline().pointer(&pointer)?.as_str()?.to_owned()))?;
+            expression = next;
+        }
+        None
+    }
+}
+
+fn to_relative(path: &str) -> String {
+    path.replace("${path.module}", ".").replace("${path.root}", ".")
+}
+
+/// Collects the values of `yamlencode`, and of each `set` under its keys.
+fn collect_values(outline: &Value, values: &mut Vec<Value>) {
+    for (key, inner) in outline.as_object().into_iter().flatten().filter(|(_, inner)| inner.is_object()) {
+        match (inner["name"].as_str().and_then(read_literal), inner.get("value")) {
+            (Some(path), Some(value)) => {
+                values.push(path.rsplit('.').fold(value.clone(), |value, key| json!({key: value})))
+            }
+            _ if key.starts_with("values") || key.contains("encode(") => values.push(inner.clone()),
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,185 @@
+//! Finds the charts whose renderings have no Redis, although other values turn one on. Those values are tried with Helm, so a
+//! setting that only concerns a client names nothing.
+
+use std::path::Path;
+
+use serde_json::Value;
+
+use super::command::{describe, quote};
+use super::inventory::{Inventory, holds_redis};
+use crate::manifests::render::bundled::{list_dependencies, read_defaults};
+use crate::manifests::render::caveats::LeftOut;
+use crate::manifests::render::chart::{Chart, ChartSource};
+use crate::manifests::render::layer::{Layer, find};
+use crate::manifests::render::paths::Named;
+use crate::manifests::render::plan::{Plan, Values};
+use crate::manifests::render::signs::{Sign, is_server};
+use crate::manifests::render::template::list_value_keys;
+use crate::manifests::render::tools::Tools;
+use crate::manifests::render::vetted_copy::ChartFiles;
+use crate::manifests::set::ManifestSet;
+use crate::yaml::Diagnostic;
+
+/// Bounds the renderings of one chart, for its files and for its keys.
+const MAX_TRIES: usize = 3;
+/// The folders of values that nobody deploys.
+const SAMPLES: [&str; 5] = ["ci", "example", "examples", "test", "tests"];
+
+/// The result of a rendering with other values.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Outcome {
+    Redis,
+    NoRedis,
+    Failed,
+}
+
+/// The parts of a chart that define a server.
+#[derive(Default)]
+struct Definition {
+    /// True if a dependency is a Redis chart, or a workload's template is named after a server.
+    is_clear: bool,
+    /// The keys that may decide whether it is rendered.
+    switches: Vec<Vec<String>>,
+}
+
+pub(super) fn name_charts(inventory: &Inventory) -> Vec<Diagnostic> {
+    let (options, tools) = (inventory.options, inventory.options.tools());
+    let mut found = Vec::new();
+    for chart in inventory.charts.iter().filter(|chart| !chart.is_library && options.is_changed(&chart.folder.real)) {
+        // Whoever gives values has said what is deployed.
+        let has_values = !options.typed.files.is_empty()
+            || !options.typed.set.is_empty()
+            || options.charts.iter().any(|(folder, _)| *folder == chart.folder.real);
+        let is_vendored = options.vendored.iter().any(|folder| chart.folder.real.starts_with(folder));
+        if !has_values && !is_vendored && !inventory.project.gaps.names(&chart.file().label()) {
+            found.extend(name_chart(inventory, &tools, chart));
+        }
+    }
+    found
+}
+
+fn name_chart(inventory: &Inventory, tools: &Tools, chart: &Chart) -> Option<Diagnostic> {
+    let renderings = inventory.list_renderings(chart);
+    if renderings.iter().copied().any(holds_redis) {
+        return None;
+    }
+    let (location, definition) = (chart.file().start(), Definition::read(chart));
+    let command = format!("plimsoll check {}", quote(&chart.folder.label()));
+    let is_found = |outcome: Outcome| outcome == Outcome::Redis || (outcome == Outcome::Failed && definition.is_clear);
+    let files = list_values_files(inventory, chart, &definition);
+    if let Some(file) =
+        files.iter().take(MAX_TRIES).find(|file| is_found(try_values(tools, chart, Values::File(Named::clone(file)))))
+    {
+        let names: Vec<String> = files.iter().map(|file| name_in_chart(chart, file).display().to_string()).collect();
+        let verb = if names.len() == 1 { "turns" } else { "turn" };
+        let message =
+            format!("the chart has a Redis that is off by default and not judged: {} {verb} it on", names.join(", "));
+        return Some(describe(&location, message, &format!("{command} --values {}", quote(&file.label()))));
+    }
+    // A release that leaves it off runs none.
+    if !renderings.iter().filter_map(|set| set.origin()).any(|origin| *origin.anchor() == location) {
+        return None;
+    }
+    let message = "the chart has a Redis that is off by default and not judged".to_owned();
+    let defaults = read_defaults(chart);
+    for keys in definition.switches.iter().take(MAX_TRIES) {
+        let is_set = defaults.iter().any(|layer| find(&layer.value, keys) == Some(&Value::Bool(true)));
+        let assignment = format!("{}={}", keys.join("."), !is_set);
+        if is_found(try_values(tools, chart, Values::of_flag(&assignment))) {
+            return Some(describe(&location, message, &format!("{command} --set {}", quote(&assignment))));
+        }
+    }
+    let help = format!("run `{command}` with the --values or --set that turn it on");
+    definition.is_clear.then(|| describe(&location, message, "").with_help(help))
+}
+
+/// Lists the unused values files in a chart's folder that seem to turn Redis on, production's first.
+fn list_values_files<'a>(inventory: &'a Inventory, chart: &Chart, definition: &Definition) -> Vec<&'a Named> {
+    let mut files = Vec::new();
+    for file in inventory.list_unused().filter(|file| file.real.starts_with(&chart.folder.real)) {
+        if name_in_chart(chart, file).iter().any(|folder| SAMPLES.iter().any(|sample| folder == *sample)) {
+            continue;
+        }
+        let turns_on = Layer::of_file(file).iter().any(|layer| {
+            Sign::of_values(&layer.value).is_likely()
+                || definition.switches.iter().any(|keys| find(&layer.value, keys) == Some(&Value::Bool(true)))
+        });
+        if turns_on {
+            files.push(file);
+        }
+    }
+    files.sort_by_key(|file| !name_in_chart(chart, file).to_string_lossy().contains("prod"));
+    files
+}
+
+fn name_in_chart<'a>(chart: &Chart, file: &'a Named) -> &'a Path {
+    file.real.strip_prefix(&chart.folder.real).unwrap_or(&file.name)
+}
+
+fn try_values(tools: &Tools, chart: &Chart, values: Values) -> Outcome {
+    let mut plan = Plan::new(ChartSource::Local(chart.clone()), &chart.name, "");
+    plan.values.push(values);
+    let Ok(text) = plan.render(tools) else { return Outcome::Failed };
+    let set = ManifestSet::of_text("", &text, Some(&plan.namespace));
+    let mut releases = ["Application", "ApplicationSet", "HelmRelease"].into_iter().flat_map(|kind| set.of_kind(kind));
+    let lacks_server = LeftOut::list(&text).iter().any(|dependency| dependency.sign.is_likely());
+    if holds_redis(&set) || lacks_server || releases.any(installs_server) { Outcome::Redis } else { Outcome::NoRedis }
+}
+
+/// Returns true if the chart or the values of a release suggest a server. Values may be a string of YAML.
+fn installs_server(value: &Value) -> bool {
+    let Some(fields) = value.as_object() else {
+        return value.as_array().is_some_and(|items| items.iter().any(installs_server));
+    };
+    fields.iter().any(|(key, value)| match (key.as_str(), value.as_str()) {
+        ("chart", Some(chart)) => is_server(chart),
+        ("values", Some(text)) => {
+            Layer::of_text(text, "".into()).iter().any(|layer| Sign::of_values(&layer.value).is_likely())
+        }
+        ("values" | "valuesObject", None) => Sign::of_values(value).is_likely(),
+        _ => installs_server(value),
+    })
+}
+
+impl Definition {
+    fn read(chart: &Chart) -> Self {
+        let mut definition = Self::default();
+        for dependency in list_dependencies(chart).iter().filter(|dependency| is_server(&dependency.text("name"))) {
+            definition.is_clear = true;
+            let condition = dependency.text("condition");
+            let first = condition.split(',').next().filter(|path| !path.is_empty());
+            definition.switches.extend(first.map(|path| path.trim().split('.').map(str::to_owned).collect::<Vec<_>>()));
+        }
+        let mut templates = ChartFiles::list(&chart.folder, &["templates"]).files;
+        templates.sort_by(|one, other| one.path.cmp(&other.path));
+        for template in templates.iter().filter(|template| !template.path.starts_with("templates/tests")) {
+            let text = template.file.read().unwrap_or_default();
+            let is_named = is_server(&template.path.to_string_lossy().to_ascii_lowercase());
+            let is_workload = text.lines().any(names_server_kind);
+            if !is_workload || !(is_named || Sign::of_text(&text) == Sign::Server) {
+                continue;
+            }
+            definition.is_clear |= is_named && text.contains("containers:");
+            // The condition around a whole object stands before its kind.
+            let mut conditions = Vec::new();
+            for line in text.lines() {
+                if line.starts_with("{{") && line.contains("if ") {
+                    conditions.extend(list_value_keys(line));
+                } else if names_server_kind(line) {
+                    definition.switches.append(&mut conditions);
+                } else if line.starts_with("kind:") {
+                    conditions.retain(|keys| keys.iter().any(|key| is_server(&key.to_ascii_lowercase())));
+                }
+            }
+        }
+        definition.switches.sort_by_key(|keys| (!is_server(&keys.join(".").to_ascii_lowercase()), keys.clone()));
+        definition.switches.dedup();
+        definition
+    }
+}
+
+/// Returns true for a line such as `kind: StatefulSet` or `kind: RedisReplication`.
+fn names_server_kind(line: &str) -> bool {
+    let Some(kind) = line.strip_prefix("kind:") else { return false };
+    ["Deployment", "StatefulSet", "Redis", "Valkey", "{{"].iter().any(|word| kind.contains(word))
+}

@@ -1,0 +1,160 @@
+//! Findings that several renderings repeat for one line. The formats for people show the first, and list the others with it.
+
+use std::collections::{HashMap, HashSet};
+
+use super::saved::SavedFinding;
+use super::{LocatedFinding, Report};
+use crate::kubernetes::ObjectRef;
+use crate::policy::Action;
+use crate::rules::Severity;
+
+/// The most workloads that are listed with one finding.
+const MAX_LISTED: usize = 12;
+
+/// The repeats among some findings, by the addresses of those.
+#[derive(Default)]
+pub(super) struct Repeats {
+    later: HashSet<usize>,
+    /// For the first of each group, where all of it occurs.
+    lists: HashMap<usize, String>,
+}
+
+/// The parts of a finding that its repeats share.
+#[derive(PartialEq, Eq, Hash)]
+struct Key<'a> {
+    file: &'a str,
+    position: (usize, usize),
+    words: [&'a str; 4],
+    grade: [&'static str; 2],
+    /// The workload's name, if the finding is in the file of a chart or release that may make several.
+    name: Option<&'a str>,
+}
+
+/// One finding, on a workload that starts in `file`.
+struct Occurrence<'a> {
+    address: usize,
+    workload: &'a ObjectRef,
+    file: &'a str,
+}
+
+impl Repeats {
+    /// Finds the repeats among the findings that count.
+    pub(super) fn of_report(report: &Report) -> Self {
+        let mut all = Vec::new();
+        for reported in &report.workloads {
+            let Some(start) = &reported.spot else { continue };
+            for found in reported.findings.iter().filter(|found| found.counts() && !found.is_unknown()) {
+                let Some(key) = Key::of_located(found) else { continue };
+                let workload = &reported.workload.object;
+                all.push((key, Occurrence { address: address_of(found), workload, file: &start.file }));
+            }
+        }
+        Self::group(all)
+    }
+
+    pub(super) fn of_saved<'a>(findings: impl IntoIterator<Item = &'a SavedFinding>) -> Self {
+        let mut all = Vec::new();
+        for finding in findings {
+            let (Some(key), Some(file)) = (Key::of_saved(finding), &finding.workload_file) else { continue };
+            all.push((key, Occurrence { address: address_of(finding), workload: &finding.workload, file }));
+        }
+        Self::group(all)
+    }
+
+    fn group<'a>(all: Vec<(Key<'a>, Occurrence<'a>)>) -> Self {
+        let mut groups: HashMap<Key, usize> = HashMap::new();
+        let mut members: Vec<Vec<Occurrence>> = Vec::new();
+        for (mut key, occurrence) in all {
+            key.name = (key.file == occurrence.file).then_some(occurrence.workload.name.as_str());
+            let index = *groups.entry(key).or_insert(members.len());
+            match members.get_mut(index) {
+                Some(group) => group.push(occurrence),
+                None => members.push(vec![occurrence]),
+            }
+        }
+        let mut repeats = Self::default();
+        for group in &members {
+            if let [first, later @ ..] = group.as_slice()
+                && !later.is_empty()
+            {
+                repeats.lists.insert(first.address, list_workloads(group));
+                repeats.later.extend(later.iter().map(|occurrence| occurrence.address));
+            }
+        }
+        repeats
+    }
+
+    /// Returns false for a finding that repeats an earlier one.
+    pub(super) fn is_first<T>(&self, finding: &T) -> bool {
+        !self.later.contains(&address_of(finding))
+    }
+
+    /// Says where a finding and its repeats occur, such as `in 2 overlays: dev, prod`; `None` if it has none.
+    pub(super) fn list<T>(&self, finding: &T) -> Option<&str> {
+        self.lists.get(&address_of(finding)).map(String::as_str)
+    }
+
+    /// Returns the message of a finding, with that list.
+    pub(super) fn message(&self, finding: &SavedFinding) -> String {
+        self.list(finding).map_or_else(|| finding.message.clone(), |list| format!("{} ({list})", finding.message))
+    }
+}
+
+impl<'a> Key<'a> {
+    fn of_located(found: &'a LocatedFinding) -> Option<Self> {
+        let (spot, finding) = (found.spot.as_ref()?, &found.judged.finding);
+        let fix = finding.fix.as_ref().map_or("", |fix| fix.description.as_str());
+        let words: [&str; 4] = [&finding.rule, &finding.subject, &finding.message, fix];
+        let position = (spot.span.start.line, spot.span.start.column);
+        Some(Self::new(&spot.file, position, words, (finding.severity, found.judged.action)))
+    }
+
+    fn of_saved(finding: &'a SavedFinding) -> Option<Self> {
+        let fix = finding.fix.as_ref().map_or("", |fix| fix.description.as_str());
+        let words: [&str; 4] = [&finding.rule, &finding.subject, &finding.message, fix];
+        let position = (finding.line?, finding.column?);
+        Some(Self::new(finding.file.as_deref()?, position, words, (finding.severity, finding.action)))
+    }
+
+    fn new(
+        file: &'a str,
+        position: (usize, usize),
+        words: [&'a str; 4],
+        (severity, action): (Severity, Action),
+    ) -> Self {
+        Self { file, position, words, grade: [severity.name(), action.name()], name: None }
+    }
+}
+
+fn address_of<T>(finding: &T) -> usize {
+    std::ptr::from_ref(finding).addr()
+}
+
+fn list_workloads(group: &[Occurrence]) -> String {
+    let files: HashSet<&str> = group.iter().map(|occurrence| occurrence.file).collect();
+    let overlays: Option<Vec<String>> = group.iter().map(|occurrence| name_overlay(occurrence.file)).collect();
+    let (noun, mut names) = match overlays {
+        Some(overlays) if files.len() == group.len() => ("overlays", overlays),
+        _ => ("workloads", group.iter().map(|one| name_workload(one, files.len() > 1)).collect()),
+    };
+    if names.len() > MAX_LISTED {
+        names.truncate(MAX_LISTED);
+        names.push(format!("and {} more", group.len() - MAX_LISTED));
+    }
+    format!("in {} {noun}: {}", group.len(), names.join(", "))
+}
+
+/// Returns the folder of a kustomization; `None` for any other file.
+fn name_overlay(file: &str) -> Option<String> {
+    let (folder, name) = file.rsplit_once('/').unwrap_or((".", file));
+    name.to_ascii_lowercase().starts_with("kustomization").then(|| folder.trim_start_matches("./").to_owned())
+}
+
+fn name_workload(Occurrence { workload, file, .. }: &Occurrence, with_file: bool) -> String {
+    let name = format!("{}/{}", workload.namespace, workload.name);
+    let name = name.trim_start_matches('/');
+    if !with_file {
+        return name.to_owned();
+    }
+    format!("{name} ({})", name_overlay(file).as_deref().unwrap_or(file.trim_start_matches("./")))
+}
