@@ -90,7 +90,7 @@ impl Sources<'_> {
     /// Adds the attempts that write these values: beside their like, and where they override all others.
     fn add_values(&self, options: &mut Vec<Attempt>, so_far: &Attempt, keys: &Keys, assignments: &[Assignment]) {
         let Some(leaves) = list_leaves(keys.merged, assignments).filter(|_| !assignments.is_empty()) else { return };
-        for placement in [Placement::Nearest, Placement::Last] {
+        for placement in [Placement::Nearest, Placement::Last, Placement::Apart] {
             let mut option = so_far.clone();
             option.values.extend(leaves.iter().cloned());
             match self.values.write(&so_far.drafts, &leaves, (placement, self.owns_chart)) {

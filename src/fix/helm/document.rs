@@ -47,6 +47,20 @@ pub(super) fn write_values(document: &str, at: &Pointer, assignments: &[Assignme
     Some(masked.unmask(&edit_yaml(&masked.text, at, assignments)?))
 }
 
+/// Sets values, and writes out the aliases that would change with them.
+pub(super) fn write_values_apart(document: &str, at: &Pointer, assignments: &[Assignment]) -> Option<String> {
+    let mut wanted = read_values(document, at)?;
+    for (path, value) in assignments {
+        set(&mut wanted, path, value.clone())?;
+    }
+    let edited = write_values(document, at, assignments)?;
+    let mut restored = Vec::new();
+    for place in list_differences(&wanted, &read_values(&edited, at)?) {
+        restored.push(place.ancestors().find_map(|above| Some((above.clone(), find(&wanted, &above)?.clone())))?);
+    }
+    if restored.is_empty() { Some(edited) } else { write_values(&edited, at, &restored) }
+}
+
 /// Makes assignments below a place, and parses the result again. Aliases below that place follow their anchors.
 pub(super) fn edit_yaml(text: &str, at: &Pointer, assignments: &[Assignment]) -> Option<String> {
     let old = parse(text)?;

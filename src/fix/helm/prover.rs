@@ -89,8 +89,13 @@ impl<'a> Prover<'a> {
     }
 
     fn blame(&self, index: usize, why: &str) -> Rejection {
-        let title =
-            self.releases.list().get(index).map(|release| format!("{} of {}", release.title, release.anchor.file));
+        let title = self.releases.list().get(index).map(|release| {
+            if release.is_assumed {
+                release.title.clone()
+            } else {
+                format!("{} of {}", release.title, release.anchor.file)
+            }
+        });
         Rejection::Other(format!("{} reads the same file, and there {why}", title.unwrap_or_default()))
     }
 

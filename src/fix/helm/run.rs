@@ -19,7 +19,7 @@ use crate::fix::run::Outcome;
 use crate::fix::unwritten::Unwritten;
 use crate::manifests::{HelmRelease, Project};
 use crate::policy::Policies;
-use crate::rules::Stage;
+use crate::rules::{Edit, Stage};
 
 /// Computes the edited values and templates, and writes none. Each rendering that they change is replaced in the project.
 /// `named` holds the canonical paths of the files that may be edited.
@@ -93,6 +93,13 @@ fn describe(Made { step, attempt, .. }: &Made) -> Applied {
     let mut applied = step.applied.clone();
     applied.fixable.values = None;
     applied.changed_file = attempt.file.clone().unwrap_or(applied.changed_file);
+    // Values may deliver a directive in another place than the fix says.
+    if let Some([Edit::Directive { name, value, .. }]) =
+        step.applied.fixable.finding.fix.as_ref().map(|fix| fix.edits.as_slice())
+        && !attempt.values.is_empty()
+    {
+        applied.description = format!("set `{name} {value}`");
+    }
     let keys = attempt.values.iter().map(|(at, _)| at);
     let shared = attempt
         .values

@@ -1,6 +1,6 @@
 //! Tries the edits for the fixes of one release. All are tried together, so that one rendering usually proves them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use super::attempt::{Attempt, Sources};
@@ -40,23 +40,34 @@ pub(super) struct Search {
 
 impl Search {
     pub(super) fn run(prover: &Prover, progress: &mut Progress, release: usize, sources: &Sources) -> Self {
-        let (start, mut left_out) = (progress.clone(), BTreeSet::new());
-        let mut refusals = BTreeMap::new();
+        let (start, mut first, mut refusals) = (progress.clone(), BTreeMap::<FindingId, usize>::new(), BTreeMap::new());
         loop {
-            let next = left_out.iter().map(|id: &FindingId| (id.clone(), MAX_ATTEMPTS)).collect();
-            let mut search = Self { next, refusals, ..Self::default() };
+            let mut search = Self { next: first.clone(), refusals, ..Self::default() };
             while search.try_next(prover, progress, release, sources) {}
             let halves = search.find_halves(&start, progress, release);
-            if halves.is_empty() {
+            let too_wide = search.find_too_wide(progress, release);
+            if halves.is_empty() && too_wide.is_empty() {
                 return search;
             }
-            for id in halves {
+            for id in halves.iter().chain(&too_wide) {
                 let why = "a new memory limit and its maxmemory are only written together".to_owned();
                 search.refusals.entry(id.clone()).or_insert(Refusal { why, values: Vec::new() });
-                left_out.insert(id);
+                *first.entry(id.clone()).or_insert(0) += if halves.contains(id) { MAX_ATTEMPTS } else { 1 };
             }
             (*progress, refusals) = (start.clone(), search.refusals);
         }
+    }
+
+    /// Lists the release's new limits, if they also reach a server of another release that gets no maxmemory.
+    fn find_too_wide(&self, progress: &Progress, release: usize) -> Vec<FindingId> {
+        let limits = self.made.iter().filter(|made| made.step.stage() == Some(Stage::Limit));
+        let (own, others): (Vec<&Made>, Vec<&Made>) = limits.partition(|made| made.release == release);
+        for other in others {
+            if list_open(progress, other.release).iter().any(|step| is_maxmemory_of(step, &other.step)) {
+                return own.iter().map(|made| made.step.id.clone()).collect();
+            }
+        }
+        Vec::new()
     }
 
     /// Lists the fixes of limits that were made without their maxmemory, and the reverse. Under a new limit, a server
@@ -66,10 +77,7 @@ impl Search {
         let mut halves = Vec::new();
         for limit in before.iter().filter(|step| step.stage() == Some(Stage::Limit)) {
             let mut group: Vec<&FindingId> = vec![&limit.id];
-            let of_server = before
-                .iter()
-                .filter(|step| step.id.workload == limit.id.workload && step.id.subject == limit.id.subject);
-            group.extend(of_server.filter(|step| step.stage() == Some(Stage::Maxmemory)).map(|step| &step.id));
+            group.extend(before.iter().filter(|step| is_maxmemory_of(step, limit)).map(|step| &step.id));
             let is_made =
                 |id: &&FindingId| self.made.iter().any(|made| made.release == release && made.step.id == **id);
             if group.iter().any(is_made) && left.iter().any(|step| group.contains(&&step.id)) {
@@ -106,8 +114,8 @@ impl Search {
         match result {
             Ok(fixed) => {
                 for (release, step) in fixed {
-                    let own = tried.iter().find(|(id, _)| *id == step.id);
-                    let alike = own.or_else(|| tried.iter().find(|(id, _)| id.rule == step.id.rule));
+                    let alike = tried.iter().filter(|(id, _)| id.rule == step.id.rule);
+                    let alike = alike.max_by_key(|(id, _)| (*id == step.id, id.subject == step.id.subject));
                     let attempt = alike.map_or(first, |(_, attempt)| attempt).clone();
                     self.made.push(Made { release, step, attempt });
                 }
@@ -138,6 +146,12 @@ impl Search {
             self.refusals.insert(id.clone(), Refusal { why, values });
         }
     }
+}
+
+fn is_maxmemory_of(step: &Step, limit: &Step) -> bool {
+    step.stage() == Some(Stage::Maxmemory)
+        && step.id.workload == limit.id.workload
+        && step.id.subject == limit.id.subject
 }
 
 /// Lists the fixes of the findings that a release has now. Others arise only from these.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use serde_json::{Map, Value};
 
-use super::document::{read_values, write_values};
+use super::document::{read_values, write_values, write_values_apart};
 use super::drafts::{Drafts, SourceFile, SourceFiles};
 use super::tree::{Assignment, below, find, merge, set};
 use crate::fix::proof::list_differences;
@@ -49,14 +49,14 @@ impl Site {
         drafts.0.get(&self.file.real).and_then(|text| self.read(text)).unwrap_or_else(|| self.written.clone())
     }
 
-    fn write(&self, drafts: &Drafts, assignments: &[Assignment]) -> Result<Drafts, String> {
+    fn write(&self, drafts: &Drafts, assignments: &[Assignment], placement: Placement) -> Result<Drafts, String> {
+        let write = if matches!(placement, Placement::Apart) { write_values_apart } else { write_values };
         let text = drafts.text(&self.file);
         let edited = self.range(text).and_then(|range| {
-            let document = write_values(text.get(range.clone())?, &self.at, assignments)?;
+            let document = write(text.get(range.clone())?, &self.at, assignments)?;
             Some([text.get(..range.start)?, &document, text.get(range.end..)?].concat())
         });
-        let why =
-            || format!("the values in {} are shared by an alias, or their layout can't be edited", self.file.name);
+        let why = || format!("the values in {} come from a merge key, or their layout can't be edited", self.file.name);
         drafts.with(&self.file, &edited.ok_or_else(why)?)
     }
 }
@@ -82,6 +82,7 @@ impl Layer {
             return layer;
         };
         if at.is_within(&Pointer::new("/spec")) {
+            layer.add_site(files, &release.locate_base(), &at);
             layer.add_site(files, &release.anchor, &at);
         } else if let Some(location) = source.locate(&[]) {
             layer.add_site(files, &location, &at);
@@ -115,6 +116,12 @@ impl Layer {
         }
     }
 
+    /// Returns true if a patch removes values of the document. It may then remove new ones too.
+    fn is_cut(&self) -> bool {
+        let Some(site) = self.sites.first() else { return false };
+        list_differences(&site.written, &self.value).iter().any(|at| find(&self.value, at).is_none())
+    }
+
     /// Returns the values with the edits of their documents. A patch or a filled-in placeholder hides an edit.
     fn current(&self, drafts: &Drafts) -> Value {
         let mut value = self.value.clone();
@@ -134,7 +141,7 @@ impl Layer {
 
 /// Returns the place where a HelmRelease or an Application without values takes them.
 fn find_new_place(files: &SourceFiles, release: &HelmRelease) -> Option<Pointer> {
-    let Location { file, span } = &release.anchor;
+    let Location { file, span } = &release.locate_base();
     let object = Site::open(files, file, Some(span.start.line), Pointer::root())?.written;
     let spec = match object["kind"].as_str()? {
         "HelmRelease" => return Some(Pointer::new("/spec/values")),
@@ -162,6 +169,8 @@ pub(super) enum Placement {
     Nearest,
     /// The one that overrides all others.
     Last,
+    /// The nearest, in which the aliases of the value keep their old one.
+    Apart,
 }
 
 /// All values of a release. A later layer overrides an earlier one.
@@ -208,7 +217,8 @@ impl ReleaseValues {
         leaves: &[Assignment],
         (placement, owns_chart): (Placement, bool),
     ) -> Result<(Drafts, Option<Arc<str>>), String> {
-        let layers = self.layers.iter().filter(|layer| owns_chart || layer.kind != ValuesKind::Defaults);
+        let layers =
+            self.layers.iter().filter(|layer| (owns_chart || layer.kind != ValuesKind::Defaults) && !layer.is_cut());
         let sites: Vec<(&Site, Value)> = layers.flat_map(|it| &it.sites).map(|it| (it, it.current(drafts))).collect();
         let mut by_site: BTreeMap<usize, Vec<Assignment>> = BTreeMap::new();
         for (at, value) in leaves {
@@ -220,14 +230,14 @@ impl ReleaseValues {
             let first = sites.iter().rposition(|(_, values)| find(values, at).is_some()).unwrap_or(0);
             let chosen = sites.iter().enumerate().skip(first).max_by_key(|(_, (site, values))| {
                 let known = at.ancestors().filter(|above| find(values, above).is_some()).count();
-                (site.file.lock.is_none(), if matches!(placement, Placement::Nearest) { known } else { 0 })
+                (site.file.lock.is_none(), if matches!(placement, Placement::Last) { 0 } else { known })
             });
             let (index, _) = chosen.ok_or("its values are in no file that can be edited")?;
             by_site.entry(index).or_default().push((at.clone(), value.clone()));
         }
         let (mut drafts, mut name) = (drafts.clone(), None);
         for ((site, _), assignments) in by_site.iter().filter_map(|(index, all)| Some((sites.get(*index)?, all))) {
-            drafts = site.write(&drafts, assignments)?;
+            drafts = site.write(&drafts, assignments, placement)?;
             name = Some(Arc::clone(&site.file.name));
         }
         Ok((drafts, name))

@@ -82,6 +82,7 @@ pub(super) fn read_releases(
     let mut jobs = Vec::with_capacity(releases.len());
     let is_templated = set.origin().is_some_and(|origin| origin.chart.is_some());
     for mut release in releases {
+        release.installer = Some(installer.object.clone());
         // One template makes the releases of many charts, and would be the place of all their findings.
         if is_templated && let Ok(plan) = &mut release.plan {
             plan.anchor = plan.local_chart().map(|chart| chart.file().start());

@@ -22,6 +22,8 @@ pub(super) struct Release {
     pub(super) plan: Result<Plan, Obstacle>,
     /// Known also if the values are not.
     pub(super) chart: Option<ChartSource>,
+    /// The object that installs it, if there is one.
+    pub(super) installer: Option<Layer>,
 }
 
 impl Release {
@@ -44,7 +46,7 @@ impl Release {
         if is_bundled {
             sign = sign.with_bundle();
         }
-        Self { sign, chart: plan.as_ref().ok().map(|plan| plan.chart.clone()), plan }
+        Self { sign, chart: plan.as_ref().ok().map(|plan| plan.chart.clone()), plan, installer: None }
     }
 
     /// Sets the chart of a release that may have no plan. The release is then named by what its chart holds.

@@ -31,6 +31,7 @@ pub(crate) struct HelmRelease {
     /// True if nothing in the repository says that it is deployed.
     pub(crate) is_assumed: bool,
     plan: Plan,
+    installer: Option<Layer>,
     /// False if only its chart is known.
     has_values: bool,
     /// That of its rendering.
@@ -42,7 +43,21 @@ impl HelmRelease {
     pub(super) fn new(title: &str, anchor: &Location, release: &Release, set: Option<&ManifestSet>) -> Option<Self> {
         let plan = release.plan.as_ref().ok().cloned().or_else(|| Some(Plan::new(release.chart.clone()?, "", "")))?;
         let (origin, has_values) = (set.and_then(ManifestSet::origin).cloned(), release.plan.is_ok());
-        Some(Self { title: title.to_owned(), anchor: anchor.clone(), is_assumed: false, plan, has_values, origin })
+        Some(Self {
+            title: title.to_owned(),
+            anchor: anchor.clone(),
+            is_assumed: false,
+            plan,
+            installer: release.installer.clone(),
+            has_values,
+            origin,
+        })
+    }
+
+    /// Locates the object that installs it. The anchor may be a Kustomize patch of that object.
+    pub(crate) fn locate_base(&self) -> Location {
+        let spec = self.installer.as_ref().and_then(|object| object.locate(&["spec".to_owned()], None));
+        spec.unwrap_or_else(|| self.anchor.clone())
     }
 
     pub(crate) fn has_made(&self, set: &ManifestSet) -> bool {
@@ -75,7 +90,7 @@ impl HelmRelease {
     fn assume(&self, title: String, values: Vec<Values>) -> Self {
         let plan = Plan { values, replaces_defaults: false, post_renderers: Vec::new(), ..self.plan.clone() };
         let anchor = self.plan.local_chart().map_or_else(|| self.anchor.clone(), |chart| chart.file().start());
-        Self { title, anchor, is_assumed: true, plan, has_values: true, origin: None }
+        Self { title, anchor, is_assumed: true, plan, installer: None, has_values: true, origin: None }
     }
 }
 

@@ -21,19 +21,26 @@ pub(crate) struct Change<'a> {
 
 /// Returns the text of a document with the changes.
 pub(crate) fn edit_document(text: &str, changes: &[Change]) -> Result<String, EditError> {
-    edit_outline(text, Outline::read(text).ok_or(EditError::Layout)?, changes)
+    let Outline { root, aliased } = Outline::read(text).ok_or(EditError::Layout)?;
+    edit_tree(text, &root, Some(aliased), changes)
 }
 
-/// Does as [`edit_document`], but also edits a value that has an anchor. Its aliases then change with it.
+/// Does as [`edit_document`], but also edits a value that has an anchor. Its aliases then change with it. An alias
+/// that is edited itself is written out.
 pub(crate) fn edit_with_aliases(text: &str, changes: &[Change]) -> Result<String, EditError> {
     let root = Outline::read(text).ok_or(EditError::Layout)?.root;
-    edit_outline(text, Outline { root, aliased: BTreeSet::new() }, changes)
+    edit_tree(text, &root, None, changes)
 }
 
-fn edit_outline(text: &str, Outline { root, aliased }: Outline, changes: &[Change]) -> Result<String, EditError> {
-    let mut editor = Editor { text, layout: Layout::of(text, &root), aliased, splices: Vec::new() };
+fn edit_tree(
+    text: &str,
+    root: &Node,
+    aliased: Option<BTreeSet<usize>>,
+    changes: &[Change],
+) -> Result<String, EditError> {
+    let mut editor = Editor { text, layout: Layout::of(text, root), aliased, splices: Vec::new() };
     for change in changes {
-        let mut slot = Slot { key: None, node: &root, is_in_flow: false };
+        let mut slot = Slot { key: None, node: root, is_in_flow: false };
         for key in &change.keys {
             editor.refuse_shared(slot)?;
             slot = slot.child(key)?;
@@ -77,13 +84,15 @@ impl Slot<'_> {
 struct Editor<'a> {
     text: &'a str,
     layout: Layout,
-    aliased: BTreeSet<usize>,
+    /// The anchors that have an alias; `None` if shared values may be edited.
+    aliased: Option<BTreeSet<usize>>,
     splices: Vec<Splice>,
 }
 
 impl<'a> Editor<'a> {
     fn refuse_shared(&self, slot: Slot) -> Result<(), EditError> {
-        if matches!(slot.node.shape, Shape::Alias(_)) || self.aliased.contains(&slot.node.anchor) {
+        let Some(aliased) = &self.aliased else { return Ok(()) };
+        if matches!(slot.node.shape, Shape::Alias(_)) || aliased.contains(&slot.node.anchor) {
             return Err(slot.shared(slot.key.map_or("-", Node::text)));
         }
         Ok(())
@@ -114,6 +123,7 @@ impl<'a> Editor<'a> {
                 }
                 Ok(())
             }
+            (Shape::Alias(_), ..) => self.replace(slot, new),
             _ if has_members(old) => Err(EditError::Layout),
             _ => self.replace(slot, new),
         }

@@ -110,7 +110,7 @@ fn a_values_file_beside_the_chart_keeps_a_literal_out_that_does_not_fit_it() {
         (deployment(RESOURCES), "redis: {resources: {requests: {memory: 8Gi}, limits: {memory: 8Gi}}}\n");
     let files = [CHART, ("values.yaml", VALUES), ("values-prod.yaml", large), ("templates/redis.yaml", &template)];
     let Some(answer) = fixes_marked("fix::a_values_file_beside", ".", &files) else { return };
-    assert!(answer.out.contains("values-prod.yaml of ./Chart.yaml reads the same file"), "{}", answer.out);
+    assert!(answer.out.contains("values-prod.yaml reads the same file"), "{}", answer.out);
 }
 
 #[test]
@@ -130,6 +130,15 @@ fn a_limit_is_not_written_without_its_maxmemory() {
     let files = [CHART, ("values.yaml", "redis: {resources: {}}\n"), ("templates/redis.yaml", &template)];
     let Some(answer) = fixes_marked("fix::a_limit_is_not_written", ". --memory 512Mi", &files) else { return };
     assert!(answer.out.contains("it is generated") && answer.out.contains("only written together"), "{}", answer.out);
+}
+
+#[test]
+fn a_limit_does_not_reach_a_release_that_would_get_no_maxmemory() {
+    let template = deployment(&format!("          args: {{{{ toJson .Values.args }}}}\n{RESOURCES}"));
+    let values = [("values.yaml", "args: []\nredis: {resources: {}}\n"), ("values-prod.yaml", "args: [--save, '']\n")];
+    let files = [CHART, values[0], values[1], ("templates/redis.yaml", &template)];
+    let Some(answer) = fixes_marked("fix::a_limit_does_not_reach", ". --memory 512Mi", &files) else { return };
+    assert!(answer.out.contains("only written together"), "{}", answer.out);
 }
 
 #[test]

@@ -109,6 +109,24 @@ fn shared_values_are_changed_only_for_all_their_readers() {
 }
 
 #[test]
+fn a_patch_of_a_release_takes_the_values_that_do_not_fit_its_base() {
+    let base = "  values:\n    master:\n      resources: {requests: {memory: «64Mi¦256Mi»}, limits: {memory: 256Mi}}\n\
+                «¦      configuration: maxmemory 192mb\n»";
+    let patch = "apiVersion: helm.toolkit.fluxcd.io/v2\nkind: HelmRelease\nmetadata: {name: redis}\nspec:\n  values:\n    \
+                 master:\n      resources: {limits: {memory: 4Gi}«¦, requests: {memory: 4Gi}»}\n\
+                 «¦      configuration: maxmemory 3072mb\n»";
+    let base = release("redis", base);
+    let files = [
+        ("base/kustomization.yaml", "resources: [redis.yaml]\n"),
+        ("base/redis.yaml", &base),
+        ("dev/kustomization.yaml", "resources: [../base]\n"),
+        ("prod/kustomization.yaml", "resources: [../base]\npatches: [{path: large.yaml}]\n"),
+        ("prod/large.yaml", patch),
+    ];
+    fixes("fix::a_patch_of_a_release", &files);
+}
+
+#[test]
 fn a_values_file_of_an_application_takes_the_values() {
     let file = application("Application", "redis", "      helm: {valueFiles: [$values/prod.yaml]}\n");
     let values = format!("# Production.\narchitecture: standalone\n«¦{}»", fixing(0));
@@ -186,8 +204,21 @@ fn a_container_under_controllers_gets_its_fields_and_an_alias_follows_its_anchor
             - --maxmemory
             - 384mb
 »";
-    let file = release("redis", values);
-    let files =
-        [("store/redis/Chart.yaml", CHART), ("store/redis/templates/all.yaml", template), ("redis.yaml", &file)];
-    fixes_marked("fix::a_container_under_controllers", ". --charts store --memory 512Mi", &files);
+    // A readiness probe needs no delay, so its alias is written out.
+    let apart = "  values:
+    controllers:
+      cache:
+        containers:
+          app:
+            image: redis:8.6.3
+            args: [--maxmemory, 192mb]
+            resources: {limits: {memory: 256Mi}}
+            probes: {liveness: &probe {spec: {tcpSocket: {port: 1}, timeoutSeconds: 5«¦, initialDelaySeconds: 5»}}, \
+                     readiness: «*probe¦{spec: {tcpSocket: {port: 1}, timeoutSeconds: 5}}»}
+";
+    for file in [release("redis", values), release("redis", apart)] {
+        let files =
+            [("store/redis/Chart.yaml", CHART), ("store/redis/templates/all.yaml", template), ("redis.yaml", &file)];
+        fixes_marked("fix::a_container_under_controllers", ". --charts store --memory 512Mi", &files);
+    }
 }
