@@ -2,6 +2,8 @@
 //!
 //! The annotation names each server before that is written to. So an interrupted run can be repeated or undone.
 
+use std::sync::Arc;
+
 use futures_util::{StreamExt as _, stream};
 use jiff::Timestamp;
 use serde_json::{Map, Value};
@@ -109,9 +111,7 @@ impl Entry {
             measurement.set.extend(subject.find_set(sample).cloned());
         }
         for (index, bytes) in self.list_to_set(timing) {
-            let Some(Server { pod, container, sample: Ok(sample), .. }) = self.servers.get(index) else { continue };
-            let (pod, container, run) = (pod.clone(), container.clone(), sample.run.clone());
-            measurement.set.push(SetMaxmemory { pod, container, run, bytes });
+            measurement.set.extend(self.servers.get(index).and_then(|server| describe_set(server, bytes)));
         }
         measurement
     }
@@ -122,31 +122,63 @@ impl Entry {
     }
 
     async fn apply(&mut self, survey: &Survey, annotator: &Annotator, timing: Timing) {
-        let (to_set, measurement) = (self.list_to_set(timing), self.to_record(timing, Timestamp::now()));
+        let (to_set, mut measurement) = (self.list_to_set(timing), self.to_record(timing, Timestamp::now()));
+        let change = if self.subject.is_adopted { "recorded its data" } else { "marked as adopted" };
+        if !self.record(annotator, &measurement).await {
+            return;
+        }
+        self.changes.push(change.to_owned());
+        let refusing = self.servers.iter().filter(|it| !it.takes_config && self.find_change(it, timing).is_some());
+        self.skipped = refusing.map(|server| format!("{} refuses CONFIG", server.pod)).collect();
+        let unchanged = self.bound_servers(survey, &to_set).await;
+        // The audit takes a recorded server for bounded.
+        if !unchanged.is_empty() {
+            measurement.set.retain(|set| !unchanged.contains(set));
+            self.record(annotator, &measurement).await;
+        }
+        self.decide();
+    }
+
+    /// Writes both annotations, and returns true if they were stored.
+    async fn record(&mut self, annotator: &Annotator, measurement: &Measurement) -> bool {
         let mut annotations = Map::new();
         annotations.insert(ADOPT.to_owned(), Value::from("true"));
         annotations.insert(MEASURED.to_owned(), Value::from(measurement.to_annotation()));
-        if let Err(error) = annotator.annotate(&self.subject.stored, &annotations).await {
-            return self.failures.push(format!("it was not annotated: {error}"));
+        match annotator.annotate(&self.subject.stored, &annotations).await {
+            Ok(stored) => {
+                self.subject.stored = Arc::new(stored);
+                self.subject.is_adopted = true;
+                self.subject.measurement = Some(measurement.clone());
+                true
+            }
+            Err(error) => {
+                self.failures.push(format!("it was not annotated: {error}"));
+                false
+            }
         }
-        self.changes.push(if self.subject.is_adopted { "recorded its data" } else { "marked as adopted" }.to_owned());
-        (self.subject.is_adopted, self.subject.measurement) = (true, Some(measurement));
-        let refusing = self.servers.iter().filter(|it| !it.takes_config && self.find_change(it, timing).is_some());
-        self.skipped = refusing.map(|server| format!("{} refuses CONFIG", server.pod)).collect();
-        for (index, bytes) in to_set {
+    }
+
+    /// Writes to the servers in this order, and returns the values that were certainly not set.
+    async fn bound_servers(&mut self, survey: &Survey, to_set: &[(usize, u64)]) -> Vec<SetMaxmemory> {
+        let (mut unchanged, mut is_stopped) = (Vec::new(), false);
+        for &(index, bytes) in to_set {
             let Some(server) = self.servers.get_mut(index) else { continue };
+            let planned = describe_set(server, bytes);
+            if is_stopped {
+                unchanged.extend(planned);
+                continue;
+            }
             match bound(survey, server, bytes).await {
                 Ok(()) => self.changes.push(format!("set maxmemory {} on {}", size::directive(bytes), server.pod)),
                 Err(error) => {
                     self.failures.push(format!("{} was skipped: {error}", server.pod));
+                    unchanged.extend(planned.filter(|_| !error.may_have_written()));
                     // Anything else casts doubt on the measurement of the other servers too.
-                    if !error.is_refusal_of_config() {
-                        break;
-                    }
+                    is_stopped = !error.is_refusal_of_config();
                 }
             }
         }
-        self.decide();
+        unchanged
     }
 
     fn find_change(&self, server: &Server, timing: Timing) -> Option<u64> {
@@ -164,6 +196,11 @@ async fn bound(survey: &Survey, server: &mut Server, bytes: u64) -> Result<(), W
     server.sample = Ok(writer.sample.clone());
     server.sample = Ok(writer.bound(bytes).await?);
     Ok(())
+}
+
+fn describe_set(server: &Server, bytes: u64) -> Option<SetMaxmemory> {
+    let run = server.sample.as_ref().ok()?.run.clone();
+    Some(SetMaxmemory { pod: server.pod.clone(), container: server.container.clone(), run, bytes })
 }
 
 fn is_replica(server: &Server) -> bool {

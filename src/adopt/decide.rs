@@ -207,13 +207,16 @@ fn find_misfit(subject: &Subject, asked: &[Asked]) -> Option<Decision> {
         return Some(advise_limit(subject, server, limit, &reason));
     };
     reason = format!("{reason}; maxmemory {} leaves no room to grow", size::directive(target));
-    if subject.container(&server.container).and_then(configured_maxmemory) == Some(target) && limit <= now {
-        return Some(Decision::new(Step::Configure, format!("raise the maxmemory in its configuration: {reason}")));
-    }
-    // The webhook's policy may give a smaller share than the one that is known here.
-    let scaled = u128::from(now) * u128::from(one.needs()) / u128::from(target);
-    if limit <= now {
-        limit = round_up(u64::try_from(scaled).unwrap_or(u64::MAX).max(now.saturating_add(1)));
+    let container = subject.container(&server.container);
+    let derived = container.and_then(|container| subject.derivation.maxmemory_for(&subject.workload, container, now));
+    if container.and_then(configured_maxmemory) == Some(target) {
+        if limit <= now {
+            return Some(Decision::new(Step::Configure, format!("raise the maxmemory in its configuration: {reason}")));
+        }
+    } else if derived > Some(target) {
+        // The webhook's policy gives a smaller share than the one that is known here.
+        let scaled = (u128::from(now) * u128::from(one.needs())).div_ceil(u128::from(target));
+        limit = limit.max(round_up(u64::try_from(scaled).unwrap_or(u64::MAX)));
     }
     Some(advise_limit(subject, server, limit, &reason))
 }

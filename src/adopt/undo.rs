@@ -69,7 +69,7 @@ impl Entry {
         let left = Some(measurement).filter(|measurement| !measurement.set.is_empty());
         annotations.insert(MEASURED.to_owned(), left.as_ref().map(Measurement::to_annotation).into());
         match annotator.annotate(&self.subject.stored, &annotations).await {
-            Ok(()) => {
+            Ok(_) => {
                 let removed = annotations.iter().filter(|(_, value)| value.is_null());
                 self.changes.extend(removed.map(|(name, _)| format!("removed {name}")));
                 self.subject.is_adopted &= !was_annotated;

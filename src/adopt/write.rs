@@ -38,6 +38,11 @@ pub(super) enum WriteError {
 }
 
 impl WriteError {
+    /// Returns true if the server may have the new value all the same, as after a lost reply.
+    pub(super) fn may_have_written(&self) -> bool {
+        matches!(self, Self::Refused(_) | Self::NotKept) && !self.is_refusal_of_config()
+    }
+
     /// Returns true if the server is as it was measured, and only does not take the command.
     pub(super) fn is_refusal_of_config(&self) -> bool {
         matches!(self, Self::Refused(Refusal::NotPermitted(_) | Refusal::UnknownCommand(_) | Refusal::Refused(_)))

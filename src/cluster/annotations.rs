@@ -27,11 +27,15 @@ pub(crate) enum AnnotateError {
 }
 
 impl Annotator {
-    /// Sets annotations, and removes those that are `null`.
+    /// Sets annotations, and removes those that are `null`. Returns the object as it is stored.
     ///
     /// # Errors
     /// When the patch is refused, or the object's spec or these annotations are no longer those of `seen`.
-    pub(crate) async fn annotate(&self, seen: &Value, annotations: &Map<String, Value>) -> Result<(), AnnotateError> {
+    pub(crate) async fn annotate(
+        &self,
+        seen: &Value,
+        annotations: &Map<String, Value>,
+    ) -> Result<Value, AnnotateError> {
         let object = ObjectRef::of(seen);
         let kind = Kind::of(&object).ok_or(ReadError::NotFound)?;
         let params = PatchParams { field_manager: Some(MANAGER.to_owned()), ..PatchParams::default() };
@@ -49,7 +53,7 @@ impl Annotator {
                 Err(DryRunError::Refused(why)) if why.contains("has been modified") && attempt < ATTEMPTS => {
                     attempt += 1
                 }
-                answer => return Ok(answer.map(drop)?),
+                answer => return Ok(answer?),
             }
         }
     }

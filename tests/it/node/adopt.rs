@@ -216,6 +216,10 @@ fn a_fleet_is_bounded_without_a_restart() {
     let fleet = Fleet::start(node);
     let runs = fleet.runs();
 
+    let audit = fleet.plimsoll(&["audit", "-A"]).stdout;
+    let first_screen: String = audit.lines().take(24).collect();
+    assert!(first_screen.contains("fleet/dying") && first_screen.contains("OOM"), "{audit}");
+
     let plan = fleet.adopt(&["-A"]);
     has_step(&plan, "locked", "cannot-ask", "--live-secrets");
     has_step(&plan, "renamed", "configure", "refuses CONFIG");
@@ -225,6 +229,7 @@ fn a_fleet_is_bounded_without_a_restart() {
     the_plan_changes_nothing(&fleet);
     those_that_fit_are_bounded(&fleet);
     undo_restores_them(&fleet);
+    a_refused_write_is_not_on_record(&fleet);
 
     fleet.adopt(&["-A", "--live-secrets", "--apply", "--now", "--yes"]);
     fleet.deploy(1);
@@ -287,6 +292,17 @@ fn those_that_fit_are_bounded(fleet: &Fleet) {
     }
     let again = fleet.adopt(&["-A", "--live-secrets", "--apply", "--now", "--yes"]);
     assert_eq!(again["watched"]["changes"], json!(["recorded its data"]));
+}
+
+fn a_refused_write_is_not_on_record(fleet: &Fleet) {
+    fleet.shell("watched-1", "redis-cli acl setuser default '-config|set'").done();
+    let ran = fleet.plimsoll(&["adopt", "sts/watched", "-n", NAMESPACE, "--apply", "--now", "--yes"]);
+    assert!(ran.code == 1 && ran.stdout.contains("watched-1 was skipped"), "{}{}", ran.stdout, ran.stderr);
+    let set = fleet.node.cluster.get("statefulset", NAMESPACE, "watched");
+    let record = set["metadata"]["annotations"]["plimsoll.dev/measured"].as_str().unwrap();
+    assert!(record.contains("watched-0") && !record.contains("watched-1"), "{record}");
+    assert_eq!(fleet.info("watched-0")["maxmemory"], BOUND);
+    fleet.shell("watched-1", "redis-cli acl setuser default +@all").done();
 }
 
 fn undo_restores_them(fleet: &Fleet) {
