@@ -41,7 +41,7 @@ pub(crate) struct ManifestSet {
     /// Whether a path that was named is not there, or may not be read.
     pub(crate) absent: bool,
     /// For a rendering that may differ from the cluster's, the words `assuming …` that each finding gets.
-    pub(super) assuming: Option<String>,
+    pub(crate) assuming: Option<String>,
     documents: Vec<Document>,
     /// Several documents have one name where folders hold the same application.
     by_name: NameIndex,

@@ -46,6 +46,10 @@ pub(super) fn list_applied(subjects: Vec<Subject>, edits: &Edits, locks: &Locks)
             if place.is_new {
                 applied.description.push_str(", by a new patch");
             }
+            if place.repeats_source && applied.note.is_none() {
+                applied.note =
+                    Some("the patch repeats the whole text or list, so make later changes to it there".to_owned());
+            }
             let finding = &applied.fixable.finding;
             let name = base.map_or_else(|| owner.clone(), |base| base.name());
             let subject = finding.subject.replace(&owner.name, &name.name);

@@ -30,6 +30,8 @@ pub(super) struct Placed {
     pub(super) file: Arc<str>,
     /// True if the file is a new patch.
     pub(super) is_new: bool,
+    /// True if a patch repeats the whole text or list.
+    pub(super) repeats_source: bool,
 }
 
 /// The proved edits.
@@ -108,7 +110,7 @@ impl Attempt<'_> {
             if proposals.len() == count {
                 for Proposal { subject, object, difference, write } in proposals {
                     let (at, file) = (difference.pointer(), write.address.name);
-                    edits.placed.push(Placed { subject, object, at, file, is_new: false });
+                    edits.placed.push(Placed { subject, object, at, file, is_new: false, repeats_source: false });
                 }
                 return edits;
             }
@@ -146,6 +148,14 @@ impl Attempt<'_> {
                 continue;
             }
             let fail = |why: String| Failure { subject: index, object: Some(changed.name.clone()), why };
+            if subject.has_stand_in && missing.iter().any(Difference::repeats_source) {
+                return Err(fail(
+                    "a patch would repeat a part of the chart, and its version is not at hand".to_owned(),
+                ));
+            }
+            if subject.would_expand(&missing) {
+                return Err(fail("a patch would repeat a text with `${…}`, which Flux may then fill in".to_owned()));
+            }
             let list = subject.overlay.find_patch_list();
             let list =
                 list.ok_or_else(|| fail("the object that deploys it is not written out in a file".to_owned()))?;
@@ -157,7 +167,8 @@ impl Attempt<'_> {
             let file = file.ok_or_else(|| fail(format!("the `patches` of {} can't be edited", list.address.name)))?;
             for difference in missing {
                 let (object, at, file) = (changed.name.clone(), difference.pointer(), Arc::clone(&file));
-                edits.placed.push(Placed { subject: index, object, at, file, is_new: !list.is_inline });
+                let (is_new, repeats_source) = (!list.is_inline, difference.repeats_source());
+                edits.placed.push(Placed { subject: index, object, at, file, is_new, repeats_source });
             }
         }
         Ok(())

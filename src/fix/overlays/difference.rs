@@ -52,6 +52,15 @@ impl Difference {
         self.new.as_array()?.strip_prefix(old.as_slice())
     }
 
+    /// Returns true if a patch for it has to repeat a text or a list, and so hides later changes to that.
+    pub(super) fn repeats_source(&self) -> bool {
+        match &self.old {
+            Value::String(text) => text.trim().contains(char::is_whitespace),
+            Value::Array(items) => !items.is_empty() && self.appended().is_none(),
+            _ => false,
+        }
+    }
+
     /// Splits new `resources` into their single values, since overlays may agree on some only.
     pub(super) fn split(self) -> Vec<Self> {
         let is_new = self.old.is_null() && self.path.iter().any(|step| step.is("resources"));

@@ -39,7 +39,7 @@ pub(super) fn find_place(pieces: &Pieces, locks: &Locks, object: &Value, differe
             _ => piece.form == Form::Resource || difference.may_depend_on_limit() && sets_limit(piece, difference),
         };
         let write = reached.as_ref().and_then(|Reached { keys, written }| {
-            let value = transfer(written, difference);
+            let value = transfer(written, &difference.old, &difference.new);
             let write = value.map(|value| Write { address: piece.address.below(keys), value });
             write.or_else(|| write_variable(pieces, written, difference))
         });
@@ -117,28 +117,35 @@ fn has_limit(value: &Value) -> bool {
     }
 }
 
-/// Makes a change to a value as it is written. Items that Kustomize or Flux have filled in stay as they are.
-fn transfer(written: &Value, difference: &Difference) -> Option<Value> {
-    let Difference { old, new, .. } = difference;
+/// Makes a change to a value as it is written. The parts that Kustomize or Flux fill in stay as they are.
+fn transfer(written: &Value, old: &Value, new: &Value) -> Option<Value> {
     match (written, old, new) {
         (_, _, Value::Null) => None,
         _ if written == old => Some(new.clone()),
-        // To override a list or a file, a patch would have to repeat it.
+        // To override a list or a text, a patch would have to repeat it.
         (Value::Null, _, Value::Number(_)) => Some(new.clone()),
-        (Value::Null, _, Value::String(text)) if !text.contains('\n') => Some(new.clone()),
+        (Value::Null, _, Value::String(text)) if !text.contains(char::is_whitespace) => Some(new.clone()),
+        (Value::String(written), Value::String(old), Value::String(new)) => {
+            transfer_words(written, old, new).map(Value::from)
+        }
         (Value::Array(written), Value::Array(old), Value::Array(new)) if written.len() == old.len() => {
             let mut items = Vec::with_capacity(new.len());
             for ((written, old), new) in written.iter().zip(old).zip(new) {
-                if old != new && written != old {
-                    return None;
-                }
-                items.push(Value::clone(if old == new { written } else { new }));
+                items.push(if old == new { written.clone() } else { transfer(written, old, new)? });
             }
             items.extend(new.get(old.len()..)?.iter().cloned());
             Some(items.into())
         }
         _ => None,
     }
+}
+
+/// Changes a script or a configuration with variables, if none of them follows the change.
+fn transfer_words(written: &str, old: &str, new: &str) -> Option<String> {
+    let shared: usize =
+        old.chars().zip(new.chars()).take_while(|(old, new)| old == new).map(|(old, _)| old.len_utf8()).sum();
+    let start = written.strip_suffix(old.get(shared..)?).filter(|_| old.trim().contains(char::is_whitespace))?;
+    Some(format!("{start}{}", new.get(shared..)?))
 }
 
 /// Changes the variable of Flux that a whole value comes from.

@@ -6,6 +6,7 @@
 mod account;
 mod attempt;
 mod difference;
+mod first_request;
 mod in_place;
 mod locks;
 mod new_patch;

@@ -6,9 +6,10 @@ use std::sync::Arc;
 
 use super::account::{list_applied, list_files};
 use super::attempt::{Attempt, Failure};
+use super::first_request::ServerId;
 use super::locks::Locks;
 use super::new_patch::NewPatch;
-use super::subject::{Changed, Fixes, Subject};
+use super::subject::{Changed, Subject};
 use crate::fix::plan::{Applied, Key, Selection};
 use crate::fix::run::Outcome;
 use crate::fix::unproved_patch::UnprovedPatch;
@@ -48,15 +49,22 @@ pub(in crate::fix) fn fix_overlays(
     let mut subjects = Vec::new();
     for (index, (set, patched)) in project.renderings.iter_mut().zip(patched).enumerate() {
         let Some(overlay) = project.overlays.find(set).map(Arc::clone) else { continue };
-        let fixes = Fixes::plan(set, policies, &Selection { skipped: patched.clone(), ..selection.clone() });
-        let mut subject = Subject::new(index, overlay, set, fixes);
-        subject.given_up.extend(patched.iter().map(|id| (*id, String::new())));
-        subjects.push(subject);
+        let selection = Selection { skipped: patched.clone(), ..selection.clone() };
+        subjects.push(Subject::new(index, overlay, set, (policies, &selection)));
     }
     subjects.sort_by_cached_key(|subject| subject.overlay.list_inputs().count());
     let mut fixed = FixedOverlays::default();
-    fixed.outcome.unsafe_left = subjects.iter().map(|subject| subject.fixes.unsafe_left).sum();
-    while subjects.iter().any(|subject| !subject.fixes.changed.is_empty()) {
+    fixed.outcome.unsafe_left = count_unsafe(&subjects);
+    let mut limited = BTreeSet::new();
+    while subjects.iter().any(|subject| !subject.fixes.applied.is_empty()) {
+        let now: BTreeSet<ServerId> = subjects.iter().flat_map(Subject::list_limited).cloned().collect();
+        let turned: BTreeSet<ServerId> = now.symmetric_difference(&limited).cloned().collect();
+        limited = now;
+        for subject in subjects.iter_mut().filter(|subject| subject.servers.iter().any(|it| turned.contains(&it.id))) {
+            if let Some(set) = project.renderings.get_mut(subject.index) {
+                subject.plan_again(set, (policies, selection), &limited);
+            }
+        }
         // A chart may make random passwords.
         for subject in subjects.iter_mut().filter(|subject| subject.overlay.uses_charts()) {
             if let Ok(again) = subject.build(project, policies, &Drafts::new()) {
@@ -83,9 +91,7 @@ pub(in crate::fix) fn fix_overlays(
         }
         for subject in subjects.iter_mut().filter(|subject| culprits.contains(&subject.index)) {
             let Some(set) = project.renderings.get_mut(subject.index) else { continue };
-            let skipped = subject.given_up.keys().copied().collect();
-            let fixes = Fixes::plan(set, policies, &Selection { skipped, ..selection.clone() });
-            let earlier = std::mem::replace(&mut subject.fixes, fixes).changed;
+            let earlier = subject.plan_again(set, (policies, selection), &limited).changed;
             let dropped = earlier.iter().filter(|old| subject.fixes.changed.iter().all(|kept| kept.id != old.id));
             fixed.outcome.unproved_patches.extend(dropped.filter_map(|changed| suggest_patch(subject, changed)));
             fixed.reasons.extend(subject.given_up.iter().map(|(id, why)| ((subject.index, *id), why.clone())));
@@ -94,8 +100,19 @@ pub(in crate::fix) fn fix_overlays(
     fixed
 }
 
+/// Counts the Unsafe fixes, once for the overlays that have the same servers.
+fn count_unsafe(subjects: &[Subject]) -> usize {
+    let mut most: BTreeMap<(Vec<&ServerId>, Option<usize>), usize> = BTreeMap::new();
+    for Subject { index, servers, fixes, .. } in subjects {
+        let key = (servers.iter().map(|server| &server.id).collect(), servers.is_empty().then_some(*index));
+        let count = most.entry(key).or_default();
+        *count = fixes.unsafe_left.max(*count);
+    }
+    most.into_values().sum()
+}
+
 fn suggest_patch(subject: &Subject, changed: &Changed) -> Option<UnprovedPatch> {
-    let list = subject.overlay.find_patch_list()?;
+    let list = subject.overlay.find_patch_list().filter(|_| !subject.would_expand(&changed.differences))?;
     let NewPatch { target, content, .. } =
         NewPatch::new(&subject.name_target(&changed.name, &list.affixes), &changed.differences);
     Some(UnprovedPatch { file: list.address.name.to_string(), target, content })

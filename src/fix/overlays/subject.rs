@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use serde_json::Value;
 
 use super::difference::{Difference, compare, overlaps};
+use super::first_request::{Server, ServerId, list_servers};
 use crate::fix::plan::{Applied, Key, Plan, Selection};
 use crate::fix::proof::{FindingId, Proof, Rendering, strip_hash};
 use crate::kubernetes::ObjectRef;
@@ -21,6 +22,9 @@ pub(super) struct Subject {
     pub(super) index: usize,
     pub(super) overlay: Arc<Overlay>,
     pub(super) pieces: Pieces,
+    pub(super) servers: Vec<Server>,
+    /// True if a chart of another version stands in for one of its own.
+    pub(super) has_stand_in: bool,
     pub(super) fixes: Fixes,
     /// The workloads that are not fixed, each with the reason. It is empty for those that a deployer may patch.
     pub(super) given_up: BTreeMap<DocumentId, String>,
@@ -49,11 +53,22 @@ pub(super) struct Changed {
 }
 
 impl Fixes {
-    /// Applies the fixes to a set, and takes them back.
-    pub(super) fn plan(set: &mut ManifestSet, policies: &Policies, selection: &Selection) -> Self {
+    /// Applies the fixes to a set, and takes them back. `limited` are the servers that get a first limit in any overlay.
+    fn plan(
+        set: &mut ManifestSet,
+        (policies, selection): (&Policies, &Selection),
+        servers: &[Server],
+        limited: &BTreeSet<ServerId>,
+    ) -> Self {
         let before = Rendering::of(set, policies);
         let mut plan = Plan::default();
         plan.run(set, policies, selection);
+        for server in servers.iter().filter(|server| !selection.skipped.contains(&server.document)) {
+            let old = server.write_request(set, limited).and_then(|object| set.replace(server.document, object));
+            if let Some(old) = old {
+                plan.originals.entry(server.document).or_insert(old);
+            }
+        }
         let intended = if plan.originals.is_empty() { before.clone() } else { Rendering::of(set, policies) };
         let mut changed = Vec::new();
         for (id, old) in plan.originals {
@@ -78,9 +93,40 @@ impl Changed {
 }
 
 impl Subject {
-    pub(super) fn new(index: usize, overlay: Arc<Overlay>, set: &ManifestSet, fixes: Fixes) -> Self {
+    /// The objects that `selection` skips are never fixed.
+    pub(super) fn new(
+        index: usize,
+        overlay: Arc<Overlay>,
+        set: &mut ManifestSet,
+        (policies, selection): (&Policies, &Selection),
+    ) -> Self {
         let (pieces, names) = (overlay.read_pieces(), set.list_objects().map(|(name, _)| name.clone()).collect());
-        Self { index, overlay, pieces, fixes, given_up: BTreeMap::new(), names, builds: Mutex::default() }
+        let servers = list_servers(set, &pieces, policies);
+        let fixes = Fixes::plan(set, (policies, selection), &servers, &BTreeSet::new());
+        let given_up = selection.skipped.iter().map(|id| (*id, String::new())).collect();
+        let has_stand_in = set.assuming.is_some();
+        Self { index, overlay, pieces, servers, has_stand_in, fixes, given_up, names, builds: Mutex::default() }
+    }
+
+    /// Plans its fixes again, without the workloads that are given up. Returns the earlier ones.
+    pub(super) fn plan_again(
+        &mut self,
+        set: &mut ManifestSet,
+        (policies, selection): (&Policies, &Selection),
+        limited: &BTreeSet<ServerId>,
+    ) -> Fixes {
+        let selection = Selection { skipped: self.given_up.keys().copied().collect(), ..selection.clone() };
+        let fixes = Fixes::plan(set, (policies, &selection), &self.servers, limited);
+        std::mem::replace(&mut self.fixes, fixes)
+    }
+
+    /// Lists the servers that get a first memory limit.
+    pub(super) fn list_limited(&self) -> impl Iterator<Item = &ServerId> {
+        let limited = self.servers.iter().filter(|server| {
+            let changed = self.fixes.changed.iter().find(|changed| changed.id == server.document);
+            changed.is_some_and(|changed| !server.has_limit(&changed.old) && server.has_limit(&changed.new))
+        });
+        limited.map(|server| &server.id)
     }
 
     pub(super) fn reads(&self, file: &Path) -> bool {
@@ -97,6 +143,12 @@ impl Subject {
         owners.retain(|owner| !self.given_up.contains_key(owner));
         self.given_up.extend(owners.iter().map(|owner| (*owner, why.to_owned())));
         !owners.is_empty()
+    }
+
+    /// Returns true if a patch would hold a `${X}`. The source may have escaped it, and no build shows that.
+    pub(super) fn would_expand(&self, differences: &[Difference]) -> bool {
+        let mut repeated = differences.iter().filter(|difference| difference.repeats_source());
+        self.overlay.has_variables() && repeated.any(|difference| difference.new.to_string().contains("${"))
     }
 
     /// Returns the name by which a patch of the outermost kustomization finds an object.

@@ -10,8 +10,6 @@ use crate::yaml::{self, Change, read_part, split_parts};
 
 /// The key that appends to a list, as in a JSON patch.
 pub(super) const APPEND: &str = "-";
-/// The marker for the end of a document. Before it, the editor prints a text as a block.
-const END: &str = "...\n";
 
 pub(super) fn read_text(file: &Path) -> Option<String> {
     yaml::decode(read_file(file).ok()?).ok().map(|(text, _)| text)
@@ -41,13 +39,23 @@ pub(super) fn write_value(text: &str, hops: &[Hop], value: &Value) -> Option<Str
             None => value.clone(),
         };
         let change = [Change { keys: item.path.keys(), old: &item.value, new: expected.get(index)? }];
-        let with_end = written.ends_with('\n').then(|| yaml::edit_document(&format!("{written}{END}"), &change));
-        candidates.extend(with_end.and_then(|edited| Some(edited.ok()?.strip_suffix(END)?.to_owned())));
-        candidates.extend(yaml::edit_document(written, &change));
+        let edited = yaml::edit_document(written, &change).ok();
+        candidates.extend(edited.as_ref().and_then(|edited| unquote_patch(edited, value["patch"].as_str()?)));
+        candidates.extend(edited);
         let edited = candidates.into_iter().find(|edited| read_values(edited) == expected)?;
         return Some([text.get(..part.start)?, &edited, text.get(part.end..)?].concat());
     }
     None
+}
+
+/// Turns a new inline patch into a block. The editor quotes it before a blank line or a comment.
+fn unquote_patch(document: &str, patch: &str) -> Option<String> {
+    let (before, after) = document.split_once(&format!("patch: {}", Value::from(patch)))?;
+    let newline = if document.contains("\r\n") { "\r\n" } else { "\n" };
+    let indent = " ".repeat(before.rsplit('\n').next()?.len() + 2);
+    let block: String =
+        patch.lines().flat_map(|line| [newline, if line.is_empty() { "" } else { &indent }, line]).collect();
+    Some(format!("{before}patch: |{block}{after}"))
 }
 
 /// Returns the value under a key, which is added if it is absent.

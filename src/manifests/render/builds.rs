@@ -26,6 +26,8 @@ use crate::kubernetes::ObjectRef;
 use crate::manifests::boundary::Boundary;
 use crate::manifests::files::KUSTOMIZATIONS;
 use crate::manifests::parallel::map_in_batches;
+use crate::manifests::read::{Keep, Manifests};
+use crate::manifests::read_bounded::read_file;
 use crate::manifests::set::ManifestSet;
 use crate::yaml::Diagnostic;
 
@@ -74,6 +76,8 @@ struct Choice {
     chosen: Vec<Key>,
     /// The names of the ConfigMaps that deployers take variables from.
     referenced: BTreeSet<String>,
+    /// The Secrets of the plain files, once a deployer refers to one. Their keys tell which variables are unknown.
+    secrets: Option<ManifestSet>,
 }
 
 impl Builder<'_> {
@@ -93,6 +97,7 @@ impl Builder<'_> {
             outermost: keys,
             chosen: Vec::new(),
             referenced: BTreeSet::new(),
+            secrets: None,
         };
         for round in (0..MAX_ROUNDS).rev().filter(|_| !self.is_off) {
             let before = choice.chosen.clone();
@@ -184,16 +189,23 @@ impl Choice {
     /// Reads the deployers of the plain manifests and of the builds so far.
     fn read_deployers(&mut self, plain: &ManifestSet, boundary: &Boundary) -> Vec<Deployer> {
         let built = self.chosen.iter().filter_map(|key| self.units.get(key)?.as_ref()?.set());
-        let sets: Vec<&ManifestSet> = std::iter::once(plain).chain(built).collect();
+        let mut sets: Vec<&ManifestSet> = std::iter::once(plain).chain(built).collect();
+        let mut wants_secrets = false;
+        for sync in sets.iter().flat_map(|set| set.of_kind("Kustomization")) {
+            for reference in sync["spec"]["postBuild"]["substituteFrom"].as_array().into_iter().flatten() {
+                self.referenced.extend(reference["name"].as_str().map(str::to_owned));
+                wants_secrets |= reference["kind"] == "Secret";
+            }
+        }
+        if wants_secrets && self.secrets.is_none() {
+            self.secrets = Some(read_secrets(&self.files));
+        }
+        sets.extend(self.secrets.as_ref());
         let covered = self.list_covered();
         let mut deployers = Vec::new();
         for set in &sets {
             let read = read_deployers(set, &sets, boundary).into_iter();
             deployers.extend(read.filter(|one| set.origin().is_some() || !covered.contains(&one.file.real)));
-            let syncs = set.of_kind("Kustomization").map(|sync| &sync["spec"]["postBuild"]["substituteFrom"]);
-            for reference in syncs.filter_map(Value::as_array).flatten() {
-                self.referenced.extend(reference["name"].as_str().map(str::to_owned));
-            }
         }
         deployers
     }
@@ -202,8 +214,10 @@ impl Choice {
         let deployers = self.read_deployers(plain, builder.boundary);
         let (mut chosen, mut replaced) = (Vec::new(), Vec::new());
         for deployer in &deployers {
-            let others = deployers.iter().filter(|other| other.folder.real == deployer.folder.real);
-            let key = self.add_deployed(deployer, others.count() > 1, builder);
+            let mut all = deployers.iter().filter(|other| other.folder.real == deployer.folder.real);
+            let is_shared =
+                all.clone().count() > 1 && all.any(|one| !one.fields().is_empty() || one.variables().is_some());
+            let key = self.add_deployed(deployer, is_shared, builder);
             let unit = self.unit(&key);
             if unit.is_some_and(|unit| self.needs(unit) && !matches!(unit.result, Some(Err(_)))) {
                 replaced.push(deployer.folder.real.clone());
@@ -320,6 +334,15 @@ impl Choice {
         overlays.applied.retain(|deployed| !unapplied.contains(deployed));
         (built, overlays)
     }
+}
+
+fn read_secrets(files: &[PathBuf]) -> ManifestSet {
+    let mut files = files.to_vec();
+    let may_hold_secret = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).contains("Secret");
+    files.retain(|file| file.as_os_str() != "-" && file.is_file() && read_file(file).is_ok_and(may_hold_secret));
+    let read =
+        Manifests::read_chosen(&files, |name, _, _| if name.kind == "Secret" { Keep::Value } else { Keep::Nothing });
+    ManifestSet::of_documents(read.documents)
 }
 
 fn has_kustomization(folder: &Path) -> bool {

@@ -72,6 +72,10 @@ impl Overlay {
         &self.anchor.file
     }
 
+    pub(crate) fn has_variables(&self) -> bool {
+        self.deployer.as_ref().is_some_and(|deployer| deployer.variables().is_some())
+    }
+
     pub(crate) fn uses_charts(&self) -> bool {
         !self.scan.copy.charts.is_empty()
     }

@@ -81,7 +81,7 @@ fn variables_come_from_the_repository_and_never_from_a_secret() {
         (format!("substituteFrom: [{from_map}]"), Some("2gb")),
         (format!("substituteFrom: [{from_map}], substitute: {{MAX: 4gb}}"), Some("4gb")),
         ("substitute: {OTHER: a}".to_owned(), Some("8gb")),
-        (format!("substituteFrom: [{from_secret}]"), None),
+        (format!("substituteFrom: [{from_map}, {from_secret}]"), None),
         ("substituteFrom: [{kind: Secret, name: elsewhere}]".to_owned(), None),
     ] {
         // A parent gives its children their `postBuild`.

@@ -213,14 +213,13 @@ fn a_value_that_is_replaced_later_is_left_alone() {
 #[test]
 fn a_first_limit_reaches_the_overlay_that_another_builds_on() {
     let base = &CACHE[..CACHE.find("          args").unwrap()];
-    let large = LARGE.replace("4Gi}", "4Gi}, requests: {memory: 1Gi}");
     let dev = "namespace: dev\nresources: [../prod]\npatches: [{path: large.yaml}]\n";
     let files = [
         ("base/kustomization.yaml", "resources: [cache.yaml]\n"),
         ("base/cache.yaml", base),
         ("overlays/prod/kustomization.yaml", "resources: [../../base]\n"),
         ("overlays/dev/kustomization.yaml", dev),
-        ("overlays/dev/large.yaml", large.as_str()),
+        ("overlays/dev/large.yaml", LARGE),
     ];
     let Some(repository) = Repository::with_tools("fix::overlays::memory", &files) else { return };
     assert_eq!(names(&fix(&repository, ". --memory 512Mi").1), ["base/cache.yaml", "overlays/dev/large.yaml"]);
@@ -235,12 +234,12 @@ fn the_patches_and_variables_of_flux_take_their_fixes() {
     let Some(repository) = Repository::with_tools("fix::overlays::flux", &BASE[..2]) else { return };
     let patch = LARGE.replace('\n', "\n        ");
     let prod = format!("{FLUX}  path: ./base\n  patches:\n    - patch: |\n        {}\n", patch.trim_end());
-    repository.write("clusters/prod/app.yaml", &prod);
+    repository.write("clusters/prod/app.yaml", &format!("{prod}\n# end\n"));
     let (answer, files) = fix(&repository, ".");
     assert_eq!(names(&files), ["clusters/prod/app.yaml"], "{}", answer.out);
     let edited = &files["clusters/prod/app.yaml"];
     assert!(edited.starts_with(&prod.replace("4Gi}", "4Gi}, requests: {memory: 4Gi}")), "{edited}");
-    assert!(edited.ends_with("          value: 3072mb\n"), "{edited}");
+    assert!(edited.ends_with("          value: 3072mb\n\n# end\n"), "{edited}");
     assert_sound(&repository, ".");
 
     let cache = CACHE.replace("{memory: 256Mi}", "{memory: '${REQUEST}'}");
@@ -249,4 +248,41 @@ fn the_patches_and_variables_of_flux_take_their_fixes() {
     repository.write("clusters/prod/app.yaml", &prod);
     let (_, files) = fix(&repository, ".");
     assert_eq!([&files["base/cache.yaml"], &files["clusters/prod/app.yaml"]], [&fixed(&cache), &fixed(&prod)]);
+}
+
+#[test]
+fn a_patch_repeats_no_text_of_a_chart_that_only_stands_in() {
+    let template = CACHE.replace("[--save, \"\"]", "[--maxmemory, '0']");
+    let files = [
+        ("store/redis/Chart.yaml", "apiVersion: v2\nname: redis\nversion: 1.0.0\n"),
+        ("store/redis/templates/cache.yaml", template.as_str()),
+    ];
+    let Some(repository) = Repository::with_tools("fix::overlays::charts", &files) else { return };
+    for (version, changed, note) in [("1.1.0", 0, "its version is not at hand"), ("1.0.0", 2, "repeats the whole")] {
+        let chart = format!("helmCharts: [{{name: redis, repo: 'https://charts.example', version: {version}}}]\n");
+        repository.write("app/kustomization.yaml", &chart);
+        let (answer, files) = fix(&repository, "app --charts store");
+        assert!(files.len() == changed && answer.out.contains(note), "{}{}", answer.out, answer.err);
+    }
+    assert_sound(&repository, "app --charts store");
+}
+
+#[test]
+fn a_variable_that_is_escaped_from_flux_stays_escaped() {
+    let script = "command: [sh, -c, 'exec redis-server --requirepass $${PW} --appendonly yes']";
+    let cache = CACHE.replace("args: [--save, \"\"]", script).replace("1Gi", "'${LIMIT}'");
+    let Some(repository) = Repository::with_tools("fix::overlays::escaped", &[("app/cache.yaml", &cache)]) else {
+        return;
+    };
+    let deploy = |cluster: &str, limit: &str| {
+        let text = format!("{FLUX}  path: ./app\n  postBuild: {{substitute: {{LIMIT: {limit}}}}}\n");
+        repository.write(&format!("clusters/{cluster}/app.yaml"), &text);
+    };
+    deploy("a", "1Gi");
+    assert_eq!(fix(&repository, ".").1["app/cache.yaml"], fixed(&cache).replace("yes'", "yes --maxmemory 768mb'"));
+    repository.write("app/cache.yaml", &cache);
+    deploy("b", "2Gi");
+    let (answer, files) = fix(&repository, ".");
+    assert!(answer.out.contains("which Flux may then fill in"), "{}", answer.out);
+    assert!(files.values().all(|text| text.matches("${PW}").count() == text.matches("$${PW}").count()), "{files:?}");
 }
