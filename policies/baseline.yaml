@@ -26,6 +26,7 @@ spec:
     maxmemory-far-below-limit: audit
     maxmemory-policy-unfit: audit
     fork-headroom-thin: audit
+    burst-exceeds-headroom: audit
     autoscaler-fights-memory: audit
     replica-smaller-than-master: warn
     replica-buffer-not-sized: off

@@ -20,6 +20,7 @@ spec:
     memory-limit-below-data: {action: warn, severities: {high: deny}}
     maxmemory-policy-unfit: {action: warn, params: {purpose: store}}
     fork-headroom-thin: {action: warn, severities: {info: audit}, params: {critical: true}}
+    burst-exceeds-headroom: warn
     autoscaler-fights-memory: warn
     cpu-request-low: warn
     cpu-limit-below-one-core: warn

@@ -7,6 +7,7 @@ use clap::Args;
 use super::args::diagnostics::print_diagnostics;
 use super::args::project::ProjectArgs;
 use super::failure::Failure;
+use super::judged::model_among_others;
 use super::output::print_report;
 use crate::kubernetes::{Place, Pointer};
 use crate::manifests::{ManifestSet, ManifestWorkload, find_misplaced, locate_in_manifests};
@@ -58,7 +59,7 @@ fn read_models(workloads: Vec<ManifestWorkload>) -> Inspection {
         let spot = located.next().and_then(|(_, location)| location);
         let origins = located.filter_map(|(place, location)| Some((place, location?))).collect();
         let endpoint = Scene::new(&context, &workload.workload, workload.object(), workload.inventory()).endpoint();
-        models.push((Model { workload: *workload.into_model_to_show(), spot, origins }, endpoint));
+        models.push((Model { workload: *model_among_others(workload), spot, origins }, endpoint));
     }
     Inspection(models)
 }

@@ -14,8 +14,8 @@ use crate::kubernetes::{Place, Pointer, Snapshot};
 use crate::manifests::{ManifestWorkload, judge_workloads, locate_in_manifests};
 use crate::policy::{Policies, Target};
 use crate::report::{self, Excerpts, Report, ReportedWorkload, TextEdit};
-use crate::rules::Finding;
-use crate::workload::Workload;
+use crate::rules::{Context, Derivation, Door, Finding, Lifecycle, Scene};
+use crate::workload::{Topology, Workload};
 use crate::yaml::Location;
 
 /// A workload and what was found on it.
@@ -81,14 +81,17 @@ pub(crate) fn report_workloads(
     let mut locations = locations.into_iter();
     let mut edits = collect_edits(&found, detail).into_iter();
     let mut reported = Vec::with_capacity(found.len());
-    let (mut writes, mut rendered) = (BTreeMap::new(), BTreeSet::new());
+    let (mut writes, mut rendered, mut advisory) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
     for JudgedWorkload { workload, judged, .. } in found {
         let spot = locations.next().flatten();
         if workload.is_rendered() {
             rendered.extend(spot.clone());
         }
         let labels = workload.labels();
-        if let Some(given) = policies.of(&Target::workload(&workload.workload, workload.object())).writes {
+        let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
+        advisory
+            .extend(judged.iter().filter(|it| policy.is_advisory(&it.finding.rule)).map(|it| it.finding.fingerprint()));
+        if let Some(given) = policy.writes {
             writes.insert(workload.workload.object.clone(), given);
         }
         let mut findings = Vec::with_capacity(judged.len());
@@ -96,10 +99,32 @@ pub(crate) fn report_workloads(
             let found = with_locations(judged, &mut locations);
             findings.push(report::LocatedFinding { edits: edits.next().unwrap_or_default(), ..found });
         }
-        let workload = workload.into_model_to_show();
+        let workload = model_among_others(workload);
         reported.push(ReportedWorkload { workload, labels, spot, findings });
     }
-    Report { objects, workloads: reported, namespaces, writes, excerpts, rendered, newer, ..Report::default() }
+    Report {
+        objects,
+        workloads: reported,
+        namespaces,
+        writes,
+        excerpts,
+        rendered,
+        newer,
+        advisory,
+        ..Report::default()
+    }
+}
+
+/// Returns the model to show, in which a master is part of a replication if other workloads follow it.
+pub(super) fn model_among_others(workload: ManifestWorkload) -> Box<Workload> {
+    let context = Context::new(Door::Files, Lifecycle::Creating, Derivation::default());
+    let is_master =
+        Scene::new(&context, &workload.workload, workload.object(), workload.inventory()).is_master_of_others();
+    let mut model = workload.into_model_to_show();
+    if is_master {
+        model.topology = Topology::Replication;
+    }
+    model
 }
 
 /// Judges a server of which no object is known.

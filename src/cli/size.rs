@@ -37,7 +37,7 @@ pub(crate) struct Size {
     /// All commands a second, for the CPU request [default: the writes].
     #[arg(long, value_name = "RATE")]
     commands: Option<u32>,
-    /// The time that a snapshot takes [default: the data at 100 MB/s, at least 30].
+    /// The time that a snapshot takes [default: twice as long as maxmemory at 100 MB/s].
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(1..))]
     snapshot_seconds: Option<u32>,
     /// How the data set is written to disk [default: aof].

@@ -17,6 +17,8 @@ impl Ruleset {
     pub(crate) const CURRENT: Self = Self((0, 3));
     /// The default of the Helm chart.
     pub(crate) const CHART: Self = Self((0, 2));
+    /// The newest ruleset whose findings count for the exit code although nobody named it.
+    pub(crate) const LAST_COUNTED: Self = Self((0, 2));
 
     /// Lists the rulesets that have to be named before their rules deny or patch, oldest first.
     pub(crate) fn after_first() -> BTreeSet<Self> {

@@ -130,6 +130,7 @@ impl<'a> Difference<'a> {
     #[must_use]
     pub fn highest_new(&self, gate: Gate) -> Option<Severity> {
         let failing = self.added().filter(|finding| gate.fails(finding.severity, finding.action));
+        let failing = failing.filter(|finding| !self.new.advisory.contains(&finding.fingerprint));
         failing.map(|finding| finding.severity).max()
     }
 }

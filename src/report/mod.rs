@@ -23,6 +23,7 @@ mod rollout;
 mod rule_table;
 mod ruleset_note;
 mod saved;
+mod snapshot;
 mod text;
 mod trend;
 mod triage;
@@ -122,6 +123,8 @@ pub struct Report {
     pub(crate) rendered: BTreeSet<Location>,
     /// The stronger actions that findings would get under a newer ruleset.
     pub(crate) newer: NewerActions,
+    /// The fingerprints of the findings that fail no run, since nobody has named their rule or its ruleset.
+    pub(crate) advisory: BTreeSet<String>,
 }
 
 /// Counts of the objects that are not judged.
@@ -205,7 +208,12 @@ impl Report {
 
     /// Returns the writes that a workload's peak is counted with: the same as in its findings.
     fn writes_of(&self, reported: &ReportedWorkload) -> Writes {
-        self.writes.get(&reported.workload.object).copied().unwrap_or_default()
+        self.writes.get(&reported.workload.object).copied().unwrap_or(Writes::ASSUMED)
+    }
+
+    /// Returns true if a finding fails no run until its rule or ruleset is named.
+    pub(crate) fn is_advisory(&self, found: &LocatedFinding) -> bool {
+        !self.advisory.is_empty() && self.advisory.contains(&found.judged.finding.fingerprint())
     }
 
     /// Returns what a newer ruleset would do about a finding, if that is more than is done now.

@@ -9,10 +9,10 @@ use crate::policy::{Action, Ruleset, RulesetSource};
 use crate::rules::Finding;
 
 impl Report {
-    /// Explains the findings that pass `--fail-on deny` only because no ruleset is named: one note for each ruleset.
+    /// Explains the findings that pass only because no ruleset is named; under `--fail-on deny`, one note for each ruleset.
     pub(crate) fn explain_unnamed_ruleset(&self, gate: Gate) -> Vec<String> {
         if gate != Gate::Action(Action::Deny) {
-            return Vec::new();
+            return Vec::from_iter(self.explain_advisory(gate));
         }
         let mut passed: BTreeMap<(Ruleset, RulesetSource), Vec<&Finding>> = BTreeMap::new();
         for found in self.counted() {
@@ -25,6 +25,21 @@ impl Report {
             }
         }
         passed.iter().map(|((ruleset, source), findings)| write_note(*ruleset, *source, findings)).collect()
+    }
+
+    /// Names the rules whose findings alone would have failed the run.
+    fn explain_advisory(&self, gate: Gate) -> Option<String> {
+        let mut rules = BTreeSet::new();
+        for found in self.counted().filter(|found| gate.fails(found.judged.finding.severity, found.judged.action)) {
+            if !self.is_advisory(found) {
+                return None;
+            }
+            rules.insert(found.judged.finding.rule.as_str());
+        }
+        let rules = Vec::from_iter(rules).join(", ");
+        let ruleset = Ruleset::CURRENT;
+        (!rules.is_empty())
+            .then(|| format!("findings of {rules} fail no run until you name ruleset {ruleset} (docs/rulesets.md)"))
     }
 }
 

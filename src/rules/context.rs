@@ -77,10 +77,16 @@ impl<'a> Context<'a> {
     }
 
     /// The maxmemory of a server, derived from a limit. While the limit is unchanged, an owned value never
-    /// gets lower.
+    /// gets lower, and one that the same headroom gave stays as it is.
     #[must_use]
     pub fn maxmemory_for(&self, workload: &Workload, server: &Container, limit_bytes: u64) -> Option<u64> {
         let derived = self.derivation.maxmemory_for(workload, server, limit_bytes)?;
+        if let Some(owned) = self.owned.maxmemory(&server.name).filter(|owned| owned.limit_bytes == limit_bytes)
+            && self.derivation.headroom.is_some()
+            && self.owned.derivations.contains(&(server.name.clone(), self.derivation.name()))
+        {
+            return Some(owned.bytes); // An earlier release may have derived it by another model.
+        }
         Some(self.not_below_owned(&server.name, limit_bytes, derived))
     }
 
@@ -113,9 +119,18 @@ pub enum Lifecycle {
 
 /// The values of one workload that the mark names as owned.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct OwnedValues(Vec<OwnedValue>);
+pub struct OwnedValues {
+    values: Vec<OwnedValue>,
+    /// The containers with an owned maxmemory, each with the name of its derivation.
+    derivations: Vec<(String, String)>,
+}
 
 impl OwnedValues {
+    /// Records the derivation that gave a container its maxmemory, as the mark names it.
+    pub(crate) fn derived_by(&mut self, container: &str, name: &str) {
+        self.derivations.push((container.to_owned(), name.to_owned()));
+    }
+
     /// Whether Plimsoll owns the value at this path of a container.
     #[must_use]
     pub fn contains(&self, container: &str, path: &str) -> bool {
@@ -129,7 +144,7 @@ impl OwnedValues {
     }
 
     fn find(&self, container: &str, path: &str) -> Option<&OwnedValue> {
-        self.0.iter().find(|value| value.container == container && value.path == path)
+        self.values.iter().find(|value| value.container == container && value.path == path)
     }
 
     /// The owned maxmemory of a container.
@@ -141,7 +156,7 @@ impl OwnedValues {
 
 impl FromIterator<OwnedValue> for OwnedValues {
     fn from_iter<Values: IntoIterator<Item = OwnedValue>>(values: Values) -> Self {
-        Self(values.into_iter().collect())
+        Self { values: values.into_iter().collect(), derivations: Vec::new() }
     }
 }
 

@@ -42,6 +42,7 @@ mod testing;
 #[cfg(test)]
 mod tests;
 mod topology;
+mod weak_points;
 mod withheld;
 
 pub(crate) use self::chart_fix::{Advice, ChartFix};

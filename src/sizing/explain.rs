@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::load::{Load, PersistenceKind, TopologyKind, name_of};
 use super::sizes::{SENTINEL_CPU, SENTINEL_MEMORY, Sizes, copies_on_disk, quantity, sentinel_resources};
 use crate::rules::Ratio;
+use crate::rules::maxmemory::headroom::BorneRate;
 use crate::rules::maxmemory::size::rounded_up;
 
 /// A master above this forks and syncs slowly.
@@ -27,14 +28,14 @@ pub(crate) fn to_text(sizes: &Sizes) -> String {
 }
 
 pub(crate) fn to_json(sizes: &Sizes) -> Value {
-    let load = &sizes.load;
+    let (load, [replica_buffer, subscriber_buffer]) = (&sizes.load, sizes.buffers());
     json!({
         "version": 1,
         "load": {
             "dataBytes": load.data_bytes,
             "growthPercent": load.growth_percent,
             "writesPerSecond": load.writes.per_second,
-            "snapshotSeconds": load.writes.snapshot_seconds,
+            "snapshotSeconds": sizes.snapshot_seconds,
             "commandsPerSecond": load.commands_per_second,
             "persistence": load.persistence,
             "topology": load.topology,
@@ -45,7 +46,8 @@ pub(crate) fn to_json(sizes: &Sizes) -> Value {
             "maxmemoryBytes": sizes.maxmemory,
             "overheadBytes": sizes.beside.overhead,
             "forkBytes": sizes.beside.fork,
-            "replicaBufferBytes": sizes.beside.replica_buffer,
+            "replicaBufferBytes": replica_buffer,
+            "subscriberBufferBytes": subscriber_buffer,
             "peakBytes": sizes.peak,
         },
         "pods": load.pods(),
@@ -56,6 +58,7 @@ pub(crate) fn to_json(sizes: &Sizes) -> Value {
         "sentinelResources": (load.topology == TopologyKind::Sentinel).then(sentinel_resources),
         "claim": sizes.claim.map(quantity),
         "claimBytes": sizes.claim,
+        "snapshotWritesPerSecond": sizes.borne_rate.map(BorneRate::stated),
         "loadSeconds": sizes.load_seconds,
         "terminationGracePeriodSeconds": sizes.grace_seconds,
         "profile": load.profile(),
@@ -89,12 +92,13 @@ fn list_terms(sizes: &Sizes) -> Vec<(&'static str, u64, String)> {
         ("+ overhead", beside.overhead, "10% for the allocator, 12Mi for the server".to_owned()),
     ];
     if beside.fork > 0 {
-        let all = if beside.fork == sizes.maxmemory { ", up to maxmemory" } else { "" };
-        let reason = format!("{} writes/s x {} s x 6Ki{all}", load.writes.per_second, load.writes.snapshot_seconds);
-        terms.push(("+ snapshot", beside.fork, reason));
+        let (rate, seconds) = (load.writes.per_second, sizes.snapshot_seconds);
+        terms.push(("+ snapshot", beside.fork, format!("copied by {rate} writes/s in {seconds} s; at least 36Mi")));
     }
-    if beside.replica_buffer > 0 {
-        terms.push(("+ slow replica", beside.replica_buffer, "its output buffer at the default hard limit".to_owned()));
+    for (name, bytes) in ["+ slow replica", "+ slow subscriber"].into_iter().zip(sizes.buffers()) {
+        if bytes > 0 {
+            terms.push((name, bytes, "its output buffer at the default hard limit".to_owned()));
+        }
     }
     terms.push(("= peak", sizes.peak, String::new()));
     terms
@@ -139,6 +143,11 @@ fn list_settings(sizes: &Sizes) -> Vec<(&'static str, String, String)> {
 pub(super) fn list_notes(sizes: &Sizes) -> Vec<String> {
     let load = &sizes.load;
     let mut notes = load.notes.clone();
+    notes.extend(sizes.borne_rate.map(|borne| format!("At these sizes a snapshot bears {borne} on each server.")));
+    notes.push(
+        "Fragmentation is not counted: where the sizes of values change, keep maxmemory below 60% of the limit."
+            .to_owned(),
+    );
     if sizes.maxmemory > LARGE_SHARD {
         notes.push(format!(
             "A full server takes about {} s to load or sync; more shards shorten that.",

@@ -1,7 +1,8 @@
 //! The load of a running server, from its `INFO`.
 
 use super::load::{Given, PersistenceKind, TopologyKind};
-use crate::rules::maxmemory::headroom::floor_of_use;
+use crate::rules::maxmemory::disk::Speed;
+use crate::rules::maxmemory::headroom::{floor_of_use, measure_write_rate};
 use crate::rules::maxmemory::size::rounded_up;
 use crate::workload::{Answers, Fields};
 
@@ -52,13 +53,13 @@ pub(crate) fn read_server(answers: &Answers, shards: Option<u16>) -> Result<Give
     Ok(Given {
         data_bytes: Some(data.saturating_mul(masters.into())),
         growth_percent: None,
-        writes_per_second: write_rate(info).map(over_all),
+        writes_per_second: measure_write_rate(info).map(over_all),
         commands_per_second: command_rate(info).map(over_all),
         // A snapshot that was faster than the estimate says little about the next disk.
         snapshot_seconds: info
             .number("rdb_last_bgsave_time_sec")
             .and_then(|seconds| u32::try_from(seconds).ok())
-            .filter(|seconds| *seconds > 30),
+            .filter(|seconds| u64::from(*seconds) > Speed::FULL.seconds_for(data).saturating_mul(2)),
         persistence: Some(read_persistence(answers)),
         topology: Some(topology),
         shards: (topology == TopologyKind::Cluster).then_some(masters.max(3)),
@@ -66,14 +67,6 @@ pub(crate) fn read_server(answers: &Answers, shards: Option<u16>) -> Result<Give
         policy: info.text("maxmemory_policy").filter(|name| is_policy_name(name)).map(str::to_owned),
         notes,
     })
-}
-
-/// Returns the changes a second since the last snapshot, or since the start.
-fn write_rate(info: &Fields) -> Option<u64> {
-    let since_save = info.number("server_time_usec").zip(info.number("rdb_last_save_time"));
-    let seconds =
-        since_save.map(|(now, saved)| (now / 1_000_000).saturating_sub(saved)).or(info.number("uptime_in_seconds"))?;
-    Some(info.number("rdb_changes_since_last_save")?.div_ceil(seconds.max(1)))
 }
 
 /// Returns the commands a second now or on average, whichever is more.

@@ -5,7 +5,6 @@ use serde::Serialize;
 
 use crate::kubernetes::Quantity;
 use crate::rules::Writes;
-use crate::rules::maxmemory::disk;
 
 const MIB: u64 = 1 << 20;
 const LARGEST_DATA_SET: u64 = 64 << 40;
@@ -126,20 +125,9 @@ impl Load {
         let topology = given.topology.unwrap_or(TopologyKind::Standalone);
         let (shards, replicas) = count_servers(&given, topology)?;
         let persistence = given.persistence.unwrap_or(PersistenceKind::Aof);
-        let usual = Writes::default();
-        let save_seconds = u32::try_from(disk::seconds_for(data_bytes / u64::from(shards))).unwrap_or(u32::MAX);
-        let per_second = given.writes_per_second.map_or(usual.per_second, |all| all.div_ceil(shards.into()));
+        let per_second = given.writes_per_second.map_or(Writes::ASSUMED.per_second, |all| all.div_ceil(shards.into()));
         let commands = given.commands_per_second.map_or(0, |all| all.div_ceil(shards.into()));
-        let snapshot_seconds = given.snapshot_seconds.unwrap_or(save_seconds.max(usual.snapshot_seconds));
-        let mut writes = Writes { per_second, snapshot_seconds };
-        let mut notes = given.notes;
-        if writes.count() < usual.count() {
-            writes = usual;
-            notes.push(format!(
-                "A snapshot is counted with at least {} writes/s for {} s, as the rules count it.",
-                usual.per_second, usual.snapshot_seconds
-            ));
-        }
+        let writes = Writes { per_second, snapshot_seconds: given.snapshot_seconds.unwrap_or(0) };
         let usual_policy = if persistence == PersistenceKind::None { "allkeys-lru" } else { "noeviction" };
         Ok(Self {
             data_bytes,
@@ -151,7 +139,7 @@ impl Load {
             shards,
             replicas,
             policy: given.policy.unwrap_or_else(|| usual_policy.to_owned()),
-            notes,
+            notes: given.notes,
         })
     }
 

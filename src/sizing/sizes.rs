@@ -2,7 +2,9 @@
 
 use super::load::{Load, PersistenceKind, TopologyKind};
 use crate::kubernetes::Quantity;
-use crate::rules::maxmemory::{disk, size};
+use crate::rules::maxmemory::disk::{self, Speed};
+use crate::rules::maxmemory::headroom::BorneRate;
+use crate::rules::maxmemory::size;
 use crate::rules::{Demand, Peak, Ratio};
 
 const MIB: u64 = 1 << 20;
@@ -21,6 +23,10 @@ pub(crate) struct Sizes {
     pub(super) maxmemory: u64,
     pub(super) beside: Peak,
     pub(super) peak: u64,
+    /// The length of a snapshot in the sum.
+    pub(super) snapshot_seconds: u64,
+    /// `None` where nothing forks.
+    pub(super) borne_rate: Option<BorneRate>,
     /// The memory request and limit.
     pub(super) limit: u64,
     pub(super) claim: Option<u64>,
@@ -37,15 +43,18 @@ impl Sizes {
         let persists = load.persistence != PersistenceKind::None;
         let demand = match load.topology {
             TopologyKind::Standalone => Demand::standalone(persists.then_some(load.writes)),
-            _ => Demand::replicated(load.writes, None),
+            _ => Demand::replicated(load.writes),
         };
+        let demand = demand.with_reserve();
         let (beside, limit) = (demand.parts(maxmemory), round_up(demand.limit_for(maxmemory, Ratio::GUIDE)));
-        let load_seconds = disk::seconds_for(maxmemory);
+        let load_seconds = Speed::FULL.seconds_for(maxmemory);
         let saves_at_stop = matches!(load.persistence, PersistenceKind::Rdb | PersistenceKind::Both);
         Self {
             maxmemory,
             beside,
             peak: demand.peak(maxmemory),
+            snapshot_seconds: demand.snapshot_seconds(maxmemory),
+            borne_rate: demand.borne_rate(maxmemory, limit),
             limit,
             claim: persists
                 .then(|| (copies_on_disk(load.persistence) * maxmemory).max(2 * limit).next_multiple_of(GIB)),
@@ -59,6 +68,12 @@ impl Sizes {
             grace_seconds: disk::grace_seconds_for(if saves_at_stop { load_seconds } else { 0 }),
             load,
         }
+    }
+
+    /// Returns the output buffers in the sum: that of a replica, and that of a subscriber.
+    pub(super) fn buffers(&self) -> [u64; 2] {
+        let bytes = self.beside.replica_buffer;
+        if self.load.topology == TopologyKind::Standalone { [0, bytes] } else { [bytes, 0] }
     }
 
     /// Returns maxmemory as redis.conf takes it.

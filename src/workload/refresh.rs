@@ -56,6 +56,9 @@ impl Workload {
             }
             memory.keep_defaults(std::mem::take(&mut container.memory));
             container.memory = memory;
+            if let Some(config) = &mut container.config {
+                config.cpu_limit = resources::read_cpu_limit(value);
+            }
             container.probes = probes::read_probes(value, &container.at, std::mem::take(&mut container.probes));
         }
         add_mesh_timeouts(&mut self.containers, after);

@@ -213,6 +213,12 @@ pub(crate) fn read_memory(container: &Value, at: &Pointer) -> Memory {
     memory
 }
 
+/// Returns a container's CPU limit in thousandths of a core. A limit of 0 is none.
+pub(crate) fn read_cpu_limit(container: &Value) -> Option<u64> {
+    let limit = Quantity::parse(&plain(json::at(container, "/resources/limits/cpu")?)).ok()?;
+    limit.times(1000).bytes().filter(|millicores| *millicores > 0)
+}
+
 /// The memory of a whole Pod, given the template of Pods in an object.
 pub(crate) fn read_pod_memory(object: &Value, template: &Pointer) -> PodMemory {
     let at = template.join("spec");

@@ -68,7 +68,8 @@ impl ThresholdArgs {
             return NOTHING;
         }
         let gate = self.gate();
-        let failing = report.counted().map(|found| (found.judged.finding.severity, found.judged.action));
+        let failing = report.counted().filter(|found| !report.is_advisory(found));
+        let failing = failing.map(|found| (found.judged.finding.severity, found.judged.action));
         let failing = failing.filter(|(severity, action)| gate.fails(*severity, *action));
         let clean = if is_whole { 0 } else { INCOMPLETE };
         exit_code(failing.map(|(severity, _)| severity).max(), clean)

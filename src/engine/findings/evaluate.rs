@@ -24,7 +24,8 @@ pub(crate) enum Scope {
 
 /// Lists what is wrong with a workload, most severe first.
 pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> Vec<Assessment<'p>> {
-    let (workload, door) = (scene.workload(), scene.context().door);
+    let followed = scene.model_with_followers();
+    let (workload, door) = (followed.as_ref().unwrap_or(scene.workload()), scene.context().door);
     let mut found = mark_assumed(policy, workload, |workload| {
         let scene = scene.with_model(workload).with_writes(policy.writes);
         let mut findings = Vec::new();

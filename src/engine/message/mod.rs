@@ -5,6 +5,7 @@ pub(super) mod quotes;
 
 use crate::kubernetes::{ObjectRef, printable};
 use crate::operators::operator_of;
+use crate::rules::maxmemory::derivation::SNAPSHOT_BEARS;
 use crate::rules::{ADOPT, Finding, Fix, UNKNOWN_FACT, Withheld};
 use crate::workload::{FactName, Needs};
 
@@ -125,7 +126,7 @@ pub(crate) fn fixed_warning(finding: &Finding, gitops: Option<&str>) -> String {
 pub(crate) fn fit(warnings: Vec<String>) -> Vec<String> {
     let mut fitting: Vec<String> = Vec::new();
     let mut sum = 0;
-    for warning in warnings {
+    for warning in warnings.into_iter().flat_map(split_off_rate) {
         let warning = truncate_text(&printable(&warning));
         if sum + warning.len() > WARNINGS_LENGTH {
             break;
@@ -136,6 +137,18 @@ pub(crate) fn fit(warnings: Vec<String>) -> Vec<String> {
         }
     }
     fitting
+}
+
+/// Moves the write rate of a fix into a warning of its own, where it would push the end of the text out.
+fn split_off_rate(warning: String) -> Vec<String> {
+    if warning.len() > WARNING_LENGTH
+        && let Some((before, rest)) = warning.split_once(&format!("; {SNAPSHOT_BEARS}"))
+        && let Some((rate, after)) = rest.split_once(')')
+        && let Some((rule, _)) = before.split_once(':')
+    {
+        return vec![format!("{before}){after}"), format!("{rule}: with that maxmemory {SNAPSHOT_BEARS}{rate}")];
+    }
+    vec![warning]
 }
 
 /// At most 256 bytes, which is at most as many characters.

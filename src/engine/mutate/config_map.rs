@@ -143,7 +143,10 @@ fn maxmemory_line(
     if before.is_none() && !lines.is_empty() {
         return None;
     }
-    let owned: OwnedValues = before.iter().map(|line| line.owned_by(&server.name)).collect();
+    let mut owned: OwnedValues = before.iter().map(|line| line.owned_by(&server.name)).collect();
+    if let Some(derived) = before.and_then(|line| line.derived.as_ref()) {
+        owned.derived_by(&server.name, &derived.by);
+    }
     let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation).owned(owned);
     let line = match (before, derive_line(&context, &workload, server, key)) {
         (Some(before), Some(derived)) if earlier.are_kept && !is_lower(&derived, before) => before.clone(),

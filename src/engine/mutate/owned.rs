@@ -82,6 +82,9 @@ fn lower_maxmemory(policy: &Policy, workload: &Workload, server: &Container, ent
     if !policy.derivation.override_ && entry.limit_bytes().is_some_and(|before| before <= limit) {
         return None;
     }
+    if entry.limit_bytes() == Some(limit) && entry.derive == Some(policy.derivation.name()) {
+        return None; // An earlier release may have derived it by another model.
+    }
     let allowed = policy.derivation.maxmemory_for(workload, server, limit)?;
     (allowed < entry.maxmemory_bytes()?).then(|| size::directive(allowed))
 }

@@ -7,6 +7,7 @@ use crate::patch::container_path;
 use crate::patch::delivery::delivered::Delivered;
 use crate::patch::delivery::directive::Directive;
 use crate::patch::delivery::path::Via;
+use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{OwnedValue, OwnedValues};
 
 /// The entries of an object's mark that it still holds.
@@ -34,9 +35,14 @@ pub(super) fn split_mark(object: &Value) -> (Mark, Mark) {
 
 /// Lists the present values and the waiting directives.
 pub(crate) fn list_values(present: &Mark, waiting: &Mark) -> OwnedValues {
+    let entries = present.entries.iter().filter(|(key, _)| key.path == MAXMEMORY);
     let present = present.entries.iter().map(|(key, entry)| entry.owned_value(key));
     let waiting = waiting.entries.iter().map(|(key, entry)| OwnedValue { is_waiting: true, ..entry.owned_value(key) });
-    present.chain(waiting).collect()
+    let mut values: OwnedValues = present.chain(waiting).collect();
+    for (key, entry) in entries {
+        values.derived_by(&key.container, entry.derive.as_deref().unwrap_or_default());
+    }
+    values
 }
 
 /// Whether an object holds what an entry of this mark has set.

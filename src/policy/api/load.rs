@@ -154,6 +154,11 @@ impl Policy {
         is_capped.then_some(Ruleset(full.info.since))
     }
 
+    /// Returns true if a rule must not change an exit code: it is too new, and the user has not asked for it.
+    pub(crate) fn is_advisory(&self, rule: &str) -> bool {
+        self.uncapped.get(rule).is_some_and(|full| Ruleset(full.info.since) > Ruleset::LAST_COUNTED)
+    }
+
     /// Returns this policy with the full actions of the rules up to a ruleset.
     pub(crate) fn with_ruleset(&self, ruleset: Ruleset) -> Self {
         let mut raised = self.clone();
@@ -267,7 +272,7 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
     check_namespaces(&spec.exceptions.namespaces, "name each: there is no pattern", &homes, diagnostics);
     check_images(&spec.images, &at.key("images"), diagnostics);
     check_users(&spec.exempt_users, &at.key("exemptUsers"), diagnostics);
-    let writes = build_writes(&spec.maxmemory, base.writes.unwrap_or_default());
+    let writes = build_writes(&spec.maxmemory, base.writes.unwrap_or(Writes::ASSUMED));
     let derivation = build_derivation(&spec.maxmemory, base.derivation, writes);
     let mut policy = Policy {
         name: ObjectRef::of(object).name,
@@ -288,7 +293,7 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
         exceptions: spec.exceptions,
         exempt_users: spec.exempt_users,
     };
-    if spec.maxmemory.derive == Some(Derive::Resilient) {
+    if matches!(spec.maxmemory.derive, Some(Derive::Resilient | Derive::Headroom)) {
         for setting in policy.rules.values_mut().filter(|setting| setting.sizes_buffer()) {
             setting.response = Response { action: Action::Mutate, otherwise: Action::Warn };
         }

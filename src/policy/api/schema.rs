@@ -115,7 +115,7 @@ pub(crate) struct RawMaxmemory {
     pub(crate) ratio: Option<Ratio>,
     /// Writes a second to expect while a snapshot runs, 200 where unset: what `headroom` leaves room for.
     pub(crate) writes_per_second: Option<u32>,
-    /// Seconds that a snapshot takes, 30 where unset: what `headroom` leaves room for.
+    /// Seconds that a snapshot takes. Where unset, maxmemory at 100 MB/s, and slower under a CPU limit below one core.
     pub(crate) snapshot_seconds: Option<u32>,
     /// Whether a maxmemory of the user's above the ratio is lowered to it.
     #[serde(rename = "override")]

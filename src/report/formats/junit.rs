@@ -47,7 +47,8 @@ type Xml<'a> = Writer<&'a mut dyn Write>;
 
 pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Forecast, gate: Gate) -> io::Result<()> {
     let suites = build_suites(report);
-    let outcomes: Vec<Outcome> = report.findings.iter().map(|finding| classify_finding(finding, gate)).collect();
+    let outcomes: Vec<Outcome> =
+        report.findings.iter().map(|finding| classify_finding(report, finding, gate)).collect();
     let mut xml = Writer::new_with_indent(out, b' ', 2);
     xml.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
     let (of_redis, others) = report.split_unread();
@@ -65,7 +66,7 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Foreca
         write_unread(xml, "could not be read", &report.unread, of_redis.len())?;
         write_unread(xml, "not judged", &report.not_judged, 0)?;
         for suite in &suites {
-            write_suite(xml, suite, forecast, gate)?;
+            write_suite(xml, report, suite, forecast, gate)?;
         }
         Ok(())
     })?;
@@ -98,10 +99,10 @@ fn build_suites(report: &SavedReport) -> Vec<Suite<'_>> {
     suites
 }
 
-fn classify_finding(finding: &SavedFinding, gate: Gate) -> Outcome {
+fn classify_finding(report: &SavedReport, finding: &SavedFinding, gate: Gate) -> Outcome {
     if !finding.counts() || finding.is_unknown() {
         Outcome::Skipped
-    } else if gate.fails(finding.severity, finding.action) {
+    } else if gate.fails(finding.severity, finding.action) && !report.advisory.contains(&finding.fingerprint) {
         Outcome::Failed
     } else {
         Outcome::Passed
@@ -112,8 +113,8 @@ fn count_outcomes(outcomes: &[Outcome], wanted: Outcome) -> String {
     outcomes.iter().filter(|outcome| **outcome == wanted).count().to_string()
 }
 
-fn write_suite(xml: &mut Xml, suite: &Suite, forecast: &Forecast, gate: Gate) -> io::Result<()> {
-    let outcomes: Vec<Outcome> = suite.findings.iter().map(|finding| classify_finding(finding, gate)).collect();
+fn write_suite(xml: &mut Xml, report: &SavedReport, suite: &Suite, forecast: &Forecast, gate: Gate) -> io::Result<()> {
+    let outcomes: Vec<Outcome> = suite.findings.iter().map(|finding| classify_finding(report, finding, gate)).collect();
     let name = sanitize_text(&suite.name);
     let element = xml.create_element("testsuite").with_attribute(("name", name.as_str()));
     let element = element.with_attribute(("tests", outcomes.len().max(1).to_string().as_str()));

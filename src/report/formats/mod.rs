@@ -173,6 +173,7 @@ impl Difference<'_> {
             unread: unread.clone(),
             unread_redis: self.new.unread_redis,
             not_judged: not_judged.clone(),
+            advisory: self.new.advisory.clone(),
             ..added
         }
     }

@@ -13,6 +13,7 @@ use serde_json::{Map, Value, json};
 use crate::policy::{Policies, Target};
 use crate::report::format::ToJson;
 use crate::report::rule_table::RuleTable;
+use crate::report::snapshot::SnapshotView;
 use crate::report::{Inspection, Model};
 use crate::rules::{Endpoint, RuleInfo};
 use crate::workload::WorkloadView;
@@ -40,24 +41,27 @@ struct ModelView<'a> {
     workload: WorkloadView<'a>,
     /// Where clients connect; null without a Service, and for servers that clients must not use directly.
     endpoint: Option<&'a Endpoint>,
+    /// One for each server that is known to fork, and has a memory limit.
+    snapshots: Vec<SnapshotView<'a>>,
+}
+
+impl<'a> ModelView<'a> {
+    fn new(Model { workload, .. }: &'a Model, endpoint: Option<&'a Endpoint>) -> Self {
+        let snapshots = workload.servers().filter_map(|server| SnapshotView::of(workload, server)).collect();
+        Self { workload: workload.view(), endpoint, snapshots }
+    }
 }
 
 /// What `inspect -o json` prints: `docs/schemas/inspect.schema.json`.
 impl ToJson for [Model] {
     fn to_json(&self) -> Value {
-        json!(Models {
-            version: VERSION,
-            workloads: self.iter().map(|model| ModelView { workload: model.workload.view(), endpoint: None }).collect()
-        })
+        json!(Models { version: VERSION, workloads: self.iter().map(|model| ModelView::new(model, None)).collect() })
     }
 }
 
 impl ToJson for Inspection {
     fn to_json(&self) -> Value {
-        let views = self
-            .0
-            .iter()
-            .map(|(model, endpoint)| ModelView { workload: model.workload.view(), endpoint: endpoint.as_ref() });
+        let views = self.0.iter().map(|(model, endpoint)| ModelView::new(model, endpoint.as_ref()));
         json!(Models { version: VERSION, workloads: views.collect() })
     }
 }

@@ -45,7 +45,7 @@ pub struct SavedPeak {
     pub overhead_bytes: u64,
     /// What a fork copies at most while a snapshot runs, under the writes below.
     pub fork_bytes: u64,
-    /// The output buffer of a replica that falls behind, at most.
+    /// The output buffer of a replica that falls behind, or that of a subscriber as far as it exceeds fork and replica.
     pub replica_buffer_bytes: u64,
     /// The writes a second that are counted with.
     pub writes_per_second: u32,
@@ -153,13 +153,14 @@ impl Headroom {
 
 impl SavedPeak {
     fn new(workload: &Workload, server: &Container, maxmemory: u64, writes: Writes) -> Self {
-        let peak = Demand::of(workload, server, writes).parts(maxmemory);
+        let demand = Demand::of(workload, server, writes);
+        let peak = demand.parts(maxmemory);
         Self {
             overhead_bytes: peak.overhead,
             fork_bytes: peak.fork,
             replica_buffer_bytes: peak.replica_buffer,
             writes_per_second: writes.per_second,
-            snapshot_seconds: writes.snapshot_seconds,
+            snapshot_seconds: u32::try_from(demand.snapshot_seconds(maxmemory)).unwrap_or(u32::MAX),
         }
     }
 }

@@ -7,11 +7,12 @@ mod gap;
 mod memory;
 mod read;
 mod rollout;
+mod snapshot;
 mod undated;
 mod unread;
 mod workload;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -24,12 +25,14 @@ pub use self::memory::{Headroom, SavedOrigin, SavedPeak, SavedServer};
 pub use self::read::ReadError;
 pub use self::rollout::SavedRollout;
 pub(crate) use self::rollout::{SavedAdoptable, SavedExclusion, SavedNamespace};
+pub(crate) use self::snapshot::SavedSnapshot;
 pub(crate) use self::undated::format_time;
 pub use self::unread::SavedUnread;
 pub(crate) use self::unread::{UNREAD_REDIS, describe_unread_redis};
 pub use self::workload::SavedWorkload;
 
 use self::gap::{SavedGap, list_gaps};
+use self::snapshot::list_snapshots;
 use super::{Repair, Report};
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
@@ -87,6 +90,12 @@ pub struct SavedReport {
     /// How far findings are from the allowed values; `None` in the files of earlier releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) gaps: Option<Vec<SavedGap>>,
+    /// The write rates that snapshots bear, in the order of the workloads.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) snapshots: Vec<SavedSnapshot>,
+    /// The fingerprints of the findings that fail no run, since nobody has named their rule or its ruleset.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) advisory: BTreeSet<String>,
 }
 
 /// Counts. Suppressed findings are counted as such and nowhere else; unknown facts count as the `info` that they are, too.
@@ -158,16 +167,15 @@ impl SavedReport {
         }
         findings.extend(report.exceptions.iter().map(|found| SavedFinding::new(found, None)));
         number_repairs(&mut findings, &report.repairs);
+        let workloads: Vec<SavedWorkload> =
+            report.workloads.iter().map(|reported| SavedWorkload::new(reported, report.writes_of(reported))).collect();
         Self {
             version: VERSION,
             time: Timestamp::from_second(time.as_second()).unwrap_or(time),
             findings,
             summary: SavedSummary::count(report),
-            workloads: report
-                .workloads
-                .iter()
-                .map(|reported| SavedWorkload::new(reported, report.writes_of(reported)))
-                .collect(),
+            snapshots: list_snapshots(report, &workloads),
+            workloads,
             unread: report.unreadable.iter().map(SavedUnread::new).collect(),
             unread_redis: report.unread_redis,
             not_judged: report.not_judged.iter().map(SavedUnread::new).collect(),
@@ -181,6 +189,7 @@ impl SavedReport {
             lowered_requests: report.lowered.iter().cloned().collect(),
             excluded_namespaces: report.excluded.iter().map(|(name, why)| SavedExclusion::new(name, why)).collect(),
             gaps: Some(list_gaps(report)),
+            advisory: report.advisory.clone(),
         }
     }
 
@@ -216,6 +225,8 @@ impl SavedReport {
             lowered_requests: Vec::new(),
             excluded_namespaces: Vec::new(),
             gaps: None,
+            snapshots: Vec::new(),
+            advisory: BTreeSet::new(),
         }
     }
 

@@ -42,7 +42,7 @@ impl ReportedWorkload {
         self.workload
             .servers()
             .filter(|_| is_running)
-            .map(|server| SavedServer::new(&self.workload, server, Writes::default()).headroom())
+            .map(|server| SavedServer::new(&self.workload, server, Writes::ASSUMED).headroom())
             .min()
     }
 }

@@ -31,6 +31,7 @@ pub(crate) use self::short::ShortText;
 use crate::kubernetes::{Place, Quantity, printable};
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page, fill};
+use crate::report::snapshot::SnapshotView;
 use crate::report::{Inspection, Model};
 use crate::rules::Endpoint;
 use crate::workload::{
@@ -155,6 +156,9 @@ impl Page<'_> {
         }
         if let Some(config) = container.config.as_ref().filter(|_| container.role == Role::Server) {
             self.config(model, config, container.storage.as_ref())?;
+            if let Some(snapshot) = SnapshotView::of(&model.workload, container) {
+                self.line(2, "snapshot", &snapshot.to_string())?;
+            }
             if model.workload.component().is_none() {
                 self.line(2, "delivery", &describe_delivery(container))?;
             }

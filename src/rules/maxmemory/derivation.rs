@@ -27,6 +27,8 @@ impl Default for Derivation {
 }
 
 const MIB: u64 = 1 << 20;
+/// The words before the write rate in [`Derivation::sum`].
+pub(crate) const SNAPSHOT_BEARS: &str = "a snapshot bears";
 const RESILIENT: &str = "resilient";
 
 impl Derivation {
@@ -100,24 +102,33 @@ impl Derivation {
         match self.headroom {
             None if self.is_resilient() => format!("{RESILIENT}:{}", self.ratio),
             None => format!("ratio:{}", self.ratio),
-            Some(writes) => format!("headroom:{}:{}:{}", self.ratio, writes.per_second, writes.snapshot_seconds),
+            Some(writes) => format!("headroom:{}:{}:{}", self.ratio, writes.per_second, writes.seconds_in_mark()),
         }
     }
 
     /// How a message says where a maxmemory comes from; `limit` as it is written.
     #[must_use]
     pub fn sum(&self, workload: &Workload, server: &Container, maxmemory: u64, limit: &str) -> String {
-        if self.is_resilient() {
-            let bytes = server.memory.limit_bytes().unwrap_or_default();
-            return match [Forks::Maybe, Forks::Never].map(|forks| maxmemory <= forks.maxmemory(bytes)) {
-                [true, _] => format!("leaves room for a fork and buffers in the limit {limit}"),
-                [false, true] => format!("leaves room for buffers, but no fork, in the limit {limit}"),
-                [false, false] => "it had as much before".to_owned(),
-            };
+        let demand = Demand::of(workload, server, self.headroom.unwrap_or(Writes::ASSUMED));
+        let (peak, limit_bytes) = (demand.peak(maxmemory), server.memory.limit_bytes().unwrap_or(u64::MAX));
+        let origin = match self.headroom {
+            None if self.is_resilient() => {
+                match [Forks::Maybe, Forks::Never].map(|forks| maxmemory <= forks.maxmemory(limit_bytes)) {
+                    [true, _] => format!("leaves room for a fork and buffers in the limit {limit}"),
+                    [false, true] => format!("leaves room for buffers, but no fork, in the limit {limit}"),
+                    [false, false] => "it had as much before".to_owned(),
+                }
+            }
+            None => format!("{} of the limit {limit}", self.ratio),
+            Some(_) if peak > limit_bytes => {
+                format!("alone it leaves a peak of {}, above the limit {limit}", size::rounded_up(peak))
+            }
+            Some(_) => format!("a peak of {} within the limit {limit}", size::rounded_up(peak)),
+        };
+        match demand.borne_rate(maxmemory, limit_bytes) {
+            Some(borne) => format!("{origin}; {SNAPSHOT_BEARS} {borne}"),
+            None => origin,
         }
-        let Some(writes) = self.headroom else { return format!("{} of the limit {limit}", self.ratio) };
-        let peak = size::quantity(Demand::of(workload, server, writes).peak(maxmemory).div_ceil(MIB) * MIB);
-        format!("with fork and replica buffers a peak of {peak} within the limit {limit}, at most {} of it", self.ratio)
     }
 }
 

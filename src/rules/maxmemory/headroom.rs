@@ -1,28 +1,34 @@
-//! The one model of a server's memory, for the rules, `plimsoll size` and the HTML page.
+//! The one model of a server's memory, for the rules, `plimsoll size`, `inspect` and the HTML page.
 //!
-//! Measured with redis-server 7.0.15: a full server takes 1.06 to 1.08 x maxmemory and 12 MB when empty; a fork copies at
-//! most 6 KiB a write, and at most the data set; a replica's output buffer is outside maxmemory, up to its own hard limit.
-//! What is not covered: values whose sizes change (up to 2.07 without a fork), and a replica that never gets online.
+//! It is fitted to runs of Redis 7.0, 8.8 and Valkey 9.1 in memory cgroups (`tests/data/survival.tsv`). The peak is a sum of
+//! upper bounds, and sizes are chosen by it. The write rate that a snapshot bears is a best estimate, good to a factor of two.
+//! Neither covers fragmentation after the sizes of values change, or a replica that never gets online.
 
+use std::fmt;
+
+use super::buffers::Buffers;
+use super::disk::Speed;
 use super::ratio::Ratio;
-use crate::workload::{Container, Persistence, Topology, Workload};
+use crate::workload::{Container, Fields, Persistence, Topology, Workload};
 
 const MIB: u64 = 1 << 20;
 /// An empty server.
 const EMPTY: u64 = 12 * MIB;
-/// What one write costs while a fork lives: one or two pages of 4 KiB.
-const PER_WRITE: u64 = 6 * 1024;
-/// redis-server's own hard limit for the output buffer of a replica.
-const REPLICA_BUFFER: u64 = 256 * MIB;
+/// The cost of the first writes while a fork lives. Later ones hit more and more pages that are copied already.
+const PER_WRITE: u128 = 10 * 1024;
+/// The least that a fork is counted with: a burst of 6,000 writes of 6 KiB, which even an idle server may meet.
+const LEAST_FORK: u64 = 6000 * 6 * 1024;
 /// The share of a limit that bears even a fork in which everything is written anew.
 const SAFE_PERCENT: u64 = 45;
+/// The highest write rate that is stated: at 50,000 a second a full sync killed a server that had room for a whole copy.
+const HIGHEST_STATED_RATE: u64 = 40_000;
 
 /// How much is written while a snapshot runs, as a policy expects it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Writes {
     /// Writes a second.
     pub per_second: u32,
-    /// Seconds that a snapshot takes.
+    /// Seconds that a snapshot takes; 0 to estimate them from maxmemory and the CPU limit.
     pub snapshot_seconds: u32,
 }
 
@@ -33,19 +39,25 @@ impl Default for Writes {
 }
 
 impl Writes {
-    /// Returns the writes during one snapshot.
-    pub(crate) fn count(self) -> u64 {
-        u64::from(self.per_second) * u64::from(self.snapshot_seconds)
+    /// The writes where nobody says anything of them.
+    pub(crate) const ASSUMED: Self = Self { per_second: 200, snapshot_seconds: 0 };
+
+    /// Returns the seconds that a mark names. Stored marks have the default for a length that was not given.
+    pub(crate) fn seconds_in_mark(self) -> u32 {
+        if self.snapshot_seconds == 0 { Self::default().snapshot_seconds } else { self.snapshot_seconds }
     }
 }
 
 /// What a server needs beside its data set, in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Demand {
-    /// The most that a fork copies; 0 where nothing forks.
-    fork: u64,
-    /// The hard limit of a replica's output buffer; 0 where no replica is fed.
-    replica_buffer: u64,
+    /// `None` where nothing forks.
+    snapshots: Option<Writes>,
+    speed: Speed,
+    /// The factor on the estimated length of a snapshot.
+    reserve: u64,
+    feeds_replicas: bool,
+    buffers: Buffers,
 }
 
 /// What a server takes beside its data set at its peak, in bytes.
@@ -55,37 +67,59 @@ pub struct Peak {
     pub overhead: u64,
     /// What a fork copies, while a snapshot runs.
     pub fork: u64,
-    /// The output buffer of a replica that falls behind.
+    /// The output buffer of a replica that falls behind, or that of a subscriber as far as it exceeds fork and replica.
     pub replica_buffer: u64,
 }
+
+/// The writes a second above which a snapshot takes a full server over its limit. It displays as `about 4000 writes/s`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct BorneRate(pub(crate) u64);
 
 impl Demand {
     /// What a server needs. What is not known of it counts as the worse.
     #[must_use]
     pub fn of(workload: &Workload, server: &Container, writes: Writes) -> Self {
         let config = server.config.as_ref();
-        if workload.topology != Topology::Standalone {
-            return Self::replicated(writes, config.and_then(|config| config.replica_buffer_bytes));
-        }
         let persists = config.and_then(|config| config.persistence.value()) != Some(&Persistence::None);
-        Self::standalone(persists.then_some(writes))
+        let demand = if workload.topology != Topology::Standalone || config.is_some_and(|config| config.is_followed) {
+            Self::replicated(writes)
+        } else {
+            Self::standalone(persists.then_some(writes))
+        };
+        Self { speed: Speed::under(config.and_then(|config| config.cpu_limit)), buffers: Buffers::of(config), ..demand }
     }
 
     /// Returns the need of a server without replicas, under these writes during its snapshots if it makes any.
     pub(crate) fn standalone(snapshots: Option<Writes>) -> Self {
-        Self { fork: snapshots.map_or(0, |writes| writes.count().saturating_mul(PER_WRITE)), replica_buffer: 0 }
+        Self { snapshots, speed: Speed::FULL, reserve: 1, feeds_replicas: false, buffers: Buffers::DEFAULT }
     }
 
     /// Returns the need of a server that may feed replicas. Their first sync forks, whatever `save` says.
-    pub(crate) fn replicated(writes: Writes, buffer_limit: Option<u64>) -> Self {
-        let replica_buffer = buffer_limit.filter(|limit| *limit > 0).unwrap_or(REPLICA_BUFFER);
-        Self { replica_buffer, ..Self::standalone(Some(writes)) }
+    pub(crate) fn replicated(writes: Writes) -> Self {
+        Self { feeds_replicas: true, ..Self::standalone(Some(writes)) }
     }
 
-    /// Returns the smallest limit, in whole MiB, that holds the peak and keeps maxmemory within the ratio.
+    /// Returns the need by which a size is chosen: a snapshot may take twice the estimated time.
+    pub(crate) fn with_reserve(self) -> Self {
+        Self { reserve: 2, ..self }
+    }
+
+    pub(crate) fn feeds_replicas(&self) -> bool {
+        self.feeds_replicas
+    }
+
+    pub(crate) fn buffers(&self) -> Buffers {
+        self.buffers
+    }
+
+    pub(crate) fn speed(&self) -> Speed {
+        self.speed
+    }
+
+    /// Returns the smallest limit, in whole MiB, that holds the peak with a reserve and keeps maxmemory within the ratio.
     pub(crate) fn limit_for(&self, maxmemory: u64, ratio: Ratio) -> u64 {
         let by_ratio = u64::try_from(ratio.smallest_whole(maxmemory)).unwrap_or(u64::MAX);
-        self.peak(maxmemory).max(by_ratio).div_ceil(MIB).saturating_mul(MIB)
+        self.with_reserve().peak(maxmemory).max(by_ratio).div_ceil(MIB).saturating_mul(MIB)
     }
 
     /// The most memory that a server with this maxmemory comes to.
@@ -98,26 +132,92 @@ impl Demand {
     /// What that peak is made of.
     #[must_use]
     pub fn parts(&self, maxmemory: u64) -> Peak {
-        Peak {
-            overhead: floor_of_use(maxmemory) - maxmemory,
-            fork: self.fork.min(maxmemory),
-            replica_buffer: self.replica_buffer,
-        }
+        let fork = self.copied(maxmemory);
+        // A full sync needs the fork and the replica's buffer at once. A slow client is a bad moment of its own.
+        let replica = if self.feeds_replicas { self.buffers.replica_bytes() } else { 0 };
+        let replica_buffer = replica.max(self.buffers.client_bytes().saturating_sub(fork));
+        Peak { overhead: floor_of_use(maxmemory) - maxmemory, fork, replica_buffer }
     }
 
-    /// The largest maxmemory whose peak fits the limit, in whole MiB: never above the ratio, never below 45% of the limit
-    /// (or the ratio, where that is lower).
+    /// The largest maxmemory whose peak fits the limit with a reserve, in whole MiB: never above the ratio, never below 45% of
+    /// the limit (or the ratio, where that is lower).
     #[must_use]
     pub fn maxmemory(&self, limit: u64, ratio: Ratio) -> u64 {
-        let most = ratio.of(limit);
-        let room = limit.saturating_sub(EMPTY).saturating_sub(self.replica_buffer);
-        // While everything may be copied the fork costs as much as the data set: 2.1 x; beyond that it costs its most.
-        let all_copied = take_fraction(room, 10, 21);
-        let fitting =
-            if all_copied <= self.fork { all_copied } else { take_fraction(room.saturating_sub(self.fork), 10, 11) };
-        let least = take_fraction(limit, SAFE_PERCENT, 100).min(most);
-        fitting.clamp(least, most) / MIB * MIB
+        let mut high = ratio.of(limit) / MIB;
+        let mut low = (take_fraction(limit, SAFE_PERCENT, 100) / MIB).min(high);
+        while low < high {
+            let middle = low + (high - low).div_ceil(2);
+            if self.with_reserve().peak(middle * MIB) <= limit {
+                low = middle;
+            } else {
+                high = middle - 1;
+            }
+        }
+        low * MIB
     }
+
+    /// Returns the seconds that a snapshot of a full server is counted with.
+    pub(crate) fn snapshot_seconds(&self, maxmemory: u64) -> u64 {
+        self.given_seconds().unwrap_or_else(|| self.speed.seconds_for(maxmemory.saturating_mul(self.reserve)))
+    }
+
+    /// Returns the write rate that a snapshot bears, to two digits; `None` where nothing forks.
+    pub(crate) fn borne_rate(&self, maxmemory: u64, limit: u64) -> Option<BorneRate> {
+        self.snapshots?;
+        // A full server usually takes 1.04 x maxmemory; the sum has the upper bound.
+        let (data, room) = (maxmemory, limit.saturating_sub(maxmemory).saturating_sub(maxmemory / 25));
+        if room >= data {
+            return Some(BorneRate(u64::MAX));
+        }
+        // The inverse of `copied`.
+        let touched = u128::from(data) * u128::from(room) / u128::from(data - room);
+        let rate = match self.given_seconds() {
+            Some(seconds) => touched / (PER_WRITE * u128::from(seconds)),
+            None => touched.saturating_mul(self.speed.bytes_per_second().into()) / (PER_WRITE * u128::from(data)),
+        };
+        let rate = u64::try_from(rate).unwrap_or(u64::MAX);
+        let step = 10_u64.pow(rate.checked_ilog10().unwrap_or(0).saturating_sub(1));
+        Some(BorneRate(rate / step * step))
+    }
+
+    fn given_seconds(&self) -> Option<u64> {
+        self.snapshots.map(|writes| u64::from(writes.snapshot_seconds)).filter(|seconds| *seconds > 0)
+    }
+
+    /// Returns the bytes that a fork copies, which approach the data set as the writes grow.
+    fn copied(&self, maxmemory: u64) -> u64 {
+        let Some(writes) = self.snapshots else { return 0 };
+        let (data, each_second) = (u128::from(maxmemory), u128::from(writes.per_second) * PER_WRITE);
+        let touched = match self.given_seconds() {
+            Some(seconds) => each_second * u128::from(seconds),
+            None => each_second * data * u128::from(self.reserve) / u128::from(self.speed.bytes_per_second()),
+        };
+        let touched = touched.min(u128::from(u64::MAX));
+        let copied = u64::try_from(data * touched / (data + touched).max(1)).unwrap_or(maxmemory);
+        copied.max(LEAST_FORK).min(maxmemory)
+    }
+}
+
+impl BorneRate {
+    /// Returns the number that users are told.
+    pub(crate) fn stated(self) -> u64 {
+        self.0.min(HIGHEST_STATED_RATE)
+    }
+}
+
+impl fmt::Display for BorneRate {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let more = if self.0 >= HIGHEST_STATED_RATE { " or more" } else { "" };
+        write!(formatter, "about {} writes/s{more}", self.stated())
+    }
+}
+
+/// Returns a running server's changes a second since its last snapshot, or since its start.
+pub(crate) fn measure_write_rate(info: &Fields) -> Option<u64> {
+    let since_save = info.number("server_time_usec").zip(info.number("rdb_last_save_time"));
+    let seconds =
+        since_save.map(|(now, saved)| (now / 1_000_000).saturating_sub(saved)).or(info.number("uptime_in_seconds"))?;
+    Some(info.number("rdb_changes_since_last_save")?.div_ceil(seconds.max(1)))
 }
 
 /// What a full server needs without any fork, in bytes: 1.1 x maxmemory + 12 MiB.
@@ -138,11 +238,83 @@ fn take_fraction(whole: u64, numerator: u64, denominator: u64) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::maxmemory::buffers::Bound;
 
     const M: u64 = 256 * MIB;
 
-    fn demand(writes: u64, replica_buffer: u64) -> Demand {
-        Demand { fork: writes * PER_WRITE, replica_buffer }
+    /// Returns the need under so many writes in one snapshot.
+    fn demand(writes: u32, replica_buffer: u64) -> Demand {
+        let demand = Demand::standalone((writes > 0).then_some(Writes { per_second: writes, snapshot_seconds: 1 }));
+        let buffers = Buffers { replica: Bound::Bytes(replica_buffer), ..Buffers::DEFAULT };
+        Demand { feeds_replicas: replica_buffer > 0, buffers, ..demand }
+    }
+
+    /// A run in which a server with a maxmemory forked. Sizes are in MiB.
+    #[derive(Debug)]
+    struct Run {
+        server: &'static str,
+        load: &'static str,
+        limit: u64,
+        maxmemory: u64,
+        rate: u64,
+        is_killed: bool,
+        data: u64,
+        /// Until the snapshot ended, or the server was killed.
+        writes: u64,
+    }
+
+    impl Run {
+        fn parse(line: &'static str) -> Option<Self> {
+            let cells: Vec<&str> = line.split('\t').collect();
+            let [server, limit, load, rate, _, arguments, verdict, _, facts] = cells[..] else { return None };
+            let fact = |name: &str| -> Option<u64> { facts.split(name).nth(1)?.split(' ').next()?.parse().ok() };
+            Some(Self {
+                server,
+                load,
+                limit: limit.parse().ok()?,
+                maxmemory: arguments.split("--maxmemory ").nth(1)?.split("mb").next()?.parse().ok()?,
+                rate: rate.parse().ok()?,
+                is_killed: verdict == "killed",
+                data: fact("data_mib=")?,
+                writes: fact("writes_meanwhile=")?,
+            })
+        }
+    }
+
+    #[test]
+    fn the_stated_rate_is_below_every_fatal_load_and_near_the_fatal_rate() {
+        let runs: Vec<Run> = include_str!("../../../tests/data/survival.tsv").lines().filter_map(Run::parse).collect();
+        let mut compared = 0;
+        for run in &runs {
+            let borne = Demand::standalone(Some(Writes::ASSUMED)).borne_rate(run.maxmemory * MIB, run.limit * MIB);
+            let stated = borne.unwrap().stated();
+            assert!(if run.is_killed { stated < run.rate } else { run.rate < 3 * stated }, "{stated}: {run:?}");
+            if !run.is_killed || stated == HIGHEST_STATED_RATE {
+                continue;
+            }
+            // The same server's snapshots that ended tell how long this one would have taken.
+            let ended = runs.iter().filter(|other| {
+                other.server == run.server && other.load == "bgsave" && !other.is_killed && other.rate >= 2000
+            });
+            let mut micros_per_mib: Vec<u64> = ended.map(|it| it.writes * 1_000_000 / it.rate / it.data).collect();
+            micros_per_mib.sort_unstable();
+            let fatal = run.writes * 1_000_000 / (run.data * micros_per_mib[micros_per_mib.len() / 2]);
+            assert!(stated <= 2 * fatal && fatal <= 2 * stated, "{stated} against {fatal}: {run:?}");
+            compared += 1;
+        }
+        assert!(compared >= 25, "{compared}");
+    }
+
+    #[test]
+    fn the_rate_falls_with_the_cpu_limit_and_a_longer_snapshot_but_not_with_the_size() {
+        let usual = Demand::standalone(Some(Writes::ASSUMED));
+        let rate = |demand: Demand, limit: u64| demand.borne_rate(limit / 4 * 3, limit).unwrap().0;
+        assert_eq!([64 * MIB, M, 256 * M].map(|limit| rate(usual, limit)), [4000; 3]);
+        assert_eq!(rate(Demand { speed: Speed::under(Some(100)), ..usual }, M), 400);
+        assert_eq!(rate(Demand::standalone(Some(Writes::default())), M), 270);
+        assert_eq!(Demand::standalone(None).borne_rate(M, 2 * M), None);
+        assert_eq!(usual.borne_rate(M, 3 * M).unwrap().to_string(), "about 40000 writes/s or more");
+        assert_eq!(usual.borne_rate(M, M / 2), Some(BorneRate(0)));
     }
 
     /// Measured totals, in hundredths of maxmemory, with the writes during the fork.
@@ -170,6 +342,9 @@ mod tests {
     #[test]
     fn absurd_values_do_not_overflow() {
         assert_eq!(floor_of_use(u64::MAX), u64::MAX);
+        let busy = Demand::replicated(Writes { per_second: u32::MAX, snapshot_seconds: 0 }).with_reserve();
+        assert_eq!(busy.peak(u64::MAX), u64::MAX);
+        assert_eq!(busy.borne_rate(u64::MAX / 4 * 3, u64::MAX), Some(BorneRate(4000)));
     }
 
     #[test]
@@ -199,9 +374,9 @@ mod tests {
         let limit = 1024 * MIB;
         let ratio = Ratio::GUIDE;
         assert_eq!(demand(0, 0).maxmemory(limit, ratio), 768 * MIB);
-        assert_eq!(demand(6000, 256 * MIB).maxmemory(limit, ratio), 655 * MIB);
+        assert_eq!(Demand::replicated(Writes::ASSUMED).maxmemory(limit, ratio), 655 * MIB);
         assert_eq!(demand(6000, 512 * MIB).maxmemory(limit, ratio), 460 * MIB, "45% and no less");
         assert_eq!(demand(0, 0).maxmemory(limit, Ratio::try_from(0.3).unwrap()), 307 * MIB);
-        assert_eq!(demand(u64::MAX / PER_WRITE, 0).maxmemory(u64::MAX, ratio) % MIB, 0);
+        assert_eq!(demand(u32::MAX, 0).maxmemory(u64::MAX, ratio) % MIB, 0);
     }
 }

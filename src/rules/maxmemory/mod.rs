@@ -1,5 +1,6 @@
 //! How a maxmemory is sized.
 
+pub(crate) mod buffers;
 pub(crate) mod derivation;
 pub(crate) mod disk;
 pub(crate) mod existing;

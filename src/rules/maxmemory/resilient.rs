@@ -31,11 +31,12 @@ pub(crate) enum Forks {
 }
 
 impl Forks {
-    /// Reads it from the server's own workload, which does not show replicas in other workloads.
+    /// Reads it from the model, which at admission does not show replicas in other workloads.
     pub(crate) fn of(workload: &Workload, server: &Container) -> Self {
         let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
         let never = workload.topology == Topology::Standalone && persistence == Some(&Persistence::None);
-        if never { Self::Never } else { Self::Maybe }
+        let is_followed = server.config.as_ref().is_some_and(|config| config.is_followed);
+        if never && !is_followed { Self::Never } else { Self::Maybe }
     }
 
     /// Returns the largest maxmemory whose peak fits a limit, in whole MiB.

@@ -5,14 +5,15 @@ use serde::Deserialize;
 
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::directive::DirectiveValue;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Applicability, Finding, Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{FixSafety, Stage};
-use crate::rules::maxmemory::headroom::{Demand, Peak, Writes};
+use crate::rules::maxmemory::headroom::{Demand, Writes};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, ProfileAction, Profiles, WARN};
 use crate::rules::registry::{SceneRule, rule};
 use crate::rules::scene::Scene;
+use crate::rules::weak_points::FullServer;
 use crate::workload::Container;
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -30,17 +31,18 @@ rule! {
     /// The memory limit holds the sum that `plimsoll size` and the HTML page use:
     ///
     /// - 1.1 x maxmemory + 12 MiB;
-    /// - with RDB, AOF or replicas, 6 KiB for each write during a snapshot, at most maxmemory;
+    /// - with RDB, AOF or replicas, the pages that the writes during a snapshot copy: at least 36 MiB, at most maxmemory. A
+    ///   snapshot takes as long as maxmemory at 100 MB/s, and longer under a CPU limit below one core;
     /// - with replicas, the hard limit of their output buffer, 256 MiB by default.
     ///
-    /// The finding is info while the write rate is only assumed (200 a second for 30 s). It is medium once the policy gives
-    /// `spec.maxmemory.writesPerSecond` or says `derive: headroom`. A maxmemory above the ratio is left to
-    /// `maxmemory-above-ratio`.
+    /// The finding is info while the write rate is only assumed (200 a second), and yields to `burst-exceeds-headroom`. It is
+    /// medium if the policy says `derive: headroom`, or gives `spec.maxmemory.writesPerSecond` and the server has replicas or
+    /// bears fewer writes. A maxmemory above the ratio is left to `maxmemory-above-ratio`.
     ///
     /// ## Why it matters
     /// The guide's 75% suffice under light writes. A snapshot's child process keeps the old copy of every page that is
     /// written meanwhile, and a replica's buffer lies outside maxmemory. On cgroup v2 an out-of-memory kill of the child ends
-    /// the server too.
+    /// the server too. Fragmentation after the sizes of values change is not in the sum, and can kill a server by itself.
     ///
     /// ## Fails
     /// ```yaml
@@ -77,51 +79,54 @@ rule! {
 
 impl SceneRule for ForkHeadroomThin {
     fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
-        let (workload, writes) = (scene.workload(), scene.writes().unwrap_or_default());
+        let workload = scene.workload();
         let severity = match scene.writes() {
             None => Severity::Info,
             Some(_) if self.critical => Severity::High,
             Some(_) => Severity::Medium,
         };
         for server in workload.servers() {
-            let setting = server.config.as_ref().and_then(|config| config.maxmemory.value());
-            let Some((setting, limit)) = setting.zip(server.memory.limit_bytes()) else { continue };
-            let Some(demand) = scene.demand(server, writes) else { continue };
-            let (maxmemory, peak) = (setting.value, demand.peak(setting.value));
-            if maxmemory == 0 || peak <= limit || maxmemory > scene.context().derivation.ratio.of(limit) {
+            let Some(setting) = server.config.as_ref().and_then(|config| config.maxmemory.value()) else { continue };
+            let Some(full) = FullServer::of(scene, server) else { continue };
+            let is_thin = scene.writes().is_none() && full.lacks_room_to_fork() && full.weak_points().is_empty();
+            if !is_thin && !full.fails_its_policy() {
                 continue;
             }
-            let message = format!(
-                "container {}: its peak may reach {}, above the memory limit {}: {}",
-                server.name,
-                size::rounded_up(peak),
-                server.memory.limit_text().unwrap_or_default(),
-                describe_sum(&size::as_written(server, maxmemory), demand.parts(maxmemory), writes),
-            );
-            let finding = Self::finding(workload, &server.name, setting.origin.clone(), message).severity(severity);
-            findings.push(finding.gap(share(peak - limit, limit)).fix(make_room(
-                scene,
-                server,
-                demand,
-                (maxmemory, limit),
-            )));
+            let FullServer { demand, maxmemory, limit, .. } = full;
+            let new_finding =
+                |message| Self::finding(workload, &server.name, setting.origin.clone(), message).severity(severity);
+            let fix = make_room(scene, server, demand, (maxmemory, limit));
+            let finding = match full.describe(new_finding) {
+                Some(fatal) if fix.applicability == Applicability::Display => fatal,
+                Some(fatal) => fatal.fix(fix),
+                None => new_finding(describe_sum(server, &full, scene.writes().unwrap_or(Writes::ASSUMED))).fix(fix),
+            };
+            findings.push(finding.gap(share(demand.peak(maxmemory).saturating_sub(limit), limit)));
         }
     }
 }
 
-fn describe_sum(maxmemory: &str, peak: Peak, writes: Writes) -> String {
-    let mut terms = vec![format!("maxmemory {maxmemory}"), format!("{} of overhead", size::rounded_up(peak.overhead))];
-    if peak.fork > 0 {
-        let Writes { per_second, snapshot_seconds } = writes;
-        terms.push(format!(
-            "{} for a snapshot ({per_second} writes/s for {snapshot_seconds} s)",
-            size::rounded_up(peak.fork)
-        ));
+fn describe_sum(server: &Container, full: &FullServer, writes: Writes) -> String {
+    let (demand, parts) = (full.demand, full.demand.parts(full.maxmemory));
+    let mut terms = vec![
+        format!("maxmemory {}", size::as_written(server, full.maxmemory)),
+        format!("{} of overhead", size::rounded_up(parts.overhead)),
+    ];
+    if parts.fork > 0 {
+        let (rate, seconds) = (writes.per_second, demand.snapshot_seconds(full.maxmemory));
+        terms.push(format!("{} for a snapshot ({rate} writes/s for {seconds} s)", size::rounded_up(parts.fork)));
     }
-    if peak.replica_buffer > 0 {
-        terms.push(format!("{} for a slow replica", size::rounded_up(peak.replica_buffer)));
+    if parts.replica_buffer > 0 {
+        let reader = if demand.feeds_replicas() { "replica" } else { "subscriber" };
+        terms.push(format!("{} for a slow {reader}", size::rounded_up(parts.replica_buffer)));
     }
-    terms.join(" + ")
+    format!(
+        "container {}: its peak may reach {}, above the memory limit {}: {}",
+        server.name,
+        size::rounded_up(demand.peak(full.maxmemory)),
+        server.memory.limit_text().unwrap_or_default(),
+        terms.join(" + "),
+    )
 }
 
 fn make_room(scene: &Scene, server: &Container, demand: Demand, (maxmemory, limit): (u64, u64)) -> Fix {
@@ -166,7 +171,7 @@ mod tests {
         finds::<Rule>(
             &replica,
             "its peak may reach 1148Mi, above the memory limit 1Gi: maxmemory 768mb + 89Mi of overhead + 36Mi for a snapshot \
-             (200 writes/s for 30 s) + 256Mi for a slow replica",
+             (200 writes/s for 9 s) + 256Mi for a slow replica",
         );
         advises::<Rule>(&replica, "limit to 1148Mi, or lower maxmemory to 655mb");
     }

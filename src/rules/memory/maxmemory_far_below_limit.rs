@@ -80,7 +80,7 @@ impl SceneRule for MaxmemoryFarBelowLimit {
                 u128::from(maxmemory) * 100 / u128::from(limit),
                 server.memory.limit_text().unwrap_or_default(),
             );
-            let demand = Demand::of(workload, server, scene.writes().unwrap_or_default());
+            let demand = Demand::of(workload, server, scene.writes().unwrap_or(Writes::ASSUMED));
             let fix = Fix::display(&format!(
                 "raise maxmemory to {}, or lower the memory request and limit to {}",
                 size::directive(derived.min(demand.maxmemory(limit, derivation.ratio))),

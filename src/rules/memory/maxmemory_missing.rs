@@ -23,6 +23,9 @@ rule! {
     /// Without maxmemory Redis never evicts and never refuses a write: it grows into its memory limit and is killed
     /// (OOMKilled), and what was not saved is gone.
     ///
+    /// maxmemory ends that growth, and no other risk. The fix says how many writes a second a snapshot then bears, within a
+    /// factor of two. Slow readers are left to `burst-exceeds-headroom`, and no rule foresees fragmentation.
+    ///
     /// ## Fails
     /// ```yaml
     /// args: [--appendonly, "no"]
@@ -37,7 +40,7 @@ rule! {
     ///
     /// ## Parameters
     /// None; the policy's `spec.maxmemory.ratio` is the share of the memory limit, 0.75 by default. Under `derive: headroom`
-    /// it is less where a snapshot forks or replicas are fed, for `writesPerSecond` over `snapshotSeconds`. Under
+    /// it is less where a snapshot forks or replicas are fed, for `writesPerSecond` while a snapshot runs. Under
     /// `derive: resilient` it is (limit - 12Mi) / 2.1, or / 1.6 for a server that never forks.
     ///
     /// ## Fix safety

@@ -9,6 +9,8 @@ use crate::rules::maxmemory::size;
 use crate::rules::profile::{OFF, Profiles};
 use crate::rules::registry::{SceneRule, rule};
 use crate::rules::scene::Scene;
+use crate::rules::weak_points::FullServer;
+use crate::workload::Container;
 
 rule! {
     /// A replica's output buffer is not sized to the memory limit
@@ -16,7 +18,8 @@ rule! {
     /// ## What it checks
     /// A server whose maxmemory leaves room for it sets `client-output-buffer-limit replica`, to any value. That holds for
     /// servers without replicas too, since one may attach later. `derive: resilient`, and so the profile `resilient`, makes
-    /// the action `mutate` under any ruleset. The rule is silent where it has no fix.
+    /// the action `mutate` under any ruleset. `derive: headroom` does so under ruleset 0.3, where the limit does
+    /// not hold the default buffer. The rule is silent where it has no fix.
     ///
     /// ## Why it matters
     /// The buffer for a replica that stalls is outside maxmemory, and may take 256mb by default. Under a smaller memory limit
@@ -61,7 +64,7 @@ rule! {
 impl SceneRule for ReplicaBufferNotSized {
     fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
-        for server in workload.servers().filter(|server| has_room_for_buffers(server)) {
+        for server in workload.servers().filter(|server| has_room_for_buffers(server) && is_needed(scene, server)) {
             let Some(fix) = scene.size_buffer(server, Buffer::Replica) else { continue };
             let message = format!(
                 "container {}: a replica's buffer is not sized to the limit {}",
@@ -71,6 +74,15 @@ impl SceneRule for ReplicaBufferNotSized {
             findings.push(Self::finding(workload, &server.name, workload.place(server.at.clone()), message).fix(fix));
         }
     }
+}
+
+/// Under `derive: headroom` the default stays wherever the limit holds it, or the bound would be no lower.
+fn is_needed(scene: &Scene, server: &Container) -> bool {
+    scene.context().derivation.headroom.is_none()
+        || FullServer::of(scene, server).is_some_and(|full| {
+            let is_lower = full.limit / Buffer::Replica.divisor() < full.demand.buffers().replica_bytes();
+            is_lower && full.demand.feeds_replicas() && full.lacks_room_to_fork()
+        })
 }
 
 /// Names the values of a chart that fix it.

@@ -8,7 +8,7 @@ use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{FixSafety, Stage};
-use crate::rules::maxmemory::{disk, size};
+use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, MUTATE_OR_WARN, Profiles, WARN};
 use crate::rules::registry::{SceneRule, rule};
 use crate::rules::scene::Scene;
@@ -24,8 +24,9 @@ rule! {
     ///
     /// ## What it checks
     /// A liveness probe that demands PONG (by `grep`, a comparison or `redis-cli -e`) leaves the server time to load a full
-    /// data set: maxmemory at 100 MB/s. A startupProbe adds its time only if it demands PONG too, since one that only
-    /// connects passes at once. A plain `redis-cli ping`, a tcpSocket and a probe that accepts LOADING pass while Redis loads.
+    /// data set: maxmemory at 100 MB/s, and slower in proportion under a CPU limit below one core. A startupProbe adds its time
+    /// only if it demands PONG too, since one that only connects passes at once.
+    /// A plain `redis-cli ping`, a tcpSocket and a probe that accepts LOADING pass while Redis loads.
     ///
     /// ## Why it matters
     /// Redis answers `-LOADING` until it has read its snapshot or append-only file. If the kubelet restarts it before that,
@@ -78,7 +79,8 @@ impl SceneRule for LivenessFailsWhileLoading {
         for server in workload.servers() {
             let Some(liveness) = server.probes.liveness.as_ref().filter(|probe| !probe.is_open) else { continue };
             let Some(bytes) = scene.full_data_set(server) else { continue };
-            let load = disk::seconds_for(bytes);
+            let speed = scene.disk_speed(server);
+            let load = speed.seconds_for(bytes);
             if load <= window(liveness) || !loads_data(scene, server) {
                 continue;
             }
@@ -92,10 +94,11 @@ impl SceneRule for LivenessFailsWhileLoading {
                 continue; // That is the larger fault, and a copy of the command would fail too.
             }
             let message = format!(
-                "container {}: livenessProbe expects PONG and fails after {allowed} s, but loading {} takes about {load} s: \
+                "container {}: livenessProbe expects PONG and fails after {allowed} s, but loading {} takes about {load} s{}: \
                  a full server is restarted again and again",
                 server.name,
                 size::about(bytes),
+                speed.describe_limit(),
             );
             let finding = Self::finding(workload, &server.name, workload.place(liveness.at.clone()), message);
             findings.push(finding.gap(share(load - allowed, load)).fix(wait_for_load(scene, server, liveness, load)));

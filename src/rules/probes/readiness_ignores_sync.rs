@@ -3,7 +3,6 @@
 use crate::kubernetes::{json, text};
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
-use crate::rules::maxmemory::disk;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::{SceneRule, rule};
 use crate::rules::scene::{ProbeScript, Scene, runs_bitnami_script};
@@ -131,7 +130,7 @@ fn fails_on_stale_ping(server: &Container, script: &ProbeScript) -> bool {
 /// Returns true if the startupProbe or `minReadySeconds` holds the rollout back.
 fn waits_otherwise(scene: &Scene, server: &Container) -> bool {
     let pause = json::at(scene.object(), "/spec/minReadySeconds").and_then(serde_json::Value::as_u64).unwrap_or(0);
-    let sync = scene.full_data_set(server).map_or(0, disk::seconds_for);
+    let sync = scene.full_data_set(server).map_or(0, |bytes| scene.disk_speed(server).seconds_for(bytes));
     pause >= sync.max(SHORTEST_PAUSE)
         || server.probes.startup.as_ref().is_some_and(|startup| !only_pings(&scene.probe_script(server, startup)))
 }

@@ -17,8 +17,8 @@ rule! {
     ///
     /// ## What it checks
     /// `terminationGracePeriodSeconds` (30 where unset) holds the longest `sleep` of a server's preStop hook, and then its
-    /// final snapshot: maxmemory at 100 MB/s. Only a server with save points writes one; an append-only file alone makes no
-    /// final save, and neither does `shutdown-on-sigterm nosave`.
+    /// final snapshot: maxmemory at 100 MB/s, and slower in proportion under a CPU limit below one core. Only a server with save
+    /// points writes one; an append-only file alone makes no final save, and neither does `shutdown-on-sigterm nosave`.
     ///
     /// ## Why it matters
     /// At the end of the grace period the kubelet kills the container. A snapshot that is cut off is discarded, so every
@@ -62,7 +62,8 @@ impl SceneRule for TerminationGraceShort {
             // An operator writes its own hook.
             let sleep = if scene.operator_kind().is_some() { 0 } else { scene.pre_stop_sleep(server) };
             let saved = final_snapshot(scene, server);
-            let save = saved.map_or(0, disk::seconds_for);
+            let speed = scene.disk_speed(server);
+            let (save, slowed) = (saved.map_or(0, |bytes| speed.seconds_for(bytes)), speed.describe_limit());
             let needed = sleep.saturating_add(save);
             if needed <= grace {
                 continue;
@@ -70,11 +71,13 @@ impl SceneRule for TerminationGraceShort {
             let fault = match saved.map(size::about) {
                 None => format!("its preStop hook sleeps for {sleep} s: it is killed before the hook ends"),
                 Some(data) if sleep == 0 => {
-                    format!("its final save of {data} takes about {save} s: writes since the last snapshot are at risk")
+                    format!(
+                        "its final save of {data} takes about {save} s{slowed}: writes since the last snapshot are at risk"
+                    )
                 }
                 Some(data) => format!(
-                    "its preStop hook sleeps for {sleep} s and its final save of {data} takes about {save} s: writes since \
-                     the last snapshot are at risk"
+                    "its preStop hook sleeps for {sleep} s and its final save of {data} takes about {save} s{slowed}: \
+                     writes since the last snapshot are at risk"
                 ),
             };
             let message = format!("container {} gets {grace} s to stop, but {fault}", server.name);
@@ -112,6 +115,16 @@ mod tests {
         passes::<Rule>("args: [--maxmemory, 6gb, --save, '', --appendonly, 'yes']");
         passes::<Rule>("args: [--maxmemory, 6gb, --save, '60 1', --shutdown-on-sigterm, nosave]");
         passes::<Rule>("{args: [--maxmemory, 6gb, --save, '60 1'], pod: {terminationGracePeriodSeconds: '${GRACE}'}}");
+    }
+
+    #[test]
+    fn a_cpu_limit_below_one_core_slows_the_save() {
+        let limited = |cpu: &str| {
+            format!("{{args: [--maxmemory, 384mb, --save, '60 1'], resources: {{limits: {{cpu: {cpu}}}}}}}")
+        };
+        finds::<Rule>(&limited("100m"), "takes about 41 s at the CPU limit 100m");
+        passes::<Rule>(&limited("500m"));
+        finds::<Rule>(&limited("4").replace("384mb", "6gb"), "takes about 65 s: ");
     }
 
     #[test]

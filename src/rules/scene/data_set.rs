@@ -1,6 +1,7 @@
 //! The size of a server's data set, and the memory and files that go with it.
 
 use super::lists::Scene;
+use crate::rules::maxmemory::disk::Speed;
 use crate::rules::maxmemory::headroom::{Demand, Writes};
 use crate::workload::{Container, Fact, Persistence, Topology, VolumeSource};
 
@@ -14,6 +15,11 @@ impl Scene<'_> {
             }
             Fact::Unknown(_) => None,
         }
+    }
+
+    /// Returns the pace at which a server loads and saves under the CPU limit that it gets.
+    pub(crate) fn disk_speed(&self, server: &Container) -> Speed {
+        Speed::under(self.cpu(server).and_then(|cpu| cpu.limit).map(|limit| limit.0))
     }
 
     /// Returns the persistence that somebody relies on. Default save points count only on a volume that outlives the Pod.

@@ -3,7 +3,7 @@
 use super::lists::Scene;
 use super::scripts::Commands;
 use crate::redis::has_placeholder;
-use crate::workload::{Config, Container, Persistence, Topology};
+use crate::workload::{Config, Container, Persistence, Topology, Workload};
 
 /// The roles in which the servers of a workload start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,6 +56,20 @@ impl<'a> Scene<'a> {
             Some(StartsAs::Replica(_)) => self.workload().servers().any(is_promotable) && self.is_under_sentinel(),
             None => false,
         }
+    }
+
+    /// Returns true if the workload reads as standalone, and replicas in another workload follow it.
+    pub(crate) fn is_master_of_others(&self) -> bool {
+        self.workload().topology == Topology::Standalone && self.has_followers()
+    }
+
+    /// Returns the model of such a master, in which its servers need room for those replicas.
+    pub(crate) fn model_with_followers(&self) -> Option<Workload> {
+        let mut workload = self.is_master_of_others().then(|| self.workload().clone())?;
+        for config in workload.containers.iter_mut().filter_map(|container| container.config.as_mut()) {
+            config.is_followed = true;
+        }
+        Some(workload)
     }
 
     /// A `replicaof` line that a script writes for some Pods only reads as a placeholder.

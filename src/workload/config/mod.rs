@@ -47,6 +47,10 @@ pub struct Config {
     pub(crate) last_word: Option<LastWord>,
     /// The assumptions by which an added directive takes effect and disturbs nothing.
     pub(crate) delivery_assumptions: Vec<Assumption>,
+    /// The container's own CPU limit in thousandths of a core, which paces its snapshots.
+    pub(crate) cpu_limit: Option<u64>,
+    /// Whether replicas in another workload follow the server. Only a scene that has the other workloads sets it.
+    pub(crate) is_followed: bool,
 }
 
 /// The place where an option ends a server's command line.

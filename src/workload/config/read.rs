@@ -12,6 +12,7 @@ use crate::workload::assumption::Assumption;
 use crate::workload::fact::{Fact, Setting};
 use crate::workload::flags::is_scripted;
 use crate::workload::flavours;
+use crate::workload::resources::read_cpu_limit;
 use crate::workload::start::Startup;
 use crate::workload::start::way::Way;
 
@@ -85,6 +86,8 @@ pub(crate) fn read_config(start: &Startup, sentinel: bool) -> Read {
         directives,
         assumed: Vec::new(),
         last_word: None,
+        cpu_limit: read_cpu_limit(start.container),
+        is_followed: false,
         delivery_assumptions: Vec::from_iter(needs_newest.then_some(Assumption::NewestVersion)),
     };
     Read { config, ways }

@@ -45,7 +45,7 @@ fn whoever_is_denied_is_told_the_config_map_and_not_the_args() {
         let mut namespace = namespace(delivery);
         namespace.snapshot.insert_object(Arc::new(conf("appendonly no")));
         let denial = namespace.apply(&set("cache", "1Gi"), None).1.denial.unwrap();
-        let fix = "write `maxmemory 768mb` into redis.conf of ConfigMap shop/conf (0.75 of the limit 1Gi)";
+        let fix = "write `maxmemory 768mb` into redis.conf of ConfigMap shop/conf (0.75 of the limit 1Gi";
         assert!(denial.contains(fix), "{denial}");
     }
 }

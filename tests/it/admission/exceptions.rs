@@ -163,7 +163,7 @@ fn delivery_deny_patches_no_maxmemory_and_follows_otherwise() {
     assert_eq!(without_record(&stored), object);
     let denial = verdict.denial.unwrap();
     assert!(
-        denial.contains("maxmemory-missing") && denial.contains("set `maxmemory 768mb` (0.75 of the limit 1Gi)"),
+        denial.contains("maxmemory-missing") && denial.contains("set `maxmemory 768mb` (0.75 of the limit 1Gi"),
         "{denial}"
     );
 }

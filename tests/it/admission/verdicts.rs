@@ -326,8 +326,8 @@ fn headroom_leaves_room_for_what_a_fork_copies() {
     let mut namespace = namespace("baseline");
     namespace.policies = policies_with_only("baseline", &RULES, "maxmemory: {derive: headroom, writesPerSecond: 5000}");
     let (stored, verdict) = namespace.apply(&cache(&[], "1Gi"), None);
-    // (1024 - 12) / 2.1: everything may be written anew while a snapshot of 30 s runs.
-    assert_eq!(stored["spec"]["template"]["spec"]["containers"][0]["args"], json!(["--maxmemory", "481mb"]));
+    // (1024 - 12) / 1.606: at this rate a snapshot that takes twice its usual time copies half of the data.
+    assert_eq!(stored["spec"]["template"]["spec"]["containers"][0]["args"], json!(["--maxmemory", "630mb"]));
     let mark = stored["metadata"]["annotations"]["plimsoll.dev/applied"].as_str().unwrap();
     assert!(mark.contains(r#""derive":"headroom:0.75:5000:30""#), "{mark}");
     assert_eq!(verdict.denial, None);

@@ -2,6 +2,7 @@
 
 mod adopt;
 mod audit;
+mod bad_moments;
 mod cases;
 mod chart_store;
 mod check;

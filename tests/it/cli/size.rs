@@ -22,12 +22,14 @@ fn size(options: &str) -> Answer {
 #[test]
 fn the_sum_is_shown_and_the_limit_holds_it() {
     let sizes = size("--data 800Mi --writes 2000 --topology sentinel -o json").json();
+    // 2,000 writes/s of 10 KiB for 20.97 s touch 0.4096 of the data, and copy 0.4096 / 1.4096 of it.
+    let fork = 1000 * MIB * 4096 / 14096;
     let sum = json!({
-        "maxmemoryBytes": 1000 * MIB, "overheadBytes": 112 * MIB, "forkBytes": 2000 * 30 * 6144,
-        "replicaBufferBytes": 256 * MIB, "peakBytes": 1368 * MIB + 2000 * 30 * 6144,
+        "maxmemoryBytes": 1000 * MIB, "overheadBytes": 112 * MIB, "forkBytes": fork,
+        "replicaBufferBytes": 256 * MIB, "subscriberBufferBytes": 0, "peakBytes": 1368 * MIB + fork,
     });
     assert_eq!(sizes["sum"], sum);
-    assert_eq!(sizes["resources"]["limits"]["memory"], "1728Mi");
+    assert_eq!(sizes["resources"]["limits"]["memory"], "1664Mi");
     assert_eq!((&sizes["pods"], &sizes["claim"]), (&json!(3), &json!("4Gi")));
     let cache = size("--data 768Mi --growth 0 --persistence none -o json").json();
     assert_eq!((&cache["limitBytes"], &cache["claim"]), (&json!(1024 * MIB), &Value::Null));
@@ -63,7 +65,7 @@ fn the_sizes_pass_the_profile_with_nothing_to_say_of_them() {
         for load in ["--data 1Mi --writes 0", "--data 300Mi --writes 90000", "--data 4Gi", "--data 90Gi --writes 3000"]
         {
             let fragment = documents(&size(&format!("{load} {shape} -o manifest")).out).remove(0);
-            let options = ["check", "-", "--profile", profile, "--ruleset", "0.2", "-o", "json"];
+            let options = ["check", "-", "--profile", profile, "--ruleset", "0.3", "-o", "json"];
             let answer = piped(&options, resized(release, &fragment));
             let report = answer.json();
             assert_eq!(
@@ -172,10 +174,10 @@ fn the_policys_write_rate_counts_for_the_page_and_the_rule() {
     let report = check_guides_share(&[], busy, "json").json();
     assert_eq!(report["findings"][0]["severity"], "high");
     assert!(
-        report["findings"][0]["message"].as_str().unwrap().contains("768Mi for a snapshot (5000 writes/s"),
+        report["findings"][0]["message"].as_str().unwrap().contains("bears about 4000 writes/s, so 5000"),
         "{report}"
     );
     assert!(check_guides_share(&[], busy, "html").out.contains("counted with 5000 writes a second"));
-    let report = check_guides_share(&[], "maxmemory: {derive: headroom, writesPerSecond: 1000}", "json").json();
+    let report = check_guides_share(&[], "maxmemory: {derive: headroom, writesPerSecond: 3000}", "json").json();
     assert_eq!(report["findings"][0]["fix"]["applicability"], "safe", "{report}");
 }

@@ -4,6 +4,7 @@ use maud::{Markup, html};
 
 use super::amount::amount;
 use crate::report::saved::{Headroom, SavedPeak, SavedServer};
+use crate::rules::maxmemory::headroom::BorneRate;
 
 /// The width of a bar and the place of its limit, in hundredths of a percent.
 const WHOLE: u64 = 10_000;
@@ -17,13 +18,14 @@ struct Part {
 
 /// The classes of the pieces with their names, in the order of the bar.
 const PARTS: [(&str, &str); 4] =
-    [("data", "data (maxmemory)"), ("overhead", "server overhead"), ("fork", "snapshot"), ("buffer", "replica buffer")];
+    [("data", "data (maxmemory)"), ("overhead", "server overhead"), ("fork", "snapshot"), ("buffer", "output buffer")];
 
 /// Returns the risk in a few words.
 pub(super) fn verdict(server: &SavedServer) -> &'static str {
     match server.headroom() {
         Headroom::Unbounded => "No maxmemory",
         Headroom::Overfull => "maxmemory too high",
+        Headroom::Tight if !forks(server) => "Tight with a slow subscriber",
         Headroom::Tight if holds_snapshot(server) => "Tight with a slow replica",
         Headroom::Tight => "Tight during a snapshot",
         Headroom::NoLimit => "No memory limit",
@@ -38,12 +40,17 @@ pub(super) fn explain(server: &SavedServer) -> String {
     match server.headroom() {
         Headroom::Unbounded => format!("No maxmemory: OOMKilled at {limit}."),
         Headroom::Overfull => format!("OOMKilled at {limit}, before its data reaches maxmemory."),
+        Headroom::Tight if !forks(server) => {
+            format!("The limit of {limit} holds its data, but leaves little room for a subscriber that stops reading.")
+        }
         Headroom::Tight if holds_snapshot(server) => {
             format!(
                 "The limit of {limit} holds its data and a snapshot, but not the buffer of a replica that falls far behind."
             )
         }
-        Headroom::Tight => format!("The limit of {limit} holds its data, but not a snapshot under these writes."),
+        Headroom::Tight => {
+            format!("The limit of {limit} holds its data, but leaves little room for a snapshot under these writes.")
+        }
         Headroom::NoLimit => "No memory limit: it can use all the memory of its node.".to_owned(),
         Headroom::Unknown => {
             format!("Its memory is unknown. Missing input: {}.", server.needs.as_deref().unwrap_or_default())
@@ -54,7 +61,12 @@ pub(super) fn explain(server: &SavedServer) -> String {
 
 /// Returns true if only the buffer of a replica takes the peak above the limit.
 pub(super) fn holds_snapshot(server: &SavedServer) -> bool {
-    server.missing_bytes().zip(server.peak).is_some_and(|(missing, peak)| missing <= peak.replica_buffer_bytes)
+    forks(server)
+        && server.missing_bytes().zip(server.peak).is_some_and(|(missing, peak)| missing <= peak.replica_buffer_bytes)
+}
+
+fn forks(server: &SavedServer) -> bool {
+    server.peak.is_some_and(|peak| peak.fork_bytes > 0)
 }
 
 /// Returns the numbers of a bar, such as `peak 892 MiB, limit 1 GiB`.
@@ -131,7 +143,7 @@ pub(super) fn key() -> Markup {
 }
 
 /// Renders the amounts of one bar.
-pub(super) fn legend(server: &SavedServer) -> Markup {
+pub(super) fn legend(server: &SavedServer, borne: Option<BorneRate>) -> Markup {
     let (Some(parts), Some(taken), Some(peak)) = (split_peak(server), peak_bytes(server), server.peak) else {
         return html! {};
     };
@@ -149,7 +161,10 @@ pub(super) fn legend(server: &SavedServer) -> Markup {
             }
         }
         @if peak.fork_bytes > 0 {
-            p.facts { "A snapshot is counted with " (peak.writes_per_second) " writes a second for " (peak.snapshot_seconds) " s." }
+            p.facts {
+                "A snapshot is counted with " (peak.writes_per_second) " writes a second for " (peak.snapshot_seconds) " s."
+                @if let Some(borne) = borne { " Under this limit a snapshot bears " (borne.to_string()) "." }
+            }
         }
     }
 }

@@ -146,8 +146,9 @@ fn how_counted() -> Markup {
         h2 { "How memory is counted" }
         p {
             "A full server uses its maxmemory, plus a tenth of it and 12 MiB. A snapshot copies the pages that are written \
-             while it runs, at most 6 KiB a write. A replica that falls behind fills its output buffer up to the configured \
-             limit. The bars show these measured upper bounds, not current usage; a server with few writes stays below them."
+             while it runs, and runs longer with more data or less than a core. A replica or subscriber that falls behind fills \
+             its output buffer up to the configured limit. The bars show these measured upper bounds, not current usage; a \
+             server with few writes stays below them. Fragmentation after the sizes of values change is not counted."
         }
         p { code { "plimsoll explain RULE" } " says why a rule matters and how to fix it." }
     }

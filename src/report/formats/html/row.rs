@@ -9,8 +9,10 @@ use super::memory::{bar, figures, holds_snapshot, load, verdict};
 use crate::policy::Action;
 use crate::report::forecast::{Forecast, Outlook};
 use crate::report::saved::{
-    BySeverity, Headroom, Outgrows, SavedFinding, SavedReport, SavedServer, SavedWorkload, WorkloadFindings,
+    BySeverity, Headroom, Outgrows, SavedFinding, SavedReport, SavedServer, SavedSnapshot, SavedWorkload,
+    WorkloadFindings,
 };
+use crate::rules::maxmemory::headroom::BorneRate;
 use crate::workload::FactName;
 
 /// A workload with everything reported about it.
@@ -20,6 +22,7 @@ pub(super) struct Row<'a> {
     /// That of its most endangered server; `None` if it runs none.
     pub(super) headroom: Option<Headroom>,
     server: Option<&'a SavedServer>,
+    snapshots: &'a [SavedSnapshot],
     /// Without suppressed findings and unknown facts.
     counts: BySeverity,
     /// `None` unless the report is an audit's.
@@ -31,7 +34,10 @@ pub(super) fn build_rows(report: &SavedReport) -> (Vec<Row<'_>>, Vec<&SavedFindi
     let (workloads, others) = report.by_workload();
     let audit = AuditIndex::new(report);
     let mut rows = Vec::with_capacity(workloads.len());
-    for WorkloadFindings { workload, findings } in workloads {
+    for (index, WorkloadFindings { workload, findings }) in workloads.into_iter().enumerate() {
+        let start = report.snapshots.partition_point(|snapshot| snapshot.workload < index);
+        let end = report.snapshots.partition_point(|snapshot| snapshot.workload <= index);
+        let snapshots = report.snapshots.get(start..end).unwrap_or_default();
         let headroom =
             workload.headroom().or_else(|| has_unknown_role(workload, &findings).then_some(Headroom::Unknown));
         let audited = audit.find(workload);
@@ -40,7 +46,15 @@ pub(super) fn build_rows(report: &SavedReport) -> (Vec<Row<'_>>, Vec<&SavedFindi
         for finding in findings.iter().filter(|finding| finding.counts() && !finding.is_unknown()) {
             counts.add(finding.severity);
         }
-        rows.push(Row { workload, findings, headroom, server: server.filter(|_| headroom.is_some()), counts, audited });
+        rows.push(Row {
+            workload,
+            findings,
+            headroom,
+            server: server.filter(|_| headroom.is_some()),
+            snapshots,
+            counts,
+            audited,
+        });
     }
     if report.audit.is_some() {
         return (rows, others); // An audit has ordered them by risk.
@@ -72,6 +86,12 @@ pub(super) fn render_headings(forecast: &Forecast) -> Markup {
 }
 
 impl Row<'_> {
+    /// Returns the write rate that a snapshot of one of its servers bears; `None` also in the files of earlier releases.
+    pub(super) fn borne_rate(&self, server: &SavedServer) -> Option<BorneRate> {
+        let snapshot = self.snapshots.iter().find(|snapshot| snapshot.container == server.container)?;
+        Some(BorneRate(snapshot.writes_per_second))
+    }
+
     /// Returns true if only the buffer of a replica takes its peak above the limit.
     pub(super) fn lacks_only_replica_buffer(&self) -> bool {
         self.headroom == Some(Headroom::Tight) && self.server.is_some_and(holds_snapshot)

@@ -10,6 +10,7 @@ use crate::report::forecast::{Forecast, Outlook};
 use crate::report::page::counted;
 use crate::report::rollout::LOWERED;
 use crate::report::saved::{SavedFinding, SavedRollout, SavedServer, SavedWorkload};
+use crate::rules::maxmemory::headroom::BorneRate;
 
 pub(super) fn render_details(row: &Row, forecast: &Forecast) -> Markup {
     let workload = row.workload;
@@ -18,7 +19,7 @@ pub(super) fn render_details(row: &Row, forecast: &Forecast) -> Markup {
             p.facts { (render_facts(workload)) }
             @if let Some(audited) = &row.audited { (audited.render_details()) }
             @if row.headroom.is_some() {
-                @for server in &workload.servers { (render_server(server, workload.servers.len() > 1)) }
+                @for server in &workload.servers { (render_server(server, row.borne_rate(server), workload.servers.len() > 1)) }
             }
             @if let Some(why) = forecast.why_excluded(&workload.object) {
                 p.rollout { "The webhook is off for its namespace: " (why) "." }
@@ -43,7 +44,7 @@ fn render_facts(workload: &SavedWorkload) -> Markup {
 }
 
 /// Renders a server. The row has the bar of one, so only several get their own.
-fn render_server(server: &SavedServer, has_bar: bool) -> Markup {
+fn render_server(server: &SavedServer, borne: Option<BorneRate>, has_bar: bool) -> Markup {
     let shown = |bytes: Option<u64>| bytes.map_or_else(|| "none".to_owned(), amount);
     let known = |bytes: Option<u64>| {
         if bytes.is_none() && server.needs.is_some() { "unknown".to_owned() } else { shown(bytes) }
@@ -53,7 +54,7 @@ fn render_server(server: &SavedServer, has_bar: bool) -> Markup {
             h3 { "Container " bdi { (server.container) } }
             p { (explain(server)) }
             @if has_bar { (bar(server)) }
-            (legend(server))
+            (legend(server, borne))
             dl {
                 div { dt { "Memory request" } dd { (shown(server.request_bytes)) } }
                 div { dt { "Memory limit" } dd { (known(server.limit_bytes)) } }

@@ -1,0 +1,130 @@
+//! A server that one slow reader, or a snapshot under its writes, takes over its memory limit.
+
+use crate::rules::finding::{Finding, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+use crate::rules::weak_points::FullServer;
+
+rule! {
+    /// One slow reader or a snapshot can get a full server killed
+    ///
+    /// ## What it checks
+    /// The memory that maxmemory leaves of the limit holds each of these, one at a time:
+    ///
+    /// - the output buffer of a stalled replica: its hard limit, 256mb by default;
+    /// - that of a slow subscriber: its hard limit, 32mb by default, and a quarter more;
+    /// - the replies to many pipelines: 26 MiB, or `maxmemory-clients`;
+    /// - a snapshot at the policy's `spec.maxmemory.writesPerSecond`, or at the rate that `--live` measures.
+    ///
+    /// One finding names the weakest point, and mentions the others. A new server without maxmemory is judged by the one that
+    /// the policy derives. If the limit fails a load that the policy describes, `fork-headroom-thin` says the same instead.
+    ///
+    /// A master's replicas in other workloads count in files and audits. The webhook does not see them, and warns of the
+    /// replicas' workload.
+    ///
+    /// ## Why it matters
+    /// maxmemory does not stop these buffers from growing, with eviction or without, and their default bounds are the same under
+    /// every limit. The server is killed (OOMKilled) before it drops the reader.
+    ///
+    /// Silence is no guarantee: fragmentation is not counted. When half of the keys gave way to larger values, every server at
+    /// 75% was killed, and those at 60% lived.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--maxmemory, 96mb, --save, ""]
+    /// resources: {requests: {memory: 128Mi}, limits: {memory: 128Mi}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--maxmemory, 96mb, --save, "", --client-output-buffer-limit, pubsub 12mb 0 0]
+    /// resources: {requests: {memory: 128Mi}, limits: {memory: 128Mi}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix: a bound drops the reader instead of the server. A replica's bound that is too low for the writes during a
+    /// full sync makes it start again and again, so prefer a higher limit for a busy master.
+    ///
+    /// ## Sources
+    /// Runs of Redis 7.0, 8.8 and Valkey 9.1 in memory cgroups of 64Mi to 512Mi. Redis, "Client handling".
+    pub(crate) struct BurstExceedsHeadroom = RuleInfo {
+        id: "burst-exceeds-headroom",
+        group: "memory",
+        severity: Severity::Low,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN),
+        since: (0, 3),
+    }
+}
+
+impl SceneRule for BurstExceedsHeadroom {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for server in workload.servers() {
+            let Some(full) = FullServer::of(scene, server).filter(|full| !full.fails_its_policy()) else { continue };
+            let at = server.memory.limit_written().map_or(&server.at, |limit| &limit.at);
+            findings.extend(
+                full.describe(|message| Self::finding(workload, &server.name, workload.place(at.clone()), message)),
+            );
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::BurstExceedsHeadroom as Rule;
+    use crate::rules::testing::{advises, finds, passes};
+
+    fn server(limit: &str, args: &str) -> String {
+        format!("{{args: [{args}], resources: {{limits: {{memory: {limit}}}}}}}")
+    }
+
+    #[test]
+    fn names_the_weakest_point_and_mentions_the_others() {
+        let tiny = server("64Mi", "--cluster-enabled, 'yes'");
+        finds::<Rule>(
+            &tiny,
+            "a stalled replica can kill it (buffer 256mb, maxmemory 48mb leaves 16Mi), as can a slow subscriber or many pipelines",
+        );
+        advises::<Rule>(&tiny, "set `client-output-buffer-limit replica 10mb 0 0`, or raise the limit to 1280Mi");
+        advises::<Rule>(
+            &server("128Mi", "--maxmemory, 96mb, --save, ''"),
+            "pubsub 12mb 0 0`, or raise the limit to 150Mi",
+        );
+    }
+
+    #[test]
+    fn bounds_count_for_their_own_class() {
+        let bounded = |limit: &str, bounds: &str| server(limit, &format!("--cluster-enabled, 'yes', {bounds}"));
+        let flag = "--client-output-buffer-limit";
+        passes::<Rule>(&bounded("128Mi", &format!("{flag}, 'slave 21mb 0 0', {flag}, 'pubsub 12mb 0 0'")));
+        passes::<Rule>(&bounded("64Mi", &format!("{flag}, 'replica 10mb 0 0', --maxmemory-clients, 6mb")));
+        passes::<Rule>(&server("64Mi", "--maxmemory, 48mb, --maxmemory-clients, '10%'"));
+        finds::<Rule>(&bounded("128Mi", &format!("{flag}, 'replica 21mb 0 0'")), "a slow subscriber can kill");
+        finds::<Rule>(&bounded("128Mi", "--maxmemory-clients, 6mb"), "a stalled replica can kill");
+        finds::<Rule>(&server("64Mi", &format!("{flag}, 'pubsub 6mb 0 0'")), "many pipelines can kill");
+        finds::<Rule>(&server("8Gi", &format!("{flag}, 'pubsub 0 0 0'")), "(no bound,");
+        passes::<Rule>(&server("128Mi", &format!("{flag}, 'pubsub ${{BOUND}} 0 0'")));
+    }
+
+    #[test]
+    fn a_large_server_at_the_ratio_hears_nothing() {
+        passes::<Rule>(&server("256Mi", "--appendonly, 'yes'"));
+        passes::<Rule>(&server("2Gi", "--cluster-enabled, 'yes'"));
+    }
+
+    #[test]
+    fn a_measured_rate_counts_once_it_is_above_the_borne_one() {
+        let running = |changes: u32| {
+            let info = format!("{{rdb_changes_since_last_save: {changes}, uptime_in_seconds: 100}}");
+            format!("{}\n---\n{{live: cache-0, info: {info}}}", server("1Gi", "--maxmemory, 768mb"))
+        };
+        passes::<Rule>(&running(390_000));
+        finds::<Rule>(&running(600_000), "a snapshot bears about 4000 writes/s, so the measured rate can kill it");
+    }
+}
