@@ -9,6 +9,7 @@ use super::state::Step;
 use super::tree::{Assignment, Change, Words, below, find, list_nodes};
 use crate::fix::words::{add_line, replace_value};
 use crate::kubernetes::{Pointer, field, plain};
+use crate::redis::to_arguments;
 use crate::rules::Edit;
 use crate::workload::Directives;
 
@@ -86,7 +87,7 @@ impl Keys<'_> {
             }
             Directives::LineList(_) | Directives::Named { .. } => vec![line.into()],
             Directives::MapList(_) => vec![json!({name: value})],
-            Directives::Options(_) => vec![format!("--{name}").into(), value.into()],
+            Directives::Options(_) => to_arguments(name, value).into_iter().map(Value::from).collect(),
         };
         let mut items = written.map_or(Some(Vec::new()), |list| list.as_array().cloned())?;
         let option = items.iter().rposition(|item| *item == format!("--{name}"));
