@@ -95,7 +95,9 @@ pub(super) struct Proof {
     pub(super) before: Rendering,
     intended: Rendering,
     /// The names and values of the fixes' directives. The sources may deliver them in another place than `intended`.
-    directives: Vec<(String, String)>,
+    directives: Vec<DirectiveWords>,
+    /// The findings that only appear after another fix, as a replica's buffer does after a maxmemory.
+    later: Vec<FindingId>,
     /// The places that differ between two renderings of the same sources. The root stands for a random name.
     random: BTreeSet<(ObjectRef, Pointer)>,
 }
@@ -103,13 +105,16 @@ pub(super) struct Proof {
 impl Proof {
     /// `intended` is `before` with the fixes of the findings `fixed`.
     pub(super) fn new<'a>(before: Rendering, intended: Rendering, fixed: impl Iterator<Item = &'a Finding>) -> Self {
+        let fixed: Vec<&Finding> = fixed.collect();
+        let later = fixed.iter().map(|finding| FindingId::of(finding)).filter(|id| !before.has(id)).collect();
         let mut directives = Vec::new();
-        for edit in fixed.filter_map(|finding| finding.fix.as_ref()).flat_map(|fix| &fix.edits) {
+        for edit in fixed.iter().filter_map(|finding| finding.fix.as_ref()).flat_map(|fix| &fix.edits) {
             if let Edit::Directive { name, value, .. } = edit {
-                directives.push((name.clone(), value.clone()));
+                let [name, value] = [name, value].map(|text| list_words(Some(&text.as_str().into())));
+                directives.push(DirectiveWords { name, value });
             }
         }
-        Self { before, intended, directives, random: BTreeSet::new() }
+        Self { before, intended, directives, later, random: BTreeSet::new() }
     }
 
     /// Allows changes wherever a second rendering of the unchanged sources differs, as random passwords do.
@@ -135,7 +140,9 @@ impl Proof {
                 return Err(Disproof::Maxmemory(server.0.clone()));
             }
         }
-        if let Some(new) = after.findings.iter().find(|one| !self.before.has(one) && !self.intended.has(one)) {
+        let mut new = after.findings.iter().filter(|one| !self.before.has(one) && !self.intended.has(one));
+        // Halfway to `intended`, a workload has findings that its later fixes end.
+        if let Some(new) = new.find(|one| !self.later.iter().any(|id| id.workload == one.workload && after.has(id))) {
             return Err(Disproof::NewFinding(new.clone()));
         }
         gone.iter().find(|one| after.has(one)).map_or(Ok(()), |stays| Err(Disproof::FindingStays(stays.clone())))
@@ -180,26 +187,45 @@ impl Proof {
             return true;
         }
         let (old, new) = (list_words(old), list_words(new));
-        let sets_directive = new.windows(2).any(|pair| self.is_intended_directive(pair));
+        let sets_directive = self.directives.iter().any(|directive| directive.is_set_in(&new));
         sets_directive && self.drop_directives(&old) == self.drop_directives(&new)
-    }
-
-    fn is_intended_directive(&self, pair: &[String]) -> bool {
-        let [word, set] = pair else { return false };
-        self.directives.iter().any(|(name, value)| is_name(word, name) && means_the_same(set, value))
     }
 
     /// Returns the words without the fixes' directives, whatever their values.
     fn drop_directives<'w>(&self, words: &'w [String]) -> Vec<&'w String> {
-        let (mut kept, mut rest) = (Vec::new(), words.iter());
-        while let Some(word) = rest.next() {
-            if self.directives.iter().any(|(name, _)| is_name(word, name)) {
-                rest.next();
-            } else {
+        let (mut kept, mut rest) = (Vec::new(), words);
+        while let Some(word) = rest.first() {
+            let directive = self.directives.iter().find(|directive| directive.is_named_at(rest));
+            if directive.is_none() {
                 kept.push(word);
             }
+            rest = rest.get(directive.map_or(1, DirectiveWords::count)..).unwrap_or_default();
         }
         kept
+    }
+}
+
+/// The words of a directive. The name of a limit on an output buffer has two, and its value three.
+#[derive(Clone)]
+struct DirectiveWords {
+    name: Vec<String>,
+    value: Vec<String>,
+}
+
+impl DirectiveWords {
+    fn count(&self) -> usize {
+        (self.name.len() + self.value.len()).max(1)
+    }
+
+    fn is_named_at(&self, words: &[String]) -> bool {
+        words.len() >= self.name.len() && words.iter().zip(&self.name).all(|(word, name)| is_name(word, name))
+    }
+
+    fn is_set_in(&self, words: &[String]) -> bool {
+        words.windows(self.count()).any(|some| {
+            let mut values = some.iter().skip(self.name.len()).zip(&self.value);
+            self.is_named_at(some) && values.all(|(set, value)| means_the_same(set, value))
+        })
     }
 }
 
@@ -263,11 +289,16 @@ fn is_name(word: &str, directive: &str) -> bool {
     word.trim_start_matches('-').eq_ignore_ascii_case(directive)
 }
 
+/// An empty item of a list is a word too, as the value of `--save` is.
+fn list_words_of_item(item: &Value) -> Vec<String> {
+    if item == "" { vec![String::new()] } else { list_words(Some(item)) }
+}
+
 /// Lists the words of a script, a configuration file or a command line, without comment lines and quotes.
 fn list_words(value: Option<&Value>) -> Vec<String> {
     match value {
         None | Some(Value::Null) => Vec::new(),
-        Some(Value::Array(items)) => items.iter().flat_map(|item| list_words(Some(item))).collect(),
+        Some(Value::Array(items)) => items.iter().flat_map(list_words_of_item).collect(),
         Some(Value::String(text)) => {
             let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
             let words = lines.flat_map(str::split_whitespace).filter(|word| *word != "\\");
