@@ -3,9 +3,10 @@
 use serde_json::{Value, json};
 
 use super::load::{Load, PersistenceKind, TopologyKind, name_of};
-use super::sizes::{SENTINEL_CPU, SENTINEL_MEMORY, Sizes, copies_on_disk, quantity, sentinel_resources};
+use super::sizes::{SENTINEL_CPU, SENTINEL_MEMORY, Sizes, copies_on_disk, quantity, round_up, sentinel_resources};
 use crate::rules::Ratio;
 use crate::rules::maxmemory::headroom::BorneRate;
+use crate::rules::maxmemory::resilient::{Buffer, Forks};
 use crate::rules::maxmemory::size::rounded_up;
 
 /// A master above this forks and syncs slowly.
@@ -140,6 +141,21 @@ fn list_settings(sizes: &Sizes) -> Vec<(&'static str, String, String)> {
     settings
 }
 
+/// Names the values of `derive: resilient` for the same maxmemory, where they need a smaller limit.
+fn offer_resilient(sizes: &Sizes) -> Option<String> {
+    let forks = if sizes.beside.fork > 0 { Forks::Maybe } else { Forks::Never };
+    let limit = round_up(u64::try_from(forks.limit_for(sizes.maxmemory)).ok().filter(|limit| *limit < sizes.limit)?);
+    let buffers = [Buffer::Replica, Buffer::Subscriber].into_iter().filter(|buffer| buffer.is_sized_under(limit));
+    let lines: Vec<String> = buffers.map(|it| format!("`{} {}`", it.directive(), it.value(limit))).collect();
+    (limit < sizes.limit).then(|| {
+        format!(
+            "A limit of {} is enough with {}, which the profile resilient writes.",
+            quantity(limit),
+            lines.join(" and ")
+        )
+    })
+}
+
 pub(super) fn list_notes(sizes: &Sizes) -> Vec<String> {
     let load = &sizes.load;
     let mut notes = load.notes.clone();
@@ -148,6 +164,7 @@ pub(super) fn list_notes(sizes: &Sizes) -> Vec<String> {
         "Fragmentation is not counted: where the sizes of values change, keep maxmemory below 60% of the limit."
             .to_owned(),
     );
+    notes.extend(offer_resilient(sizes));
     if sizes.maxmemory > LARGE_SHARD {
         notes.push(format!(
             "A full server takes about {} s to load or sync; more shards shorten that.",

@@ -112,6 +112,6 @@ pub(super) fn copies_on_disk(persistence: PersistenceKind) -> u64 {
 }
 
 /// Rounds a limit up to a number that people would write, by at most a sixteenth.
-fn round_up(limit: u64) -> u64 {
+pub(super) fn round_up(limit: u64) -> u64 {
     limit.next_multiple_of((limit.next_power_of_two() / 32).max(MIB))
 }
