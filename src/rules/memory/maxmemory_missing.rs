@@ -70,8 +70,7 @@ impl Rule for MaxmemoryMissing {
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         // Admission sees no other workloads, so a name such as `cart-master` counts as a sign of replicas.
-        let is_followed =
-            scene.context().derivation.is_resilient() && (scene.is_named_as_part() || scene.has_followers());
+        let is_followed = scene.context().derivation.is_resilient() && scene.is_named_as_part();
         Self::find(scene.context(), findings, scene.workload(), is_followed);
     }
 }

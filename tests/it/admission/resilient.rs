@@ -133,6 +133,15 @@ fn a_master_and_its_replica_get_a_buffer_that_fits() {
 }
 
 #[test]
+fn the_webhook_expects_replicas_of_a_master_by_its_name() {
+    for (name, maxmemory) in [("cart", "152mb"), ("cart-master", "116mb")] {
+        let manifest = statefulset(name).namespace("shop").limit("256Mi").args(&["--save", ""]).build();
+        let (stored, _) = namespace("resilient", "").apply(&manifest, None);
+        assert!(args(&stored).contains(&maxmemory), "{stored}");
+    }
+}
+
+#[test]
 fn all_values_follow_the_limit_through_every_delivery_and_mode() {
     for mode in [Mode::Enforce, Mode::Warn] {
         for (index, (via, manifest)) in deliveries("256Mi").into_iter().enumerate() {
@@ -309,4 +318,13 @@ fn generated_values_keep_the_order_of_the_arguments() {
     let answer = piped(&["generate", "values", "-"], stored.to_string());
     let appended: Vec<&str> = answer.out.split('`').skip(1).step_by(2).collect();
     assert_eq!(appended.join(" ").replace("\"\"", ""), args(&stored)[2..].join(" "), "{}", answer.err);
+}
+
+#[test]
+fn size_offers_the_buffers_in_place_of_a_larger_limit() {
+    let size = |data: &str| piped(&["size", "--data", data, "--topology", "replication"], "").out;
+    let offer = "A limit of 152Mi is enough with `client-output-buffer-limit replica 38mb 0 0` and \
+                 `client-output-buffer-limit pubsub 15mb 3840kb 60`";
+    assert!(size("51Mi").contains(offer), "{}", size("51Mi"));
+    assert!(!size("4Gi").contains("resilient"));
 }
