@@ -210,7 +210,10 @@ impl Input {
         plain.diagnostics.append(&mut sources.errors);
         // Standard input can be read only once.
         sources.files.retain(|file| file.as_os_str() != "-");
-        Ok((Project::read(sources, &self.options), plain))
+        let survey = Survey::new(&sources);
+        let mut project = Project::read(sources, &self.options);
+        survey.add_gaps(&mut project, &self.options);
+        Ok((project, plain))
     }
 
     fn check_values(&self, sources: &Sources) -> Result<(), Failure> {

@@ -1,13 +1,7 @@
 //! The ways in which a rendering may differ from what the cluster gets.
 
-use serde_json::{Value, json};
-
-use super::signs::Sign;
 use crate::manifests::set::ManifestSet;
 use crate::yaml::{Diagnostic, Location};
-
-/// Begins the comment that an empty chart prints in place of a missing dependency.
-const LEFT_OUT: &str = "# plimsoll left out: ";
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Caveats {
@@ -34,35 +28,5 @@ impl Caveats {
             let diagnostic = Diagnostic { message: format!("{title}: {note}"), ..Diagnostic::default() };
             set.notes.push(diagnostic.with_location(&location.file, location.span));
         }
-    }
-}
-
-/// A dependency that is turned on, and was not at hand.
-pub(super) struct LeftOut {
-    /// The chart's name and version.
-    pub(super) title: String,
-    pub(super) sign: Sign,
-}
-
-impl LeftOut {
-    /// Returns the files of an empty chart. Helm decides whether it is turned on, and merges its values.
-    pub(super) fn make_empty_chart(name: &str, title: &str) -> [(&'static str, String); 2] {
-        let chart = json!({"apiVersion": "v2", "name": name, "version": "0.0.0", "description": title});
-        let template = format!("{LEFT_OUT}{{{{ toJson (list .Chart.Description .Values) }}}}\n");
-        [("Chart.yaml", chart.to_string()), ("templates/left-out.yaml", template)]
-    }
-
-    /// Lists those of a rendering, the likeliest to hold Redis first.
-    pub(super) fn list(rendering: &str) -> Vec<Self> {
-        let mut all = Vec::new();
-        for comment in rendering.lines().filter_map(|line| line.strip_prefix(LEFT_OUT)) {
-            let Ok((title, mut values)) = serde_json::from_str::<(String, Value)>(comment) else { continue };
-            if let Some(fields) = values.as_object_mut() {
-                fields.remove("global");
-            }
-            all.push(Self { sign: Sign::of_name(&title).max(Sign::of_values(&values)), title });
-        }
-        all.sort_by_key(|one| std::cmp::Reverse(one.sign));
-        all
     }
 }

@@ -7,8 +7,8 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::caveats::LeftOut;
 use super::layer::Layer;
+use super::left_out::LeftOut;
 use super::obstacle::Obstacle;
 use super::paths::{Named, NotFound};
 use super::remote_chart::RemoteChart;

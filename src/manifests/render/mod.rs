@@ -24,6 +24,7 @@ mod job;
 mod kustomization;
 mod kustomize_options;
 mod layer;
+mod left_out;
 mod matching;
 mod obstacle;
 mod origin;

@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 use super::builds::{Builder, Found};
 use super::built::{Built, Overlays};
 use super::capabilities::Capabilities;
-use super::caveats::LeftOut;
 use super::chart::{Chart, ChartSource};
 use super::job::{
     CHART_TITLE, Job, advise, folder_of_job, is_external, list_remote_charts, may_install, read_releases,
 };
 use super::kustomization::{Drafts, Role};
+use super::left_out::LeftOut;
 use super::obstacle::Obstacle;
 use super::overlay::Overlay;
 use super::patches::Patches;
@@ -371,6 +371,12 @@ impl Run<'_> {
             caveats
                 .notes
                 .push(format!("it is judged without {}; pass --charts or --allow-download", titles.join(", ")));
+        }
+        if let Some(assumption) = plan.chart.list_assumptions(&self.tools).first()
+            && job.release.sign == Sign::Server
+            && set.workloads().is_empty()
+        {
+            return Err(Obstacle::Download(format!("assuming {assumption} gives no Redis, so that chart")));
         }
         caveats.add_to(&mut set, &job.title, &job.location);
         Ok(set)

@@ -47,6 +47,10 @@ fn the_wanted_version_is_taken_and_another_is_named_in_the_finding() {
     ask_for(&repository, "2.0.0");
     let said = message(&repository, ". --charts ../charts");
     assert!(said.ends_with("(assuming that chart redis 2.0.0 renders like version 1.4.0)"), "{said}");
+    repository.write("../charts/4.0.0/values.yaml", "roles: []\n");
+    ask_for(&repository, "5.0.0");
+    let answer = repository.check(". --charts ../charts --strict");
+    assert!(answer.code == 1 && answer.err.contains("gives no Redis"), "{}", answer.err);
     // The failure of a stand-in says nothing about the release.
     ask_for(&repository, "0.9.0");
     let answer = repository.check(". --charts ../charts");
