@@ -101,7 +101,7 @@ impl Page<'_> {
         if !adoptable.is_empty() {
             let what = format!(
                 "{} without maxmemory, which existing data may not fit into: the annotation `plimsoll.dev/adopt` or \
-                 spec.maxmemory.existing of the policy lets a rollout set it",
+                 spec.maxmemory.existing of the policy lets a rollout set it; `plimsoll adopt` measures the data first",
                 count_staying(adoptable.len())
             );
             self.wrapped(&what, 2)?;

@@ -62,7 +62,10 @@ impl Growth {
             Self::Unbounded => "no maxmemory and no memory limit".to_owned(),
             Self::Overfull => "maxmemory does not fit the memory limit".to_owned(),
             Self::OldPods => "Pods of an older revision have no maxmemory".to_owned(),
-            Self::Measured => "a running server is near its limit, or has no maxmemory".to_owned(),
+            Self::Measured if list_asked(workload).any(|it| it.answers.info.number(MAXMEMORY) == Some(0)) => {
+                "a running server has no maxmemory".to_owned()
+            }
+            Self::Measured => "a running server is near its memory limit".to_owned(),
         }
     }
 }
@@ -85,10 +88,10 @@ fn find_fitting_bound(workload: &Workload, server: &LiveServer) -> Option<u64> {
     limit_of(workload, server).is_none_or(|limit| floor_of_use(maxmemory) <= limit).then_some(maxmemory)
 }
 
-/// Returns the percentage of its memory limit that the fullest running server uses.
+/// Returns the percentage of its memory limit that the fullest running server uses, if that is half or more.
 pub(super) fn measure_fill(workload: &Workload) -> Option<u64> {
     let fills = list_asked(workload).filter_map(|server| {
         Some(server.answers.info.number("used_memory")?.saturating_mul(100) / limit_of(workload, server)?)
     });
-    fills.max()
+    fills.max().filter(|fill| *fill >= 50)
 }

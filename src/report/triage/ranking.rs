@@ -43,7 +43,7 @@ pub(in crate::report) struct Assessed {
     pub(in crate::report) risk: Risk,
     pub(in crate::report) incidents: Vec<Incident>,
     pub(in crate::report) growth: Growth,
-    /// The percentage of its limit that the fullest server uses, if they were asked.
+    /// The percentage of its limit that the fullest server uses, if that was measured and is half or more.
     pub(in crate::report) fill: Option<u64>,
     /// A sentence on its memory; empty if nothing is wrong with that.
     pub(in crate::report) memory: String,

@@ -80,7 +80,7 @@ impl Subject<'_> {
             (IncidentKind::OomKilled, _) if is_unbounded => {
                 ("measure its data, and give it a maxmemory".to_owned(), commands.adopt(&[object]))
             }
-            (_, Some((rule, fix))) => (fix.clone(), commands.audit_rule(&[object], rule)),
+            (_, Some((rule, fix))) => (format!("{rule}: {fix}"), commands.audit_rule(&[object], rule)),
             (IncidentKind::OomKilled, None) => {
                 ("compare the memory that it uses with its limit".to_owned(), commands.audit_live(object))
             }

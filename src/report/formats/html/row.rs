@@ -13,7 +13,7 @@ use crate::report::saved::{
     WorkloadFindings,
 };
 use crate::rules::maxmemory::headroom::BorneRate;
-use crate::workload::FactName;
+use crate::workload::{FactName, LONE_SERVER};
 
 /// A workload with everything reported about it.
 pub(super) struct Row<'a> {
@@ -100,6 +100,7 @@ impl Row<'_> {
     /// Returns the headroom by which the overview counts it. An audit knows more than the template.
     pub(super) fn counted_headroom(&self) -> Option<Headroom> {
         match self.audited.as_ref().map(|audited| audited.risk.outgrows_memory) {
+            _ if self.workload.object.kind == LONE_SERVER => self.headroom,
             _ if self.audited.as_ref().is_some_and(Audited::is_oom_killed) => Some(Headroom::Unbounded),
             Some(Outgrows::Now) => Some(Headroom::Unbounded),
             Some(Outgrows::AfterRestart) => Some(Headroom::Tight),
