@@ -1,12 +1,12 @@
 //! Traces a place in a rendering to the user's files: to the patch, base, values file or template that holds its value,
 //! or else to the nearest of these that holds its surroundings. A line of the rendering itself is never returned.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde_json::Value;
 
 use super::actions::{MASK, may_print};
-use super::chart::Chart;
 use super::layer::{Layer, Line, Written, child, find, scalar};
 use super::matching::{Sought, find_value, find_value_at};
 use super::paths::Named;
@@ -29,6 +29,8 @@ pub(crate) struct Origin {
     pub(super) texts: Vec<Named>,
     /// The folder of a chart that is the user's own.
     pub(super) chart: Option<Named>,
+    /// The folders of its `file://` dependencies, by their names.
+    pub(super) dependencies: BTreeMap<String, Named>,
 }
 
 /// An object as it is written for Kustomize.
@@ -41,7 +43,14 @@ pub(super) struct SourceObject {
 
 impl Origin {
     pub(super) fn new(anchor: Location) -> Self {
-        Self { anchor, objects: Vec::new(), values: Vec::new(), texts: Vec::new(), chart: None }
+        Self {
+            anchor,
+            objects: Vec::new(),
+            values: Vec::new(),
+            texts: Vec::new(),
+            chart: None,
+            dependencies: BTreeMap::new(),
+        }
     }
 
     pub(crate) fn anchor(&self) -> &Location {
@@ -110,7 +119,8 @@ impl Origin {
     ) -> Option<Location> {
         let layer = template.object.as_ref()?;
         let (written, value) = follow(object, &layer.value, keys);
-        if written.len() < keys.len() {
+        // A whole container of a dependency is changed by values, even if it has no action.
+        if written.len() < keys.len() || (template.is_dependency && scalar(value).is_none()) {
             return None;
         }
         if let Some(text) = value.as_str().filter(|text| text.contains('\n')) {
@@ -155,8 +165,7 @@ impl Origin {
         let dependency = path.strip_prefix("charts/").and_then(|rest| rest.split_once('/'));
         let file = chart.join_inside(path).or_else(|| {
             let (name, path) = dependency?;
-            let mut charts = Chart::read(chart.clone()).local_dependencies().into_iter().map(Chart::read);
-            charts.find(|chart| chart.name == name)?.folder.join_inside(path)
+            self.dependencies.get(name)?.join_inside(path)
         });
         Template::read(file?, rendered, dependency.is_some())
     }

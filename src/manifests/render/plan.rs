@@ -251,6 +251,9 @@ impl Plan {
     pub(super) fn origin(&self, anchor: Location) -> Origin {
         let chart = self.local_chart().map(|chart| chart.folder.clone());
         let mut origin = Origin { chart, ..Origin::new(self.anchor.clone().unwrap_or(anchor)) };
+        for dependency in self.local_chart().into_iter().flat_map(Chart::local_dependencies).map(Chart::read) {
+            origin.dependencies.insert(dependency.name, dependency.folder);
+        }
         let mut files = Vec::new();
         for values in self.values.iter().rev() {
             match values {

@@ -51,35 +51,44 @@ impl<'a> Subject<'a> {
         // In a chart that only bundles Redis, the `resources` at the top are the application's.
         let mut is_inside = self.folders.first().is_some_and(|chart| is_server(chart));
         while let Some(map) = value.as_object() {
-            let is_list = keys.last().is_some_and(|key| self.lists.contains(&key.as_str()));
-            let Some((key, below)) = self.choose(map, is_inside, is_list) else { break };
-            is_inside |= is_list || is_server(key);
+            let Some((key, below)) = self.choose(map, &keys, is_inside) else { break };
+            is_inside |= self.is_list(&keys) || is_server(key);
             keys.push(key.clone());
             value = below;
         }
         keys
     }
 
-    /// Chooses the key of a map that fits best. The keys of a list are names that the user chose.
+    /// Returns true if the keys of the map under a path are names that the user chose.
+    fn is_list(&self, path: &[String]) -> bool {
+        path.last().is_some_and(|key| self.lists.contains(&key.as_str()))
+    }
+
+    /// Chooses the key that fits best, of the map under a path.
     fn choose<'v>(
         &self,
         map: &'v Map<String, Value>,
+        path: &[String],
         is_inside: bool,
-        is_list: bool,
     ) -> Option<(&'v String, &'v Value)> {
-        let mut rated = Vec::new();
+        let (is_list, mut rated) = (self.is_list(path), Vec::new());
         for (key, value) in map.iter().filter(|(_, value)| value.is_object()) {
-            let is_dependency = self.folders.windows(2).any(|pair| pair == ["charts", key.as_str()]);
+            let is_dependency =
+                !path.contains(key) && self.folders.windows(2).any(|pair| pair == ["charts", key.as_str()]);
             let is_named = self.name.contains(key.as_str());
             let is_role = is_named || (key == "replica" && self.name.ends_with("-node"));
             let is_generic = self.lists.contains(&key.as_str());
             let rank = if is_dependency || (key == self.container && (is_list || key == "sentinel")) {
                 4
-            } else if is_named && (is_list || is_server(key)) {
+            } else if is_named && (is_list || (is_server(key) && !is_inside)) {
                 3
             } else if is_inside && is_role && ROLES.contains(&key.as_str()) {
                 2
-            } else if (is_list && map.len() == 1) || is_generic || (is_inside && self.fields.contains(key)) {
+            } else if (is_list && map.len() == 1)
+                || is_generic
+                || (is_named && is_server(key))
+                || (is_inside && self.fields.contains(key))
+            {
                 1
             } else {
                 continue;

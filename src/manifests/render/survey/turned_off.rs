@@ -113,7 +113,7 @@ fn list_values_files<'a>(inventory: &'a Inventory, chart: &Chart, definition: &D
 }
 
 fn name_in_chart<'a>(chart: &Chart, file: &'a Named) -> &'a Path {
-    file.real.strip_prefix(&chart.folder.real).unwrap_or(&file.name)
+    file.name.strip_prefix(&chart.folder.name).unwrap_or(&file.name)
 }
 
 fn try_values(tools: &Tools, chart: &Chart, values: Values) -> Outcome {
