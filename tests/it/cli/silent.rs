@@ -162,6 +162,12 @@ resource "aws_elasticache_cluster" "redis" {
 }
 
 #[test]
+fn values_of_redis_are_named_even_if_their_release_hides_its_chart() {
+    let main = "resource \"helm_release\" \"this\" {\n  chart = each.key\n  values = [file(\"queue.yaml\")]\n}\n";
+    names(&Repository::new(&[("main.tf", main), ("queue.yaml", VALUES)]), &[("queue.yaml:1", "may run Redis")]);
+}
+
+#[test]
 fn the_command_for_a_terraform_release_judges_it() {
     let main = "resource \"helm_release\" \"a\" {\n  name = \"a\"\n  chart = \"${path.module}/../shop\"\n  \
                 values = [file(\"my values.yaml\")]\n}\n";

@@ -1,7 +1,5 @@
 //! Finds the releases of helmfile that may run Redis. Its files are Go templates, and are read with their actions masked.
 
-use std::path::Path;
-
 use regex::Regex;
 use serde_json::{Value, json};
 
@@ -34,8 +32,13 @@ pub(super) fn name_releases(inventory: &mut Inventory) -> Vec<Diagnostic> {
         for written in releases {
             let parts = list_parts(&written, &documents);
             let release = read_release(inventory, file, &parts);
+            let is_installed = find_text(&parts, "installed") != "false";
+            // Its values may still show a Redis chart, under a name that does not.
+            if is_installed && !inventory.is_suspect(&release) {
+                continue;
+            }
             used.extend(release.files.iter().map(|values| values.real.clone()));
-            if find_text(&parts, "installed") != "false" && inventory.is_suspect(&release) {
+            if is_installed {
                 let location = written.locate(&[], None).unwrap_or_else(|| file.start());
                 found.push(describe_release(inventory, file, &location, &find_text(&parts, "name")));
             }
@@ -104,7 +107,7 @@ fn find_files(inventory: &Inventory, helmfile: &Named, path: &str) -> Vec<Named>
         return folder.join(path).into_iter().collect();
     }
     // Without a word of its own, the path would take every file for this release's.
-    if Path::new(path).file_name().is_some_and(|name| name.to_string_lossy().starts_with(MASK)) && !path.contains('/') {
+    if path.split('.').next().is_some_and(|stem| stem.ends_with(MASK) && stem.trim_matches('_').is_empty()) {
         return Vec::new();
     }
     let pattern = normalize(&folder.real.join(path));

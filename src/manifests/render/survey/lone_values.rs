@@ -58,7 +58,8 @@ pub(super) fn name_files(inventory: &Inventory) -> Vec<Diagnostic> {
             continue;
         }
         if is_of_server_chart(&values.value, &names, &text) || (is_named_values && turns_on_server(&values, &names)) {
-            let message = "these Helm values may run Redis and are not judged: no release among the files uses them";
+            let message =
+                "these Helm values may run Redis and are not judged: no Redis release among the files uses them";
             found.push(describe(&file.start(), message.to_owned(), &write_command(inventory, file, &values.value)));
         }
     }

@@ -42,12 +42,12 @@ pub(super) fn name_releases(inventory: &mut Inventory) -> Vec<Diagnostic> {
                 Some(release) => (module.write_command(inventory, block, &release), Some(release)),
                 None => (module.read_workload(block).unwrap_or_default(), None),
             };
-            used.extend(release.iter().flat_map(|release| &release.files).map(|values| values.real.clone()));
             let is_suspect = match &release {
                 Some(release) => inventory.is_suspect(release),
                 None => !command.is_empty() && inventory.options.is_changed(&file.real),
             };
             if is_suspect {
+                used.extend(release.iter().flat_map(|release| &release.files).map(|values| values.real.clone()));
                 let address = block.labels.join(".").replacen("resource.", "", 1);
                 let message = format!("{address} may run Redis and is not judged: Plimsoll does not run Terraform");
                 found.push(describe(&location, message, &format!("{command} {PIPE}")));
