@@ -222,3 +222,14 @@ fn a_container_under_controllers_gets_its_fields_and_an_alias_follows_its_anchor
         fixes_marked("fix::a_container_under_controllers", ". --charts store --memory 512Mi", &files);
     }
 }
+
+#[test]
+fn a_release_gets_all_three_values_of_resilient() {
+    let values = "  values:\n    master:\n      resources: {requests: {memory: 256Mi}, limits: {memory: 256Mi}}\n      \
+                  configuration: |\n        hz 10\n«¦        maxmemory 116mb\n        \
+                  client-output-buffer-limit pubsub 25mb 6400kb 60\n        \
+                  client-output-buffer-limit replica 64mb 0 0\n»";
+    let file = release("redis", values);
+    let files = [&[("redis.yaml", file.as_str())][..], &STORE[..]].concat();
+    fixes_marked("fix::a_release_gets_all_three_values", ". --charts store --profile resilient", &files);
+}
