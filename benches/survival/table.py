@@ -28,7 +28,7 @@ PROFILES = [UNPATCHED, "production", "resilient"]
 LIMITS_MIB = [64, 128, 256]
 LARGE_MIB = 1024
 # The rule that names a server's weakest point.
-WARNING_RULE = "fork-headroom-thin"
+WARNING_RULE = "burst-exceeds-headroom"
 
 
 @dataclass(frozen=True)
@@ -121,9 +121,11 @@ def plimsoll(binary: Path, *words: str | Path) -> str:
 
 
 def set_up(binary: Path, profile: str, load: Load, limit_mib: int) -> Setup:
+    # A server that never forks gets the most data, so it meets the loads that need no fork.
+    own = list(load.arguments) if load.has_volume else ["--save", ""]
     if profile == UNPATCHED:
-        return Setup(list(load.arguments))
-    objects = workload("master", load, limit_mib, list(load.arguments))
+        return Setup(own)
+    objects = workload("master", load, limit_mib, own)
     if load.has_replica:
         objects += workload("replica", load, limit_mib, ["--replicaof", "master-0.master", "6379"])
     policy = ["--no-config", "--profile", profile, "--ruleset", "0.3"]
