@@ -256,6 +256,7 @@ fn a_patch_repeats_no_text_of_a_chart_that_only_stands_in() {
     let files = [
         ("store/redis/Chart.yaml", "apiVersion: v2\nname: redis\nversion: 1.0.0\n"),
         ("store/redis/templates/cache.yaml", template.as_str()),
+        ("store/redis/values.yaml", "{}\n"),
     ];
     let Some(repository) = Repository::with_tools("fix::overlays::charts", &files) else { return };
     for (version, changed, note) in [("1.1.0", 0, "its version is not at hand"), ("1.0.0", 2, "repeats the whole")] {
