@@ -288,8 +288,12 @@ mod tests {
         for run in &runs {
             let borne = Demand::standalone(Some(Writes::ASSUMED)).borne_rate(run.maxmemory * MIB, run.limit * MIB);
             let stated = borne.unwrap().stated();
-            assert!(if run.is_killed { stated < run.rate } else { run.rate < 3 * stated }, "{stated}: {run:?}");
-            if !run.is_killed || stated == HIGHEST_STATED_RATE {
+            assert!(!run.is_killed || stated < run.rate, "{stated}: {run:?}");
+            if stated == HIGHEST_STATED_RATE {
+                continue; // It is stated with "or more".
+            }
+            if !run.is_killed {
+                assert!(run.rate <= 2 * stated, "{stated}: {run:?}");
                 continue;
             }
             // The same server's snapshots that ended tell how long this one would have taken.

@@ -202,7 +202,9 @@ spec:
                     minimum: 0
                     maximum: 4294967295
                   snapshotSeconds:
-                    description: "Seconds that a snapshot takes, 30 where unset: what `headroom` leaves room for."
+                    description: >-
+                      Seconds that a snapshot takes. Where unset, maxmemory at 100 MB/s, and slower
+                      under a CPU limit below one core.
                     type: integer
                     minimum: 0
                     maximum: 4294967295
@@ -292,6 +294,9 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   fork-headroom-thin:
                     description: The memory limit is below the server's estimated peak
+                    x-kubernetes-preserve-unknown-fields: true
+                  burst-exceeds-headroom:
+                    description: One slow reader or a snapshot can get a full server killed
                     x-kubernetes-preserve-unknown-fields: true
                   autoscaler-fights-memory:
                     description: An autoscaler may take away memory or Sentinels that Redis needs
