@@ -10,9 +10,9 @@ use crate::kubernetes::ObjectRef;
 pub(crate) struct Triage {
     /// One for each workload of the report, in its order.
     pub(super) assessed: Vec<Assessed>,
-    pub(in crate::report) steps: Vec<Step>,
+    pub(crate) steps: Vec<Step>,
     /// The rules whose findings were asked for; empty for all.
-    pub(in crate::report) rules: Vec<String>,
+    pub(crate) rules: Vec<String>,
 }
 
 /// The urgency of a workload, the worst first.
@@ -39,22 +39,22 @@ pub(crate) enum Risk {
 
 /// The risk of a workload with its reasons.
 #[derive(Debug)]
-pub(in crate::report) struct Assessed {
-    pub(in crate::report) risk: Risk,
-    pub(in crate::report) incidents: Vec<Incident>,
-    pub(in crate::report) growth: Growth,
+pub(crate) struct Assessed {
+    pub(crate) risk: Risk,
+    pub(crate) incidents: Vec<Incident>,
+    pub(crate) growth: Growth,
     /// The percentage of its limit that the fullest server uses, if that was measured and is half or more.
-    pub(in crate::report) fill: Option<u64>,
+    pub(crate) fill: Option<u64>,
     /// A sentence on its memory; empty if nothing is wrong with that.
-    pub(in crate::report) memory: String,
+    pub(crate) memory: String,
     /// False if `--rule` left it no finding.
-    pub(in crate::report) is_shown: bool,
+    pub(crate) is_shown: bool,
     /// The numbers of its high, medium and low findings.
     pub(super) counts: [usize; 3],
 }
 
 impl Risk {
-    pub(in crate::report) fn words(self) -> &'static str {
+    pub(crate) fn words(self) -> &'static str {
         match self {
             Self::Dying => "dying now",
             Self::Open => "open",
@@ -70,7 +70,7 @@ impl Risk {
 
 /// The end of a workload's growth.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::report) enum Growth {
+pub(crate) enum Growth {
     /// A maxmemory stops it in time, or that is unknown, or no server runs.
     Stops,
     /// Only the running servers have a maxmemory that fits. Its size is known if they were asked.
