@@ -98,7 +98,7 @@ impl Plan {
         let mut maxmemory = if sample.maxmemory == 0 { "none".to_owned() } else { size::directive(sample.maxmemory) };
         match entry.planned(server).filter(|bytes| *bytes != sample.maxmemory && !self.is_undo) {
             Some(bytes) if entry.decision.step.fits() => {
-                maxmemory = format!("{maxmemory} -> {}", size::directive(bytes))
+                maxmemory = format!("{maxmemory} -> {}", size::directive(bytes));
             }
             Some(bytes) => maxmemory = format!("{maxmemory} (would be {})", size::directive(bytes)),
             None => {}

@@ -83,14 +83,7 @@ impl Audit {
         let names = self.names.iter().map(|name| Name::parse(name)).collect::<Result<Vec<_>, _>>()?;
         let policies = self.policies.load()?;
         if self.watch.watch {
-            let watched = Watched {
-                namespace: self.namespace.clone(),
-                all_namespaces: self.all_namespaces,
-                policies,
-                follows_cluster: !self.policies.are_files(),
-                live: self.running.for_watch()?,
-            };
-            return self.watch.run(&self.cluster, watched);
+            return self.keep_watching(policies);
         }
         let _progress = Progress::start();
         let LiveObjects { set, unread, is_whole, nodes, namespace, pods } = self.read_objects()?;
@@ -129,12 +122,7 @@ impl Audit {
         report.cluster = if self.reads_cluster() { self.cluster.name() } else { None };
         report.add_unread(&unread, unread_redis);
         report.namespace = namespace;
-        report.exceptions = check_exceptions(&policies, &report);
-        report.exceptions.retain(|found| self.is_in_shard(&found.judged.finding.workload));
-        if !names.is_empty() {
-            let named: BTreeSet<&ObjectRef> = report.workloads.iter().map(|one| &one.workload.object).collect();
-            report.exceptions.retain(|found| named.contains(&found.judged.finding.workload));
-        }
+        self.add_exceptions(&mut report, &policies);
         report.rollouts = rollouts;
         report.adoptable = adoptable;
         report.lowered = lowered;
@@ -148,6 +136,27 @@ impl Audit {
         report.find_restarts();
         outputs.write_findings(&report, self.threshold.gate())?;
         Ok(ExitCode::from(self.threshold.code(&report, is_whole)))
+    }
+
+    fn keep_watching(&self, policies: Policies) -> Result<ExitCode, Failure> {
+        let watched = Watched {
+            namespace: self.namespace.clone(),
+            all_namespaces: self.all_namespaces,
+            policies,
+            follows_cluster: !self.policies.are_files(),
+            live: self.running.for_watch()?,
+        };
+        self.watch.run(&self.cluster, watched)
+    }
+
+    /// Adds the findings on exceptions, for the workloads that this audit covers.
+    fn add_exceptions(&self, report: &mut Report, policies: &Policies) {
+        report.exceptions = check_exceptions(policies, report);
+        report.exceptions.retain(|found| self.is_in_shard(&found.judged.finding.workload));
+        if !self.names.is_empty() {
+            let named: BTreeSet<&ObjectRef> = report.workloads.iter().map(|one| &one.workload.object).collect();
+            report.exceptions.retain(|found| named.contains(&found.judged.finding.workload));
+        }
     }
 
     /// Returns the options that suggested commands need to see what this audit saw.

@@ -58,25 +58,8 @@ pub(crate) fn report_workloads(
         let root = Place::new(workload.name().clone(), Pointer::root());
         found.push(JudgedWorkload { workload, root, judged });
     }
-    let mut wanted: Vec<(&ManifestWorkload, &Place)> = Vec::new();
-    let mut whole_objects = Vec::new();
-    for JudgedWorkload { workload, root, judged } in &found {
-        wanted.push((workload, root));
-        for place in judged.iter().flat_map(|judged| places(&judged.finding)) {
-            if workload.is_rendered() && place.at == Pointer::root() {
-                whole_objects.push(wanted.len());
-            }
-            wanted.push((workload, place));
-        }
-    }
     progress::stage("Locating findings");
-    let mut locations = locate_in_manifests(&wanted);
-    for index in whole_objects {
-        // A rendered object is located at its chart or overlay, but a finding belongs where the object is written.
-        let (Some((workload, place)), Some(location)) = (wanted.get(index), locations.get_mut(index)) else { continue };
-        let kind = Place::new(place.object.clone(), Pointer::root().key("kind"));
-        *location = locate_in_manifests(&[(*workload, &kind)]).pop().flatten();
-    }
+    let locations = locate_all(&found);
     let excerpts = collect_excerpts(&found, &locations, detail);
     let mut locations = locations.into_iter();
     let mut edits = collect_edits(&found, detail).into_iter();
@@ -113,6 +96,29 @@ pub(crate) fn report_workloads(
         advisory,
         ..Report::default()
     }
+}
+
+/// Locates each workload, followed by the places of its findings.
+fn locate_all(found: &[JudgedWorkload]) -> Vec<Option<Location>> {
+    let mut wanted: Vec<(&ManifestWorkload, &Place)> = Vec::new();
+    let mut whole_objects = Vec::new();
+    for JudgedWorkload { workload, root, judged } in found {
+        wanted.push((workload, root));
+        for place in judged.iter().flat_map(|judged| places(&judged.finding)) {
+            if workload.is_rendered() && place.at == Pointer::root() {
+                whole_objects.push(wanted.len());
+            }
+            wanted.push((workload, place));
+        }
+    }
+    let mut locations = locate_in_manifests(&wanted);
+    for index in whole_objects {
+        // A rendered object is located at its chart or overlay, but a finding belongs where the object is written.
+        let (Some((workload, place)), Some(location)) = (wanted.get(index), locations.get_mut(index)) else { continue };
+        let kind = Place::new(place.object.clone(), Pointer::root().key("kind"));
+        *location = locate_in_manifests(&[(*workload, &kind)]).pop().flatten();
+    }
+    locations
 }
 
 /// Returns the model to show, in which a master is part of a replication if other workloads follow it.

@@ -51,7 +51,7 @@ impl Annotator {
             let patch = json!({"metadata": {"resourceVersion": now["resourceVersion"], "annotations": annotations}});
             match self.0.merge(&object, &params, &patch).await {
                 Err(DryRunError::Refused(why)) if why.contains("has been modified") && attempt < ATTEMPTS => {
-                    attempt += 1
+                    attempt += 1;
                 }
                 answer => return Ok(answer?),
             }

@@ -141,7 +141,7 @@ fn hide_secret_data(value: &mut Value, is_secret: bool) {
             for (key, member) in map {
                 match key.as_str() {
                     "items" | "spec" | "source" | "sources" | "kustomize" | "patches" => {
-                        hide_secret_data(member, is_secret)
+                        hide_secret_data(member, is_secret);
                     }
                     "secretGenerator" => *member = Value::Null,
                     "patch" => *member = hide_patch(member, is_secret),

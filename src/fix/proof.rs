@@ -80,13 +80,13 @@ pub(super) enum Disproof {
     #[error("it would add or remove {0}")]
     Object(ObjectRef),
     #[error("it would also change {1} of {0}")]
-    Place(ObjectRef, Pointer),
+    Place(Box<ObjectRef>, Pointer),
     #[error("it would give {0} a maxmemory that is not meant for it")]
     Maxmemory(ObjectRef),
     #[error("it would bring {} to {}", .0.rule, .0.workload)]
-    NewFinding(FindingId),
+    NewFinding(Box<FindingId>),
     #[error("it would not end {} of {}", .0.rule, .0.workload)]
-    FindingStays(FindingId),
+    FindingStays(Box<FindingId>),
 }
 
 /// The changes that an edit may make to one rendering.
@@ -143,9 +143,9 @@ impl Proof {
         let mut new = after.findings.iter().filter(|one| !self.before.has(one) && !self.intended.has(one));
         // Halfway to `intended`, a workload has findings that its later fixes end.
         if let Some(new) = new.find(|one| !self.later.iter().any(|id| id.workload == one.workload && after.has(id))) {
-            return Err(Disproof::NewFinding(new.clone()));
+            return Err(Disproof::NewFinding(new.clone().into()));
         }
-        gone.iter().find(|one| after.has(one)).map_or(Ok(()), |stays| Err(Disproof::FindingStays(stays.clone())))
+        gone.iter().find(|one| after.has(one)).map_or(Ok(()), |stays| Err(Disproof::FindingStays(stays.clone().into())))
     }
 
     fn check_objects(&self, after: &Rendering) -> Result<(), Disproof> {
@@ -162,7 +162,7 @@ impl Proof {
             for at in list_differences(old, new) {
                 let place = Difference { old: at.find(old), new: at.find(new), intended: at.find(intended), at: &at };
                 if !self.allows(&place) && !self.random.contains(&(name.clone(), at.clone())) {
-                    return Err(Disproof::Place(name.clone(), at));
+                    return Err(Disproof::Place(name.clone().into(), at));
                 }
             }
         }
@@ -266,7 +266,7 @@ fn add_differences(places: &mut Vec<Pointer>, at: Pointer, old: &Value, new: &Va
 }
 
 fn is_same_amount(one: &Value, other: &Value) -> bool {
-    let [one, other] = [one, other].map(|value| plain(value).to_string());
+    let [one, other] = [one, other].map(|value| plain(value));
     !one.is_empty()
         && (means_the_same(&one, &other) || Quantity::parse(&one).is_ok_and(|it| Quantity::parse(&other) == Ok(it)))
 }

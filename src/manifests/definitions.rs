@@ -1,4 +1,4 @@
-//! CustomResourceDefinitions in a rendering. No rule reads their schemas, which are often most of its text.
+//! Definitions of custom resources in a rendering. No rule reads their schemas, which are often most of its text.
 
 const SEPARATOR: &str = "\n---\n";
 

@@ -68,7 +68,7 @@ impl Sources<'_> {
             match found {
                 Trace::Values(at) => self.add_values(&mut options, so_far, &keys, keys.assign(at, change).as_slice()),
                 Trace::Literal(text) => {
-                    options.extend(template.as_ref().and_then(|file| self.edit(so_far, file, &text)))
+                    options.extend(template.as_ref().and_then(|file| self.edit(so_far, file, &text)));
                 }
                 Trace::File(path) => options.extend(self.edit_included(so_far, &path, change)),
             }

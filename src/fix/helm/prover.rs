@@ -43,6 +43,13 @@ pub(super) struct Prover<'a> {
     values: Vec<OnceCell<ReleaseValues>>,
 }
 
+/// A release that the drafts do not harm, rendered with them.
+struct CheckedRelease {
+    index: usize,
+    set: ManifestSet,
+    state: State,
+}
+
 impl<'a> Prover<'a> {
     pub(super) fn new(
         releases: &'a HelmReleases,
@@ -67,7 +74,7 @@ impl<'a> Prover<'a> {
     ) -> Result<Vec<(usize, Rc<Step>)>, Rejection> {
         let mut rendered = self.render_and_check(progress, drafts, &[own]).map_err(|(_, why)| Rejection::Own(why))?;
         let mut stay = findings.to_vec();
-        stay.retain(|finding| rendered.iter().any(|(_, _, state)| state.proof.before.has(finding)));
+        stay.retain(|finding| rendered.iter().any(|release| release.state.proof.before.has(finding)));
         if !stay.is_empty() {
             return Err(Rejection::NoEffect(stay));
         }
@@ -75,7 +82,7 @@ impl<'a> Prover<'a> {
         rendered
             .extend(self.render_and_check(progress, drafts, &others).map_err(|(index, why)| self.blame(index, &why))?);
         let mut fixed = Vec::new();
-        for (index, set, mut state) in rendered {
+        for CheckedRelease { index, set, mut state } in rendered {
             if let Some(Some(old)) = progress.states.remove(&index) {
                 state.proof.inherit_random(&old.proof);
                 let gone = old.steps.into_iter().filter(|step| old.proof.before.has(&step.id));
@@ -141,13 +148,13 @@ impl<'a> Prover<'a> {
         progress: &mut Progress,
         drafts: &Drafts,
         indices: &[usize],
-    ) -> Result<Vec<(usize, ManifestSet, State)>, (usize, String)> {
+    ) -> Result<Vec<CheckedRelease>, (usize, String)> {
         let mut rendered = Vec::new();
         for (index, set) in indices.iter().copied().zip(self.render(drafts, indices)) {
             let mut set = set.map_err(|why| (index, format!("the chart would fail: {why}")))?;
             let state = State::of(&mut set, self.policies, self.selection);
             self.check(progress, index, &state.proof.before).map_err(|why| (index, why.to_string()))?;
-            rendered.push((index, set, state));
+            rendered.push(CheckedRelease { index, set, state });
         }
         Ok(rendered)
     }

@@ -119,14 +119,18 @@ impl Search {
                     let attempt = alike.map_or(first, |(_, attempt)| attempt).clone();
                     self.made.push(Made { release, step, attempt });
                 }
-                findings.iter().for_each(|id| self.advance(id));
+                for id in &findings {
+                    self.advance(id);
+                }
             }
             Err(Rejection::NoEffect(stay)) => stay.iter().for_each(|id| self.advance(id)),
             Err(_) if tried.len() > 1 => self.goes_singly = true,
             // Values that harm their own release are no advice.
             Err(Rejection::Own(why)) => findings.iter().for_each(|id| self.refuse(id, why.clone(), Vec::new())),
             Err(Rejection::Other(why)) => {
-                findings.iter().for_each(|id| self.refuse(id, why.clone(), first.values.clone()));
+                for id in &findings {
+                    self.refuse(id, why.clone(), first.values.clone());
+                }
             }
         }
         true

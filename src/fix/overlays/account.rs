@@ -11,7 +11,7 @@ use super::subject::Subject;
 use crate::fix::file::EditedFile;
 use crate::fix::plan::Applied;
 use crate::kubernetes::ObjectRef;
-use crate::manifests::read_file;
+use crate::manifests::{Piece, read_file};
 use crate::rules::Edit;
 use crate::yaml;
 
@@ -51,7 +51,7 @@ pub(super) fn list_applied(subjects: Vec<Subject>, edits: &Edits, locks: &Locks)
                     Some("the patch repeats the whole text or list, so make later changes to it there".to_owned());
             }
             let finding = &applied.fixable.finding;
-            let name = base.map_or_else(|| owner.clone(), |base| base.name());
+            let name = base.map_or_else(|| owner.clone(), Piece::name);
             let subject = finding.subject.replace(&owner.name, &name.name);
             let key = (Arc::clone(&place.file), name.clone(), finding.rule.to_string(), subject);
             let position = *positions.entry(key).or_insert(listed.len());

@@ -46,7 +46,7 @@ pub(super) struct Edits {
 /// An overlay whose build is not as planned.
 pub(super) struct Failure {
     pub(super) subject: usize,
-    pub(super) object: Option<ObjectRef>,
+    pub(super) object: Option<Box<ObjectRef>>,
     pub(super) why: String,
 }
 
@@ -75,7 +75,7 @@ impl Attempt<'_> {
         for (index, (subject, build)) in self.subjects.iter().zip(self.build_all(&edits.drafts)).enumerate() {
             let fail = |object: Option<&ObjectRef>, why: String| Failure {
                 subject: index,
-                object: object.cloned(),
+                object: object.cloned().map(Box::new),
                 why: format!("the edit is not made: in {}, {why}", subject.overlay.name()),
             };
             let build = build.map_err(|why| fail(None, format!("it would break the build: {why}")))?;
@@ -147,7 +147,7 @@ impl Attempt<'_> {
             if missing.is_empty() {
                 continue;
             }
-            let fail = |why: String| Failure { subject: index, object: Some(changed.name.clone()), why };
+            let fail = |why: String| Failure { subject: index, object: Some(changed.name.clone().into()), why };
             if subject.has_stand_in && missing.iter().any(Difference::repeats_source) {
                 return Err(fail(
                     "a patch would repeat a part of the chart, and its version is not at hand".to_owned(),
@@ -215,7 +215,7 @@ fn withdraw(proposals: &mut Vec<Proposal>, (index, subject): (usize, &Subject), 
     let is_read = |proposal: &Proposal| subject.reads(&proposal.write.address.file);
     let Some(build) = build else { return proposals.retain(|proposal| !is_read(proposal)) };
     let (object, at) = match subject.fixes.proof.check(build, &[]) {
-        Err(Disproof::Place(object, at)) => (object, at),
+        Err(Disproof::Place(object, at)) => (*object, at),
         Err(Disproof::Object(object)) => (object, Pointer::root()),
         // Findings may come and go until the patches are added.
         _ => {
@@ -249,7 +249,8 @@ fn is_inside(place: &Address, piece: &Address) -> bool {
 
 fn name_object(disproof: &Disproof) -> &ObjectRef {
     match disproof {
-        Disproof::Object(name) | Disproof::Place(name, _) | Disproof::Maxmemory(name) => name,
+        Disproof::Object(name) | Disproof::Maxmemory(name) => name,
+        Disproof::Place(name, _) => &**name,
         Disproof::NewFinding(finding) | Disproof::FindingStays(finding) => &finding.workload,
     }
 }

@@ -122,7 +122,7 @@ fn suggest_patch(subject: &Subject, changed: &Changed) -> Option<UnprovedPatch> 
 /// positions of their renderings.
 fn give_up(subjects: &mut [Subject], failure: &Failure) -> Vec<usize> {
     let Some(failed) = subjects.get_mut(failure.subject) else { return Vec::new() };
-    if failed.give_up(failure.object.as_ref(), &failure.why) {
+    if failed.give_up(failure.object.as_deref(), &failure.why) {
         return vec![failed.index];
     }
     let overlay = Arc::clone(&failed.overlay);

@@ -128,7 +128,9 @@ impl Deployer {
             let written = layer_of(first, set.origin()).locate(&["data".to_owned()], None);
             self.variable_files.extend(written.map(|location| PathBuf::from(&*location.file)));
         } else {
-            found.iter().for_each(|(_, document, _)| self.inherited.hide_all(document.value()));
+            for (_, document, _) in &found {
+                self.inherited.hide_all(document.value());
+            }
         }
     }
 

@@ -186,7 +186,7 @@ fn color(risk: Risk) -> Style {
     match risk {
         Risk::Dying | Risk::Open => AnsiColor::Red.on_default().bold(),
         Risk::WillDie => AnsiColor::Red.on_default(),
-        Risk::UntilRestart | Risk::AtRisk => AnsiColor::Yellow.on_default(),
+        Risk::UntilRestart | Risk::Endangered => AnsiColor::Yellow.on_default(),
         Risk::Unknown | Risk::Low | Risk::Idle => DIM,
     }
 }

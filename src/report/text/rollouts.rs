@@ -71,12 +71,7 @@ impl Page<'_> {
                 writeln!(self.out, "    its Pods will wait for a larger node: each asks for {bytes} then")?;
             }
         }
-        for (fate, names) in alike {
-            match names.as_slice() {
-                [name] => writeln!(self.out, "  {name}: {fate}")?,
-                _ => writeln!(self.out, "  {}: {fate}", counted(names.len(), "workload"))?,
-            }
-        }
+        self.write_alike(alike)?;
         if unchanged > 0 {
             writeln!(self.out, "  {}: nothing changes", counted(unchanged, "workload"))?;
         }
@@ -90,6 +85,17 @@ impl Page<'_> {
             writeln!(self.out, "  {}", describe_nodes(*nodes, added))?;
         }
         writeln!(self.out)
+    }
+
+    /// Writes one line for each fate, with its workload or their number.
+    fn write_alike(&mut self, alike: BTreeMap<String, Vec<String>>) -> io::Result<()> {
+        for (fate, names) in alike {
+            match names.as_slice() {
+                [name] => writeln!(self.out, "  {name}: {fate}")?,
+                _ => writeln!(self.out, "  {}: {fate}", counted(names.len(), "workload"))?,
+            }
+        }
+        Ok(())
     }
 
     /// Counts the workloads that a rollout leaves without maxmemory, and advises the annotation where it would help.

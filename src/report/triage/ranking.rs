@@ -28,7 +28,8 @@ pub(crate) enum Risk {
     /// The same after its next restart.
     UntilRestart,
     /// It has a high finding, or an incident that is not current.
-    AtRisk,
+    #[serde(rename = "at-risk")]
+    Endangered,
     /// Plimsoll could not see its role or its maxmemory.
     Unknown,
     /// It has no high finding.
@@ -60,7 +61,7 @@ impl Risk {
             Self::Open => "open",
             Self::WillDie => "will die",
             Self::UntilRestart => "at restart",
-            Self::AtRisk => "at risk",
+            Self::Endangered => "at risk",
             Self::Unknown => "unknown",
             Self::Low => "low",
             Self::Idle => "idle",

@@ -34,7 +34,7 @@ impl Assessed {
         } else if growth != Growth::Stops {
             Risk::UntilRestart
         } else if high > 0 || !incidents.is_empty() {
-            Risk::AtRisk
+            Risk::Endangered
         } else if is_unseen {
             Risk::Unknown
         } else {

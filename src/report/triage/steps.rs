@@ -121,7 +121,7 @@ impl Subject<'_> {
         let mut incidents = self.assessed.incidents.iter();
         let incident = incidents.find(|incident| incident.kind == IncidentKind::SentinelsOnOneNode)?;
         let what = format!("{}; require their Pods to run on different nodes", incident.label());
-        Some(self.step(Risk::AtRisk, &what, commands.kubectl("edit", self.object())))
+        Some(self.step(Risk::Endangered, &what, commands.kubectl("edit", self.object())))
     }
 }
 
@@ -208,7 +208,7 @@ fn fix_common_findings(subjects: &[Subject], commands: &Commands) -> Vec<Step> {
         objects.dedup();
         let summary = rules::entry(rule).map_or(rule, |entry| entry.info.summary.trim());
         let message = format!("{summary} ({})", counted(objects.len(), "workload"));
-        steps.push(step_for_all(Risk::AtRisk, message, commands.audit_rule(&objects, rule), &objects));
+        steps.push(step_for_all(Risk::Endangered, message, commands.audit_rule(&objects, rule), &objects));
     }
     steps.sort_by_key(|step| std::cmp::Reverse(step.workloads.len()));
     steps

@@ -308,7 +308,8 @@ fn a_refused_write_is_not_on_record(fleet: &Fleet) {
 fn undo_restores_them(fleet: &Fleet) {
     let without_password = fleet.plimsoll(&["adopt", "-A", "--undo", "--yes"]);
     assert!(without_password.code == 1 && without_password.stdout.contains("locked-0 may keep its maxmemory"));
-    assert_eq!(Vec::from_iter(fleet.adopt(&["-A", "--live-secrets", "--undo", "--yes"]).into_keys()), ["locked"]);
+    let left: Vec<_> = fleet.adopt(&["-A", "--live-secrets", "--undo", "--yes"]).into_keys().collect();
+    assert_eq!(left, ["locked"]);
     fleet.runs_with("0");
     for name in ["plain", "charted", "locked", "watched", "renamed"] {
         assert_eq!(fleet.annotations(name), [""; 0], "{name}");

@@ -13,7 +13,7 @@ use crate::manifests::render::paths::Named;
 use crate::manifests::render::signs::{Sign, is_server};
 use crate::yaml::Diagnostic;
 
-/// Top keys of other tools' files: Compose, CI, Spring, helm-unittest, OpenAPI, Prometheus, Ansible and Skaffold.
+/// Top keys of other tools' files: Compose, CI, Spring, helm-unittest, API descriptions, Prometheus, Ansible and Skaffold.
 const FOREIGN_KEYS: [&str; 10] =
     ["services", "jobs", "stages", "steps", "spring", "suite", "openapi", "groups", "hosts", "apiVersion"];
 /// Top keys of the values of Redis charts.

@@ -188,7 +188,7 @@ fn collect_values(outline: &Value, values: &mut Vec<Value>) {
     for (key, inner) in outline.as_object().into_iter().flatten().filter(|(_, inner)| inner.is_object()) {
         match (inner["name"].as_str().and_then(read_literal), inner.get("value")) {
             (Some(path), Some(value)) => {
-                values.push(path.rsplit('.').fold(value.clone(), |value, key| json!({key: value})))
+                values.push(path.rsplit('.').fold(value.clone(), |value, key| json!({key: value})));
             }
             _ if key.starts_with("values") || key.contains("encode(") => values.push(inner.clone()),
             _ => {}

@@ -61,7 +61,7 @@ impl Audited<'_> {
             (Risk::Open, _) => ("deadly", "Open to the outside", Some("no password")),
             (_, Outgrows::AfterRestart) => ("tight", "Bounded until a restart", label),
             (_, Outgrows::Now) if has_old_pods => ("deadly", "No maxmemory", label),
-            (Risk::AtRisk, _) if label.is_some() => ("tight", "At risk", label),
+            (Risk::Endangered, _) if label.is_some() => ("tight", "At risk", label),
             _ => return None,
         };
         Some(html! { span.headroom.(class) { (state) } @if let Some(detail) = detail { " " small { (detail) } } })

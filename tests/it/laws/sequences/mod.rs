@@ -197,6 +197,12 @@ impl<'a> Walk<'a> {
         };
         self.check_bound(&new)?;
         self.check_rollout(&new, target.as_ref().filter(|_| is_mutated))?;
+        self.replace_running(new, is_mutated);
+        Ok(())
+    }
+
+    fn replace_running(&mut self, new: Revision, is_mutated: bool) {
+        let template = new.template;
         let replaced = std::mem::replace(&mut self.running, new);
         if replaced.maxmemory.is_none() {
             self.unbounded.push(replaced.template);
@@ -204,7 +210,6 @@ impl<'a> Walk<'a> {
         self.earlier.retain(|earlier| earlier.template != template);
         self.earlier.push(Revision { is_recorded: is_mutated, ..replaced });
         self.earlier.drain(..self.earlier.len().saturating_sub(5));
-        Ok(())
     }
 
     /// Makes the user's change, and returns the template to send.
