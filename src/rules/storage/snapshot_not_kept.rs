@@ -11,7 +11,7 @@ use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, OFF, ProfileAction, Profiles};
 use crate::rules::registry::{SceneRule, rule};
 use crate::rules::scene::Scene;
-use crate::workload::{Container, Delivery, Persistence, VolumeSource};
+use crate::workload::{Container, Delivery, Persistence, Topology, VolumeSource};
 
 /// The kinds of volumes to which no script can copy a snapshot for keeping.
 const PASSING_VOLUMES: [&str; 5] = ["configMap", "secret", "projected", "downwardAPI", "emptyDir"];
@@ -49,7 +49,8 @@ rule! {
     /// ## Fix safety
     /// Safe on CREATE where the directory is on no volume, since no restarted container could read the snapshot. The webhook
     /// takes its `save ""` out again at the rollout that adds a volume; one that `fix` wrote is yours to remove. Manual on an
-    /// emptyDir, whose snapshot survives a restart of the container, and for a running server or an operator's resource.
+    /// emptyDir, whose snapshot survives a restart of the container, and for a running or replicated server or an
+    /// operator's resource.
     ///
     /// ## Sources
     /// redis.conf, "save"; Redis documentation, "Redis administration".
@@ -104,7 +105,9 @@ fn turn_off(scene: &Scene, server: &Container) -> Fix {
     let is_split = matches!(server.delivery, Delivery::Env(_));
     let arrives = !is_split || Server::of_image(&server.image).reads_quoted_argument();
     let is_proven = scene.workload().assumed_facts().next().is_none();
-    if arrives && is_proven && scene.operator_kind().is_none() && scene.is_new_or_had(server, SAVE) {
+    // Replication forks in any case, and a master without save points is a finding of its own.
+    let is_alone = scene.workload().topology == Topology::Standalone && !scene.has_followers();
+    if arrives && is_proven && is_alone && scene.operator_kind().is_none() && scene.is_new_or_had(server, SAVE) {
         return scene.add_directive(server, SAVE, EMPTY_WORD.into());
     }
     by_hand()
@@ -139,6 +142,7 @@ mod tests {
     #[test]
     fn a_snapshot_that_may_be_read_stays() {
         shows::<Rule>(&mounting("/data", "emptyDir: {}"));
+        shows::<Rule>("args: [--replicaof, master, '6379']");
         passes::<Rule>(&mounting("/data", "persistentVolumeClaim: {claimName: a}"));
         passes::<Rule>(&mounting("/backup", "hostPath: {path: /backup}"));
         passes::<Rule>("lifecycle: {preStop: {exec: {command: [upload, /data/dump.rdb]}}}");
