@@ -42,6 +42,8 @@ pub(crate) struct ManifestSet {
     pub(crate) absent: bool,
     /// For a rendering that may differ from the cluster's, the words `assuming …` that each finding gets.
     pub(crate) assuming: Option<String>,
+    /// True if it was rendered with another chart than the one that is deployed.
+    pub(crate) has_stand_in: bool,
     documents: Vec<Document>,
     /// Several documents have one name where folders hold the same application.
     by_name: NameIndex,
@@ -103,6 +105,7 @@ impl ManifestSet {
             objects,
             absent,
             assuming: None,
+            has_stand_in: false,
             documents,
             by_name,
             namesakes,

@@ -40,6 +40,11 @@ impl Sources<'_> {
         let start = Attempt { drafts: drafts.clone(), ..Attempt::default() };
         let merged = self.values.merged(drafts);
         let keys = Keys { step, merged: &merged };
+        if keys.follows_assumed_preset() {
+            let why = "the memory limit is a preset of the chart that stands in, and yours may have another or none; \
+                set `resources` in the values, or give --charts the release's own version";
+            return (number == 0).then(|| Attempt { obstacle: Some(why.to_owned()), ..start });
+        }
         let mut known = Vec::new();
         if let Some(assignments) = keys.find_in_table(&changes) {
             self.add_values(&mut known, &start, &keys, &assignments);

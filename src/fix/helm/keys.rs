@@ -10,7 +10,7 @@ use super::tree::{Assignment, Change, Words, below, find, list_nodes};
 use crate::fix::words::{add_line, replace_value};
 use crate::kubernetes::{Pointer, field, plain};
 use crate::redis::to_arguments;
-use crate::rules::Edit;
+use crate::rules::{Edit, Stage};
 use crate::workload::Directives;
 
 /// The most guesses of one kind: each costs a rendering.
@@ -53,6 +53,13 @@ impl Keys<'_> {
             }
         }
         Some(assignments)
+    }
+
+    /// Returns true if the fix is derived from a preset of resources that the deployed chart may not have.
+    pub(super) fn follows_assumed_preset(&self) -> bool {
+        let container = self.step.container.as_ref().filter(|it| it.has_presets && it.has_stand_in);
+        matches!(self.step.stage(), Some(Stage::Request | Stage::Maxmemory))
+            && container.and_then(|it| it.section).is_some_and(|section| self.is_empty(&self.key(section.resources)))
     }
 
     fn key(&self, dotted: &str) -> Pointer {

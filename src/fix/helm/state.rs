@@ -24,6 +24,8 @@ pub(super) struct Container {
     /// Its keys in the table of charts.
     pub(super) section: Option<&'static Section>,
     pub(super) has_presets: bool,
+    /// True if a chart of another version or publisher stands in for the release's.
+    pub(super) has_stand_in: bool,
 }
 
 /// One fix, as a change of a rendered object.
@@ -101,7 +103,8 @@ fn list_containers(set: &ManifestSet, policies: &Policies) -> (BTreeMap<(Documen
             let section = release.and_then(|release| release.section(container.role == Role::Sentinel));
             let has_presets = release.is_some_and(|release| release.chart.is_bitnamis());
             let (name, at) = (container.name.clone(), container.at.clone());
-            containers.insert((id, name.clone()), Container { name, at, section, has_presets });
+            let has_stand_in = set.has_stand_in;
+            containers.insert((id, name.clone()), Container { name, at, section, has_presets, has_stand_in });
         }
     }
     (containers, is_public_chart)

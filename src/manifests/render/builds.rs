@@ -135,9 +135,13 @@ impl Builder<'_> {
 
     fn build_one(&self, overlay: &Overlay) -> Result<ManifestSet, Obstacle> {
         let mut set = ManifestSet::of_rendering(&overlay.build(self.tools)?, overlay.origin(), self.namespace);
-        let assumptions =
+        let assumptions: Vec<String> =
             overlay.scan.copy.charts.values().flat_map(|chart| chart.list_assumptions(self.tools)).collect();
-        Caveats { assumptions, notes: Vec::new() }.add_to(&mut set, "the overlay", &overlay.anchor);
+        Caveats { has_stand_in: !assumptions.is_empty(), assumptions, notes: Vec::new() }.add_to(
+            &mut set,
+            "the overlay",
+            &overlay.anchor,
+        );
         Ok(set)
     }
 }

@@ -9,6 +9,8 @@ pub(super) struct Caveats {
     pub(super) assumptions: Vec<String>,
     /// Sentences on differences that rarely change a finding.
     pub(super) notes: Vec<String>,
+    /// True if one of the assumptions is that another chart renders the same.
+    pub(super) has_stand_in: bool,
 }
 
 impl Caveats {
@@ -17,6 +19,7 @@ impl Caveats {
         if (self.assumptions.is_empty() && self.notes.is_empty()) || set.workloads().is_empty() {
             return;
         }
+        set.has_stand_in = self.has_stand_in;
         self.assumptions.sort();
         self.assumptions.dedup();
         if !self.assumptions.is_empty() {
