@@ -66,9 +66,10 @@ impl Adopt {
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let writes = self.apply || self.undo;
         if writes && !self.yes && !(io::stdin().is_terminal() && io::stderr().is_terminal()) {
-            let flag = if self.undo { "--undo" } else { "--apply" };
+            let (flag, first) =
+                if self.undo { ("--undo", "") } else { ("--apply", "read the plan without --apply, then ") };
             return Err(Failure::Usage(format!(
-                "{flag} asks before it writes, and there is no terminal; read the plan without {flag}, then add --yes"
+                "{flag} asks before it writes, and there is no terminal; {first}add --yes"
             )));
         }
         let (access, mut credentials) = self.access.read()?;
@@ -76,6 +77,9 @@ impl Adopt {
         let (mut plan, is_whole) = self.make_plan(&access, &credentials)?;
         let timing = if self.now { Timing::Now } else { Timing::AtRollout };
         let change = if self.undo { plan.describe_undo() } else { plan.describe_apply(timing) };
+        if self.apply && !self.undo && change.is_none() {
+            print_progress("Nothing is changed: no workload is ready for it.");
+        }
         if let Some(change) = change.filter(|_| writes) {
             if self.yes {
                 print_progress(&format!("{change}:"));

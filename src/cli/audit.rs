@@ -80,7 +80,7 @@ impl Audit {
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let outputs = self.outputs.resolve()?;
         self.running.addresses()?;
-        let names = self.names.iter().map(|name| Name::parse(name)).collect::<Result<Vec<_>, _>>()?;
+        let names = self.parse_names()?;
         let policies = self.policies.load()?;
         if self.watch.watch {
             return self.keep_watching(policies);
@@ -136,6 +136,17 @@ impl Audit {
         report.find_restarts();
         outputs.write_findings(&report, self.threshold.gate())?;
         Ok(ExitCode::from(self.threshold.code(&report, is_whole)))
+    }
+
+    fn parse_names(&self) -> Result<Vec<Name<'_>>, Failure> {
+        // `--from-dump` takes all the words that follow it.
+        for path in self.from_dump.iter().skip(1).filter(|path| !path.exists()) {
+            let word = path.to_string_lossy();
+            if path.extension().is_none() && WorkloadName::parse(&word).is_ok() {
+                return Err(Failure::Usage(format!("{word} is no file; name a workload before --from-dump")));
+            }
+        }
+        self.names.iter().map(|name| Name::parse(name)).collect()
     }
 
     fn keep_watching(&self, policies: Policies) -> Result<ExitCode, Failure> {

@@ -15,7 +15,7 @@ pub(crate) struct Commands {
 
 impl Commands {
     pub(super) fn adopt(&self, workloads: &[&ObjectRef]) -> String {
-        format!("plimsoll adopt{}{}", select(workloads), self.cluster)
+        format!("plimsoll adopt{}{}{}", select(workloads), self.cluster, self.policies)
     }
 
     pub(super) fn audit(&self, workload: &ObjectRef) -> String {
