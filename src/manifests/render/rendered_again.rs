@@ -258,7 +258,9 @@ impl HelmReleases {
                 Obstacle::Failed(error) => error,
                 _ => "it can't be rendered".to_owned(),
             })?;
-            Ok(ManifestSet::of_rendering(&text, Origin::new(release.anchor.clone()), Some(&plan.namespace)))
+            let mut set = ManifestSet::of_rendering(&text, Origin::new(release.anchor.clone()), Some(&plan.namespace));
+            set.has_stand_in = !plan.chart.list_assumptions(&self.tools).is_empty();
+            Ok(set)
         })
     }
 }
