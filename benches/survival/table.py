@@ -140,7 +140,7 @@ def set_up(binary: Path, profile: str, load: Load, limit_mib: int) -> Setup:
     # The webhook sees no replicas in another workload, so it warns of that workload and names the master.
     for one in findings:
         if one["rule"] == WARNING_RULE and one["action"] == "warn":
-            warning += one["message"]
+            warning += " " + one["message"]
     # The master comes first.
     rate = re.search(r"bears about ([\d,]+) writes/s", " ".join(model.split()))
     arguments = master["spec"]["template"]["spec"]["containers"][0]["args"]
