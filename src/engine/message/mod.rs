@@ -139,14 +139,18 @@ pub(crate) fn fit(warnings: Vec<String>) -> Vec<String> {
     fitting
 }
 
-/// Moves the write rate of a fix into a warning of its own, where it would push the end of the text out.
+/// Takes the write rate out of a warning whose end it would push out. That of an applied fix becomes a warning of its own.
 fn split_off_rate(warning: String) -> Vec<String> {
     if warning.len() > WARNING_LENGTH
         && let Some((before, rest)) = warning.split_once(&format!("; {SNAPSHOT_BEARS}"))
         && let Some((rate, after)) = rest.split_once(')')
         && let Some((rule, _)) = before.split_once(':')
     {
-        return vec![format!("{before}){after}"), format!("{rule}: with that maxmemory {SNAPSHOT_BEARS}{rate}")];
+        let mut parts = vec![format!("{before}){after}")];
+        if before.contains("; fixed: ") {
+            parts.push(format!("{rule}: with that maxmemory {SNAPSHOT_BEARS}{rate}"));
+        }
+        return parts;
     }
     vec![warning]
 }

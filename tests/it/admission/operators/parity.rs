@@ -147,7 +147,9 @@ async fn run(subject: &Subject, case: &Case) -> String {
 
 fn classify(warnings: &[String], denial: &str) -> String {
     let mut kinds = BTreeSet::new();
-    let warned = warnings.iter().map(|line| (if line.contains("; fixed: ") { "fix" } else { "warn" }, line.as_str()));
+    // The write rate of a fix is a line of its own where the field's name is long.
+    let warnings = warnings.iter().filter(|line| !line.contains("with that maxmemory a snapshot bears"));
+    let warned = warnings.map(|line| (if line.contains("; fixed: ") { "fix" } else { "warn" }, line.as_str()));
     for (action, line) in warned.chain(denial.lines().map(|line| ("deny", line))) {
         let mut found: Vec<String> =
             REMARKS.iter().filter(|it| line.contains(it.1)).map(|it| it.0.to_owned()).collect();
