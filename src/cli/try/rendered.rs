@@ -35,5 +35,11 @@ pub(super) fn read_groups(trial: &mut Trial, args: &ProjectArgs, policies: &Poli
         let source = manifests.documents.first().map(|document| Arc::clone(&document.file));
         groups.push(Group { manifests, source });
     }
+    // With nothing else to say, a source without a sign of Redis may be the one that the user meant.
+    if groups.iter().all(|group| group.manifests.documents.is_empty()) {
+        for diagnostic in project.gaps.skipped {
+            trial.add(TrialEvent::Problem(diagnostic));
+        }
+    }
     Ok(groups)
 }

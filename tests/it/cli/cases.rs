@@ -45,7 +45,7 @@ fn what_is_not_judged_as_it_stands_is_named_once() {
             assert_eq!(words.join(" ").matches(said).count(), 1, "{command} {case}: {}{}", answer.err, answer.out);
         }
     }
-    says(&run("try", "kinds/kustomization.yaml"), &["a Kustomization is not judged"]);
+    says(&run("try", "kinds/kustomization.yaml"), &["kinds/kustomization.yaml:1:1", "Nothing to try"]);
     assert_eq!(plimsoll(&["check", "--strict", "tests/fixtures/cases/kinds/unknown-kind.yaml"]).code, 1);
     says(&run("check", "kinds/unknown-kind.yaml"), &["0 Redis workloads in 1 object: 1 not judged"]);
     says(&run("check", "kinds/extensions-deployment.yaml"), &["Deployment shop/cart", "memory-limit-missing"]);
