@@ -266,7 +266,7 @@ fn add_differences(places: &mut Vec<Pointer>, at: Pointer, old: &Value, new: &Va
 }
 
 fn is_same_amount(one: &Value, other: &Value) -> bool {
-    let [one, other] = [one, other].map(|value| plain(value));
+    let [one, other] = [one, other].map(plain);
     !one.is_empty()
         && (means_the_same(&one, &other) || Quantity::parse(&one).is_ok_and(|it| Quantity::parse(&other) == Ok(it)))
 }

@@ -250,7 +250,7 @@ fn is_inside(place: &Address, piece: &Address) -> bool {
 fn name_object(disproof: &Disproof) -> &ObjectRef {
     match disproof {
         Disproof::Object(name) | Disproof::Maxmemory(name) => name,
-        Disproof::Place(name, _) => &**name,
+        Disproof::Place(name, _) => name,
         Disproof::NewFinding(finding) | Disproof::FindingStays(finding) => &finding.workload,
     }
 }
