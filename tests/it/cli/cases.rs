@@ -3,7 +3,8 @@
 
 use serde_json::{Value, json};
 
-use crate::support::command::{Answer, piped, plimsoll};
+use crate::support::command::{Answer, answer, piped, plimsoll};
+use crate::support::repository::Repository;
 use crate::support::statefulset::statefulset;
 
 fn run(command: &str, case: &str) -> Answer {
@@ -45,11 +46,18 @@ fn what_is_not_judged_as_it_stands_is_named_once() {
             assert_eq!(words.join(" ").matches(said).count(), 1, "{command} {case}: {}{}", answer.err, answer.out);
         }
     }
-    says(&run("try", "kinds/kustomization.yaml"), &["kinds/kustomization.yaml:1:1", "Nothing to try"]);
     assert_eq!(plimsoll(&["check", "--strict", "tests/fixtures/cases/kinds/unknown-kind.yaml"]).code, 1);
     says(&run("check", "kinds/unknown-kind.yaml"), &["0 Redis workloads in 1 object: 1 not judged"]);
     says(&run("check", "kinds/extensions-deployment.yaml"), &["Deployment shop/cart", "memory-limit-missing"]);
     says(&run("check", "kinds/rejson.yaml"), &["1 Redis workload", "cannot determine role"]);
+}
+
+#[test]
+fn try_names_the_only_overlay_if_it_cannot_be_built() {
+    let Some(repository) = Repository::with_tools("cases::try_names_the_only_overlay", &[]) else { return };
+    repository.write("kustomization.yaml", include_str!("../../fixtures/cases/kinds/kustomization.yaml"));
+    let answer = answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["try", "."]));
+    says(&answer, &["kustomization.yaml:1:1", "Nothing to try"]);
 }
 
 #[test]
