@@ -3,8 +3,8 @@
 
 use serde_json::{Value, json};
 
-use crate::support::command::{Answer, answer, piped, plimsoll};
-use crate::support::repository::Repository;
+use crate::support::command::{Answer, piped, plimsoll};
+use crate::support::repository::{Repository, answer};
 use crate::support::statefulset::statefulset;
 
 fn run(command: &str, case: &str) -> Answer {
