@@ -199,7 +199,12 @@ fn what_check_says_is_what_both_hooks_do() {
             let (_, verdict) = namespace.apply(object, None);
             for judged in &said {
                 let (action, finding) = (judged.action, &judged.finding);
-                assert_eq!(action, done(finding, &mutated, &verdict), "{name} {rest}: {finding:#?}");
+                assert_eq!(
+                    action,
+                    done(finding, &mutated, &verdict),
+                    "{name} {rest}: {finding:#?} {:#?}",
+                    verdict.warnings
+                );
                 let fix = finding.fix.as_ref().map(|fix| fix.applicability);
                 let is_left_alone = fix == Some(Applicability::Safe) && action != Action::Mutate;
                 assert!(!is_left_alone || judged.unapplied.is_some(), "{name} {rest}: {finding:#?}");

@@ -88,7 +88,7 @@ fn said_of_running(rule: &RuleInfo, objects: &[Value], live: &Value) -> String {
     let policy = file_with_only("baseline", &[rule.id]);
     let answer = plimsoll(&["audit", "--from-dump", &dump, "--live-address", &its, "--all", "--policy", &policy]);
     let text = format!("{}{}exit code {}\n", without_unknowns(&answer.out), answer.err, answer.code);
-    text.replace(&address, live["live"].as_str().unwrap())
+    text.replace(&address, live["live"].as_str().unwrap()).replace(&policy, "policy.yaml").replace(&dump, "dump.yaml")
 }
 
 /// A report without what a dump of one object lacks: that grows with every kind that another rule needs.
