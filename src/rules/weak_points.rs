@@ -3,6 +3,7 @@
 use super::context::Lifecycle;
 use super::finding::{Finding, Fix};
 use super::gap::share;
+use super::info::Door;
 use super::maxmemory::buffers::Bound;
 use super::maxmemory::disk::Speed;
 use super::maxmemory::headroom::{BorneRate, Demand, Writes, floor_of_use, measure_write_rate};
@@ -45,7 +46,9 @@ impl<'a, 's> FullServer<'a, 's> {
         let (maxmemory, limit) = (scene.full_data_set(server)?, server.memory.limit_bytes()?);
         let is_expected = server.config.as_ref()?.maxmemory.value().is_none_or(|setting| setting.value == 0);
         let context = scene.context();
-        if maxmemory > context.derivation.ratio.of(limit) || (is_expected && context.lifecycle != Lifecycle::Creating) {
+        // The webhook judges the patched server. One that it left without maxmemory is not going to get one.
+        let may_get_one = context.lifecycle == Lifecycle::Creating && context.door != Door::Admission;
+        if maxmemory > context.derivation.ratio.of(limit) || (is_expected && !may_get_one) {
             return None;
         }
         if is_expected && context.derivation.is_resilient() {
