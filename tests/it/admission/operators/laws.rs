@@ -81,7 +81,12 @@ fn a_patch_makes_nothing_worse() {
         // With a limit, a percentage may give a maxmemory: that is unknown, and no worse than none.
         for Judged { finding, .. } in after.iter().filter(|judged| judged.finding.needs.is_none()) {
             let is_old = before.iter().any(|old| old.finding.is_same(finding) && finding.gap <= old.finding.gap);
-            assert!(is_old, "{name}: {}: {}", finding.rule, finding.message);
+            // A server that got its first maxmemory is told what can still kill it.
+            let was_unbounded = finding.rule == "burst-exceeds-headroom"
+                && before
+                    .iter()
+                    .any(|old| old.finding.rule == "maxmemory-missing" && old.finding.workload == finding.workload);
+            assert!(is_old || was_unbounded, "{name}: {}: {}", finding.rule, finding.message);
         }
         assert!(!created.warnings.contains("gave no answer"), "{name}: {}", created.warnings);
         assert_eq!(created.stored["metadata"]["labels"], manifest["metadata"]["labels"], "{name}");
