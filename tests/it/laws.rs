@@ -304,6 +304,7 @@ fn is_checked_at_admission(rule: &str) -> bool {
 
 /// Rules that also read Services, workloads or scripts which admission does not look up.
 const READ_MORE_IN_FILES: &[&str] = &[
+    "burst-exceeds-headroom",
     "cluster-loses-peers",
     "cluster-not-reachable-by-pod",
     "cluster-too-small",
