@@ -1,0 +1,82 @@
+//! Charts of applications that bring their own Redis.
+
+use super::{CHART, SECTION};
+use crate::workload::charts::keys::{Chart, Directives, Section, Selector};
+
+pub(super) const ARGO_CD: Chart = Chart {
+    documented: ("argo-cd", "10.1.1"),
+    name: "argo-cd",
+    servers: &[Section {
+        selector: Selector::Component("redis"),
+        directives: Some(Directives::Options("redis.extraArgs")),
+        options: Some("redis.extraArgs"),
+        resources: "redis.resources",
+        probes: Some("redis."),
+        ..SECTION
+    }],
+    ..CHART
+};
+
+pub(super) const HARBOR: Chart = Chart {
+    documented: ("Harbor", "1.4.0-dev"),
+    name: "harbor",
+    signs: &["/var/lib/redis"],
+    servers: &[Section {
+        selector: Selector::Component("redis"),
+        resources: "redis.internal.resources",
+        probes: Some("redis.internal."),
+        persistence: Some("persistence.enabled to true"),
+        claim_size: Some("persistence.persistentVolumeClaim.redis.size"),
+        ..SECTION
+    }],
+    ..CHART
+};
+
+pub(super) const AIRFLOW: Chart = Chart {
+    documented: ("Apache Airflow", "1.15.1"),
+    name: "airflow",
+    signs: &["redis-db"],
+    servers: &[Section {
+        selector: Selector::Component("redis"),
+        resources: "redis.resources",
+        persistence: Some("redis.persistence.enabled to true"),
+        claim_size: Some("redis.persistence.size"),
+        ..SECTION
+    }],
+    ..CHART
+};
+
+pub(super) const FALCOSIDEKICK: Chart = Chart {
+    documented: ("Falcosidekick", "0.14.0"),
+    name: "falcosidekick",
+    password: Some("webui.redis.password or webui.redis.existingSecret"),
+    servers: &[Section {
+        selector: Selector::Component("ui-redis"),
+        directives: Some(Directives::LineList("webui.redis.customConfig")),
+        resources: "webui.redis.resources",
+        persistence: Some("webui.redis.storageEnabled to true"),
+        claim_size: Some("webui.redis.storageSize"),
+        ..SECTION
+    }],
+    ..CHART
+};
+
+pub(super) const SOURCEGRAPH: Chart = Chart {
+    documented: ("Sourcegraph", "5.11.0"),
+    name: "sourcegraph",
+    servers: &[
+        Section {
+            selector: Selector::Container("redis-cache"),
+            resources: "redisCache.resources",
+            claim_size: Some("redisCache.storageSize"),
+            ..SECTION
+        },
+        Section {
+            selector: Selector::Container("redis-store"),
+            resources: "redisStore.resources",
+            claim_size: Some("redisStore.storageSize"),
+            ..SECTION
+        },
+    ],
+    ..CHART
+};

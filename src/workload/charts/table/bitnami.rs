@@ -1,0 +1,161 @@
+//! Bitnami's charts.
+
+use super::{CHART, SECTION, SENTINEL};
+use crate::workload::charts::keys::{Chart, Directives, Section, Selector};
+
+/// A section of Bitnami's `redis`, `valkey` or `keydb`, for the workloads of one component.
+macro_rules! bitnami {
+    ($component:literal, $section:literal) => {
+        Section {
+            selector: Selector::Component($component),
+            directives: Some(Directives::Lines(concat!($section, ".configuration"))),
+            shared_lines: Some("commonConfiguration"),
+            options: Some(concat!($section, ".extraFlags")),
+            resources: concat!($section, ".resources"),
+            probes: Some(concat!($section, ".")),
+            persistence: Some(concat!($section, ".persistence.enabled to true")),
+            claim_size: Some(concat!($section, ".persistence.size")),
+            disruption_budget: Some(concat!($section, ".pdb.create to true")),
+            strategy: None,
+        }
+    };
+}
+
+const MASTER: Section = bitnami!("master", "master");
+const PRIMARY: Section = bitnami!("primary", "primary");
+const REPLICA: Section = bitnami!("replica", "replica");
+/// With Sentinel every server is made from `replica`; `master` has no effect.
+const NODE: Section = bitnami!("node", "replica");
+
+pub(super) const REDIS: Chart = Chart {
+    documented: ("Bitnami redis, from 19.5", "19.6.4, 20.6.3, 23.1.1"),
+    name: "redis",
+    password: Some("auth.enabled to true"),
+    since: (19, 5),
+    signs: &["bitnami"],
+    config_map: Some("-configuration"),
+    takes_whole_probes: true,
+    servers: &[MASTER, REPLICA, NODE],
+    sentinel: Some(SENTINEL),
+    quorum: Some("sentinel.quorum"),
+    sentinel_pods: Some("replica.replicaCount"),
+    ..CHART
+};
+
+const PDB_CREATE: Option<&str> = Some("pdb.create to true");
+
+pub(super) const REDIS_16: Chart = Chart {
+    documented: ("Bitnami redis, 16.3 to 19.4", "16.13.2, 17.9.4"),
+    since: (16, 3),
+    servers: &[
+        Section { disruption_budget: PDB_CREATE, ..MASTER },
+        Section { disruption_budget: PDB_CREATE, ..REPLICA },
+        Section { disruption_budget: PDB_CREATE, ..NODE },
+    ],
+    ..REDIS
+};
+
+/// With Sentinel a server reads `master` or `replica`, by the role that it starts in.
+pub(super) const REDIS_14: Chart = Chart {
+    documented: ("Bitnami redis, 14 to 16.2", "14.0.2"),
+    since: (14, 0),
+    servers: &[
+        Section { disruption_budget: PDB_CREATE, ..MASTER },
+        Section { disruption_budget: PDB_CREATE, ..REPLICA },
+        Section {
+            directives: Some(Directives::Lines("commonConfiguration")),
+            options: None,
+            disruption_budget: PDB_CREATE,
+            ..NODE
+        },
+    ],
+    ..REDIS
+};
+
+/// Also published as `stable/redis`. Its workloads have no component label.
+pub(super) const REDIS_10: Chart = Chart {
+    documented: ("Bitnami redis, 10 to 13", "10.5.7, 12.10.1"),
+    name: "redis",
+    password: Some("usePassword to true"),
+    since: (10, 0),
+    signs: &["/opt/bitnami/redis/mounted-etc"],
+    servers: &[
+        Section {
+            selector: Selector::NameEnd("-master"),
+            directives: Some(Directives::Lines("master.configmap")),
+            shared_lines: Some("configmap"),
+            disruption_budget: None,
+            ..MASTER
+        },
+        Section {
+            selector: Selector::NameEnd("-slave"),
+            directives: Some(Directives::Lines("slave.configmap")),
+            shared_lines: Some("configmap"),
+            disruption_budget: None,
+            ..bitnami!("slave", "slave")
+        },
+    ],
+    ..CHART
+};
+
+pub(super) const VALKEY: Chart = Chart {
+    documented: ("Bitnami valkey, from 2.3", "4.0.2"),
+    name: "valkey",
+    since: (2, 3),
+    servers: &[PRIMARY, REPLICA, NODE],
+    ..REDIS
+};
+
+/// Versions before 2 call the primary `master`. No key gives the Sentinels a PodDisruptionBudget.
+pub(super) const VALKEY_0: Chart = Chart {
+    documented: ("Bitnami valkey, up to 2.2", "0.3.17"),
+    since: (0, 0),
+    servers: &[PRIMARY, MASTER, REPLICA, Section { disruption_budget: None, ..NODE }],
+    ..VALKEY
+};
+
+pub(super) const KEYDB: Chart = Chart {
+    documented: ("Bitnami keydb", "0.5.23"),
+    name: "keydb",
+    password: Some("auth.enabled to true"),
+    signs: &["bitnami"],
+    config_map: Some("-config"),
+    takes_whole_probes: true,
+    servers: &[
+        Section { options: None, shared_lines: None, ..MASTER },
+        Section { options: None, shared_lines: None, ..REPLICA },
+    ],
+    ..CHART
+};
+
+/// The section of Bitnami's `redis-cluster` or `valkey-cluster`.
+macro_rules! bitnami_cluster {
+    ($section:literal) => {
+        Section {
+            directives: Some(Directives::Lines(concat!($section, ".configmap"))),
+            resources: concat!($section, ".resources"),
+            probes: Some(concat!($section, ".")),
+            persistence: Some("persistence.enabled to true"),
+            claim_size: Some("persistence.size"),
+            disruption_budget: PDB_CREATE,
+            ..SECTION
+        }
+    };
+}
+
+pub(super) const REDIS_CLUSTER: Chart = Chart {
+    documented: ("Bitnami redis-cluster", "10.3.0, 13.0.5"),
+    name: "redis-cluster",
+    password: Some("usePassword to true"),
+    signs: &["bitnami"],
+    takes_whole_probes: true,
+    servers: &[bitnami_cluster!("redis")],
+    ..CHART
+};
+
+pub(super) const VALKEY_CLUSTER: Chart = Chart {
+    documented: ("Bitnami valkey-cluster", "3.0.24"),
+    name: "valkey-cluster",
+    servers: &[bitnami_cluster!("valkey")],
+    ..REDIS_CLUSTER
+};

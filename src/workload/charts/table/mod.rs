@@ -1,0 +1,64 @@
+//! The charts whose values findings name. Check each key against a rendering of the chart: some keys have no effect in
+//! some architectures. A new chart is an entry here and a row in `docs/reference/helm-values.md`.
+
+mod applications;
+mod bitnami;
+mod servers;
+
+use super::keys::{Chart, Section, Selector};
+
+/// The first entry that matches holds, so newer versions of a chart come first.
+pub(super) const CHARTS: &[Chart] = &[
+    bitnami::REDIS,
+    bitnami::REDIS_16,
+    bitnami::REDIS_14,
+    bitnami::REDIS_10,
+    bitnami::VALKEY,
+    bitnami::VALKEY_0,
+    bitnami::KEYDB,
+    bitnami::REDIS_CLUSTER,
+    bitnami::VALKEY_CLUSTER,
+    servers::REDIS_HA,
+    servers::CLOUDPIRATES_REDIS,
+    servers::CLOUDPIRATES_VALKEY,
+    servers::GROUNDHOG2K_REDIS,
+    servers::GROUNDHOG2K_VALKEY,
+    servers::VALKEY_HELM,
+    servers::PASCALISKE_REDIS,
+    servers::ENAPTER_KEYDB,
+    applications::ARGO_CD,
+    applications::HARBOR,
+    applications::AIRFLOW,
+    applications::FALCOSIDEKICK,
+    applications::SOURCEGRAPH,
+];
+
+const CHART: Chart = Chart {
+    documented: ("", ""),
+    name: "",
+    since: (0, 0),
+    signs: &[],
+    config_map: None,
+    hides_config: false,
+    takes_whole_probes: false,
+    servers: &[],
+    sentinel: None,
+    password: None,
+    quorum: None,
+    sentinel_pods: None,
+};
+
+const SECTION: Section = Section {
+    selector: Selector::Any,
+    directives: None,
+    shared_lines: None,
+    options: None,
+    resources: "resources",
+    probes: None,
+    persistence: None,
+    claim_size: None,
+    disruption_budget: None,
+    strategy: None,
+};
+
+const SENTINEL: Section = Section { resources: "sentinel.resources", probes: Some("sentinel."), ..SECTION };
