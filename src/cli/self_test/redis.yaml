@@ -12,7 +12,7 @@ spec:
       securityContext: {runAsNonRoot: true, runAsUser: 999, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: redis
-          image: redis:8.2.6
+          image: redis:8.2.9
           args: [--maxmemory-policy, allkeys-lru, --save, "", --requirepass, $(REDISCLI_AUTH)]
           env:
             - {name: REDISCLI_AUTH, valueFrom: {secretKeyRef: {name: plimsoll-self-test, key: password}}}

@@ -34,7 +34,7 @@ rule! {
     /// ## Fails
     /// ```yaml
     /// # before
-    /// image: redis:7.4.9
+    /// image: redis:7.4.11
     /// volumeMounts: [{name: data, mountPath: /data}]
     /// set:
     ///   volumeClaimTemplates:
@@ -42,7 +42,7 @@ rule! {
     ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ---
     /// # after
-    /// image: valkey/valkey:8.1.7
+    /// image: valkey/valkey:8.1.9
     /// volumeMounts: [{name: data, mountPath: /data}]
     /// set:
     ///   volumeClaimTemplates:
@@ -53,7 +53,7 @@ rule! {
     /// ## Fixed
     /// ```yaml
     /// # before
-    /// image: redis:7.4.9
+    /// image: redis:7.4.11
     /// volumeMounts: [{name: data, mountPath: /data}]
     /// set:
     ///   volumeClaimTemplates:
@@ -61,7 +61,7 @@ rule! {
     ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
     /// ---
     /// # after
-    /// image: redis:8.2.6
+    /// image: redis:8.2.9
     /// volumeMounts: [{name: data, mountPath: /data}]
     /// set:
     ///   volumeClaimTemplates:

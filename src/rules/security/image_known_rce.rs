@@ -36,7 +36,7 @@ rule! {
     ///
     /// ## Fixed
     /// ```yaml
-    /// image: redis:7.4.9
+    /// image: redis:7.4.11
     /// ```
     ///
     /// ## Parameters

@@ -26,7 +26,7 @@ rule! {
     ///
     /// ## Fixed
     /// ```yaml
-    /// image: redis:8.6.3
+    /// image: redis:8.6.6
     /// ```
     ///
     /// ## Parameters
@@ -94,7 +94,7 @@ mod tests {
     #[test]
     fn releases_digests_and_builds_pass() {
         for image in [
-            "redis:7.4.9-alpine",
+            "redis:7.4.11-alpine",
             "redis:7@sha256:00",
             "eqalpha/keydb:x86_64_v6.3.4",
             "example.com/redis:sha-1a2b3c4",

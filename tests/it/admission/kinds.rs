@@ -74,7 +74,7 @@ fn an_update_in_place_gets_no_fix() {
         stored["spec"]["updateStrategy"] = json!({"type": strategy});
         stored.pointer_mut(CONTAINER).unwrap()["livenessProbe"] = json!({"tcpSocket": {"port": 6379}});
         let mut new = stored.clone();
-        new.pointer_mut(CONTAINER).unwrap()["image"] = json!("redis:7.4.9");
+        new.pointer_mut(CONTAINER).unwrap()["image"] = json!("redis:7.4.11");
         let (after, verdict) = Namespace::with_only("production", &RULES).apply(&new, Some(&Arc::new(stored)));
         assert_eq!((after["spec"] != new["spec"], verdict.denial), (is_fixed, None), "{strategy}");
     }

@@ -31,7 +31,7 @@ fn server(set: &Value) -> &Value {
 }
 
 fn with_image(mut set: Value) -> Value {
-    set["spec"]["template"]["spec"]["containers"][0]["image"] = json!("redis:7.4.9");
+    set["spec"]["template"]["spec"]["containers"][0]["image"] = json!("redis:7.4.11");
     set
 }
 

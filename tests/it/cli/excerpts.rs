@@ -33,7 +33,7 @@ spec:
       volumes: [{name: conf, configMap: {name: conf}}]
       containers:
         - name: redis
-          image: redis:7.4.9
+          image: redis:7.4.11
           volumeMounts: [{name: conf, mountPath: /conf}]
           resources:
             limits: {memory: 1Gi}

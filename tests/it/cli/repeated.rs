@@ -17,7 +17,7 @@ spec:
     spec:
       containers:
         - name: {{ .Chart.Name }}
-          image: redis:8.6.3
+          image: redis:8.6.6
           resources:
             {{- toYaml .Values.redis.resources | nindent 12 }}
 ---

@@ -83,7 +83,7 @@ fn output_for_the_fixtures_has_no_jargon() {
 
 /// A `StatefulSet` whose container has these fields too.
 fn stateful_set(fields: &Value) -> Value {
-    let mut container = json!({"name": "redis", "image": "redis:7.4.9", "resources": {"limits": {"memory": "1Gi"}}});
+    let mut container = json!({"name": "redis", "image": "redis:7.4.11", "resources": {"limits": {"memory": "1Gi"}}});
     container.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
     json!({
         "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "cart", "namespace": "shop"},

@@ -40,7 +40,7 @@ fn an_image_set_or_a_restart_on_the_live_object_keeps_ours() {
     let ours = mark(webhook, "statefulset", &namespace, "cart");
     let before = container(webhook, "statefulset", &namespace, "cart");
     let kubectl = |args: &[&str]| webhook.cluster.kubectl(&[args, &["-n", &namespace]].concat(), "");
-    for edit in [&["set", "image", "statefulset/cart", "redis=redis:7.4.9"][..], &["rollout", "restart", "sts/cart"]] {
+    for edit in [&["set", "image", "statefulset/cart", "redis=redis:7.4.11"][..], &["rollout", "restart", "sts/cart"]] {
         let ran = kubectl(edit);
         assert!(ran.ok && !ran.stderr.contains("Warning"), "{}", ran.stderr);
         let after = container(webhook, "statefulset", &namespace, "cart");

@@ -20,7 +20,7 @@ fn set(args: &[&str], request: &str, limit: &str) -> Value {
         "spec": {"serviceName": "cart", "selector": {"matchLabels": {"app": "cart"}}, "template": {
             "metadata": {"labels": {"app": "cart"}},
             "spec": {"containers": [{
-                "name": "redis", "image": "redis:7.4.9", "args": args,
+                "name": "redis", "image": "redis:7.4.11", "args": args,
                 "resources": {"requests": {"memory": request}, "limits": {"memory": limit}},
             }]},
         }},

@@ -5,7 +5,7 @@ use crate::support::command::piped;
 fn deployment(fields: &str) -> String {
     format!(
         "apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: cache}}\n\
-         spec: {{template: {{spec: {{containers: [{{name: redis, image: 'redis:8.6.3', {fields}}}]}}}}}}\n"
+         spec: {{template: {{spec: {{containers: [{{name: redis, image: 'redis:8.6.6', {fields}}}]}}}}}}\n"
     )
 }
 

@@ -18,7 +18,7 @@ spec:
     spec:
       containers:
         - name: redis
-          image: redis:8.6.3
+          image: redis:8.6.6
 ";
     format!("{head}{container}")
 }

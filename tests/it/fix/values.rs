@@ -197,7 +197,7 @@ fn a_container_under_controllers_gets_its_fields_and_an_alias_follows_its_anchor
       cache:
         containers:
           app:
-            image: redis:8.6.3
+            image: redis:8.6.6
             probes:
               liveness: &probe
                 spec: {tcpSocket: {port: 6379}, initialDelaySeconds: 30«¦, timeoutSeconds: 5»}
@@ -217,7 +217,7 @@ fn a_container_under_controllers_gets_its_fields_and_an_alias_follows_its_anchor
       cache:
         containers:
           app:
-            image: redis:8.6.3
+            image: redis:8.6.6
             args: [--maxmemory, 192mb]
             resources: {limits: {memory: 256Mi}}
             probes: {liveness: &probe {spec: {tcpSocket: {port: 1}, timeoutSeconds: 5«¦, initialDelaySeconds: 5»}}, \

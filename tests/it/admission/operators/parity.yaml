@@ -14,7 +14,7 @@ subjects:
         template:
           metadata: {labels: {app: cart}}
           spec:
-            containers: [{name: redis, image: "redis:7.4.9", args: [--save, ""], resources: {}}]
+            containers: [{name: redis, image: "redis:7.4.11", args: [--save, ""], resources: {}}]
   spotahome:
     resources: /spec/redis/resources
     replicas: /spec/redis/replicas
