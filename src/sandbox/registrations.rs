@@ -297,6 +297,15 @@ mod tests {
     }
 
     #[test]
+    fn a_new_pod_with_a_plan_is_mutated_whatever_it_runs() {
+        let mut pod = object("Pod", "web");
+        pod["metadata"]["annotations"] = json!({"plimsoll.dev/plan": "{}"});
+        assert_eq!(called(Stage::Mutate, &pod, false, &[]), yes("pods.mutate.plimsoll.dev"));
+        assert!(matches!(called(Stage::Mutate, &pod, true, &[]), Called::KeptAway(_)));
+        assert!(matches!(called(Stage::Validate, &pod, false, &[]), Called::KeptAway(_)));
+    }
+
+    #[test]
     fn a_configuration_of_another_server_is_kept_away() {
         let mut map =
             json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "web", "namespace": "shop"}});
@@ -347,6 +356,7 @@ mod tests {
     #[test]
     fn conditions_that_say_the_same_say_it_alike() {
         let hooks = Hooks::shipped(BTreeMap::new()).unwrap();
+        let has_plan = "'plimsoll.dev/plan' in object.metadata.?annotations.orValue({}) || ";
         let mut conditions: BTreeMap<(&str, &str), &str> = BTreeMap::new();
         let mut sizes: BTreeMap<String, String> = BTreeMap::new();
         let bound = regex::Regex::new(r"(size\([^>]+) > (\d+)").unwrap();
@@ -364,7 +374,8 @@ mod tests {
                 if ["shows-a-server", "may-fail-open"].contains(&name.as_str()) {
                     continue; // They have bounds of their own, and the next test compares them.
                 }
-                assert_eq!(conditions.entry((kind, name)).or_insert(expression), expression, "{kind} {name}");
+                let expression = expression.trim_start_matches(has_plan);
+                assert_eq!(*conditions.entry((kind, name)).or_insert(expression), expression, "{kind} {name}");
                 for found in bound.captures_iter(expression) {
                     let (sized, most) = (found[1].replace("spec.template.spec", "spec"), &found[2]);
                     assert_eq!(sizes.entry(sized).or_insert(most.to_owned()), most, "{expression}");

@@ -369,8 +369,10 @@ webhooks:
       - name: not-being-deleted
         expression: "!has(object.metadata.deletionTimestamp)"
       # Of command and args only the names of the programs: too many harmless Pods name a Redis that they talk to.
+      # A plan is applied whatever showed that its workload is a Redis.
       - name: may-be-redis
         expression: >-
+          'plimsoll.dev/plan' in object.metadata.?annotations.orValue({}) ||
           size(object.metadata.?labels.orValue({})) > 500 ||
           object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('redis|valkey|keydb')) ||
           size(object.spec.containers) + size(object.spec.?initContainers.orValue([])) > 64 ||
