@@ -28,6 +28,9 @@ image:
 webhook:
   # false removes the webhook and leaves the audit.
   enabled: true
+# Fixes and warnings become Events if a service account, such as Argo CD's, sent the request. false also removes the right.
+events:
+  enabled: true
 replicas: 2
 resources:
   requests: {cpu: 50m, memory: 128Mi}

@@ -1,6 +1,6 @@
 //! One call on its way to a verdict, within what it may take of memory, processors and the API server.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use serde_json::Value;
@@ -8,6 +8,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 
 use super::envelope::AdmissionRequest;
+use super::events::EventQueue;
 use super::fallback_answer::{Fallback, TREES_PER_OBJECT, review_bytes};
 use super::limits::compute_pool::{ComputePool, EndingBudget};
 use super::limits::lookup_memory::LookupMemory;
@@ -35,6 +36,8 @@ const TOO_MANY: &str = "a workload that names fewer objects";
 pub(super) struct Resources {
     pub(super) metrics: Arc<Metrics>,
     pub(super) compute_pool: ComputePool,
+    /// Unset if no Events are written.
+    pub(super) events: OnceLock<EventQueue>,
     lookups: Arc<dyn Lookups>,
     handover: LookupHandover,
     queues: NamespaceQueues,
@@ -48,6 +51,7 @@ impl Resources {
         Self {
             metrics,
             compute_pool: ComputePool::default(),
+            events: OnceLock::new(),
             lookups,
             handover: LookupHandover::default(),
             queues: NamespaceQueues::default(),
@@ -148,6 +152,12 @@ impl Call<'_> {
         };
         let mut found = self.begin_lookups();
         let (verdict, seen) = self.resolve(self.hook, request.clone(), seen, &mut found).await?;
+        if self.hook == Hook::Validate
+            && !is_dry_run
+            && let Some(events) = self.resources.events.get()
+        {
+            self.parse(|| events.offer(&request, &verdict)).await;
+        }
         let mut preview = None;
         if self.hook == Hook::Mutate {
             if let Some(key) = key {

@@ -86,6 +86,7 @@ pub(crate) struct Metrics {
     preview_findings: FindingCounts,
     refusals: Family<RefusalLabels, Counter>,
     lookups: Family<ResultLabels, Counter>,
+    events: Family<ResultLabels, Counter>,
     panics: Counter,
     timeouts: Counter,
     unsettled: Counter,
@@ -129,6 +130,7 @@ impl Metrics {
             preview_findings: FindingCounts::default(),
             refusals: Family::default(),
             lookups: Family::default(),
+            events: Family::default(),
             panics: Counter::default(),
             timeouts: Counter::default(),
             unsettled: Counter::default(),
@@ -169,6 +171,7 @@ impl Metrics {
         let help = "Requests that were answered with an HTTP error, by status";
         registry.register("requests_refused", help, self.refusals.clone());
         registry.register("lookups", "Look-ups of objects around a workload, by result", self.lookups.clone());
+        registry.register("events", "Events for fixes and warnings: written, failed or dropped", self.events.clone());
         registry.register("panics", "Panics in reviews; each is an internal error", self.panics.clone());
         registry.register("timeouts", "Reviews given up at the API server's deadline", self.timeouts.clone());
         let help = "Reviews whose fixes did not converge: nothing was patched";
@@ -226,6 +229,10 @@ impl Metrics {
 
     pub(crate) fn count_lookup(&self, result: &'static str) {
         self.lookups.get_or_create(&ResultLabels { result }).inc();
+    }
+
+    pub(crate) fn count_event(&self, result: &'static str) {
+        self.events.get_or_create(&ResultLabels { result }).inc();
     }
 
     pub(crate) fn count_panic(&self) {

@@ -10,6 +10,7 @@ mod connection_service;
 mod deadline;
 pub mod envelope;
 mod envelope_error;
+mod events;
 mod fallback_answer;
 mod field_manager;
 mod findings;

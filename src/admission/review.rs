@@ -14,6 +14,7 @@ use super::call::{Call, Resources};
 use super::config::Limits;
 use super::envelope::{self, AdmissionRequest};
 use super::envelope_error::EnvelopeError;
+use super::events::EventQueue;
 use super::field_manager::read_sender;
 use super::findings::RuleActions;
 use super::limits::compute_pool::EndingBudget;
@@ -55,6 +56,11 @@ impl Reviewer {
     /// Where the policies in force are kept: what is stored there holds for every review that begins after.
     pub(crate) fn policies(&self) -> &Arc<ArcSwap<Policies>> {
         &self.policies
+    }
+
+    /// Sets the queue for the Events of later reviews. The first one stays.
+    pub(super) fn queue_events(&self, queue: EventQueue) {
+        self.resources.events.get_or_init(|| queue);
     }
 
     /// The answer to the body of a call. The whole takes no longer than `timeout`, but for a bounded rest of computing.

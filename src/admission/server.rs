@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use kube::Client;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
@@ -12,6 +13,7 @@ use super::certificate_reload::CertificateReload;
 use super::certificates::{ServingCertificate, trust_clients};
 use super::config::{Config, Limits};
 use super::connection_service::Phase;
+use super::events::event_channel;
 use super::limits::connections::Connections;
 use super::listener::Listener;
 use super::managed_certificate::{CertificateFollower, CertificateWatch};
@@ -138,6 +140,13 @@ impl Handle {
         let in_force = Arc::clone(self.state.reviewer().policies());
         let metrics = Arc::clone(self.state.metrics());
         self.tasks.push(tokio::spawn(watch.run(in_force, move |counts| metrics.set_policies(counts))));
+    }
+
+    /// From now on the fixes and warnings of service accounts' requests become Events.
+    pub(crate) fn write_events(&mut self, client: Client) {
+        let (queue, writer) = event_channel(self.state.metrics());
+        self.state.reviewer().queue_events(queue);
+        self.tasks.push(tokio::spawn(writer.run(client)));
     }
 
     /// Ends readiness, waits for the shutdown delay, stops accepting and lets the requests in flight end. True where

@@ -47,6 +47,9 @@ pub(crate) struct ManifestsCommand {
     /// Leave the certificate to cert-manager, with certs/cert-manager.yaml.
     #[arg(long, conflicts_with = "ca_bundle")]
     cert_manager: bool,
+    /// Write no Events for fixes and warnings, and leave out the right to create them.
+    #[arg(long)]
+    no_events: bool,
     #[command(flatten)]
     installation: Installation,
 }
@@ -81,6 +84,16 @@ impl ManifestsCommand {
                 if is_self_managed {
                     use_self_managed_certificate(object);
                 }
+                if self.no_events
+                    && let Some(args) = args_of(object)
+                {
+                    args.push(json!("--no-events"));
+                }
+            } else if object["kind"] == "ClusterRole"
+                && self.no_events
+                && let Some(rules) = object["rules"].as_array_mut()
+            {
+                rules.retain(|rule| rule["resources"] != json!(["events"]));
             } else if object["webhooks"].is_array() {
                 self.configure_webhooks(object, bundle.as_deref());
             } else if object["kind"] == "PodDisruptionBudget" && !matches!(self.mode, Mode::Enforce) {

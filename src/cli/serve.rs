@@ -66,6 +66,9 @@ pub(crate) struct Serve {
     /// For how many seconds connections are still accepted after readiness has ended: until then others may be sent here.
     #[arg(long, env = "PLIMSOLL_SHUTDOWN_DELAY", value_name = "SECONDS", default_value_t = 5)]
     shutdown_delay: u32,
+    /// Write no Events for the fixes and warnings of requests that service accounts send.
+    #[arg(long, env = "PLIMSOLL_NO_EVENTS")]
+    no_events: bool,
     /// Print the effective configuration as JSON, and exit.
     #[arg(long)]
     #[serde(skip)]
@@ -96,6 +99,7 @@ impl Serve {
         let mut terminate = signal(SignalKind::terminate()).map_err(cannot)?;
         let mut interrupt = signal(SignalKind::interrupt()).map_err(cannot)?;
         let client = self.client().await?;
+        let events_client = client.clone();
         let names = self.managed.names(client.default_namespace());
         let managed = names.map(|names| CertificateWatch::start(client.clone(), names));
         let mut leader = managed.clone().map(CertificateLeader::new);
@@ -120,6 +124,9 @@ impl Serve {
         })?;
         let metrics = server.metrics_addr().map(|address| address.to_string()).unwrap_or_default();
         tracing::info!(listen = %server.addr(), metrics, memory_budget, "serving");
+        if !self.no_events {
+            server.write_events(events_client);
+        }
         if let Some(watch) = watch {
             server.follow(watch);
         }

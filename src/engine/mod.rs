@@ -12,6 +12,7 @@
 //! | `validate/` | denials and warnings: the caps of each door, the ratchet |
 //! | `operator/` | fixes as fields of an operator's resource |
 //! | `message/` | what a user reads of it |
+//! | `notices` | the same for a sender that shows no warnings |
 //! | `decide`, `resolve` | from a review to its verdict; and there in rounds of look-ups: [`Resolution`] |
 //! | `simulate` | both hooks asked about one object, as the API server asks |
 //! | `judge/` | the same findings for manifests and stored objects, which nobody is applying: [`judge()`] |
@@ -25,6 +26,7 @@ mod findings;
 mod judge;
 mod message;
 mod mutate;
+mod notices;
 mod operator;
 mod request;
 mod resolve;
@@ -45,6 +47,7 @@ pub(crate) use self::judge::resource::{ResourcePart, is_of_running_server, judge
 pub use self::judge::workload::judge;
 pub(crate) use self::message::quotes::Quotes;
 pub use self::message::{ReportedFinding, group_findings};
+pub(crate) use self::notices::Notices;
 pub(crate) use self::request::intent::{OPT_OUT, is_opted_out};
 pub(crate) use self::request::maker::as_its_maker_leaves_it;
 pub use self::request::maker::{Maker, usual_user};

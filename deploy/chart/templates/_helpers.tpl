@@ -104,6 +104,11 @@ securityContext:
 {{- end }}
 {{- end -}}
 
+{{/* Not empty if the webhook writes Events. `helm upgrade --reuse-values` may leave the value out. */}}
+{{- define "plimsoll.writesEvents" -}}
+{{- if dig "enabled" true (default dict .Values.events) }}true{{ end -}}
+{{- end -}}
+
 {{/* The annotations of a hook's object, which exists only while the hook runs. Takes (list EVENT WEIGHT). */}}
 {{- define "plimsoll.hook" -}}
 helm.sh/hook: {{ first . }}

@@ -8,22 +8,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use jiff::Timestamp;
-use k8s_openapi::api::core::v1::ObjectReference;
-use k8s_openapi::api::events::v1::Event;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
-use kube::api::{ObjectMeta, PostParams};
-use kube::{Api, Client};
-use sha2::{Digest as _, Sha256};
+use kube::Client;
 use tokio::time::Instant;
 
 use super::findings::Name;
 use super::report_object::{HighFinding, ReportObject, StoredReport};
-use crate::cluster::answer_within;
+use crate::cluster::{EventKind, NewEvent, answer_within};
 
-/// Who says it.
-const CONTROLLER: &str = "plimsoll.dev/audit";
-const INSTANCE: &str = "plimsoll-audit";
+const AT_RISK: EventKind = EventKind {
+    controller: "plimsoll.dev/audit",
+    instance: "plimsoll-audit",
+    action: "Audit",
+    reason: "RedisAtRisk",
+    event_type: "Warning",
+};
 /// So many Events may come at once, and then one in each interval: a first look at a cluster may find thousands.
 const MAX_AT_ONCE: u32 = 20;
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -31,10 +29,6 @@ const INTERVAL: Duration = Duration::from_secs(10);
 const MAX_REFUSED: u32 = 50;
 /// For all Events that come at once: the reports wait for them.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The most bytes of a workload's name in that of an Event.
-const MAX_NAME: usize = 200;
-/// The most bytes that the API server takes as a note.
-const MAX_NOTE: usize = 1024;
 
 /// The reports of a kind that are stored.
 pub(super) type StoredReports = Arc<BTreeMap<Name, StoredReport>>;
@@ -92,7 +86,7 @@ impl EventWriter {
                 left_out += 1;
                 continue;
             }
-            match write(Api::namespaced(self.client.clone(), &name.0), build_event(finding)).await {
+            match build_event(finding).write(&self.client).await {
                 Ok(()) => {}
                 Err(error) if is_terminating(&error) => {
                     self.allowance.give_back();
@@ -132,41 +126,9 @@ impl EventWriter {
     }
 }
 
-fn build_event(finding: HighFinding) -> Event {
+fn build_event(finding: HighFinding) -> NewEvent {
     let HighFinding { rule, message, owner, owner_uid, fingerprint } = finding;
-    let digest = Sha256::digest(format!("{owner_uid} {fingerprint}"));
-    let digest: String = digest.iter().take(8).map(|byte| format!("{byte:02x}")).collect();
-    let name = owner.name.get(..owner.name.floor_char_boundary(MAX_NAME)).unwrap_or_default();
-    let mut note = format!("{rule}: {message}");
-    note.truncate(note.floor_char_boundary(MAX_NOTE));
-    let name = format!("{}.{digest}", name.trim_end_matches(['-', '.']));
-    Event {
-        action: Some("Audit".to_owned()),
-        event_time: Some(MicroTime(Timestamp::now())),
-        metadata: ObjectMeta { name: Some(name), namespace: Some(owner.namespace.clone()), ..ObjectMeta::default() },
-        note: Some(note),
-        reason: Some("RedisAtRisk".to_owned()),
-        regarding: Some(ObjectReference {
-            api_version: Some(owner.api_version),
-            kind: Some(owner.kind),
-            name: Some(owner.name),
-            namespace: Some(owner.namespace),
-            uid: Some(owner_uid),
-            ..ObjectReference::default()
-        }),
-        reporting_controller: Some(CONTROLLER.to_owned()),
-        reporting_instance: Some(INSTANCE.to_owned()),
-        type_: Some("Warning".to_owned()),
-        ..Event::default()
-    }
-}
-
-/// Writes an Event, unless it is there: that of before a restart, or of the same finding within the hour that Events live.
-async fn write(api: Api<Event>, event: Event) -> Result<(), kube::Error> {
-    match api.create(&PostParams::default(), &event).await {
-        Err(kube::Error::Api(status)) if status.code == 409 => Ok(()),
-        written => written.map(drop),
-    }
+    AT_RISK.on(owner, &owner_uid, &fingerprint, &format!("{rule}: {message}"))
 }
 
 /// Returns true if the API server refuses this Event, but may take others.

@@ -78,6 +78,9 @@ fn the_chart_and_generate_manifests_give_the_same_objects() {
         for mode in ["observe", "warn", "enforce"] {
             assert_same(render(helm, &format!("{COMMON},mode={mode}")), &generate("manifests", &["--mode", mode]));
         }
+        let quiet = generate("manifests", &["--mode=observe", "--no-events"]);
+        assert!(!quiet.contains("events.k8s.io"), "{quiet}");
+        assert_same(render(helm, &format!("{COMMON},events.enabled=false")), &quiet);
         let own = format!(
             "certificates.source=secret,certificates.secret.name=plimsoll-tls,certificates.secret.caBundle={CA}"
         );

@@ -45,7 +45,9 @@ fn the_shipped_configurations_ask_for_little() {
         for hook in configuration["webhooks"].as_array().unwrap() {
             let name = hook["name"].as_str().unwrap();
             assert_eq!(hook["timeoutSeconds"], 3, "{name}");
-            assert_eq!(hook["sideEffects"], "None", "{name}");
+            let is_silent = ["scale.", "resize.", "claims.", "policies."].iter().any(|kind| name.starts_with(kind));
+            let writes_events = name.contains(".validate") && !is_silent;
+            assert_eq!(hook["sideEffects"], if writes_events { "NoneOnDryRun" } else { "None" }, "{name}");
             let is_of_servers =
                 name.contains("workloads.") || name.starts_with("controllers.") || name.starts_with("resources.");
             let must = is_of_servers && !name.starts_with("workloads.mutate.") && !name.contains("-open.");
@@ -60,8 +62,9 @@ fn the_shipped_configurations_ask_for_little() {
 }
 
 #[test]
-fn the_service_account_may_read_no_secrets_and_writes_only_its_statuses() {
-    let Some(cluster) = with_controllers("the_service_account_may_read_no_secrets_and_writes_only_its_statuses") else {
+fn the_service_account_may_read_no_secrets_and_changes_only_its_statuses() {
+    let Some(cluster) = with_controllers("the_service_account_may_read_no_secrets_and_changes_only_its_statuses")
+    else {
         return;
     };
     let webhook = Webhook::start(cluster, "rights", &["--profile", "baseline"]);

@@ -11,6 +11,7 @@ mod control_plane;
 mod deploy;
 mod doors;
 mod edits;
+mod events;
 mod failing_open;
 mod faults;
 mod gitops;

@@ -1,5 +1,5 @@
 # Plimsoll reads what a review names, in the reviewed object's own namespace, and follows policies, exceptions, quotas,
-# nodes and the labels of namespaces. It writes the statuses of its own kinds and nothing else. No Secrets.
+# nodes and the labels of namespaces. It writes Events, the statuses of its own kinds and nothing else. No Secrets.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -71,6 +71,10 @@ rules:
   - apiGroups: [""]
     resources: [namespaces]
     verbs: [list, watch]
+  # Optional: the fixes and warnings of a service account's request become Events.
+  - apiGroups: [events.k8s.io]
+    resources: [events]
+    verbs: [create]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -10,6 +10,7 @@
 # patterns (7 units a character) up to 32,768 characters, seven `contains` (0.1 each) up to 700,000, and then three.
 # Conditions can't choose a failure policy, so a webhook that fails closed has an `-open` one beside it. That one gets the requests
 # that must pass while Plimsoll is down: its `may-fail-open` is the negation of the other's last conditions.
+# A validation may lead to Events, but not in a dry run.
 # DELETE is never intercepted.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
@@ -436,7 +437,7 @@ webhooks:
         scope: Namespaced
     failurePolicy: Fail
     timeoutSeconds: 3
-    sideEffects: None
+    sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
     matchPolicy: Equivalent
     namespaceSelector:
@@ -518,7 +519,7 @@ webhooks:
     rules: *workloads
     failurePolicy: Ignore
     timeoutSeconds: 3
-    sideEffects: None
+    sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
     matchPolicy: Equivalent
     namespaceSelector:
@@ -576,7 +577,7 @@ webhooks:
         scope: Namespaced
     failurePolicy: Fail
     timeoutSeconds: 3
-    sideEffects: None
+    sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
     matchPolicy: Equivalent
     namespaceSelector:
@@ -613,7 +614,7 @@ webhooks:
     rules: *custom-workloads
     failurePolicy: Ignore
     timeoutSeconds: 3
-    sideEffects: None
+    sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
     matchPolicy: Equivalent
     namespaceSelector:
@@ -645,7 +646,7 @@ webhooks:
         scope: Namespaced
     failurePolicy: Fail
     timeoutSeconds: 3
-    sideEffects: None
+    sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
     matchPolicy: Equivalent
     namespaceSelector:
@@ -672,7 +673,7 @@ webhooks:
     rules: *controllers
     failurePolicy: Ignore
     timeoutSeconds: 3
-    sideEffects: None
+    sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
     matchPolicy: Equivalent
     namespaceSelector:
@@ -708,7 +709,7 @@ webhooks:
         scope: Namespaced
     failurePolicy: Fail
     timeoutSeconds: 3
-    sideEffects: None
+    sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
     matchPolicy: Equivalent
     namespaceSelector:
@@ -727,7 +728,7 @@ webhooks:
     rules: *resources
     failurePolicy: Ignore
     timeoutSeconds: 3
-    sideEffects: None
+    sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
     matchPolicy: Equivalent
     namespaceSelector:
@@ -796,7 +797,7 @@ webhooks:
         scope: Namespaced
     failurePolicy: Ignore
     timeoutSeconds: 3
-    sideEffects: None
+    sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
     matchPolicy: Equivalent
     namespaceSelector:
@@ -828,7 +829,7 @@ webhooks:
         scope: Namespaced
     failurePolicy: Ignore
     timeoutSeconds: 3
-    sideEffects: None
+    sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
     matchPolicy: Equivalent
     namespaceSelector:
@@ -859,7 +860,7 @@ webhooks:
         scope: Namespaced
     failurePolicy: Ignore
     timeoutSeconds: 3
-    sideEffects: None
+    sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
     matchPolicy: Equivalent
     namespaceSelector:

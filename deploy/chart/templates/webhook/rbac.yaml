@@ -8,7 +8,11 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   {{- include "plimsoll.clusterMetadata" (list . "plimsoll" "") | nindent 2 }}
-{{ include "plimsoll.rules" (list . "files/manifests/rbac.yaml" "ClusterRole") }}
+{{- $rules := list }}
+{{- range (include "plimsoll.rules" (list . "files/manifests/rbac.yaml" "ClusterRole") | fromYaml).rules }}
+  {{- if or (include "plimsoll.writesEvents" $) (not (has "events" .resources)) }}{{ $rules = append $rules . }}{{ end }}
+{{- end }}
+{{ dict "rules" $rules | toYaml }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

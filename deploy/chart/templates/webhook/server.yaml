@@ -84,6 +84,9 @@ spec:
             {{- if ne (int .Values.ports.metrics) 8080 }}
             - "--metrics-listen=[::]:{{ .Values.ports.metrics }}"
             {{- end }}
+            {{- if not (include "plimsoll.writesEvents" .) }}
+            - --no-events
+            {{- end }}
             {{- range .Values.extraArgs }}
             - {{ quote . }}
             {{- end }}

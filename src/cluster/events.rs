@@ -1,0 +1,84 @@
+//! Events on an object. The name of each is derived from its subject, so the API server keeps one, however many replicas
+//! write it.
+
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::ObjectReference;
+use k8s_openapi::api::events::v1::Event;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
+use kube::api::{ObjectMeta, PostParams};
+use kube::{Api, Client};
+use sha2::{Digest as _, Sha256};
+
+use crate::kubernetes::ObjectRef;
+
+/// The most bytes of an object's name in that of an Event.
+const MAX_NAME: usize = 200;
+/// The most bytes that the API server takes as a note.
+const MAX_NOTE: usize = 1024;
+
+/// The fields that all Events of one reason share.
+#[derive(Debug)]
+pub(crate) struct EventKind {
+    pub(crate) controller: &'static str,
+    pub(crate) instance: &'static str,
+    pub(crate) action: &'static str,
+    pub(crate) reason: &'static str,
+    /// `Normal` or `Warning`.
+    pub(crate) event_type: &'static str,
+}
+
+/// An Event that is not written yet.
+#[derive(Debug)]
+pub(crate) struct NewEvent {
+    kind: &'static EventKind,
+    name: String,
+    regarding: ObjectRef,
+    uid: String,
+    note: String,
+}
+
+impl EventKind {
+    /// Builds an Event on the object with this `uid`. Events with the same `uid` and `fingerprint` get the same name.
+    pub(crate) fn on(&'static self, regarding: ObjectRef, uid: &str, fingerprint: &str, note: &str) -> NewEvent {
+        let digest = Sha256::digest(format!("{uid} {fingerprint}"));
+        let digest: String = digest.iter().take(8).map(|byte| format!("{byte:02x}")).collect();
+        let name = format!("{}.{digest}", start_of(&regarding.name, MAX_NAME).trim_end_matches(['-', '.']));
+        NewEvent { kind: self, name, regarding, uid: uid.to_owned(), note: start_of(note, MAX_NOTE).to_owned() }
+    }
+}
+
+impl NewEvent {
+    /// Writes the Event, unless the API server has it already. It keeps Events for an hour by default.
+    pub(crate) async fn write(self, client: &Client) -> Result<(), kube::Error> {
+        let Self { kind, name, regarding, uid, note } = self;
+        let api: Api<Event> = Api::namespaced(client.clone(), &regarding.namespace);
+        let namespace = Some(regarding.namespace);
+        let event = Event {
+            action: Some(kind.action.to_owned()),
+            event_time: Some(MicroTime(Timestamp::now())),
+            metadata: ObjectMeta { name: Some(name), namespace: namespace.clone(), ..ObjectMeta::default() },
+            note: Some(note),
+            reason: Some(kind.reason.to_owned()),
+            regarding: Some(ObjectReference {
+                api_version: Some(regarding.api_version),
+                kind: Some(regarding.kind),
+                name: Some(regarding.name),
+                namespace,
+                uid: Some(uid),
+                ..ObjectReference::default()
+            }),
+            reporting_controller: Some(kind.controller.to_owned()),
+            reporting_instance: Some(kind.instance.to_owned()),
+            type_: Some(kind.event_type.to_owned()),
+            ..Event::default()
+        };
+        match api.create(&PostParams::default(), &event).await {
+            Err(kube::Error::Api(status)) if status.code == 409 => Ok(()),
+            written => written.map(drop),
+        }
+    }
+}
+
+fn start_of(text: &str, max_bytes: usize) -> &str {
+    text.get(..text.floor_char_boundary(max_bytes)).unwrap_or_default()
+}

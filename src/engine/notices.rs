@@ -1,0 +1,101 @@
+//! The fixes and warnings of an admitted request, for a sender that shows no warnings, such as Argo CD or Flux.
+//!
+//! The fixes are read from the mark: the validation may reach another replica than the mutation did.
+
+use serde_json::Value;
+
+use super::message;
+use super::request::kind::{RequestKind, is_by_operator};
+use super::verdict::{Request, Verdict};
+use crate::kubernetes::printable;
+use crate::patch::{Entry, Key, Mark};
+use crate::policy::Action;
+use crate::rules::{self, Finding};
+
+const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
+
+/// The messages for one revision of an object.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Notices {
+    /// The values that this request has set, in one sentence.
+    pub(crate) fixed: Option<String>,
+    pub(crate) warnings: Vec<String>,
+}
+
+impl Notices {
+    /// Collects the notices of a validation. There are none if a person or a controller sent the request, if it is denied, or
+    /// if it repeats the stored object, as a self-heal does.
+    pub(crate) fn of(request: &Request, verdict: &Verdict) -> Self {
+        let kind = RequestKind::of(request);
+        let is_applied = matches!(kind, RequestKind::Workload | RequestKind::ConfigMap | RequestKind::Service);
+        if !request.user.starts_with(SERVICE_ACCOUNT)
+            || verdict.denial.is_some()
+            || !is_applied
+            || is_by_operator(request)
+            || request.old.as_deref().is_some_and(|old| content(old) == content(&request.object))
+        {
+            return Self::default();
+        }
+        let new = new_values(request);
+        let mut warnings = verdict.warnings.clone();
+        warnings.extend(message::warnings(&reported_with(&new, verdict), &request.target));
+        let values: Vec<String> = new.entries.iter().map(|(key, entry)| describe_value(key, entry)).collect();
+        let fixed = (!values.is_empty()).then(|| printable(&format!("Plimsoll set {}", values.join("; "))));
+        Self { fixed, warnings: message::fit(warnings) }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.fixed.is_none() && self.warnings.is_empty()
+    }
+
+    /// Returns the part of an object that makes a revision: its Pod template, or else all of its content.
+    pub(crate) fn revision(object: &Value) -> Option<&Value> {
+        object.pointer("/spec/template").or_else(|| content(object))
+    }
+}
+
+fn content(object: &Value) -> Option<&Value> {
+    object.get("spec").or_else(|| object.get("data"))
+}
+
+/// Returns the owned values that the stored object does not have.
+fn new_values(request: &Request) -> Mark {
+    let before = request.old.as_deref().map(Mark::of).unwrap_or_default();
+    let mut mark = Mark::of(&request.object);
+    mark.entries.retain(|key, entry| {
+        !entry.set.is_null() && before.entries.get(key).is_none_or(|before| before.set != entry.set)
+    });
+    mark
+}
+
+/// Returns the audited findings that the mutation warns of, because they matter with a directive that it has added.
+fn reported_with<'v>(new: &Mark, verdict: &'v Verdict) -> Vec<&'v Finding> {
+    let mut findings = Vec::new();
+    for judged in &verdict.judged {
+        let directive = rules::entry(&judged.finding.rule).and_then(|entry| entry.info.reported_with);
+        let is_added = new.entries.keys().any(|key| directive == Some(key.path.as_str()));
+        if is_added && judged.action == Action::Audit && judged.suppressed_by.is_none() {
+            findings.push(&judged.finding);
+        }
+    }
+    findings
+}
+
+/// Describes a value as `maxmemory of redis to 768mb`. A list or an object is only named: it may hold a command line.
+fn describe_value(key: &Key, entry: &Entry) -> String {
+    let set = scalar(&entry.set).map(|set| format!(" to {set}")).unwrap_or_default();
+    let was = match &entry.was {
+        Some(was) if !entry.is_directive() => scalar(was).map(|was| format!(" (was {was})")).unwrap_or_default(),
+        _ => String::new(),
+    };
+    format!("{} of {}{set}{was}", key.path, key.container)
+}
+
+fn scalar(value: &Value) -> Option<String> {
+    match value {
+        Value::String(text) if text.is_empty() => Some(value.to_string()),
+        Value::String(text) => Some(text.clone()),
+        Value::Number(_) | Value::Bool(_) => Some(value.to_string()),
+        Value::Null | Value::Array(_) | Value::Object(_) => None,
+    }
+}

@@ -1,0 +1,96 @@
+//! The fixes and warnings of a service account's request become Events, on a real API server.
+
+use serde_json::{Value, json};
+
+use super::manifests::{Release, list};
+use super::webhook::{Webhook, with_controllers};
+use crate::support::control_plane::{ControlPlane, PATIENCE, Ran, wait_until};
+
+const ARGO: [&str; 2] = ["--as=system:serviceaccount:argocd:controller", "--as-group=system:masters"];
+
+fn sync(cluster: &ControlPlane, namespace: &str, more: &[&str], release: &Release) -> Ran {
+    cluster.kubectl(&[&["apply", "-n", namespace, "-f", "-"][..], &ARGO, more].concat(), &release.manifest())
+}
+
+/// Returns the webhook's Events as `KIND/NAME REASON NOTE`, once there is one on the object `last`. They are written in order.
+fn events_up_to(cluster: &ControlPlane, namespace: &str, last: &str) -> Vec<String> {
+    wait_until("an Event", PATIENCE, || {
+        let selector = "--field-selector=reportingComponent=plimsoll.dev/webhook";
+        let text = cluster.kubectl(&["get", "events", "-n", namespace, selector, "-o", "json"], "").done();
+        let events: Value = serde_json::from_str(&text).unwrap();
+        let mut lines = Vec::new();
+        for event in events["items"].as_array().unwrap() {
+            let [kind, name, reason, note] = ["/involvedObject/kind", "/involvedObject/name", "/reason", "/message"]
+                .map(|at| event.pointer(at).unwrap().as_str().unwrap());
+            lines.push(format!("{kind}/{name} {reason} {note}"));
+        }
+        lines.sort();
+        if lines.iter().any(|line| line.contains(&format!("/{last} "))) { Ok(lines) } else { Err(lines.join("\n")) }
+    })
+}
+
+fn count(events: &[String], start: &str) -> usize {
+    events.iter().filter(|event| event.starts_with(start)).count()
+}
+
+#[test]
+fn each_revision_of_a_service_account_gets_its_events_once() {
+    let Some(cluster) = with_controllers("each_revision_of_a_service_account_gets_its_events_once") else { return };
+    let mut webhook = Webhook::start(cluster, "events", &["--profile", "baseline"]);
+    let namespace = webhook.namespace("events");
+    let tight = Release { args: json!(["--maxmemory", "1gb"]), request: "1Gi", ..Release::new("tight") };
+    for release in [&Release::new("cart"), &tight, &Release::new("cart"), &tight] {
+        sync(cluster, &namespace, &[], release).done();
+    }
+    sync(cluster, &namespace, &["--dry-run=server"], &Release::new("dry")).done();
+    let typo = Release { args: json!(["--maxmemory-policy", "allkeys-lur"]), ..Release::new("denied") };
+    assert!(sync(cluster, &namespace, &[], &typo).stderr.contains("denied the request"));
+    cluster.apply(&namespace, &Release::new("by-hand").manifest());
+    sync(cluster, &namespace, &[], &Release::new("first-end")).done();
+    let events = events_up_to(cluster, &namespace, "first-end");
+    let fixed = "Plimsoll set maxmemory of redis to 768mb; resources.requests.memory of redis to 1Gi (was 256Mi)";
+    assert!(events.contains(&format!("StatefulSet/cart RedisFixed {fixed}")), "{events:#?}");
+    assert_eq!(count(&events, "StatefulSet/tight RedisWarning maxmemory-above-ratio: "), 1, "{events:#?}");
+    let expected = ["cart", "tight", "first-end"].map(|name| count(&events, &format!("StatefulSet/{name} ")));
+    assert_eq!(expected.iter().sum::<usize>(), events.len(), "none on Pods, or for the others: {events:#?}");
+    let described = cluster.kubectl(&["describe", "statefulset", "cart", "-n", &namespace], "").done();
+    assert!(described.contains(fixed), "{described}");
+
+    // Another process sees the same revision with more replicas, and then new revisions.
+    webhook.restart(&["--profile", "baseline"], &namespace);
+    let mut scaled = tight.set();
+    scaled["spec"]["replicas"] = json!(0);
+    cluster.kubectl(&[&["apply", "-n", namespace.as_str(), "-f", "-"][..], &ARGO].concat(), &list(&[scaled])).done();
+    sync(cluster, &namespace, &[], &Release { image: "redis:7.4.2", ..tight }).done();
+    sync(cluster, &namespace, &[], &Release { limit: "2Gi", ..Release::new("cart") }).done();
+    sync(cluster, &namespace, &[], &Release::new("second-end")).done();
+    let events = events_up_to(cluster, &namespace, "second-end");
+    assert_eq!(count(&events, "StatefulSet/tight RedisWarning maxmemory-above-ratio: "), 2, "{events:#?}");
+    assert_eq!(count(&events, "StatefulSet/cart RedisFixed Plimsoll set maxmemory of redis to 1536mb"), 1);
+
+    webhook.restart(&["--profile", "baseline", "--no-events"], &namespace);
+    sync(cluster, &namespace, &[], &Release::new("quiet")).done();
+    webhook.restart(&["--profile", "baseline"], &namespace);
+    sync(cluster, &namespace, &[], &Release::new("third-end")).done();
+    assert_eq!(count(&events_up_to(cluster, &namespace, "third-end"), "StatefulSet/quiet "), 0);
+}
+
+#[test]
+fn forbidden_events_are_logged_once_and_stop_no_request() {
+    let Some(cluster) = with_controllers("forbidden_events_are_logged_once_and_stop_no_request") else { return };
+    let webhook = Webhook::start(cluster, "no-events", &["--profile", "baseline"]);
+    let namespace = webhook.namespace("no-events");
+    // Other tests share the role. A quota makes the API server answer 403 in this namespace alone.
+    let quota = ["create", "quota", "none", "--hard=count/events.events.k8s.io=0,count/events=0", "-n", &namespace];
+    cluster.kubectl(&quota, "").done();
+    for name in ["one", "two"] {
+        sync(cluster, &namespace, &[], &Release::new(name)).done();
+    }
+    wait_until("failed Events", PATIENCE, || {
+        let metrics = webhook.metrics();
+        let failed = metrics.lines().find_map(|line| line.strip_prefix(r#"plimsoll_events_total{result="failed"} "#));
+        if failed.is_some_and(|count| count != "1") { Ok(()) } else { Err(format!("{failed:?}")) }
+    });
+    let logged = webhook.log().into_iter().filter(|line| line.to_string().contains("--no-events"));
+    assert_eq!(logged.count(), 1);
+}
