@@ -22,6 +22,7 @@ use super::policy_review::{
 };
 use super::preview::{Decision, Preview};
 use super::request::{Scale, has_long_name, may_concern_redis, read_request};
+use crate::cluster::{IndexedLookups, WorkloadIndex};
 use crate::engine::{Hook, Request, Resolution, Sender, Step, Verdict, WorkloadCache};
 use crate::kubernetes::{Kind, KindRole, Lookup, Lookups, Seen, Snapshot, json};
 use crate::policy::Policies;
@@ -43,6 +44,8 @@ pub(super) struct Resources {
     queues: NamespaceQueues,
     memory: MemoryBudget,
     cache: WorkloadCache,
+    /// Unset if reviews list the workloads.
+    pub(super) index: OnceLock<Arc<WorkloadIndex>>,
 }
 
 impl Resources {
@@ -57,6 +60,7 @@ impl Resources {
             queues: NamespaceQueues::default(),
             memory: MemoryBudget::new(memory_budget),
             cache: WorkloadCache::default(),
+            index: OnceLock::new(),
         }
     }
 }
@@ -132,7 +136,7 @@ impl Call<'_> {
         }
         let Some(scale) = self.parse(|| Scale::read(self.request)).await? else { return Ok(None) };
         let target = vec![Lookup::Object(scale.target.clone())];
-        let answers = self.look_up(target, "", &mut self.begin_lookups()).await;
+        let answers = self.look_up(&self.resources.lookups, target, "", &mut self.begin_lookups()).await;
         let Some(stored) = answers.into_iter().find_map(|(_, seen)| seen.found()?.pop()) else { return Ok(None) };
         drop(claim);
         let bytes = json::size(&stored).saturating_mul(TREES_PER_OBJECT);
@@ -151,12 +155,15 @@ impl Call<'_> {
             _ => Snapshot::new(),
         };
         let mut found = self.begin_lookups();
-        let (verdict, seen) = self.resolve(self.hook, request.clone(), seen, &mut found).await?;
-        if self.hook == Hook::Validate
-            && !is_dry_run
-            && let Some(events) = self.resources.events.get()
-        {
-            self.parse(|| events.offer(&request, &verdict)).await;
+        let (mut verdict, mut seen) = self.resolve(self.hook, request.clone(), seen, &mut found).await?;
+        if verdict.denial.is_some() && self.resources.index.get().is_some() && forget_workloads(&mut seen, &request) {
+            // The index may have missed a workload that lifts the denial, so only lists can prove it.
+            let call = Call { policies: self.policies.clone(), budget: EndingBudget::default(), ..*self };
+            let lists = &self.resources.lookups;
+            (verdict, seen) = call.resolve_with(lists, self.hook, request.clone(), seen, &mut found).await?;
+        }
+        if self.hook == Hook::Validate && !is_dry_run {
+            self.parse(|| self.announce(&request, &verdict)).await;
         }
         let mut preview = None;
         if self.hook == Hook::Mutate {
@@ -174,6 +181,16 @@ impl Call<'_> {
             preview = Some(call.ask_both_hooks(request, seen, &mut found).await.unwrap_or_else(|_| Preview::failed()));
         }
         Ok(Decision { verdict, preview })
+    }
+
+    /// Tells the Events and the index of a request that may be stored.
+    fn announce(&self, request: &Request, verdict: &Verdict) {
+        if let Some(events) = self.resources.events.get() {
+            events.offer(request, verdict);
+        }
+        if let (Some(index), None) = (self.resources.index.get(), &verdict.denial) {
+            index.note_admitted(&request.object);
+        }
     }
 
     /// Mutates the object and validates the result, as the API server would.
@@ -202,6 +219,21 @@ impl Call<'_> {
         &self,
         hook: Hook,
         request: Request,
+        seen: Snapshot,
+        found: &mut LookupMemory<'_>,
+    ) -> Result<(Verdict, Snapshot), NoVerdict> {
+        let mut lookups = Arc::clone(&self.resources.lookups);
+        if let Some(index) = self.resources.index.get() {
+            lookups = Arc::new(IndexedLookups::new(Arc::clone(index), lookups, Arc::clone(&request.object)));
+        }
+        self.resolve_with(&lookups, hook, request, seen, found).await
+    }
+
+    async fn resolve_with(
+        &self,
+        source: &Arc<dyn Lookups>,
+        hook: Hook,
+        request: Request,
         mut seen: Snapshot,
         found: &mut LookupMemory<'_>,
     ) -> Result<(Verdict, Snapshot), NoVerdict> {
@@ -218,7 +250,7 @@ impl Call<'_> {
             match step {
                 Step::LookUp(lookups) => {
                     let began = Instant::now();
-                    for (lookup, seen) in self.look_up(lookups, &naming, found).await {
+                    for (lookup, seen) in self.look_up(source, lookups, &naming, found).await {
                         resolution.record(lookup, seen);
                     }
                     looking_up += began.elapsed();
@@ -262,6 +294,7 @@ impl Call<'_> {
     /// Of workloads only those are needed that hold the name `naming`.
     async fn look_up(
         &self,
+        source: &Arc<dyn Lookups>,
         mut wanted: Vec<Lookup>,
         naming: &str,
         found: &mut LookupMemory<'_>,
@@ -275,8 +308,7 @@ impl Call<'_> {
         let mut waiting = wanted.iter();
         loop {
             for lookup in waiting.by_ref().take(AT_ONCE - flights.len()) {
-                let (lookups, lookup, naming) =
-                    (Arc::clone(&self.resources.lookups), lookup.clone(), naming.to_owned());
+                let (lookups, lookup, naming) = (Arc::clone(source), lookup.clone(), naming.to_owned());
                 flights.spawn(async move {
                     let seen = lookups.look_naming(lookup.clone(), &naming).await;
                     (lookup, seen)
@@ -304,6 +336,21 @@ impl Call<'_> {
         }
         answers
     }
+}
+
+/// Forgets the lists of workloads, and returns true if there were any. A ConfigMap or claim keeps them: it is denied only for
+/// a workload that was read.
+fn forget_workloads(seen: &mut Snapshot, request: &Request) -> bool {
+    if matches!(request.target.kind.as_str(), "ConfigMap" | "PersistentVolumeClaim") {
+        return false;
+    }
+    let mut had_any = false;
+    for kind in Kind::with_template() {
+        let list = Lookup::All(kind, request.target.namespace.clone());
+        had_any |= seen.holds(&list);
+        seen.forget(&list);
+    }
+    had_any
 }
 
 /// The name that a workload holds which has to do with the object under review; empty where it need not hold one.

@@ -279,7 +279,7 @@ mod tests {
         let at_mutation = lookups.asked.lock().unwrap().len();
         reviewer.answer(Hook::Validate, &review(&sets[0]), budget).await.unwrap();
         let mut asked = lookups.asked.lock().unwrap().clone();
-        assert_eq!((at_mutation, asked.len()), (5, 6), "{asked:?}");
+        assert_eq!((at_mutation, asked.len()), (6, 6), "{asked:?}");
         asked.sort_unstable();
         asked.dedup();
         assert_eq!(asked.len(), 6, "none twice: {asked:?}");

@@ -23,6 +23,7 @@ use super::no_verdict::{NoVerdict, Unanswered};
 use super::outcome::Outcome;
 use super::preview::{Decision, Preview};
 use super::request::is_from_audit;
+use crate::cluster::WorkloadIndex;
 use crate::engine::{Hook, Verdict};
 use crate::kubernetes::Lookups;
 use crate::policy::Policies;
@@ -51,6 +52,11 @@ impl Reviewer {
             policies: Arc::new(ArcSwap::from_pointee(policies)),
             resources: Resources::new(lookups, metrics, memory_budget),
         }
+    }
+
+    /// Sets the index of later reviews. The first one stays.
+    pub(super) fn use_index(&self, index: WorkloadIndex) {
+        self.resources.index.get_or_init(|| Arc::new(index));
     }
 
     /// Where the policies in force are kept: what is stored there holds for every review that begins after.

@@ -22,7 +22,7 @@ use super::review::Reviewer;
 use super::router::{AppState, Health, probes_and_metrics, webhook};
 use super::socket::bind;
 use super::start_error::StartError;
-use crate::cluster::PolicyWatch;
+use crate::cluster::{PolicyWatch, WorkloadIndex};
 
 /// Connections to the plain port: a scraper, the kubelet, a person.
 const MAX_PLAIN_CONNECTIONS: usize = 64;
@@ -133,6 +133,11 @@ impl Handle {
     #[must_use]
     pub fn ca_pem(&self) -> Option<&str> {
         self.authority.as_deref()
+    }
+
+    /// From now on reviews find other workloads through the index.
+    pub(crate) fn use_index(&self, index: WorkloadIndex) {
+        self.state.reviewer().use_index(index);
     }
 
     /// From now on the policies in force are those of the cluster.

@@ -19,7 +19,7 @@ use super::args::log::LogArgs;
 use super::args::managed_certificate::ManagedCertificateArgs;
 use super::args::policies::PolicyArgs;
 use crate::admission::{Certificate, CertificateLeader, CertificateWatch, Config, Limits, Server, StartError};
-use crate::cluster::{ClusterLookups, Connection, NodeWatch, PolicyWatch, QuotaWatch};
+use crate::cluster::{ClusterLookups, Connection, NodeWatch, PolicyWatch, QuotaWatch, WorkloadIndex};
 use crate::kubernetes::Quantity;
 use crate::policy::Policies;
 
@@ -99,7 +99,6 @@ impl Serve {
         let mut terminate = signal(SignalKind::terminate()).map_err(cannot)?;
         let mut interrupt = signal(SignalKind::interrupt()).map_err(cannot)?;
         let client = self.client().await?;
-        let events_client = client.clone();
         let names = self.managed.names(client.default_namespace());
         let managed = names.map(|names| CertificateWatch::start(client.clone(), names));
         let mut leader = managed.clone().map(CertificateLeader::new);
@@ -114,7 +113,7 @@ impl Serve {
             certificate,
             client_ca: self.client_ca.clone(),
             policies,
-            lookups: Arc::new(ClusterLookups::new(client).with_quotas(quotas).with_nodes(nodes)),
+            lookups: Arc::new(ClusterLookups::new(client.clone()).with_quotas(quotas).with_nodes(nodes)),
             limits: self.limits(),
         };
         let memory_budget = config.limits.memory_budget;
@@ -125,11 +124,12 @@ impl Serve {
         let metrics = server.metrics_addr().map(|address| address.to_string()).unwrap_or_default();
         tracing::info!(listen = %server.addr(), metrics, memory_budget, "serving");
         if !self.no_events {
-            server.write_events(events_client);
+            server.write_events(client.clone());
         }
         if let Some(watch) = watch {
             server.follow(watch);
         }
+        server.use_index(WorkloadIndex::start(&client));
         tokio::select! {
             () = lead(leader.as_mut()) => {}
             _ = terminate.recv() => {}

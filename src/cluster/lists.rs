@@ -11,7 +11,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::paths::{BuiltRequest, collection, is_name, page_params};
-use crate::kubernetes::{Kind, Lookup, ObjectRef, Seen, list, parse_object};
+use crate::kubernetes::{Kind, Lookup, ObjectRef, Seen, list, may_concern_redis, parse_object};
 
 /// What a page should hold, in bytes: small objects come in large pages, large ones in small pages.
 const PAGE_BYTES: usize = 1 << 20;
@@ -195,6 +195,11 @@ pub(super) fn innermost(error: &dyn std::error::Error) -> String {
         root = source;
     }
     root.to_string()
+}
+
+/// Returns true if the text of a workload may concern Redis. A Rollout that takes its template from a Deployment need not say so.
+pub(super) fn may_run_redis(item: &str) -> bool {
+    may_concern_redis(item.as_bytes()) || item.contains(r#""workloadRef""#)
 }
 
 /// An object of a list, with the version and kind that its list names for all; nothing where the text is none.

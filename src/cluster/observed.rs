@@ -82,49 +82,62 @@ pub(crate) async fn watch_kind<K, T>(
     api: Api<K>,
     config: watcher::Config,
     observed: Sender<Observed<T>>,
-    keep: impl Fn(&K) -> Option<T> + Send,
+    keep: impl Fn(&K) -> Option<T> + Send + Sync,
 ) where
     K: Resource + Clone + DeserializeOwned + Debug + Send + 'static,
     T: Clone + PartialEq + Send + Sync,
 {
-    let name = |object: &K| (object.namespace().unwrap_or_default(), object.name_any());
-    let what = api.resource_url().to_owned();
     let mut pause = PAUSES.0;
     loop {
         // From the start after each failure: that a watch holds again, nothing else would tell.
-        let mut events = pin!(watcher(api.clone(), config.clone()));
-        let mut listing = BTreeMap::new();
-        while let Some(event) = events.next().await {
-            match event {
-                Err(error) => {
-                    record_failure(&observed, &what, &error);
-                    break;
-                }
-                Ok(Event::Init) => {
-                    listing.clear();
-                    continue;
-                }
-                Ok(Event::InitApply(object)) => {
-                    listing.extend(keep(&object).map(|kept| (name(&object), kept)));
-                    continue;
-                }
-                Ok(Event::InitDone) => {
-                    let objects = Some(Arc::new(std::mem::take(&mut listing)));
-                    observed.send_replace(Observed { objects, trouble: None, refusal: None });
-                }
-                Ok(Event::Apply(object)) => {
-                    let kept = keep(&object);
-                    observed.send_if_modified(|state| state.set(name(&object), kept));
-                }
-                Ok(Event::Delete(object)) => {
-                    observed.send_if_modified(|state| state.set(name(&object), None));
-                }
-            }
+        if watch_until_failure(&api, &config, &observed, &keep).await {
             pause = PAUSES.0;
         }
         sleep(pause).await;
         pause = (pause * 2).min(PAUSES.1);
     }
+}
+
+/// Lists a kind and follows it until that fails. Returns true if it was listed.
+pub(super) async fn watch_until_failure<K, T>(
+    api: &Api<K>,
+    config: &watcher::Config,
+    observed: &Sender<Observed<T>>,
+    keep: &(impl Fn(&K) -> Option<T> + Sync),
+) -> bool
+where
+    K: Resource + Clone + DeserializeOwned + Debug + Send + 'static,
+    T: Clone + PartialEq + Send + Sync,
+{
+    let mut events = pin!(watcher(api.clone(), config.clone()));
+    let (mut listing, mut was_listed) = (BTreeMap::new(), false);
+    while let Some(event) = events.next().await {
+        match event {
+            Err(error) => {
+                record_failure(observed, api.resource_url(), &error);
+                break;
+            }
+            Ok(Event::Init) => listing.clear(),
+            Ok(Event::InitApply(object)) => listing.extend(keep(&object).map(|kept| (name_of(&object), kept))),
+            Ok(Event::InitDone) => {
+                let objects = Some(Arc::new(std::mem::take(&mut listing)));
+                observed.send_replace(Observed { objects, trouble: None, refusal: None });
+                was_listed = true;
+            }
+            Ok(Event::Apply(object)) => {
+                let kept = keep(&object);
+                observed.send_if_modified(|state| state.set(name_of(&object), kept));
+            }
+            Ok(Event::Delete(object)) => {
+                observed.send_if_modified(|state| state.set(name_of(&object), None));
+            }
+        }
+    }
+    was_listed
+}
+
+fn name_of(object: &impl Resource) -> (String, String) {
+    (object.namespace().unwrap_or_default(), object.name_any())
 }
 
 /// Keeps what was known; a kind that is not installed has no objects.

@@ -15,14 +15,12 @@ use kube::api::GetParams;
 use serde_json::Value;
 
 use super::answers::{AnswerError, Answers};
-use super::lists::{Page, item_of_list};
+use super::lists::{Page, item_of_list, may_run_redis};
 use super::node_watch::NodeWatch;
 use super::paths::{collection, is_name, page_params, selector};
 use super::quota_watch::QuotaWatch;
 use crate::kubernetes::capacity::reduce_pod;
-use crate::kubernetes::{
-    self, Kind, Lookup, LookupFuture, Lookups, ObjectRef, Seen, json, may_concern_redis, tree_bytes,
-};
+use crate::kubernetes::{self, Kind, Lookup, LookupFuture, Lookups, ObjectRef, Seen, json, tree_bytes};
 
 /// Items per page of a list: what the API server's own clients ask for.
 const PAGE: usize = 500;
@@ -229,9 +227,7 @@ impl Sought {
     /// Whether an item of a list is asked for.
     fn wants(&self, kind: &Kind, item: &str) -> bool {
         let is_any_workload = matches!(self.lookup, Lookup::All(..)) && kind.template.is_some();
-        // A Rollout that takes its template from a Deployment may not say that it runs Redis.
-        let may_be_redis = || may_concern_redis(item.as_bytes()) || item.contains(r#""workloadRef""#);
-        !is_any_workload || may_be_redis() && item.contains(&self.name)
+        !is_any_workload || may_run_redis(item) && item.contains(&self.name)
     }
 }
 

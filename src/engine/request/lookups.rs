@@ -39,7 +39,21 @@ impl Review<'_> {
         }
         wanted.remove(&Lookup::Object(ObjectRef::of(&self.request.object)));
         wanted.retain(|lookup| matches!(self.surroundings.look(lookup), Seen::Unknown(_)));
+        if self.hook == Hook::Mutate && !wanted.is_empty() {
+            wanted.extend(self.service_lookup(policies));
+        }
         wanted.into_iter().collect()
+    }
+
+    /// Returns the look-up of a new set's governing Service. The validation takes it over, and so saves a round.
+    fn service_lookup(&self, policies: &Policies) -> Option<Lookup> {
+        if self.kind != RequestKind::Workload || self.request.old.is_some() || self.operator.is_some() {
+            return None;
+        }
+        let name = &self.new.first()?.model.governing.as_ref()?.name;
+        let lookup = Lookup::Object(ObjectRef::new("v1", "Service", &self.request.target.namespace, name));
+        let needs = LookupNeeds::of_hook(Hook::Validate, policies, self.policy(policies)?, self.request);
+        (needs.include(&lookup) && matches!(self.surroundings.look(&lookup), Seen::Unknown(_))).then_some(lookup)
     }
 
     /// Whether a mutation may do more than put owned values back.

@@ -188,7 +188,8 @@ mod tests {
             let is_revision = ["ControllerRevision", "ReplicaSet"].contains(&kind.name);
             let is_listed = is_listed_at_admission(kind) || *kind == Kind::VERTICAL_POD_AUTOSCALER;
             assert_eq!(is_granted("list"), is_listed || is_revision || is_followed, "list {}", kind.plural);
-            assert_eq!(is_granted("watch"), is_followed, "watch {}", kind.plural);
+            let is_indexed = Kind::with_template().any(|indexed| indexed == kind);
+            assert_eq!(is_granted("watch"), is_followed || is_indexed, "watch {}", kind.plural);
             assert_eq!(is_granted("get"), is_looked_up_by_name(kind), "get {}", kind.plural);
         }
         assert!(granted.remove(&(Kind::RUNTIME_CLASS.group(), Kind::RUNTIME_CLASS.plural, "get")));

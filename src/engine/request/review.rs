@@ -368,7 +368,7 @@ mod tests {
         assert_eq!(asked(Hook::Mutate, &on_create, &new, Some(&new)), [""; 0], "nothing is put back");
         let always = only("probe-timeout-short", "mutate", "enforce");
         assert_eq!(asked(Hook::Mutate, &always, &new, None), ["ConfigMap", "Pod"], "old data is no matter");
-        assert_eq!(asked(Hook::Mutate, "{mode: warn}", &new, None), ["Pod"], "it may run with owned values");
+        assert_eq!(asked(Hook::Mutate, "{mode: warn}", &new, None), ["Pod", "Service"], "it may run with owned values");
     }
 
     #[test]

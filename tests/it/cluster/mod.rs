@@ -16,6 +16,7 @@ mod failing_open;
 mod faults;
 mod gitops;
 mod impact;
+mod index;
 mod kinds;
 mod kubeconfigs;
 mod lookups;

@@ -258,6 +258,15 @@ impl Webhook {
         ["probe-delay-short", "maxmemory-above-ratio"].map(|rule| ran.stderr.contains(rule))
     }
 
+    /// Waits until its index holds the workloads of the cluster.
+    #[track_caller]
+    pub(crate) fn await_index(&self) {
+        wait_until("the index", PATIENCE, || {
+            let is_ready = self.log().iter().any(|line| line["fields"]["message"] == "indexed");
+            if is_ready { Ok(()) } else { Err("its log does not say `indexed`".to_owned()) }
+        });
+    }
+
     /// The lines of its log.
     pub(crate) fn log(&self) -> Vec<Value> {
         let log = self.server.as_ref().map(Server::log).unwrap_or_default();

@@ -344,15 +344,17 @@ pub(crate) fn run_folder(name: &str) -> PathBuf {
     folder
 }
 
-/// What users do to sets is written to `audit.log`, with what webhooks say of it.
+/// What users do to sets is written to `audit.log`, with what webhooks say of it. So are the webhook's lists of sets.
 fn audit_policy() -> Value {
     let sets = serde_json::json!([{"group": "apps", "resources": ["statefulsets"]}]);
+    let webhook = "system:serviceaccount:plimsoll-system:plimsoll";
     serde_json::json!({
         "apiVersion": "audit.k8s.io/v1",
         "kind": "Policy",
         "omitStages": ["RequestReceived"],
         "rules": [
             {"level": "Metadata", "users": ["admin"], "verbs": ["create", "update", "patch"], "resources": sets},
+            {"level": "Metadata", "users": [webhook], "verbs": ["list"], "resources": sets},
             {"level": "None"},
         ],
     })

@@ -1,0 +1,107 @@
+//! The index itself: the keys of the workloads that were watched, or admitted a moment ago.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use kube::Client;
+use serde_json::Value;
+use tokio::sync::Notify;
+use tokio::sync::watch::Receiver;
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+
+use super::keys::{Keys, Query};
+use super::watch::watch_workloads;
+use crate::cluster::observed::{Observed, observed_channel};
+use crate::kubernetes::{Kind, ObjectRef};
+
+/// How long an admitted workload is remembered. By then its watch has told of it.
+const RECENT_AGE: Duration = Duration::from_secs(10);
+const MAX_RECENT: usize = 256;
+
+/// Knows which Redis workloads of a cluster name a ConfigMap, Service or claim, run Sentinels, or wait for Pods.
+pub(crate) struct WorkloadIndex {
+    kinds: Vec<WatchedKind>,
+    /// A set and its Service are sent milliseconds apart, which a watch may not keep up with.
+    recent: Mutex<VecDeque<Admitted>>,
+    /// Ended when dropped.
+    _tasks: JoinSet<()>,
+}
+
+struct WatchedKind {
+    kind: &'static Kind,
+    observed: Receiver<Observed<Keys>>,
+    admitted: Arc<Notify>,
+}
+
+struct Admitted {
+    name: ObjectRef,
+    keys: Keys,
+    at: Instant,
+}
+
+impl WorkloadIndex {
+    /// Starts to watch the workloads of all namespaces, and waits for nothing. To be called on a tokio runtime.
+    pub(crate) fn start(client: &Client) -> Self {
+        let (mut kinds, mut tasks) = (Vec::new(), JoinSet::new());
+        for kind in Kind::with_template() {
+            let (sender, observed) = observed_channel();
+            let admitted = Arc::new(Notify::new());
+            tasks.spawn(watch_workloads(client.clone(), kind, sender, Arc::clone(&admitted)));
+            kinds.push(WatchedKind { kind, observed, admitted });
+        }
+        tasks.spawn(log_when_ready(kinds.iter().map(|watched| watched.observed.clone()).collect()));
+        Self { kinds, recent: Mutex::default(), _tasks: tasks }
+    }
+
+    /// Remembers a workload that is about to be stored. Other objects are passed over.
+    pub(crate) fn note_admitted(&self, object: &Value) {
+        let name = ObjectRef::of(object);
+        let Some(watched) = self.kinds.iter().find(|watched| Kind::of(&name) == Some(watched.kind)) else { return };
+        watched.admitted.notify_one();
+        let admitted = Admitted { name, keys: Keys::of_admitted(object), at: Instant::now() };
+        let mut recent = self.recent.lock().unwrap_or_else(PoisonError::into_inner);
+        if recent.len() >= MAX_RECENT {
+            recent.pop_front();
+        }
+        recent.push_back(admitted);
+    }
+
+    pub(super) fn covers(&self, kind: &Kind) -> bool {
+        self.kinds.iter().any(|watched| watched.kind == kind)
+    }
+
+    /// Returns the names of the hits; `None` while the watch of the kind does not hold.
+    pub(super) fn find(&self, kind: &Kind, namespace: &str, query: &Query) -> Option<BTreeSet<String>> {
+        let observed = self.kinds.iter().find(|watched| watched.kind == kind)?.observed.borrow();
+        if observed.trouble.is_some() {
+            return None;
+        }
+        let mut names = BTreeSet::new();
+        for ((of, name), keys) in observed.objects.as_ref()?.range((namespace.to_owned(), String::new())..) {
+            if of != namespace {
+                break;
+            }
+            if keys.matches(query) {
+                names.insert(name.clone());
+            }
+        }
+        for Admitted { name, keys, at } in self.recent.lock().unwrap_or_else(PoisonError::into_inner).iter() {
+            let is_here = name.namespace == namespace && Kind::of(name) == Some(kind);
+            if is_here && at.elapsed() < RECENT_AGE && keys.matches(query) {
+                names.insert(name.name.clone());
+            }
+        }
+        Some(names)
+    }
+}
+
+async fn log_when_ready(kinds: Vec<Receiver<Observed<Keys>>>) {
+    let mut workloads = 0;
+    for mut kind in kinds {
+        let Ok(observed) = kind.wait_for(|observed| observed.objects.is_some()).await else { return };
+        workloads += observed.objects.as_ref().map_or(0, |objects| objects.len());
+    }
+    tracing::info!(workloads, "indexed");
+}
