@@ -2,6 +2,7 @@
 
 use std::io::{self, BufWriter, ErrorKind, IsTerminal as _, Write};
 
+use anstream::AutoStream;
 use serde::Serialize;
 
 use super::failure::Failure;
@@ -37,7 +38,9 @@ fn format_yaml(document: &impl Serialize) -> Result<String, Failure> {
 /// Prints to standard output; `NO_COLOR` and pipes get no colours.
 pub(crate) fn print(write: impl FnOnce(&mut Page<'_>) -> io::Result<()>) -> Result<(), Failure> {
     let width = io::stdout().is_terminal().then(textwrap::termwidth);
-    let mut out = BufWriter::new(anstream::AutoStream::auto(io::stdout().lock()));
+    // The buffer is below the stream that strips colours, which writes piece by piece to a line-buffered output.
+    let (colours, buffered) = (AutoStream::choice(&io::stdout()), BufWriter::with_capacity(64 << 10, io::stdout()));
+    let mut out = BufWriter::new(AutoStream::new(Box::new(buffered) as Box<dyn Write>, colours));
     let written = write(&mut Page::new(&mut out, width));
     end_printing(written.and_then(|()| out.flush()))
 }
