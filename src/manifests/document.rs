@@ -26,6 +26,8 @@ pub(crate) struct Document {
     pub(super) is_served: bool,
     /// The object; nothing as long as nobody has asked for one that was not kept.
     pub(super) value: OnceLock<Arc<Value>>,
+    /// The hashes of the labels in the selector of a Service that was not kept.
+    pub(super) selector: Box<[u64]>,
     /// What it was read from.
     pub(super) source: Arc<Source>,
     /// The piece of the source.
@@ -69,6 +71,7 @@ impl Document {
             is_named: true,
             is_served: true,
             value: OnceLock::from(object),
+            selector: Box::default(),
             source: Arc::clone(source),
             part: Part { start: 0, end: 0, line: 1 },
             path: Path::default(),

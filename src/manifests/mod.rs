@@ -11,6 +11,7 @@ mod definitions;
 mod document;
 mod excludes;
 mod files;
+mod keep;
 mod labels;
 mod locate;
 mod misplaced;

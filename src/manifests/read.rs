@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use super::document::{Document, Source, upgrade_version};
 use super::files;
+use super::keep::hash_labels;
 use super::namespaces::infer_namespaces;
 use super::parallel::{map_in_parallel, run_on_large_stack};
 use super::read_bounded;
@@ -19,7 +20,7 @@ use super::unjudged::{Reason, Unjudged};
 use crate::kubernetes::{Kind, ObjectRef, json, may_concern_redis};
 use crate::yaml::{
     self, DecodeError, Diagnostic, Part, Position, Span, decode, find_helm_namespace, find_replaced_bytes, read_part,
-    split_parts,
+    skim_object, split_parts,
 };
 
 /// How standard input is called in diagnostics and places.
@@ -71,11 +72,15 @@ pub(crate) struct Manifests {
 impl Manifests {
     /// Reads files and folders, and standard input for `-`.
     pub(crate) fn read(paths: &[PathBuf]) -> Self {
-        Self::read_chosen(paths, |_, _, _| Keep::Value)
+        Self::read_paths(paths, None)
     }
 
     /// The same, keeping only what `choose` says: what memory it takes is bound by that and the largest file.
     pub(crate) fn read_chosen(paths: &[PathBuf], choose: Choice) -> Self {
+        Self::read_paths(paths, Some(choose))
+    }
+
+    fn read_paths(paths: &[PathBuf], choose: Option<Choice>) -> Self {
         let mut manifests = Self::default();
         let mut inputs = Vec::new();
         let mut seen = HashSet::new();
@@ -91,8 +96,8 @@ impl Manifests {
         manifests.read_listed(&inputs, choose)
     }
 
-    /// Adds the objects of these files; `-` is standard input.
-    pub(super) fn read_listed(self, inputs: &[PathBuf], choose: Choice) -> Self {
+    /// Adds the objects of these files; `-` is standard input. Without a choice all are kept.
+    pub(super) fn read_listed(self, inputs: &[PathBuf], choose: Option<Choice>) -> Self {
         let mut manifests = self;
         let read = map_in_parallel(inputs, |path| read_file(path, choose));
         manifests.documents.reserve_exact(read.iter().map(|one| one.documents.len()).sum());
@@ -107,7 +112,7 @@ impl Manifests {
 
     /// Reads a text; `file` is its name in diagnostics.
     pub(crate) fn parse(file: &str, text: &str) -> Self {
-        let read = run_on_large_stack(|| read_held(file, text.to_owned(), |_, _, _| Keep::Value));
+        let read = run_on_large_stack(|| read_held(file, text.to_owned(), None));
         read.unwrap_or_else(|error| Self::failed(file, files::explain(&error)))
     }
 
@@ -153,7 +158,7 @@ impl Manifests {
     }
 }
 
-fn read_file(path: &Path, choose: Choice) -> Manifests {
+fn read_file(path: &Path, choose: Option<Choice>) -> Manifests {
     if path.as_os_str() == "-" {
         return match read_bounded::read_stdin() {
             Ok(bytes) => read_bytes(STDIN, None, bytes, choose),
@@ -176,7 +181,7 @@ fn read_file(path: &Path, choose: Choice) -> Manifests {
 }
 
 /// Decodes and reads a file. `path` is where it can be read again.
-fn read_bytes(file: &str, path: Option<&Path>, bytes: Vec<u8>, choose: Choice) -> Manifests {
+fn read_bytes(file: &str, path: Option<&Path>, bytes: Vec<u8>, choose: Option<Choice>) -> Manifests {
     let is_utf8 = !bytes.iter().take(2).any(|byte| *byte == 0) && std::str::from_utf8(&bytes).is_ok();
     let letters = if is_utf8 { String::new() } else { signs::to_ascii(&bytes) };
     let (text, encoding) = match decode(bytes) {
@@ -201,13 +206,13 @@ fn read_bytes(file: &str, path: Option<&Path>, bytes: Vec<u8>, choose: Choice) -
     manifests
 }
 
-fn read_held(file: &str, text: String, choose: Choice) -> Manifests {
+fn read_held(file: &str, text: String, choose: Option<Choice>) -> Manifests {
     let source = Arc::new(Source::Text(text));
     read_text(file, Arc::clone(&source), &source.read(), choose)
 }
 
 /// All objects of a text in UTF-8.
-fn read_text(file: &str, source: Arc<Source>, bytes: &[u8], choose: Choice) -> Manifests {
+fn read_text(file: &str, source: Arc<Source>, bytes: &[u8], choose: Option<Choice>) -> Manifests {
     let (file, manifests) = (Arc::from(file), Manifests::default());
     let mut reader = Reader { file, source, bytes, choose, release_namespace: None, broken: Vec::new(), manifests };
     let mut end = 0;
@@ -224,7 +229,7 @@ struct Reader<'a> {
     file: Arc<str>,
     source: Arc<Source>,
     bytes: &'a [u8],
-    choose: Choice,
+    choose: Option<Choice>,
     /// The namespace in the header that Helm printed above the documents.
     release_namespace: Option<&'a str>,
     /// The documents that could not be read. The rest of the file decides what they are.
@@ -247,6 +252,11 @@ impl Reader<'_> {
         let text = std::str::from_utf8(part.slice(self.bytes)).unwrap_or_default();
         if text.len() > MAX_UNRELATED && !signs::is_manifest(text) {
             return;
+        }
+        if let Some(object) = self.skim(text) {
+            let first_line = part.first_line(self.bytes);
+            let facts = PartFacts { part, first_line, is_alone: true, mentions_redis: false, mentions_us: false };
+            return self.keep(ObjectRef::of(&object), yaml::Path::default(), object, facts);
         }
         let read = read_part(&self.file, self.bytes, part);
         if let Some(error) = read.errors.into_iter().next() {
@@ -274,6 +284,18 @@ impl Reader<'_> {
             self.broken.push((Diagnostic::of_file(&self.file, message).with_location(&self.file, start), text));
         }
         self.report_slips(slips, part);
+    }
+
+    /// Returns a few fields of an object, if they show that it is not kept.
+    fn skim(&self, text: &str) -> Option<Value> {
+        let choose = self.choose?;
+        if !signs::is_unrelated(text) {
+            return None;
+        }
+        let object = skim_object(text)?;
+        let name = ObjectRef::of(&object);
+        let is_known = Kind::of(&name).is_some_and(|kind| kind.api_version == name.api_version);
+        (is_known && choose(&name, &object, false) != Keep::Value).then_some(object)
     }
 
     fn read_item(&mut self, slips: &mut Slips, path: yaml::Path, value: Value, facts: PartFacts) {
@@ -309,14 +331,18 @@ impl Reader<'_> {
             name = ObjectRef::of(&object);
         }
         let is_named = json::at(&object, "/metadata/name").is_some();
-        let value = match (self.choose)(&name, &object, facts.mentions_redis) {
+        let keep = self.choose.map_or(Keep::Value, |choose| choose(&name, &object, facts.mentions_redis));
+        let (value, selector) = match keep {
             Keep::Nothing => return,
             // One of many would make all of them be read again.
-            Keep::Name if facts.is_alone => OnceLock::new(),
-            Keep::Name | Keep::Value => OnceLock::from(Arc::new(object)),
+            Keep::Name if facts.is_alone && name.kind == "Service" => {
+                (OnceLock::new(), hash_labels(&object, "/spec/selector"))
+            }
+            Keep::Name if facts.is_alone => (OnceLock::new(), Box::default()),
+            Keep::Name | Keep::Value => (OnceLock::from(Arc::new(object)), Box::default()),
         };
         let source = Arc::clone(&self.source);
-        let mut document = Document { file, line, name, is_named, is_served, value, source, part, path };
+        let mut document = Document { file, line, name, is_named, is_served, value, selector, source, part, path };
         if let Some(namespace) = self.release_namespace {
             document.put_into(namespace);
         }
@@ -364,7 +390,7 @@ mod tests {
     /// Returns how often reading goes over each byte of a text, and the objects found.
     fn count_passes(text: &str) -> (usize, usize) {
         yaml::SLICED.set(0);
-        let objects = read_held("a.json", text.to_owned(), |_, _, _| Keep::Name).objects;
+        let objects = read_held("a.json", text.to_owned(), Some(|_, _, _| Keep::Name)).objects;
         (yaml::SLICED.get() / text.len(), objects)
     }
 

@@ -9,17 +9,17 @@ use serde_json::Value;
 
 use super::definitions::drop_schemas;
 use super::document::{Document, Source};
+use super::keep::{RedisPods, choose, may_be_redis};
 use super::labels::namespace_labels;
 use super::name_index::{NameIndex, NamesakeIndex};
-use super::read::{Keep, Manifests};
-use super::render::{Origin, describes_release};
+use super::read::Manifests;
+use super::render::Origin;
 use super::unjudged::{Unjudged, name_unjudged};
 use super::unseen::Unseen;
 use crate::kubernetes::{
     ClientIndex, Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, index_clients, may_concern_redis,
 };
 use crate::policy::{self, Labels};
-use crate::workload::Reading;
 use crate::yaml::Diagnostic;
 
 /// All manifests together.
@@ -55,6 +55,7 @@ pub(crate) struct ManifestSet {
     /// The objects of each kind by their namespaces, once somebody asks for them.
     lists: HashMap<&'static Kind, OnceLock<Snapshot>>,
     clients: OnceLock<ClientIndex>,
+    redis_pods: OnceLock<RedisPods>,
     /// The inputs of a rendering; `None` for plain manifests.
     origin: Option<Arc<Origin>>,
 }
@@ -112,6 +113,7 @@ impl ManifestSet {
             by_kind,
             unseen: None,
             clients: OnceLock::new(),
+            redis_pods: OnceLock::new(),
             lists,
             origin: None,
         }
@@ -119,7 +121,7 @@ impl ManifestSet {
 
     /// Reads the files that a search found; `errors` are those of the search.
     pub(super) fn read_listed(files: &[PathBuf], errors: Vec<Diagnostic>, namespace: Option<&str>) -> Self {
-        Self::new(Manifests { diagnostics: errors, ..Manifests::default() }.read_listed(files, choose), namespace)
+        Self::new(Manifests { diagnostics: errors, ..Manifests::default() }.read_listed(files, Some(choose)), namespace)
     }
 
     /// Reads the output of Kustomize or Helm. Its lines mean nothing to the user, so messages point at the anchor.
@@ -148,6 +150,12 @@ impl ManifestSet {
     pub(super) fn documents_of_kind(&self, kind: &str) -> impl Iterator<Item = &Document> + use<'_> {
         let indices = self.by_kind.get(kind).map_or(&[] as &[usize], Vec::as_slice);
         indices.iter().filter_map(|index| self.documents.get(*index))
+    }
+
+    /// Lists the Services that may select a Redis. Others are not read again.
+    pub(super) fn services(&self) -> impl Iterator<Item = &Document> {
+        let pods = self.redis_pods.get_or_init(|| RedisPods::of(self.candidates()));
+        self.documents_of_kind("Service").filter(|service| pods.may_concern(service))
     }
 
     /// Forgets the messages about all files but those that `is_wanted` accepts.
@@ -289,8 +297,13 @@ impl ManifestSet {
                 self.candidates().filter(|document| self.is_listed(document)).map(Document::value),
             );
         }
-        let documents = self.documents.iter().filter(|document| Kind::of(&document.name) == Some(kind));
-        Snapshot::complete(documents.filter(|document| self.is_listed(document)).map(Document::value))
+        let mut documents: Vec<&Document> = if *kind == Kind::SERVICE {
+            self.services().collect()
+        } else {
+            self.documents_of_kind(kind.name).collect()
+        };
+        documents.retain(|document| Kind::of(&document.name) == Some(kind) && self.is_listed(document));
+        Snapshot::complete(documents.into_iter().map(Document::value))
     }
 }
 
@@ -356,33 +369,6 @@ impl Inventory for ManifestSet {
             Lookup::Pods(_, _) => self.not_found(lookup),
         }
     }
-}
-
-/// What is kept of an object while files are read.
-fn choose(name: &ObjectRef, object: &Value, mentions_redis: bool) -> Keep {
-    let Some(kind) = Kind::of(name) else {
-        return match (name.group(), name.kind.as_str()) {
-            (policy::GROUP, _) | ("admissionregistration.k8s.io", "MutatingWebhookConfiguration") => Keep::Value,
-            ("", "Node") => Keep::Name,
-            _ if describes_release(name) => Keep::Value,
-            _ => Keep::Nothing,
-        };
-    };
-    match kind.role {
-        KindRole::Workload if kind.is_operator_resource() => Keep::Value,
-        KindRole::Workload | KindRole::Controller if mentions_redis || may_be_redis(object) => Keep::Value,
-        // By their labels Namespaces decide which policy holds, and a default PriorityClass which quotas count a Pod.
-        KindRole::Surroundings | KindRole::Policy => Keep::Value,
-        KindRole::Configuration | KindRole::Neighbour if kind.listed || *kind == Kind::SERVICE => Keep::Value,
-        // A workload that is not Redis is not needed further; the others count if a workload names them.
-        KindRole::Workload | KindRole::Controller | KindRole::Configuration | KindRole::Neighbour => Keep::Name,
-        KindRole::Revision => Keep::Nothing,
-    }
-}
-
-/// Whether a workload may be a Redis: its start script may be in a ConfigMap, which nobody has read yet.
-fn may_be_redis(object: &Value) -> bool {
-    !matches!(Reading::of_object(object, &Snapshot::new()), Reading::NotRedis)
 }
 
 fn place_of(diagnostic: &Diagnostic) -> (Option<&str>, Option<usize>) {

@@ -31,6 +31,17 @@ pub(super) fn may_hold_redis(text: &str) -> bool {
     may_concern_redis(text.as_bytes()) || (!text.contains("image") && text.lines().any(names_workload_kind))
 }
 
+/// Returns true for an object of a common kind that has no word of Redis, and mounts no script that could start one.
+pub(super) fn is_unrelated(text: &str) -> bool {
+    let kind = text.lines().find_map(|line| line.strip_prefix("kind: "));
+    let is_plain = match kind.map(str::trim_end) {
+        Some("Service" | "ConfigMap") => true,
+        Some("Deployment" | "StatefulSet" | "DaemonSet") => !text.contains("volumeMounts") && !text.contains("$("),
+        _ => false,
+    };
+    is_plain && !may_concern_redis(text.to_ascii_lowercase().as_bytes())
+}
+
 fn names_workload_kind(line: &str) -> bool {
     let Some((key, value)) = line.split_once(':') else { return false };
     let kind = value.trim_matches([' ', '"', '\'', ',']);

@@ -320,3 +320,23 @@ fn a_repeated_object_is_listed_once() {
     let listed = set.list(&Kind::SERVICE, &Lookup::All(&Kind::SERVICE, "shop".to_owned())).found().unwrap();
     assert_eq!(listed.iter().map(|service| service["spec"]["port"].as_u64().unwrap()).collect::<Vec<_>>(), [100, 7]);
 }
+
+#[test]
+fn objects_without_a_word_of_redis_are_kept_only_if_they_may_matter() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut text = String::new();
+    for (name, image) in [("graph", "falkordb/falkordb"), ("web", "nginx")] {
+        let template = format!("{{metadata: {{labels: {{app: {name}}}}}, spec: {{containers: [{{image: {image}}}]}}}}");
+        let service = format!("metadata: {{name: {name}}}\nspec: {{selector: {{app: {name}}}, type: NodePort}}");
+        let workload = format!("metadata: {{name: {name}}}\nspec: {{template: {template}}}");
+        text += &["---\napiVersion: v1\nkind: Service\n", &service, "\n"].concat();
+        text += &["---\napiVersion: apps/v1\nkind: Deployment\n", &workload, "\n"].concat();
+    }
+    fs::write(folder.path().join("all.yaml"), text).unwrap();
+    let set = ManifestSet::read(&[folder.path().to_owned()], Some("shop"));
+    assert_eq!(set.candidates().map(|document| &*document.name.name).collect::<Vec<_>>(), ["graph"]);
+    let listed = set.list(&Kind::SERVICE, &Lookup::All(&Kind::SERVICE, "shop".to_owned())).found().unwrap();
+    assert_eq!(listed.len(), 1);
+    assert_eq!(listed[0]["spec"], serde_json::json!({"selector": {"app": "graph"}, "type": "NodePort"}));
+    assert_eq!(set.documents_of_kind("Service").filter(|document| document.value.get().is_some()).count(), 1);
+}

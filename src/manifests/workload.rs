@@ -213,7 +213,7 @@ impl<'a> ManifestWorkload<'a> {
             }
         }
         let labels = self.workload.template.join("metadata/labels");
-        for service in self.inventory.set().documents_of_kind("Service") {
+        for service in self.inventory.set().services() {
             let selector = service.value().pointer("/spec/selector").and_then(Value::as_object);
             let mut pairs = selector.into_iter().flatten();
             let selects = pairs.all(|(key, value)| labels.key(key).find(self.object()) == Some(value));

@@ -37,7 +37,14 @@ fn decode_binary(text: &str) -> Result<Value, &'static str> {
     Ok(String::from_utf8_lossy(&bytes).into())
 }
 
-fn is_not_finite(word: &str) -> bool {
+/// Returns true for a plain scalar that is surely read as its own text.
+pub(super) fn resolves_to_itself(word: &str) -> bool {
+    const RESOLVED: [&str; 9] = ["null", "y", "yes", "true", "on", "n", "no", "false", "off"];
+    word.starts_with(|letter: char| letter.is_ascii_alphabetic())
+        && !RESOLVED.iter().any(|resolved| word.eq_ignore_ascii_case(resolved))
+}
+
+pub(super) fn is_not_finite(word: &str) -> bool {
     let unsigned = word.strip_prefix(['+', '-']).unwrap_or(word);
     matches!(word, ".nan" | ".NaN" | ".NAN") || matches!(unsigned, ".inf" | ".Inf" | ".INF")
 }

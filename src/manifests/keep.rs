@@ -1,0 +1,83 @@
+//! The choice of the objects that `check` holds in memory. Of the others it keeps the name, and reads them again on demand.
+
+use std::collections::HashSet;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
+
+use serde_json::Value;
+
+use super::document::Document;
+use super::read::Keep;
+use super::render::describes_release;
+use crate::kubernetes::{Kind, KindRole, ObjectRef, Snapshot, json, text};
+use crate::policy;
+use crate::workload::Reading;
+
+/// Chooses how much of an object is kept while files are read.
+pub(super) fn choose(name: &ObjectRef, object: &Value, mentions_redis: bool) -> Keep {
+    let Some(kind) = Kind::of(name) else {
+        return match (name.group(), name.kind.as_str()) {
+            (policy::GROUP, _) | ("admissionregistration.k8s.io", "MutatingWebhookConfiguration") => Keep::Value,
+            ("", "Node") => Keep::Name,
+            _ if describes_release(name) => Keep::Value,
+            _ => Keep::Nothing,
+        };
+    };
+    match kind.role {
+        KindRole::Workload if kind.is_operator_resource() => Keep::Value,
+        KindRole::Workload | KindRole::Controller if mentions_redis || may_be_redis(object) => Keep::Value,
+        // By their labels Namespaces decide which policy holds, and a default PriorityClass which quotas count a Pod.
+        KindRole::Surroundings | KindRole::Policy => Keep::Value,
+        KindRole::Configuration | KindRole::Neighbour if kind.listed => Keep::Value,
+        KindRole::Neighbour if *kind == Kind::SERVICE && (mentions_redis || !is_found_by_labels(object)) => Keep::Value,
+        // A workload that is not Redis is not needed further; the others count if a workload names them.
+        KindRole::Workload | KindRole::Controller | KindRole::Configuration | KindRole::Neighbour => Keep::Name,
+        KindRole::Revision => Keep::Nothing,
+    }
+}
+
+/// Whether a workload may be a Redis: its start script may be in a ConfigMap, which nobody has read yet.
+pub(super) fn may_be_redis(object: &Value) -> bool {
+    !matches!(Reading::of_object(object, &Snapshot::new()), Reading::NotRedis)
+}
+
+/// Returns false for a Service that rules find by its address, or by a label that a StatefulSet's controller adds.
+fn is_found_by_labels(service: &Value) -> bool {
+    let selector = json::at(service, "/spec/selector").and_then(Value::as_object);
+    matches!(text(service, "/spec/clusterIP"), "" | "None")
+        && selector.is_some_and(|selector| !selector.is_empty() && !selector.keys().any(|key| key.contains("/pod-")))
+}
+
+/// Returns a hash of each label at a pointer.
+pub(super) fn hash_labels(object: &Value, at: &str) -> Box<[u64]> {
+    let labels = json::at(object, at).and_then(Value::as_object).into_iter().flatten();
+    let hasher = BuildHasherDefault::<DefaultHasher>::default();
+    labels.map(|(key, value)| hasher.hash_one((key, value.as_str()))).collect()
+}
+
+/// The Pods that may run Redis, as far as selectors can tell them from others.
+#[derive(Default)]
+pub(super) struct RedisPods {
+    labels: HashSet<u64>,
+    /// The namespaces with a resource of an operator, whose Pods' labels are not written.
+    operated: HashSet<String>,
+}
+
+impl RedisPods {
+    pub(super) fn of<'a>(candidates: impl Iterator<Item = &'a Document>) -> Self {
+        let mut pods = Self::default();
+        for document in candidates {
+            match Kind::of(&document.name).and_then(|kind| kind.template) {
+                Some(at) => pods.labels.extend(hash_labels(document.value(), &format!("{at}/metadata/labels"))),
+                None => drop(pods.operated.insert(document.name.namespace.clone())),
+            }
+        }
+        pods
+    }
+
+    /// Returns false for a Service whose selector shares no label with any of them.
+    pub(super) fn may_concern(&self, service: &Document) -> bool {
+        service.selector.is_empty()
+            || self.operated.contains(&service.name.namespace)
+            || service.selector.iter().any(|label| self.labels.contains(label))
+    }
+}

@@ -1,0 +1,158 @@
+//! The few fields that tell whether an object matters, read without a tree of the rest.
+//!
+//! It gives up at anything that `build` would report or resolve, so that each syntax error and note still comes from there.
+
+use std::borrow::Cow;
+
+use serde_json::{Map, Value};
+use serde_saphyr::granit_parser::{Event, Options, Parser, ScalarStyle, StrInput};
+
+use super::scalar::{is_not_finite, read_scalar, resolves_to_itself};
+
+/// Real objects are less deep.
+const MAX_DEPTH: usize = 24;
+/// Each key is compared with those before it in its mapping.
+const MAX_KEYS: usize = 64;
+
+/// The fields of a node that are kept.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kept {
+    Root,
+    Metadata,
+    /// The spec of the object or of its Pod template, or that template.
+    Spec,
+    Container,
+    All,
+    Nothing,
+}
+
+impl Kept {
+    fn below(self, key: &str) -> Self {
+        match (self, key) {
+            (Self::Root, "metadata") => Self::Metadata,
+            (Self::Root | Self::Spec, "spec") | (Self::Spec, "template") => Self::Spec,
+            (Self::Spec, "containers" | "initContainers") => Self::Container,
+            (Self::All, _)
+            | (Self::Root, "apiVersion" | "kind")
+            | (Self::Metadata, "name" | "generateName" | "namespace")
+            | (Self::Spec, "selector" | "clusterIP")
+            | (Self::Container, "name" | "image" | "command" | "args" | "restartPolicy") => Self::All,
+            _ => Self::Nothing,
+        }
+    }
+}
+
+/// Returns an object with only its name, selector and cluster IP, and the programs of its containers; `None` if it has to be built.
+pub(crate) fn skim_object(text: &str) -> Option<Value> {
+    let mut options = Options::default();
+    options.emit_comments = false;
+    let mut skimmer = Skimmer { parser: Parser::new_from_str_with_options(text, options), keys: Vec::new() };
+    let mut object = None;
+    loop {
+        match skimmer.next()? {
+            Event::StreamEnd => return object,
+            Event::StreamStart | Event::DocumentStart(..) | Event::DocumentEnd => {}
+            event @ Event::MappingStart(..) if object.is_none() => object = Some(skimmer.node(event, Kept::Root, 0)?),
+            _ => return None,
+        }
+    }
+}
+
+struct Skimmer<'a> {
+    parser: Parser<'a, StrInput<'a>>,
+    /// The keys of all open mappings.
+    keys: Vec<Cow<'a, str>>,
+}
+
+impl<'a> Skimmer<'a> {
+    fn next(&mut self) -> Option<Event<'a>> {
+        Some(self.parser.next()?.ok()?.0)
+    }
+
+    /// Reads a node that has no anchor and no tag.
+    fn node(&mut self, event: Event<'a>, kept: Kept, depth: usize) -> Option<Value> {
+        match event {
+            Event::Scalar(text, _, 0, None) if kept == Kept::Nothing => (!is_not_finite(&text)).then_some(Value::Null),
+            Event::Scalar(text, style, 0, None) => read_scalar(text, style, None).ok(),
+            Event::MappingStart(_, 0, None) if depth < MAX_DEPTH => self.mapping(kept, depth + 1),
+            Event::SequenceStart(_, 0, None) if depth < MAX_DEPTH => self.sequence(kept, depth + 1),
+            _ => None,
+        }
+    }
+
+    fn sequence(&mut self, kept: Kept, depth: usize) -> Option<Value> {
+        let mut items = Vec::new();
+        loop {
+            let item = match self.next()? {
+                Event::SequenceEnd => return Some(Value::Array(items)),
+                event => self.node(event, kept, depth)?,
+            };
+            if kept != Kept::Nothing {
+                items.push(item);
+            }
+        }
+    }
+
+    fn mapping(&mut self, kept: Kept, depth: usize) -> Option<Value> {
+        let start = self.keys.len();
+        let mut fields = (kept != Kept::Nothing).then(Map::new);
+        loop {
+            let key = match self.next()? {
+                Event::MappingEnd => break,
+                Event::Scalar(key, style, 0, None) if style != ScalarStyle::Plain || resolves_to_itself(&key) => key,
+                _ => return None,
+            };
+            let before = self.keys.get(start..)?;
+            if before.len() >= MAX_KEYS || before.contains(&key) {
+                return None;
+            }
+            let (below, event) = (kept.below(&key), self.next()?);
+            let value = self.node(event, below, depth)?;
+            if let (Some(fields), false) = (&mut fields, below == Kept::Nothing) {
+                fields.insert(key.to_string(), value);
+            }
+            self.keys.push(key);
+        }
+        self.keys.truncate(start);
+        Some(fields.map_or(Value::Null, Value::Object))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    const SERVICE: &str = "apiVersion: v1\nkind: Service\nmetadata: {name: web, labels: {a: b}}\n\
+                           spec:\n  selector: {app: web}\n  ports: [{port: 80}]\n";
+
+    #[test]
+    fn only_the_name_and_the_selector_are_kept() {
+        let (metadata, spec) = (json!({"name": "web"}), json!({"selector": {"app": "web"}}));
+        let expected = json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec});
+        assert_eq!(skim_object(SERVICE), Some(expected));
+    }
+
+    #[test]
+    fn errors_and_notes_are_left_to_the_builder() {
+        let deep = format!("a: {}{}", "[".repeat(200), "]".repeat(200));
+        for rest in [
+            "a: [1",
+            "a: {b: 1, b: 2}",
+            "a: {y: 1, 'true': 2}",
+            "a: {1: 1, 01: 2}",
+            "a: [.nan]",
+            "a: {~: 1}",
+            "a: {[b]: 1}",
+            "a: *b",
+            "a: {<<: 1}",
+            "a: !!binary '?'",
+            "kind: Pod",
+            "---\na: 1",
+            &deep,
+        ] {
+            assert_eq!(skim_object(&format!("{SERVICE}{rest}\n")), None, "{rest}");
+        }
+    }
+}
