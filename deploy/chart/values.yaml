@@ -8,6 +8,9 @@ profile: baseline
 # The version whose rules the profile enforces; newer rules only audit. The newest is "0.3", which suits a new installation.
 # With "", rules newer than 0.1 warn at most.
 ruleset: "0.2"
+# Where the profile writes its fixes: into the workload, or into its pods, which Argo CD does not take for drift (docs/gitops.md).
+# A RedisPolicy has its own writeTo.
+writeTo: workload
 # Namespaces that the webhook never sees, besides kube-system and the release's own.
 excludedNamespaces: []
 # RedisPolicy objects, as name: spec (docs/policies.md). They are deleted with the release.

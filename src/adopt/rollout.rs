@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use crate::cluster::ClusterReader;
 use crate::engine::{ask, restart_pods};
 use crate::manifests::ManifestWorkload;
+use crate::patch::plan;
 use crate::policy::Policies;
 use crate::rules::{ADOPT, MEASURED, Measurement};
 use crate::workload::Workload;
@@ -55,7 +56,7 @@ impl NextRollout {
         let patch = adopt_and_restart(Timestamp::now());
         json_patch::merge(&mut rolled, &patch);
         let read = |object: &Arc<Value>| {
-            let workload = policies.read_workload(object, manifest.inventory());
+            let workload = policies.read_workload(&plan::unfolded(object), manifest.inventory());
             workload.as_ref().map(list_maxmemory).unwrap_or_default()
         };
         let predicted = read(&ask(policies, &Arc::new(rolled), Some(stored), manifest.inventory()).stored);

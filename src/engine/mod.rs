@@ -14,6 +14,7 @@
 //! | `message/` | what a user reads of it |
 //! | `notices` | the same for a sender that shows no warnings |
 //! | `decide`, `resolve` | from a review to its verdict; and there in rounds of look-ups: [`Resolution`] |
+//! | `planned` | plans unfolded before a review, and folded after a mutation |
 //! | `simulate` | both hooks asked about one object, as the API server asks |
 //! | `judge/` | the same findings for manifests and stored objects, which nobody is applying: [`judge()`] |
 
@@ -28,6 +29,7 @@ mod message;
 mod mutate;
 mod notices;
 mod operator;
+mod planned;
 mod request;
 mod resolve;
 mod resource;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::planned;
 use super::request::intent::Intent;
 use super::request::kind::RequestKind;
 use super::request::related;
@@ -13,6 +14,7 @@ use super::request::sender::Sender;
 use super::verdict::{Hook, Request, Verdict};
 use crate::kubernetes::{Kind, Lookup, LookupRounds, Seen, Snapshot};
 use crate::patch::ownership::Update;
+use crate::patch::plan::has_plan;
 use crate::policy::Policies;
 use crate::workload::{ModelCache, Surroundings};
 
@@ -34,8 +36,13 @@ pub struct WorkloadCache(Arc<ModelCache>);
 pub struct Resolution {
     policies: Policies,
     hook: Hook,
+    /// Unfolded, from the first step on.
     request: Request,
+    /// The request as it was sent, from the first step on.
+    sent: Option<Request>,
     seen: Snapshot,
+    /// The look-ups whose answers are not unfolded yet.
+    recorded: Vec<Lookup>,
     rounds: LookupRounds,
     /// The workloads that say the name of the object under review, once they were sought.
     candidates: Option<Vec<Arc<Value>>>,
@@ -56,7 +63,9 @@ impl Resolution {
             policies,
             hook,
             request,
+            sent: None,
             seen,
+            recorded: Vec::new(),
             rounds: LookupRounds::default(),
             candidates: None,
             update: None,
@@ -99,6 +108,9 @@ impl Resolution {
 
     /// Records what a look-up saw.
     pub fn record(&mut self, lookup: Lookup, seen: Seen<Vec<Arc<Value>>>) {
+        if matches!(&seen, Seen::Found(objects) if objects.iter().any(|object| has_plan(object))) {
+            self.recorded.push(lookup.clone());
+        }
         self.seen.insert(lookup, seen);
     }
 
@@ -125,17 +137,28 @@ impl Resolution {
 
     /// Reads the request with what was seen so far, and decides unless something is missing.
     fn review(&mut self) -> Step {
+        for lookup in self.recorded.drain(..) {
+            planned::unfold_found(&mut self.seen, lookup);
+        }
+        if self.sent.is_none() {
+            let unfolded = planned::unfold_request(self.hook, &self.request);
+            self.sent = Some(std::mem::replace(&mut self.request, unfolded));
+        }
         self.seek_candidates();
+        let sent = self.sent.as_ref().unwrap_or(&self.request);
         let surroundings = Surroundings::new(&self.seen, &self.cache.0).with_aliases(self.policies.image_aliases());
         let (candidates, update) = (self.candidates.as_deref(), self.update.take());
-        let intent = self.intent.get_or_insert_with(|| Intent::read(&self.request, self.sender.as_deref())).clone();
+        let intent = self
+            .intent
+            .get_or_insert_with(|| planned::read_intent(sent, &self.request, self.sender.as_deref()))
+            .clone();
         let earlier =
             Earlier { candidates, update, intent: Some(intent), now: self.policies.now, ..Earlier::default() };
         let mut review = Review::read(self.hook, &self.request, surroundings, earlier);
         review.is_dry_run = self.is_dry_run;
         let missing = self.rounds.begin(review.missing(&self.policies), &self.seen);
         if missing.is_empty() {
-            return Step::Done(Box::new(review.decide(&self.policies)));
+            return Step::Done(Box::new(planned::decide(&self.policies, review, &sent.object)));
         }
         self.update = review.update;
         Step::LookUp(missing)

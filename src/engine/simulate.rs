@@ -11,7 +11,7 @@ use super::request::maker::usual_user;
 use super::resolve::{Resolution, WorkloadCache};
 use super::verdict::{FIXED, Hook, Judged, Operation, Request};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Snapshot, is_updated_in_place};
-use crate::patch::ownership;
+use crate::patch::{ownership, plan};
 use crate::policy::{Action, Mode, Policies, Policy};
 use crate::rules::{self, Applicability, Finding};
 
@@ -23,7 +23,7 @@ pub(crate) struct Outcome {
     pub(crate) patched: BTreeSet<String>,
     /// Its fixes did not settle, so nothing is patched.
     pub(crate) unsettled: bool,
-    /// The object as it would be stored if nothing were denied.
+    /// The object as it would be stored if nothing were denied, with its plan unfolded.
     pub(crate) stored: Arc<Value>,
     /// The findings whose fix adds a directive, and is withheld because the workload is not adopted.
     pub(crate) withheld: Vec<Finding>,
@@ -118,7 +118,7 @@ pub(crate) fn ask_with_lookups(
     if json_patch::patch(&mut after, &mutated.patch).is_ok() {
         request.object = Arc::new(after);
     }
-    let stored = Arc::clone(&request.object);
+    let stored = plan::unfolded(&request.object);
     // What one hook has looked up and read serves the other.
     let validation = Resolution::new(policies.clone(), Hook::Validate, request, mutation.into_seen());
     let verdict = validation.with_cache(cache).finish(&mut fetch);

@@ -9,6 +9,7 @@ use serde_json::{Map, Value};
 
 use super::read_bounded::read_file;
 use crate::kubernetes::{Kind, ObjectRef};
+use crate::patch::plan;
 use crate::yaml::{Diagnostic, Part, Path, Position, Span, decode, read_part};
 
 /// One object of a manifest.
@@ -101,6 +102,13 @@ impl Document {
         upgrade_version(&mut item.value);
         put_into(&mut item.value, &self.name.namespace);
         if ObjectRef::of(&item.value) == self.name { item.value } else { Value::Null }
+    }
+
+    /// Reads a stored workload with the values of its plan, as its Pods run.
+    pub(super) fn unfold_plan(&mut self) {
+        if let Some(value) = self.value.get_mut().filter(|value| plan::has_plan(value)) {
+            *value = plan::unfolded(value);
+        }
     }
 
     /// Gives a namespace to an object that names none.

@@ -78,6 +78,7 @@ impl ManifestSet {
 
     fn index(mut manifests: Manifests) -> Self {
         let notes = manifests.take_notes();
+        manifests.documents.iter_mut().for_each(Document::unfold_plan);
         let Manifests { documents, mut diagnostics, unread_redis, unjudged, other_files, objects, absent, .. } =
             manifests;
         let (of_redis, others) = diagnostics.split_at_mut(unread_redis);

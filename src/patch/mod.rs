@@ -10,6 +10,7 @@ mod diff;
 mod edit;
 mod fixpoint;
 pub mod ownership;
+pub(crate) mod plan;
 pub(crate) mod resource;
 pub(crate) mod resource_lines;
 pub(crate) mod stages;

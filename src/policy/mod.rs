@@ -16,6 +16,7 @@ pub use self::action::{Action, Mode};
 pub use self::api::crd::custom_resource_definitions;
 pub use self::api::load::Policy;
 pub use self::api::matching::{Labels, Target, labels_of};
+pub(crate) use self::api::schema::WriteTo;
 pub use self::api::schema::{DeliveryMode, EXCEPTION_DAYS, GROUP, MAX_EXCEPTION_DAYS, OnBudget, OnError, Replaces};
 pub use self::api::typed::Typed;
 pub use self::custom_rules::Condition;

@@ -10,7 +10,7 @@ use super::action::Mode;
 use super::api::exception as exception_api;
 use super::api::load::{self, Policy};
 use super::api::matching::{Labels, Target, labels_of};
-use super::api::schema::{EXCEPTION, OnBudget, OnError, POLICY};
+use super::api::schema::{EXCEPTION, OnBudget, OnError, POLICY, WriteTo};
 use super::exception::Exception;
 use super::ruleset::{Ruleset, RulesetSource};
 use crate::kubernetes::{Inventory, ObjectRef, text};
@@ -152,6 +152,12 @@ impl Policies {
             fallback: Arc::new(self.fallback.with_ruleset(ruleset)),
             ..self.clone()
         }
+    }
+
+    /// Chooses where the profile writes its fixes.
+    pub(crate) fn writing_to(mut self, write_to: WriteTo) -> Self {
+        Arc::make_mut(&mut self.fallback).write_to = write_to;
+        self
     }
 
     /// Returns these policies with a size for the servers that have no memory limit.

@@ -102,6 +102,9 @@ securityContext:
 {{- with .Values.ruleset }}
 - --ruleset={{ . }}
 {{- end }}
+{{- if eq (.Values.writeTo | default "workload") "pods" }}
+- --write-to=pods
+{{- end }}
 {{- end -}}
 
 {{/* Not empty if the webhook writes Events. `helm upgrade --reuse-values` may leave the value out. */}}

@@ -29,12 +29,12 @@
   {{- fail "ports.webhook and ports.metrics must differ" -}}
 {{- end -}}
 {{- range .Values.extraArgs -}}
-  {{- if regexMatch "^--(mode|profile|ruleset|listen|metrics-listen|tls-[a-z]+|webhook-configuration|shutdown-delay|log-format)($|=)" . -}}
+  {{- if regexMatch "^--(mode|profile|ruleset|write-to|listen|metrics-listen|tls-[a-z]+|webhook-configuration|shutdown-delay|log-format)($|=)" . -}}
     {{- fail (printf "extraArgs: %s is set by the chart; only the values mode, profile, ruleset, ports and certificates change its arguments" .) -}}
   {{- end -}}
 {{- end -}}
 {{- range .Values.audit.extraArgs -}}
-  {{- if regexMatch "^(-A|--(profile|ruleset|watch|all-namespaces|metrics-listen|log-format|lease-namespace|live))($|=)" . -}}
+  {{- if regexMatch "^(-A|--(profile|ruleset|write-to|watch|all-namespaces|metrics-listen|log-format|lease-namespace|live))($|=)" . -}}
     {{- fail (printf "audit.extraArgs: %s is set by the chart; only the values profile, ruleset and audit.live change its arguments" .) -}}
   {{- end -}}
 {{- end -}}

@@ -33,6 +33,12 @@ pub(crate) struct PolicyArgs {
     #[arg(long, env = "PLIMSOLL_RULESET", value_name = "VERSION", conflicts_with = "policy")]
     #[serde(skip_serializing_if = "Option::is_none")]
     ruleset: Option<Ruleset>,
+    /// Where the profile writes its fixes; without it, into the workload.
+    ///
+    /// A RedisPolicy names its own in `spec.writeTo`.
+    #[arg(long, env = "PLIMSOLL_WRITE_TO", value_name = "PLACE", value_enum, conflicts_with = "policy")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    write_to: Option<WriteTo>,
     /// The upper limit on what any policy may do.
     #[arg(long, env = "PLIMSOLL_MODE", value_name = "MODE", value_enum, default_value_t = Mode::Enforce)]
     mode: Mode,
@@ -47,6 +53,15 @@ pub(crate) enum Mode {
     Warn,
     /// Do as the policies say.
     Enforce,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum WriteTo {
+    /// Into the Pod template.
+    Workload,
+    /// Into each Pod, which Argo CD does not take for drift.
+    Pods,
 }
 
 impl Mode {
@@ -111,7 +126,11 @@ impl PolicyArgs {
     /// Reads and checks them.
     pub(crate) fn load(&self) -> Result<Policies, Failure> {
         let policies = if self.policy.is_empty() {
-            Policies::pinned_profile(&self.profile, self.ruleset)
+            let write_to = match self.write_to {
+                Some(WriteTo::Pods) => policy::WriteTo::Pods,
+                Some(WriteTo::Workload) | None => policy::WriteTo::Workload,
+            };
+            Policies::pinned_profile(&self.profile, self.ruleset).map(|profile| profile.writing_to(write_to))
         } else {
             let files: Vec<(String, String)> =
                 self.policy.iter().map(|path| text_file::read(path, POLICIES)).collect::<Result<_, _>>()?;

@@ -14,6 +14,7 @@ use crate::cluster::ReadError;
 use crate::kubernetes::{Inventory, Kind, Lookup, LookupRounds, ObjectRef, Seen, Snapshot};
 use crate::manifests::{Document, Manifests};
 use crate::operators;
+use crate::patch::plan;
 use crate::workload::{Reading, Workload};
 
 /// Which workload is meant.
@@ -86,7 +87,7 @@ impl WorkloadArgs {
         let cluster = self.cluster.connect().await?;
         let namespace = self.namespace.as_ref().unwrap_or(&cluster.namespace);
         let object = match cluster.reader.get(name.kind, namespace, &name.name).await {
-            Ok(object) => Arc::new(object),
+            Ok(object) => plan::unfolded(&Arc::new(object)),
             Err(ReadError::NotFound) => return Ok(None),
             Err(error) => {
                 let object = ObjectRef::new(name.kind.api_version, name.kind.name, namespace, &name.name);
@@ -152,7 +153,7 @@ impl GivenObjects {
         for diagnostic in manifests.take_notes().iter().chain(&manifests.diagnostics) {
             let _ = writeln!(io::stderr().lock(), "plimsoll: {diagnostic}");
         }
-        Self(manifests.documents.into_iter().map(Document::into_value).collect())
+        Self(manifests.documents.into_iter().map(Document::into_value).map(|object| plan::unfolded(&object)).collect())
     }
 }
 

@@ -30,6 +30,9 @@ pub(super) fn warn_of_overridden(
     }
     let find_requests = if is_resource { resource::overwritten_requests } else { ownership::overwritten_requests };
     let mut warnings: Vec<String> = find_requests(stored, received, patched).iter().map(describe_request).collect();
+    if intent.is_planned {
+        warnings.clear(); // The user's request is in the Pod template all along.
+    }
     if intent.is_edit {
         let (before, brought) = (still_owned(stored), still_owned(received));
         let mut put_back = kept;

@@ -10,7 +10,7 @@ use crate::engine::capacity::scheduling::{autoscaler_lookup, find_autoscaler};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{FIXED, Verdict};
 use crate::kubernetes::Lookup;
-use crate::patch::{self, Key, Mark, ownership};
+use crate::patch::{self, Key, Mark, ownership, plan};
 use crate::policy::{Policies, Target};
 use crate::rules::maxmemory::headroom::most_data_under;
 use crate::rules::{self, Buffer, Derivation, maxmemory::size};
@@ -20,7 +20,7 @@ pub(crate) fn patch_pod(policies: &Policies, review: &Review) -> Verdict {
     let request = review.request;
     let Some((pod, owner)) = find_pod_and_owner(review) else { return Verdict::default() };
     let derivation = policies.of(&Target::workload(pod, &request.object)).derivation;
-    let (mut object, mark) = ((*request.object).clone(), Mark::of(owner));
+    let (mut object, mark) = ((*request.object).clone(), read_mark(review, owner));
     let followed = ownership::follow_limits(&mut object, &mark, &|key, _| {
         if let Some(buffer) = Buffer::of_directive(&key.path) {
             let server = pod.servers().find(|server| server.name == key.container)?;
@@ -42,7 +42,7 @@ pub(crate) fn patch_pod(policies: &Policies, review: &Review) -> Verdict {
 /// Returns the look-up of the autoscalers, if the Pod's limit was changed and its server may load data.
 pub(crate) fn resize_lookup(review: &Review) -> Option<Lookup> {
     let (pod, owner) = find_pod_and_owner(review)?;
-    let mark = Mark::of(owner);
+    let mark = read_mark(review, owner);
     let mut resized = mark.entries.keys().filter_map(|key| find_resized(pod, &mark, key));
     resized.any(|server| may_load_data(pod, server)).then(|| autoscaler_lookup(&review.request.target.namespace))
 }
@@ -51,6 +51,12 @@ fn find_pod_and_owner<'r>(review: &'r Review) -> Option<(&'r Workload, &'r Value
     let owner = review.surroundings.inventory.object(review.owners.last()?).found()?;
     let pod = &*review.new.first()?.model;
     pod.operator.is_none().then_some((pod, owner))
+}
+
+/// Returns the mark of a Pod's plan, which is that of its own revision, or else the owner's.
+fn read_mark(review: &Review, owner: &Value) -> Mark {
+    let pod = &*review.request.object;
+    Mark::of(if plan::is_unfolded(pod) { pod } else { owner })
 }
 
 /// Finds the server of an owned maxmemory, if that was derived from another limit than the server has.

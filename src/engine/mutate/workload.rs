@@ -53,7 +53,9 @@ fn answer_again(policies: &Policies, review: &Review) -> Option<Verdict> {
 
 fn patch_workload(policies: &Policies, review: Review) -> Verdict {
     let Review { request, operator, .. } = review;
-    let gitops = review.new.first().and_then(|part| part.model.gitops);
+    // A plan is no drift, so nothing has to be written into Git.
+    let gitops =
+        if review.writes_to_pods(policies) { None } else { review.new.first().and_then(|part| part.model.gitops) };
     let may_warn = review.policy(policies).is_some_and(|policy| policies.mode(policy) != Mode::Observe);
     let intent = review.intent.clone();
     let mutation = match operator {

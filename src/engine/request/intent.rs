@@ -25,6 +25,8 @@ pub(crate) fn is_opted_out(object: &Value) -> bool {
 pub(crate) struct Intent {
     /// True if a person changes the stored object.
     pub(crate) is_edit: bool,
+    /// True if the values are in a plan, so that no request brings them along.
+    pub(crate) is_planned: bool,
     /// True if this update adds the opt-out.
     pub(crate) opts_out: bool,
     /// True if it lowers an owned request, and not merely by bringing the old manifest again.
@@ -37,6 +39,15 @@ pub(crate) struct Intent {
 
 impl Intent {
     pub(crate) fn read(request: &Request, sender: Option<&Sender>) -> Self {
+        Self::read_with(request, sender, None)
+    }
+
+    /// Reads an update of a workload with a plan. `manifest` is its object, if all of that is the user's.
+    pub(crate) fn read_planned(request: &Request, manifest: Option<Value>) -> Self {
+        Self { is_planned: true, ..Self::read_with(request, None, manifest) }
+    }
+
+    fn read_with(request: &Request, sender: Option<&Sender>, manifest: Option<Value>) -> Self {
         let Some(stored) = request.old.as_deref() else { return Self::default() };
         let (received, is_resource) = (&*request.object, operator_of(&request.target).is_some());
         let owned = if is_resource { resource::still_owned(stored) } else { ownership::still_owned(stored) };
@@ -45,7 +56,7 @@ impl Intent {
             return Self::default();
         }
         let is_edit = sender.is_some_and(|sender| sender.edits(request));
-        let mut manifests = Vec::from_iter(read_last_applied(received));
+        let mut manifests = Vec::from_iter(read_last_applied(received).into_iter().chain(manifest));
         if !is_resource {
             manifests.extend(sender.and_then(|sender| sender.manifest(request)));
         }
@@ -84,6 +95,7 @@ impl Intent {
         });
         Self {
             is_edit,
+            is_planned: false,
             opts_out: is_opted_out(received) && !is_opted_out(stored),
             lowers_request,
             taken_over,

@@ -19,7 +19,7 @@ use crate::operators::{Operator, operator_of, same_meaning};
 use crate::patch::Mark;
 use crate::patch::ownership::Update;
 use crate::patch::resource::Marked;
-use crate::policy::{Policies, Policy};
+use crate::policy::{Policies, Policy, WriteTo};
 use crate::rules::Lifecycle;
 use crate::workload::{Reading, Surroundings, Workload};
 
@@ -166,6 +166,13 @@ impl<'a> Review<'a> {
     /// Returns the policy of the first component; `None` if the object runs no Redis.
     pub(crate) fn policy<'p>(&self, policies: &'p Policies) -> Option<&'p Policy> {
         Some(self.new.first()?.policy(policies, &self.request.object))
+    }
+
+    /// Returns true if the policy wants the fixes of the object in a plan. Bare Pods and operators' resources have none.
+    pub(crate) fn writes_to_pods(&self, policies: &Policies) -> bool {
+        self.operator.is_none()
+            && self.request.target.kind != "Pod"
+            && self.policy(policies).is_some_and(|policy| policy.write_to == WriteTo::Pods)
     }
 
     /// Returns the object before and its model, if it has a Pod template: only there a mark records rollouts.

@@ -17,7 +17,7 @@ use crate::kubernetes::{field, printable, shell_word};
 use crate::operators::Operator;
 use crate::patch::ownership::{self, Record};
 use crate::patch::resource::{Marked, exposes_mark, holds};
-use crate::patch::{self, MARK_ANNOTATION, Mark};
+use crate::patch::{self, MARK_ANNOTATION, Mark, plan};
 use crate::policy::{Mode, Policies};
 use crate::rules::maxmemory::size::MAXMEMORY;
 
@@ -118,6 +118,8 @@ fn may_have_missed(stored: &Value, new: &Value) -> bool {
     let [before, now] = [stored, new].map(|object| field(object, "/metadata/annotations", MARK_ANNOTATION));
     match before {
         None => false,
+        // Its user may have written the values of the plan into the template, which only a mutation can tell.
+        _ if plan::is_unfolded(stored) && ownership::same_template(stored, new) => false,
         _ if before == now => !ownership::same_template(stored, new),
         _ => !Record::of(new).is_some_and(|record| record.is_of_rollout(stored, new)),
     }

@@ -116,6 +116,26 @@ impl Delivered<'_> {
         }
     }
 
+    /// Adds a directive by this path, without a model of the workload.
+    ///
+    /// # Errors
+    /// When `object` has no such place.
+    pub(crate) fn put(&self, object: &mut Value, directive: Directive) -> Result<(), TreeError> {
+        let Some(container) = self.container_in(object) else { return Ok(()) };
+        match (self.place(&container), &self.path) {
+            (Place::Args(at), _) => {
+                args::start_with(object, at, self.image_command)?;
+                args::append(object, at, directive)
+            }
+            (Place::Script(script), _) => script.append(object, directive),
+            (Place::Env(variable), _) => variable.put_back(object, None, directive),
+            (Place::Overlay(mounted), Via::Path(DeliveryPath::Overlay { key, .. })) => {
+                mounted.put(object, key, directive)
+            }
+            (Place::Overlay(_), _) => Ok(()),
+        }
+    }
+
     /// Gives a directive in `object` another value.
     pub(crate) fn rewrite(&self, object: &mut Value, directive: Directive, wanted: &str) {
         let Some(container) = self.container_in(object) else { return };

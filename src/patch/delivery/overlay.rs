@@ -32,7 +32,15 @@ pub(crate) fn install(
     overlay: &Overlay,
     directive: Directive,
 ) -> Result<bool, TreeError> {
-    let template = &workload.template;
+    install_in(object, &workload.template, overlay, directive)
+}
+
+fn install_in(
+    object: &mut Value,
+    template: &Pointer,
+    overlay: &Overlay,
+    directive: Directive,
+) -> Result<bool, TreeError> {
     let volumes = template.join("spec/volumes");
     let list =
         volumes.find(object).and_then(Value::as_array).ok_or_else(|| edit::error(&volumes, "it is not a list"))?;
@@ -98,6 +106,30 @@ impl Mounted<'_> {
         }
         let Some(tail) = self.tail(object) else { return true };
         tail.position(name).is_some() || !self.owned.iter().any(|owned| tail.holds(*owned))
+    }
+
+    /// Adds a line behind the user's file of this key, which a ConfigMap has to hold.
+    pub(crate) fn put(&self, object: &mut Value, key: &str, directive: Directive) -> Result<(), TreeError> {
+        let template = container_path::template(object);
+        let overlay = self.describe(object, &template, key);
+        let overlay = overlay.ok_or_else(|| edit::error(self.container, "no ConfigMap is mounted there"))?;
+        install_in(object, &template, &overlay, directive).map(drop)
+    }
+
+    fn describe(&self, object: &Value, template: &Pointer, key: &str) -> Option<Overlay> {
+        let mount = self.mount(object)?;
+        let volumes = template.join("spec/volumes").find(object)?.as_array()?;
+        let mounted = text(mount.find(object)?, "/name");
+        let volume = find_users_volume(volumes, mounted).unwrap_or(mounted);
+        let source = volumes.get(position(volumes, volume)?)?;
+        Some(Overlay {
+            volume: volume.to_owned(),
+            source: source.clone(),
+            mount,
+            mount_path: self.mount_path.to_owned(),
+            config_map: source.pointer("/configMap/name")?.as_str()?.to_owned(),
+            key: key.to_owned(),
+        })
     }
 
     /// Takes a line out, and the overlay with the last one.

@@ -30,7 +30,7 @@ impl Digests {
 }
 
 /// The first 16 hex digits of SHA-256 over a tree: amounts by value, keys in any order, unset and empty alike.
-fn digest(value: &Value) -> String {
+pub(crate) fn digest(value: &Value) -> String {
     let mut hasher = Sha256::new();
     hash_value(&mut hasher, value, false);
     hasher.finalize().iter().take(8).map(|byte| format!("{byte:02x}")).collect()

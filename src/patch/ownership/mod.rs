@@ -1,7 +1,7 @@
 //! Which values of a workload are owned, and how they survive an update: neither lost nor the reason for a rollout.
 
 mod chart_values;
-mod digests;
+pub(super) mod digests;
 mod follow;
 mod kept;
 pub(crate) mod mark;
@@ -12,7 +12,7 @@ pub(crate) mod report;
 mod resubmitted;
 mod returned;
 mod rollout;
-mod startup_probe;
+pub(super) mod startup_probe;
 mod takeover;
 mod template;
 mod update;
@@ -24,8 +24,8 @@ pub(crate) use self::owned::holds;
 pub use self::owned::{owned_values, still_owned};
 pub(crate) use self::past_revision::PastRevision;
 pub use self::record::{Record, forget_record};
-pub(crate) use self::resubmitted::WithoutResubmitted;
 pub use self::resubmitted::take_out_resubmitted;
+pub(crate) use self::resubmitted::{WithoutResubmitted, take_out};
 pub(crate) use self::rollout::{LIMIT, REQUEST, is_in_manifest};
 pub use self::rollout::{ObjectStates, Rollout, roll_out};
 pub use self::takeover::extract_owned_lines;

@@ -5,10 +5,10 @@ use serde_json::Value;
 use super::mark::{Entry, Key};
 use crate::patch::{container_path, edit};
 
-const PATH: &str = "startupProbe";
+pub(crate) const PATH: &str = "startupProbe";
 
 /// Returns true if an entry is a startupProbe whose command is no longer the liveness probe's. It might never pass.
-pub(super) fn is_stale(object: &Value, key: &Key, entry: &Entry) -> bool {
+pub(crate) fn is_stale(object: &Value, key: &Key, entry: &Entry) -> bool {
     let liveness = container_path::container(object, &key.container).map(|at| at.join("livenessProbe/exec"));
     key.path == PATH && liveness.and_then(|at| at.find(object)) != entry.set.get("exec")
 }

@@ -11,6 +11,7 @@ use super::matching::{RawMatch, check_namespaces};
 use super::object::{head, read};
 use super::schema::{
     DeliveryMode, Derive, OnBudget, OnError, POLICY, Profile, RawExceptions, RawMaxmemory, RawRule, RawSpec, Replaces,
+    WriteTo,
 };
 use crate::kubernetes::ObjectRef;
 use crate::policy::action::{Action, Mode};
@@ -33,6 +34,7 @@ pub struct Policy {
     pub(crate) derivation: Derivation,
     /// The writes during a snapshot, if the policy gives a rate or derives by headroom.
     pub(crate) writes: Option<Writes>,
+    pub(crate) write_to: WriteTo,
     pub(crate) replaces: Replaces,
     pub(crate) on_error: OnError,
     pub(crate) on_budget: OnBudget,
@@ -189,6 +191,7 @@ impl Policy {
             mode: Mode::Enforce,
             derivation: Derivation::default(),
             writes: None,
+            write_to: WriteTo::Workload,
             replaces: Replaces::Mutate,
             on_error: OnError::Allow,
             on_budget: OnBudget::Warn,
@@ -272,6 +275,7 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
     check_namespaces(&spec.exceptions.namespaces, "name each: there is no pattern", &homes, diagnostics);
     check_images(&spec.images, &at.key("images"), diagnostics);
     check_users(&spec.exempt_users, &at.key("exemptUsers"), diagnostics);
+    diagnostics.extend(check_write_to(spec.write_to, spec.delivery));
     let writes = build_writes(&spec.maxmemory, base.writes.unwrap_or(Writes::ASSUMED));
     let derivation = build_derivation(&spec.maxmemory, base.derivation, writes);
     let mut policy = Policy {
@@ -282,6 +286,7 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
         derivation,
         writes: derivation.headroom.or(spec.maxmemory.writes_per_second.map(|_| writes)),
         delivery: spec.delivery.unwrap_or(base.delivery),
+        write_to: spec.write_to.unwrap_or(base.write_to),
         replaces: spec.replaces.unwrap_or(base.replaces),
         on_error: spec.on_error.unwrap_or(base.on_error),
         on_budget: spec.on_budget.unwrap_or(base.on_budget),
@@ -312,6 +317,13 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
         Err(error) => diagnostics.push(Diagnostic::new(at.key("ruleset"), format!("{error}"))),
     }
     Some(policy)
+}
+
+fn check_write_to(write_to: Option<WriteTo>, delivery: Option<DeliveryMode>) -> Option<Diagnostic> {
+    let what =
+        "`configmap` changes your ConfigMaps, which is the drift that `writeTo: pods` avoids; remove one of them";
+    let is_drift = write_to == Some(WriteTo::Pods) && delivery == Some(DeliveryMode::ConfigMap);
+    is_drift.then(|| Diagnostic::new(Path::root("spec").key("delivery"), what.to_owned()))
 }
 
 fn no_rule(id: &str) -> String {

@@ -56,6 +56,9 @@ pub(crate) struct RawSpec {
     pub(crate) ruleset: Option<String>,
     /// How a derived maxmemory gets to the server.
     pub(crate) delivery: Option<DeliveryMode>,
+    /// Where the fixes of a workload are written: into the `workload`, the default, or into its `pods`, which Argo CD does
+    /// not take for drift.
+    pub(crate) write_to: Option<WriteTo>,
     /// What happens where a Safe fix would replace a value that the user wrote.
     pub(crate) replaces: Option<Replaces>,
     /// What happens to a request when its review fails by an internal error of Plimsoll.
@@ -148,6 +151,16 @@ pub enum DeliveryMode {
     ConfigMap,
     /// Not at all: the finding follows `otherwise`.
     Deny,
+}
+
+/// Where the fixes of a workload are written.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum WriteTo {
+    /// Into its Pod template.
+    Workload,
+    /// Into an annotation of its Pod template, and from there into each Pod that is created.
+    Pods,
 }
 
 /// What happens where a Safe fix would replace a value that the user wrote.

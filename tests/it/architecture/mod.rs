@@ -35,7 +35,10 @@ const MAY_IMPORT: [(&str, &[&str]); 26] = [
         "audit",
         &["operators", "report", "engine", "policy", "rules", "manifests", "cluster", "live", "workload", "kubernetes"],
     ),
-    ("adopt", &["report", "engine", "policy", "rules", "manifests", "cluster", "live", "workload", "kubernetes"]),
+    (
+        "adopt",
+        &["report", "engine", "policy", "patch", "rules", "manifests", "cluster", "live", "workload", "kubernetes"],
+    ),
     ("live", &["cluster", "rules", "workload", "redis", "kubernetes", "trust"]),
     ("sandbox", &["engine", "policy", "manifests", "kubernetes", "cel", "admission", "cluster"]),
     ("impact", &["operators", "engine", "policy", "manifests", "kubernetes", "cel"]),

@@ -29,7 +29,7 @@ pub(crate) fn find_last_run(request: &Request, inventory: &dyn Inventory) -> Opt
         is_named_after(request, text(revision, "/metadata/name")) && selects(selector, labels)
     });
     let newest = revisions.max_by_key(|revision| read_number(revision))?;
-    Some(Arc::new(workload_of(request, newest)))
+    Some(workload_of(request, newest))
 }
 
 /// Lists the look-ups of [`has_pending_pod`] that can be named so far.

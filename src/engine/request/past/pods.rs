@@ -15,7 +15,7 @@ use crate::engine::verdict::Request;
 use crate::kubernetes::{
     Inventory, Lookup, ObjectRef, Seen, controller, field, is_subdomain, json as tree, selects, text,
 };
-use crate::patch::ownership;
+use crate::patch::{ownership, plan};
 
 /// The label by which a Pod names its revision, and a ReplicaSet its template.
 const REVISION_LABEL: &str = "controller-revision-hash";
@@ -56,7 +56,7 @@ pub(super) fn read_pods(request: &Request, inventory: &dyn Inventory) -> Pods {
     for revision in list_revisions(request, &pods) {
         match inventory.object(&revision) {
             Seen::Found(revision) if is_adopted(request, revision) => {
-                return Pods::Running { name, workload: Some(Arc::new(workload_of(request, revision))) };
+                return Pods::Running { name, workload: Some(workload_of(request, revision)) };
             }
             Seen::Found(_) | Seen::Absent => {}
             Seen::Unknown(_) => return Pods::Unseen,
@@ -143,7 +143,7 @@ fn is_adopted(request: &Request, revision: &Value) -> bool {
 }
 
 /// The workload as it was when this revision of it was made.
-pub(super) fn workload_of(request: &Request, revision: &Value) -> Value {
+pub(super) fn workload_of(request: &Request, revision: &Value) -> Arc<Value> {
     let template = tree::at(revision, "/data/spec/template").or_else(|| tree::at(revision, "/spec/template"));
     let mut template = template.cloned().unwrap_or_default();
     if let Some(fields) = template.as_object_mut() {
@@ -162,5 +162,5 @@ pub(super) fn workload_of(request: &Request, revision: &Value) -> Value {
     if has_replica_sets(&request.target) {
         ownership::forget_record(&mut workload); // It would excuse the next update.
     }
-    workload
+    plan::unfolded(&Arc::new(workload))
 }

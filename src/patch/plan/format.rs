@@ -1,0 +1,111 @@
+//! The text of a plan, and the bounds on it: a tenant may write any.
+//!
+//! `{"v":1,"containers":{"redis":{"image":"redis","limit":1073741824,"start":"9f2c41aa0b7d3e58","values":{
+//! "maxmemory":{"via":"args","set":"768mb","limit":"1Gi","derive":"ratio:0.75"},
+//! "resources.requests.memory":{"set":"1Gi","was":"256Mi"}}}}}`. The values are entries of the mark. None repeats the user's
+//! arguments or variables, which may hold a password: log collectors copy the annotations of Pods.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::guards::probe_default;
+use crate::kubernetes::capacity::bytes;
+use crate::kubernetes::{Pointer, parse_object};
+use crate::patch::container_path;
+use crate::patch::ownership::mark::{Entry, Key, Mark};
+use crate::patch::ownership::{LIMIT, REQUEST, startup_probe};
+use crate::redis::EMPTY_WORD;
+use crate::rules;
+
+/// The annotation of the Pod template. Those whose names continue with `-` come and go with it.
+pub(crate) const PLAN: &str = "plimsoll.dev/plan";
+
+const VERSION: u64 = 1;
+const MAX_BYTES: usize = 16 << 10;
+/// Each directive costs a reading of its container's script.
+const MAX_CONTAINERS: usize = 8;
+
+/// The owned values of one Pod template.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Plan {
+    v: u64,
+    pub(super) containers: BTreeMap<String, ContainerPlan>,
+}
+
+/// The values of one container, and the facts that they were made for.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct ContainerPlan {
+    /// The image without registry, path and version.
+    pub(super) image: String,
+    /// The memory limit in bytes, be it the user's or one of the values.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) limit: Option<u64>,
+    /// The digest of the fields that the directives are added to.
+    pub(super) start: String,
+    /// By directive, or by path in the container.
+    pub(super) values: BTreeMap<String, Entry>,
+}
+
+impl Plan {
+    pub(super) fn new(containers: BTreeMap<String, ContainerPlan>) -> Self {
+        Self { v: VERSION, containers }
+    }
+
+    /// Reads the plan of a workload or Pod. One with anything that Plimsoll would not write counts as none.
+    pub(super) fn of(object: &Value) -> Option<Self> {
+        let text = annotations_at(object).find(object)?.get(PLAN)?.as_str()?;
+        if text.len() > MAX_BYTES {
+            return None;
+        }
+        let plan: Self = serde_json::from_value(parse_object(text).ok()?).ok()?;
+        let mut values = plan.containers.values().flat_map(|container| &container.values);
+        let is_valid = values.all(|(path, entry)| is_allowed(path, entry));
+        (is_valid && plan.v == VERSION && plan.containers.len() <= MAX_CONTAINERS).then_some(plan)
+    }
+
+    pub(super) fn to_annotation(&self) -> Value {
+        Value::from(json!(self).to_string())
+    }
+}
+
+impl ContainerPlan {
+    /// Returns the directives among the values.
+    pub(super) fn directives(&self, container: &str) -> Mark {
+        let directives = self.values.iter().filter(|(_, entry)| entry.is_directive());
+        Mark { entries: directives.map(|(name, entry)| (Key::directive(container, name), entry.clone())).collect() }
+    }
+}
+
+/// Returns the place of the annotations that Pods get.
+pub(super) fn annotations_at(object: &Value) -> Pointer {
+    container_path::template(object).join("metadata/annotations")
+}
+
+fn is_allowed(path: &str, entry: &Entry) -> bool {
+    if entry.via.is_some() {
+        let is_image_command = entry.was.as_ref().is_none_or(is_command);
+        return rules::entries().any(|rule| rule.info.adds_directive == Some(path))
+            && entry.set.as_str().is_some_and(is_plain)
+            && is_image_command;
+    }
+    match path {
+        LIMIT | REQUEST => bytes(&entry.set).is_some_and(|bytes| bytes > 0),
+        startup_probe::PATH => entry.set.get("exec").is_some(),
+        _ => probe_default(path).is_some() && entry.set.as_u64().is_some_and(|number| i32::try_from(number).is_ok()),
+    }
+}
+
+fn is_command(words: &Value) -> bool {
+    words.as_array().is_some_and(|words| words.iter().all(Value::is_string))
+}
+
+/// Returns true for a value that means nothing to a shell, and can't begin another option or line.
+fn is_plain(value: &str) -> bool {
+    value == EMPTY_WORD
+        || value.split(' ').all(|word| {
+            word.starts_with(|first: char| first.is_ascii_alphanumeric())
+                && word.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
+        })
+}
