@@ -81,7 +81,7 @@ fn find_exits<'a>(
     for pod in pods {
         for state in &pod.troubled {
             let container = workload.workload.containers.iter().find(|container| container.name == state.name);
-            let is_redis = container.is_some_and(|it| it.role.is_redis() || it.role == Role::Unknown);
+            let is_redis = container.is_some_and(|it| it.shown_role().is_redis() || it.role == Role::Unknown);
             let is_down = is_down(pod, state, now);
             let kind = classify(state, container);
             // Any container that is down takes its Pod out of the Service. A single exit may be a restart of the node.

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::cluster::item_of_list;
 use crate::kubernetes::{
-    Kind, ObjectRef, controller, is_being_deleted, json, list, may_concern_redis, owning_workloads, text,
+    Kind, ObjectRef, controller, is_being_deleted, json, list, may_concern_server, owning_workloads, text,
 };
 use crate::manifests::ManifestSet;
 
@@ -115,7 +115,7 @@ impl Pods {
 impl PodState {
     /// Parses an item of a list of Pods, unless it can't be a Redis.
     pub(super) fn parse(kind: &Kind, item: &str) -> Option<Value> {
-        may_concern_redis(item.as_bytes()).then(|| item_of_list(kind, item))?
+        may_concern_server(item.as_bytes()).then(|| item_of_list(kind, item))?
     }
 
     /// Reads the state of a Pod, and keeps the Pod too.

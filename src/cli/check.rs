@@ -24,7 +24,7 @@ use crate::report::{self, Report};
 use crate::yaml::{Diagnostic, Location};
 
 /// The first ruleset under which a Redis that is not judged fails the run.
-const FAILS_UNJUDGED: Ruleset = Ruleset((0, 3));
+pub(super) const FAILS_UNJUDGED: Ruleset = Ruleset((0, 3));
 
 #[derive(Debug, Args)]
 pub(crate) struct Check {
@@ -127,6 +127,7 @@ fn add_gaps(report: &mut Report, project: &Project) {
     report.unjudged.servers = project.gaps.servers;
     for set in project.sets() {
         report.unjudged.servers += set.count_unjudged_servers();
+        report.unjudged.suspected += set.count_suspected();
         report.add_unread(&set.diagnostics, set.unread_redis);
         report.add_not_judged(&set.list_passed_over());
     }

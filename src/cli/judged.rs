@@ -12,7 +12,7 @@ use crate::engine::{self, Judged};
 use crate::impact::measure_creation;
 use crate::kubernetes::{Place, Pointer, Snapshot};
 use crate::manifests::{ManifestWorkload, judge_workloads, locate_in_manifests};
-use crate::policy::{Policies, Target};
+use crate::policy::{Policies, Ruleset, Target};
 use crate::report::{self, Excerpts, Report, ReportedWorkload, TextEdit};
 use crate::rules::{Context, Derivation, Door, Finding, Lifecycle, Scene};
 use crate::workload::{Topology, Workload};
@@ -74,6 +74,10 @@ pub(crate) fn report_workloads(
         let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
         advisory
             .extend(judged.iter().filter(|it| policy.is_advisory(&it.finding.rule)).map(|it| it.finding.fingerprint()));
+        // Earlier releases did not read this server, so its unknown facts are as new as its rules.
+        if workload.workload.is_other_server() && policy.ruleset <= Some(Ruleset::LAST_COUNTED) {
+            advisory.extend(judged.iter().filter(|it| it.finding.needs.is_some()).map(|it| it.finding.fingerprint()));
+        }
         if let Some(given) = policy.writes {
             writes.insert(workload.workload.object.clone(), given);
         }

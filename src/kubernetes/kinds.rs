@@ -92,6 +92,7 @@ static KINDS: &[Kind] = &[
         ..Kind::new("databases.spotahome.com/v1", "RedisFailover", "redisfailovers", KindRole::Workload)
     },
     Kind::new("valkey.io/v1alpha1", "ValkeyCluster", "valkeyclusters", KindRole::Workload),
+    Kind::new("dragonflydb.io/v1alpha1", "Dragonfly", "dragonflies", KindRole::Workload),
     Kind::ROLLOUT,
     Kind::custom_workload("apps.kruise.io/v1beta1", "StatefulSet", "statefulsets", "asts"),
     Kind::custom_workload("apps.kruise.io/v1alpha1", "CloneSet", "clonesets", "clone"),

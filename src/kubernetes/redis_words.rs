@@ -6,7 +6,12 @@ use memchr::memmem;
 const WORDS: [&str; 9] =
     ["redis", "spotahome", "valkey", "keydb", "sentinel", "6379", "maxmemory", "appendonly", "plimsoll.dev"];
 
-/// Whether an object may concern us, given its text.
+/// Returns true if an object may be Redis or Dragonfly, given its text.
+pub(crate) fn may_concern_server(text: &[u8]) -> bool {
+    may_concern_redis(text) || memmem::find(text, b"dragonfly").is_some()
+}
+
+/// Whether an object may concern Redis, given its text.
 pub(crate) fn may_concern_redis(text: &[u8]) -> bool {
     WORDS.iter().any(|word| memmem::find(text, word.as_bytes()).is_some())
 }

@@ -14,7 +14,7 @@ use super::labels::namespace_labels;
 use super::name_index::{NameIndex, NamesakeIndex};
 use super::read::Manifests;
 use super::render::Origin;
-use super::unjudged::{Unjudged, name_unjudged};
+use super::unjudged::{Reason, Unjudged, find_unjudged_owners, name_unjudged};
 use super::unseen::Unseen;
 use crate::kubernetes::{
     ClientIndex, Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, index_clients, may_concern_redis,
@@ -173,8 +173,9 @@ impl ManifestSet {
     /// Objects of a cluster, of which `objects` were read and these were kept.
     pub(crate) fn of_cluster(kept: Vec<Arc<Value>>, objects: usize, unseen: Unseen) -> Self {
         let (file, source) = (Arc::from("the cluster"), Arc::new(Source::Held(Arc::default())));
+        let unjudged = find_unjudged_owners(&file, &kept);
         let documents = kept.into_iter().map(|object| Document::of_cluster(&file, &source, object)).collect();
-        let set = Self::index(Manifests { documents, objects, ..Manifests::default() });
+        let set = Self::index(Manifests { documents, objects, unjudged, ..Manifests::default() });
         Self { unseen: Some(unseen), ..set }
     }
 
@@ -196,6 +197,11 @@ impl ManifestSet {
     /// Counts the objects that probably run Redis and are not judged.
     pub(crate) fn count_unjudged_servers(&self) -> usize {
         self.unjudged.iter().filter(|unjudged| unjudged.is_server()).count()
+    }
+
+    /// Counts those that `--strict` lets pass before ruleset 0.3.
+    pub(crate) fn count_suspected(&self) -> usize {
+        self.unjudged.iter().filter(|unjudged| unjudged.reason == Reason::NewOperator).count()
     }
 
     /// Whether its objects are those of a cluster, and not of files that somebody edits.

@@ -1,14 +1,14 @@
 //! What runs Redis, as far as can be determined, and is not judged as it is: kinds that we do not know, the resources
 //! of operators, and versions that no API server serves any more. Each kind is named once.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::{Value, json};
 
 use crate::kubernetes::{Kind, ObjectRef, Snapshot, json, list, text};
 use crate::operators::resource_of;
-use crate::workload::{Reading, is_operators, is_to_be_filled_in};
+use crate::workload::{Reading, is_enterprise_server, is_operators, is_to_be_filled_in};
 use crate::yaml::{Diagnostic, Position, Span};
 
 const SERVERS: [&str; 3] = ["redis", "valkey", "keydb"];
@@ -35,6 +35,8 @@ pub(crate) enum Reason {
     Job,
     /// An operator makes Redis workloads of it.
     Operator,
+    /// The same, for an operator that release 0.2 did not name: it fails no run before ruleset 0.3.
+    NewOperator,
     /// Kustomize makes objects of it and of the files beside it.
     Kustomization,
     /// The image of a container that is named like a server is a placeholder.
@@ -64,6 +66,9 @@ impl Reason {
         }
         if is_operators(name, object) {
             return Some(Self::Operator);
+        }
+        if is_enterprise_server(name) {
+            return Some(Self::NewOperator);
         }
         if name.group() == "batch" {
             // Most run a client.
@@ -95,7 +100,11 @@ fn may_hide_server(container: &Value) -> bool {
 
 /// Whether the Pods of a template run Redis, or may, whatever the kind of the object that holds it.
 fn runs_redis(object: &Value) -> bool {
-    read_template(object).is_some_and(|reading| !matches!(reading, Reading::NotRedis))
+    match read_template(object) {
+        Some(Reading::Workload(workload)) => !workload.is_other_server(),
+        Some(Reading::Undecided(_)) => true,
+        Some(Reading::NotRedis) | None => false,
+    }
 }
 
 /// The Pods of an object's template, read as those of a Deployment; nothing where it has none.
@@ -118,6 +127,25 @@ impl Unjudged {
     }
 }
 
+/// Lists the resources of unsupported operators that own objects of a cluster. An audit has no right to list them.
+pub(super) fn find_unjudged_owners(file: &Arc<str>, objects: &[Arc<Value>]) -> Vec<Unjudged> {
+    let mut owners = BTreeSet::new();
+    for object in objects.iter().filter(|object| resource_of(object).is_none()) {
+        let namespace = text(object, "/metadata/namespace");
+        for owner in list(object, "/metadata/ownerReferences") {
+            let name =
+                ObjectRef::new(text(owner, "/apiVersion"), text(owner, "/kind"), namespace, text(owner, "/name"));
+            if Kind::of(&name).is_none() && (is_enterprise_server(&name) || is_operators(&name, &Value::Null)) {
+                owners.insert(name);
+            }
+        }
+    }
+    owners
+        .into_iter()
+        .map(|name| Unjudged { file: Arc::clone(file), line: 1, name, reason: Reason::NewOperator })
+        .collect()
+}
+
 /// What is said of them: of each kind once, at its first object.
 pub(crate) fn name_unjudged(unjudged: &[Unjudged]) -> Vec<Diagnostic> {
     let mut kinds: BTreeMap<(Reason, &str, &str), Vec<&Unjudged>> = BTreeMap::new();
@@ -137,7 +165,7 @@ pub(crate) fn name_unjudged(unjudged: &[Unjudged]) -> Vec<Diagnostic> {
                 "a Kustomization is not judged: build it first: `kubectl kustomize … | plimsoll check -`".to_owned()
             }
             Reason::Job => format!("{name}{more}: runs a Redis server, but a {} is not judged", name.kind),
-            Reason::Operator => {
+            Reason::Operator | Reason::NewOperator => {
                 format!("{name}{more}: not judged: its Redis operator ({}) is not supported", name.group())
             }
             Reason::Placeholder => format!(

@@ -47,6 +47,8 @@ pub(crate) struct Component {
 pub(super) struct Facts {
     /// True if the governing Service is never made, and nothing depends on it.
     pub(super) lacks_governing_service: bool,
+    /// True if the operator makes one Pod the master of the others.
+    pub(super) is_replicated: bool,
     /// The workload whose Sentinels watch its servers.
     pub(super) watched_by: Option<ObjectRef>,
     /// What the operator sets on servers whose command is a script: name, value and field.
@@ -80,6 +82,9 @@ impl Component {
     pub(crate) fn refine(&self, workload: &mut Workload) {
         if self.facts.lacks_governing_service {
             workload.governing = None;
+        }
+        if self.facts.is_replicated {
+            workload.topology = Topology::Replication;
         }
         if let Some(sentinels) = &self.facts.watched_by {
             workload.watched_by = Some(sentinels.clone());

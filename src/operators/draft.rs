@@ -113,6 +113,11 @@ impl<'a> Draft<'a> {
         self.fields.add_copy(at, field);
     }
 
+    /// Drops the origins of everything below a place that is about to be replaced.
+    pub(super) fn forget(&mut self, at: &str) {
+        self.fields.remove_below(&Pointer::new(at));
+    }
+
     /// Copies a field over a place, if it is set.
     pub(super) fn copy(&mut self, at: &str, field: &str) {
         self.map(at, field);

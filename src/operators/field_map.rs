@@ -42,6 +42,10 @@ impl FieldMap {
         self.0.push(Entry { object: Some(object), at: Pointer::root(), line, field, is_copy: false });
     }
 
+    pub(super) fn remove_below(&mut self, at: &Pointer) {
+        self.0.retain(|entry| entry.object.is_some() || !entry.at.is_within(at));
+    }
+
     /// The field that a place of the workload is a copy of.
     pub(super) fn copied_from(&self, at: &Pointer) -> Option<Pointer> {
         self.nearest(None, at, None).filter(|entry| entry.is_copy).map(|entry| entry.translate(at))

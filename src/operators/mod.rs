@@ -8,6 +8,7 @@
 
 mod component;
 mod draft;
+mod dragonfly;
 mod expansion;
 mod field;
 mod field_map;

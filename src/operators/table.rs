@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::dragonfly::Dragonfly;
 use super::expansion::Expansion;
 use super::operator::Operator;
 use super::opstree::OpsTree;
@@ -10,7 +11,7 @@ use super::spotahome::Spotahome;
 use super::valkey::Valkey;
 use crate::kubernetes::{Inventory, Kind, ObjectRef, Recorder};
 
-const OPERATORS: [&dyn Operator; 3] = [&OpsTree, &Spotahome, &Valkey];
+const OPERATORS: [&dyn Operator; 4] = [&OpsTree, &Spotahome, &Valkey, &Dragonfly];
 
 /// Returns the operator of a resource; `None` for any other object.
 pub(crate) fn operator_of(name: &ObjectRef) -> Option<&'static dyn Operator> {

@@ -10,6 +10,7 @@ mod configuration;
 mod context;
 mod cpu;
 mod directive;
+mod dragonfly;
 mod example;
 mod existing_data;
 mod finding;
@@ -86,6 +87,7 @@ const GROUPS: &[&[Entry]] = &[
     monitoring::RULES,
     clients::RULES,
     operators::RULES,
+    dragonfly::RULES,
     live::RULES,
 ];
 

@@ -93,6 +93,11 @@ pub trait Check: std::fmt::Debug + Send + Sync {
     }
 }
 
+/// Returns false for a rule of Redis' on another server: that has the group of rules with its flavour's name.
+fn applies_to(rule: &RuleInfo, workload: &Workload) -> bool {
+    !workload.is_other_server() || rule.group == workload.flavour.name()
+}
+
 /// A [`SceneRule`] as a [`Check`].
 #[derive(Debug)]
 pub(super) struct SceneCheck<R>(pub(super) R);
@@ -103,13 +108,17 @@ impl<R: SceneRule> Check for SceneCheck<R> {
     fn check_unnamed(&self, _: &mut Vec<Finding>, _: &Value) {}
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
-        self.0.check(scene, findings);
+        if applies_to(&R::INFO, scene.workload()) {
+            self.0.check(scene, findings);
+        }
     }
 }
 
 impl<R: Rule> Check for R {
     fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
-        Rule::check(self, context, findings, workload);
+        if applies_to(&R::INFO, workload) {
+            Rule::check(self, context, findings, workload);
+        }
     }
 
     fn check_unnamed(&self, findings: &mut Vec<Finding>, object: &Value) {
@@ -117,7 +126,9 @@ impl<R: Rule> Check for R {
     }
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
-        Rule::check_scene(self, scene, findings);
+        if applies_to(&R::INFO, scene.workload()) {
+            Rule::check_scene(self, scene, findings);
+        }
     }
 
     fn describe_in_resource(&self, fix: &ResourceFix) -> Option<String> {

@@ -127,7 +127,7 @@ fn find_role(container: &Value, process: &Process) -> Role {
     if name.ends_with("-proxy") || matches!(name, "envoy" | "haproxy" | "twemproxy") {
         return if mentions_redis(container) { Role::Proxy } else { Role::Other };
     }
-    if is_other_program(image) {
+    if is_other_program(image) || flavours::dragonfly::runs_dragonfly(container, process) {
         return Role::Other;
     }
     if flavours::runs_server_script(process) {

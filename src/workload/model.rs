@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::config::Config;
 use super::fact::Fact;
-use super::flavours::Flavour;
+use super::flavours::{Flavour, dragonfly};
 use super::live::LiveServer;
 use super::network::GoverningService;
 use super::probes::Probes;
@@ -16,6 +16,9 @@ use super::topology::{Sentinels, Strategy, Topology};
 use super::unknown_fact::UnknownFact;
 use crate::kubernetes::{Lookup, ObjectRef, Place, Pointer};
 use crate::needs::Needs;
+
+/// The reason why a Dragonfly gets no directive. It also marks its container, for which there is no role.
+pub(super) const OF_DRAGONFLY: &str = "Dragonfly derives its own maxmemory";
 
 /// One workload that runs Redis servers or Sentinels.
 #[derive(Debug, Clone)]
@@ -69,6 +72,16 @@ impl Workload {
         self.containers.iter().filter(|container| container.role.is_redis())
     }
 
+    /// Lists the containers that run Dragonfly.
+    pub(crate) fn dragonflies(&self) -> impl Iterator<Item = &Container> {
+        self.containers.iter().filter(|container| container.is_dragonfly())
+    }
+
+    /// Returns true if it runs Dragonfly and no Redis. Only Dragonfly's rules judge it, and nothing patches it.
+    pub(crate) fn is_other_server(&self) -> bool {
+        self.flavour.name() == dragonfly::NAME
+    }
+
     /// About how much memory it takes with its findings, in bytes.
     #[must_use]
     pub fn size(&self) -> usize {
@@ -108,6 +121,17 @@ pub struct Container {
     pub hands_on_args: bool,
     /// How a directive reaches this server; of one directive [`Container::delivery_of`] knows more.
     pub delivery: Delivery,
+}
+
+impl Container {
+    pub(crate) fn is_dragonfly(&self) -> bool {
+        matches!(&self.delivery, Delivery::Display(why) if why == OF_DRAGONFLY)
+    }
+
+    /// Returns the role that users see: to them a Dragonfly is a server.
+    pub(crate) fn shown_role(&self) -> Role {
+        if self.is_dragonfly() { Role::Server } else { self.role }
+    }
 }
 
 /// How a directive reaches a server: the one place where it takes effect and wins.

@@ -8,12 +8,14 @@ use super::config::read::{Read, read_config};
 use super::delivery::{delivery, find_last_word, hands_on_args};
 use super::detect::{detect_role, needs_of_role};
 use super::disruption::read_disruption_budgets;
+use super::dragonfly_flags::DragonflyFlags;
 use super::fact::Fact;
 use super::fallback::fill_in_by_search;
+use super::flavours::dragonfly::runs_dragonfly;
 use super::flavours::{Flavour, Flavours};
 use super::long_names::has_long_name;
 use super::mesh::add_mesh_timeouts;
-use super::model::{Container, Delivery, Workload};
+use super::model::{Container, Delivery, OF_DRAGONFLY, Workload};
 use super::network::read_governing_service;
 use super::operators::CustomOwner;
 use super::placeholder::is_to_be_filled_in;
@@ -31,7 +33,7 @@ use super::storage::read::read_storage;
 use super::topology::read::{read_sentinels, read_server_topology};
 use super::topology::{Sentinels, Strategy, Topology};
 use super::unknown::unknown_facts;
-use super::unknown_fact::FactName;
+use super::unknown_fact::{FactName, UnknownFact};
 use crate::kubernetes::capacity::count_surge;
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Recorder, Seen, json, referencing_rollout, text};
 use crate::needs::Needs;
@@ -86,6 +88,7 @@ pub(super) fn follow_startups<'a>(pod: &'a Pod<'a>) -> Vec<Startup<'a>> {
 pub(super) fn read_workload(pod: &Pod, starts: Vec<Startup>) -> Reading {
     let mut reading = read_model(pod, starts);
     if let Reading::Workload(workload) = &mut reading
+        && !workload.is_other_server()
         && has_unknown_start(workload)
         && !waits_for_config_map(pod, workload)
     {
@@ -138,7 +141,9 @@ fn read_model(pod: &Pod, starts: Vec<Startup>) -> Reading {
     if let Some(last) = containers.last_mut().filter(|last| is_too_large && !last.role.is_redis()) {
         last.role = Role::Unknown;
     }
-    if !containers.iter().any(|container| container.role.is_redis() || container.role == Role::Unknown) {
+    let may_run_redis = containers.iter().any(|container| container.role.is_redis() || container.role == Role::Unknown);
+    let dragonfly = containers.iter().find(|container| !may_run_redis && container.is_dragonfly());
+    if !may_run_redis && dragonfly.is_none() {
         let is_hidden = containers.iter().any(|container| container.start.process.unread.is_some());
         return if is_hidden { Reading::Undecided(pod.inventory.references()) } else { Reading::NotRedis };
     }
@@ -150,7 +155,7 @@ fn read_model(pod: &Pod, starts: Vec<Startup>) -> Reading {
     let topologies = containers.iter().filter_map(StartedContainer::read_topology);
     let servers = containers.iter().filter(|container| container.role == Role::Server).count();
     let mut workload = Workload {
-        flavour: Flavour::of_container(redis.map(|redis| &redis.start)),
+        flavour: Flavour::of_container(redis.or(dragonfly).map(|server| &server.start)),
         topology: Topology::strongest(topologies).unwrap_or(Topology::Unknown),
         replicas,
         pod_memory: read_pod_memory(pod.object, &pod.template_at),
@@ -179,9 +184,29 @@ fn read_model(pod: &Pod, starts: Vec<Startup>) -> Reading {
     add_mesh_timeouts(&mut workload.containers, pod.object);
     add_default_limits(&mut workload, pod.inventory);
     share_pod_limit(&mut workload.containers, &workload.pod_memory);
+    add_dragonfly_facts(&mut workload, pod);
     workload.unknown = unknown_facts(&workload);
     workload.references = pod.inventory.references();
     Reading::Workload(Arc::new(workload))
+}
+
+/// Reads the flags of each Dragonfly, so that the look-ups which its rules need are among the references.
+fn add_dragonfly_facts(workload: &mut Workload, pod: &Pod) {
+    let places: Vec<_> = workload.dragonflies().map(|server| server.at.clone()).collect();
+    for at in places {
+        let Some(container) = at.find(pod.object) else { continue };
+        let flags = DragonflyFlags::of_container(pod, container, &at);
+        // A default CPU limit decides its threads.
+        let _ = pod.inventory.look(&Lookup::All(&Kind::LIMIT_RANGE, workload.object.namespace.clone()));
+        if !workload.is_other_server() {
+            continue;
+        }
+        let is_replicated = workload.operator.is_some() && workload.replicas.value().is_some_and(|count| *count > 1);
+        workload.topology = if is_replicated { Topology::Replication } else { flags.topology() };
+        if let Fact::Unknown(needs) = flags.get("maxmemory") {
+            workload.unknown = vec![UnknownFact { fact: FactName::MaxmemoryBytes, needs, at }];
+        }
+    }
 }
 
 impl<'a> StartedContainer<'a> {
@@ -202,6 +227,10 @@ impl<'a> StartedContainer<'a> {
         Self { start, role, read }
     }
 
+    fn is_dragonfly(&self) -> bool {
+        self.role == Role::Other && runs_dragonfly(self.start.container, &self.start.process)
+    }
+
     /// What it says of the topology.
     fn read_topology(&self) -> Option<Topology> {
         match self.role {
@@ -218,6 +247,7 @@ impl<'a> StartedContainer<'a> {
             None if self.role == Role::Unknown => {
                 Delivery::Unknown(needs_of_role(self.start.container, &self.start.process))
             }
+            None if self.is_dragonfly() => Delivery::Display(OF_DRAGONFLY.to_owned()),
             None => Delivery::Display("it runs no Redis server".to_owned()),
         };
         let storage = server.map(|read| read_storage(&self.start, read));
@@ -252,7 +282,7 @@ fn find_sentinels(name: &str, containers: &[StartedContainer], replicas: Option<
 /// Servers and Sentinels without a limit get that of a LimitRange, where one of the namespace gives it.
 fn add_default_limits(workload: &mut Workload, inventory: &dyn Inventory) {
     for container in &mut workload.containers {
-        if !container.role.is_redis() || container.memory.has_limit_field() {
+        if !container.shown_role().is_redis() || container.memory.has_limit_field() {
             continue;
         }
         let reference = Lookup::All(&Kind::LIMIT_RANGE, workload.object.namespace.clone());

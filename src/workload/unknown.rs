@@ -14,6 +14,12 @@ use crate::needs::{Name, Needs};
 /// The facts that could not be seen, each once.
 pub(crate) fn unknown_facts(workload: &Workload) -> Vec<UnknownFact> {
     let mut facts = Facts(Vec::new());
+    if workload.is_other_server() {
+        // Its maxmemory is in flags, which the model does not keep. No rule asks for its other facts.
+        facts.0.extend(workload.unknown.iter().filter(|unknown| unknown.fact == FactName::MaxmemoryBytes).cloned());
+        add_memory(&mut facts, workload);
+        return facts.0;
+    }
     for container in &workload.containers {
         add_container(&mut facts, container);
     }
@@ -63,7 +69,8 @@ fn add_container(facts: &mut Facts, container: &Container) {
 
 /// Invalid quantities, and a Pod-level limit whose split between containers is unknown.
 fn add_memory(facts: &mut Facts, workload: &Workload) {
-    let containers = workload.redis_containers().flat_map(|redis| &redis.memory.malformed);
+    let servers = workload.containers.iter().filter(|container| container.shown_role().is_redis());
+    let containers = servers.clone().flat_map(|redis| &redis.memory.malformed);
     if let Some(malformed) = containers.chain(&workload.pod_memory.malformed).next() {
         let needs = match malformed.wrong {
             Wrong::Open => Needs::thing("the amount that is filled in before it is applied")
@@ -73,7 +80,7 @@ fn add_memory(facts: &mut Facts, workload: &Workload) {
         };
         facts.add(FactName::Memory, Some(&needs), &malformed.at);
     }
-    for redis in workload.redis_containers().filter(|redis| redis.memory.limit_bytes().is_none()) {
+    for redis in servers.filter(|redis| redis.memory.limit_bytes().is_none()) {
         facts.add(FactName::Memory, redis.memory.default_unseen.as_ref(), &redis.at);
         if redis.memory.pod_limit.is_some() {
             let needs = Needs::thing("the memory limits of the containers that share the Pod's");

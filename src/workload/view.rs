@@ -21,7 +21,7 @@ impl Workload {
     /// One element of `workloads` in the JSON of `inspect`.
     #[must_use]
     pub fn view(&self) -> WorkloadView<'_> {
-        let first_of = |role| self.containers.iter().find(move |container| container.role == role);
+        let first_of = |role| self.containers.iter().find(move |container| container.shown_role() == role);
         let main = first_of(Role::Server).or_else(|| first_of(Role::Sentinel));
         let config = main.and_then(|main| main.config.as_ref());
         let maxmemory = config.and_then(|config| config.maxmemory.value()).filter(|setting| setting.value > 0);
@@ -76,7 +76,7 @@ impl<'a> ContainerView<'a> {
         Self {
             name: &container.name,
             image: &container.image,
-            role: container.role.name(),
+            role: container.shown_role().name(),
             memory: MemoryView::new(&container.memory),
             probes: ProbesView::new(&container.probes),
         }

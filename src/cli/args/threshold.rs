@@ -59,8 +59,9 @@ impl ThresholdArgs {
         if report.unread_redis > 0 || (report.unjudged.fails && report.unjudged.servers > 0) {
             return UNSEEN;
         }
+        let has_unknown = report.counted().any(|found| found.is_unknown() && !report.is_advisory(found));
         if self.strict
-            && (report.unknown() > 0 || !report.unreadable.is_empty() || report.passed_over > report.unjudged.suspected)
+            && (has_unknown || !report.unreadable.is_empty() || report.passed_over > report.unjudged.suspected)
         {
             return UNSEEN;
         }

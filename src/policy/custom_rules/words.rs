@@ -11,7 +11,7 @@ pub(crate) const KINDS: &[&str] = &[
     "CloneSet",
     "DeploymentConfig",
 ];
-pub(crate) const FLAVOURS: &[&str] = &["bitnami", "bitnami-cluster", "official", "script", "plain"];
+pub(crate) const FLAVOURS: &[&str] = &["dragonfly", "bitnami", "bitnami-cluster", "official", "script", "plain"];
 pub(crate) const TOPOLOGIES: &[&str] = &["standalone", "replication", "sentinel", "cluster", "unknown"];
 pub(crate) const PERSISTENCES: &[&str] = &["aof", "rdb", "both", "none", "unknown"];
 /// Without `unknown`, which is unseen.

@@ -145,8 +145,8 @@ impl Page<'_> {
     }
 
     fn container(&mut self, model: &Model, container: &Container) -> io::Result<()> {
-        self.head("container", &container.name, &format!("  {}, {}", container.role.name(), container.image))?;
-        let is_redis = matches!(container.role, Role::Server | Role::Sentinel | Role::Unknown);
+        self.head("container", &container.name, &format!("  {}, {}", container.shown_role().name(), container.image))?;
+        let is_redis = matches!(container.shown_role(), Role::Server | Role::Sentinel | Role::Unknown);
         if !is_redis {
             return Ok(());
         }

@@ -11,7 +11,7 @@ use crate::rules::scene::{Answer, Auth, Scene, is_external, is_internal_balancer
 use crate::workload::Container;
 
 /// A private load balancer in front of a password is only reported.
-const DENY_UNLESS_PRIVATE: ProfileSetting = DENY.by_severity(&[(Severity::Info, ProfileAction::Audit)]);
+pub(crate) const DENY_UNLESS_PRIVATE: ProfileSetting = DENY.by_severity(&[(Severity::Info, ProfileAction::Audit)]);
 
 rule! {
     /// A Redis port is open outside the cluster without a password or TLS
@@ -64,11 +64,11 @@ rule! {
 }
 
 /// One way in from outside.
-struct Entrance {
+pub(crate) struct Entrance {
     /// The subject of the message.
-    name: String,
-    place: Place,
-    is_private: bool,
+    pub(crate) name: String,
+    pub(crate) place: Place,
+    pub(crate) is_private: bool,
 }
 
 impl SceneRule for ExposedOutside {
@@ -122,7 +122,7 @@ fn judge(auth: Auth, port: u16, entrance: &Entrance) -> Option<(Severity, &'stat
     is_plain.then_some((severity, "without TLS: the password and the data travel in the clear"))
 }
 
-fn find_entrances(scene: &Scene, services: &[&Value], redis: &Container, port: u16) -> Vec<Entrance> {
+pub(crate) fn find_entrances(scene: &Scene, services: &[&Value], redis: &Container, port: u16) -> Vec<Entrance> {
     let workload = scene.workload();
     let mut entrances = Vec::new();
     for service in services.iter().filter(|service| scene.leads_to(service, port)) {

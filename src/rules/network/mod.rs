@@ -2,7 +2,7 @@
 
 mod cluster_bus_port_blocked;
 mod cluster_not_reachable_by_pod;
-mod exposed_outside;
+pub(crate) mod exposed_outside;
 pub(crate) mod governing_service_missing;
 pub(crate) mod governing_service_not_headless;
 mod governing_service_selects_others;

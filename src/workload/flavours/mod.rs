@@ -7,6 +7,7 @@ mod bitnami;
 mod bitnami_cluster;
 mod bitnami_library;
 mod bitnami_start;
+pub(super) mod dragonfly;
 mod facts;
 mod harbor;
 mod official;
@@ -37,8 +38,14 @@ use crate::redis::is_official_image;
 use crate::shell::{Known, Shape, Text};
 
 /// All flavours. The last one takes what no other does.
-const FLAVOURS: [&dyn FlavourFacts; 5] =
-    [&bitnami::Bitnami, &bitnami_cluster::BitnamiCluster, &official::Official, &script::Script, &plain::Plain];
+const FLAVOURS: [&dyn FlavourFacts; 6] = [
+    &dragonfly::Dragonfly,
+    &bitnami::Bitnami,
+    &bitnami_cluster::BitnamiCluster,
+    &official::Official,
+    &script::Script,
+    &plain::Plain,
+];
 
 /// Who made a manifest, as far as its shape tells.
 #[derive(Clone, Copy)]

@@ -62,6 +62,13 @@ pub fn is_operators(name: &ObjectRef, object: &Value) -> bool {
     makes_redis(name.group(), &name.kind) || kubeblocks::makes_redis(name, object)
 }
 
+/// Returns true for the resources of Redis Enterprise that stand for servers.
+pub(crate) fn is_enterprise_server(name: &ObjectRef) -> bool {
+    const KINDS: [&str; 3] =
+        ["RedisEnterpriseCluster", "RedisEnterpriseDatabase", "RedisEnterpriseActiveActiveDatabase"];
+    name.group() == ENTERPRISE && KINDS.contains(&name.kind.as_str())
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};

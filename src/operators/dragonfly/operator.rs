@@ -1,0 +1,51 @@
+//! The fields of a `Dragonfly`. Plimsoll writes none of them.
+
+use serde_json::{Value, json};
+
+use super::read;
+use crate::kubernetes::{ObjectRef, list, text};
+use crate::operators::expansion::Expansion;
+use crate::operators::field::Field;
+use crate::operators::operator::{Operator, pick};
+use crate::operators::resource::Resource;
+
+pub(in crate::operators) struct Dragonfly;
+
+impl Operator for Dragonfly {
+    fn group(&self) -> &'static str {
+        "dragonflydb.io"
+    }
+
+    fn expand(&self, resource: &Resource) -> Expansion {
+        read::expand(resource)
+    }
+
+    /// The operator does not mark its owner references as the controller's.
+    fn resource_of(&self, child: &Value) -> Option<ObjectRef> {
+        let namespace = text(child, "/metadata/namespace");
+        let mut owners = list(child, "/metadata/ownerReferences").iter().map(|owner| {
+            ObjectRef::new(text(owner, "/apiVersion"), text(owner, "/kind"), namespace, text(owner, "/name"))
+        });
+        owners.find(|owner| owner.group() == self.group())
+    }
+
+    fn keys_without_rollout(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    fn restart_patch(&self, _: &Value, stamp: &Value) -> Value {
+        json!({"spec": {"nodeSelector": stamp}})
+    }
+
+    fn value_fields(&self, _: &Value, _: &str, _: &str) -> Vec<Field> {
+        Vec::new()
+    }
+
+    fn directive_fields(&self, _: &Value, _: &str, _: &str) -> Vec<Field> {
+        Vec::new()
+    }
+
+    fn template_inputs(&self, resource: &Value, _: &str) -> Value {
+        pick(resource.get("spec"), &["args", "env", "authentication", "affinity", "tolerations", "nodeSelector"])
+    }
+}

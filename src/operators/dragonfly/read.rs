@@ -1,0 +1,103 @@
+//! Expands a `Dragonfly` into its StatefulSet and the Service of its master, as far as rules read them.
+
+use serde_json::json;
+
+use crate::kubernetes::text;
+use crate::operators::component::CONTAINER;
+use crate::operators::draft::{Draft, POD, metadata};
+use crate::operators::expansion::Expansion;
+use crate::operators::resource::Resource;
+
+/// The default image. Its tag depends on the operator's version, which the resource does not show.
+const IMAGE: &str = "docker.dragonflydb.io/dragonflydb/dragonfly";
+const SERVER: &str = "dragonfly";
+
+pub(super) fn expand(resource: &Resource) -> Expansion {
+    let name = resource.name.name.as_str();
+    let mut draft = Draft::new(resource, ("StatefulSet", name), "/spec");
+    // The field has no default, so the operator makes no Pod without it.
+    draft.set("/spec/replicas", 0);
+    draft.copy("/spec/replicas", "/spec/replicas");
+    draft.facts.is_replicated = resource.number("/spec/replicas") > Some(1);
+    draft
+        .select(&json!({"app": name, "app.kubernetes.io/name": "dragonfly", "app.kubernetes.io/part-of": "dragonfly"}));
+    add_server(&mut draft);
+    add_security(&mut draft);
+    let scheduling = ["affinity", "tolerations", "nodeSelector", "topologySpreadConstraints", "priorityClassName"];
+    draft.copy_each(POD, "/spec", &scheduling);
+    draft.append(&format!("{POD}/volumes"), "/spec/additionalVolumes");
+    add_containers(&mut draft);
+    add_service(&mut draft);
+    Expansion::new(vec![draft.finish()], Vec::new())
+}
+
+fn add_server(draft: &mut Draft) {
+    let probe = json!({
+        "exec": {"command": ["/bin/sh", "/usr/local/bin/healthcheck.sh"]},
+        "initialDelaySeconds": 10, "periodSeconds": 10, "timeoutSeconds": 5, "failureThreshold": 3,
+    });
+    let server = json!({
+        "name": SERVER, "image": draft.resource.text_or("/spec/image", IMAGE),
+        "args": ["--admin_port=9999", "--admin_nopass"],
+        "ports": [{"name": "redis", "containerPort": 6379}, {"name": "admin", "containerPort": 9999}],
+        "livenessProbe": probe, "readinessProbe": probe,
+    });
+    draft.set(CONTAINER, server);
+    draft.map(&format!("{CONTAINER}/image"), "/spec/image");
+    draft.copy(&format!("{CONTAINER}/resources"), "/spec/resources");
+    draft.append(&format!("{CONTAINER}/args"), "/spec/args");
+    draft.append(&format!("{CONTAINER}/env"), "/spec/env");
+}
+
+/// Adds the flags and the variable for the password, the ACL file and TLS. They follow the user's own.
+fn add_security(draft: &mut Draft) {
+    const PASSWORD: &str = "/spec/authentication/passwordFromSecret";
+    const FLAGS: [(&str, &str); 4] = [
+        ("/spec/aclFromSecret", "--aclfile=/var/lib/dragonfly/dragonfly.acl"),
+        ("/spec/tlsSecretRef", "--no_tls_on_admin_port"),
+        ("/spec/tlsSecretRef", "--tls"),
+        ("/spec/authentication/clientCaCertSecret", "--tls_ca_cert_file=/etc/dragonfly/tls/ca.crt"),
+    ];
+    if let Some(secret) = draft.resource.get(PASSWORD) {
+        let variable = json!({"name": "DFLY_requirepass", "valueFrom": {"secretKeyRef": secret}});
+        draft.push_from(&format!("{CONTAINER}/env"), variable, PASSWORD);
+    }
+    for (field, flag) in FLAGS {
+        if draft.resource.get(field).is_some() {
+            draft.push_from(&format!("{CONTAINER}/args"), flag, field);
+        }
+    }
+}
+
+/// An entry with the server's name replaces the operator's container whole.
+fn add_containers(draft: &mut Draft) {
+    for (index, entry) in draft.resource.list("/spec/additionalContainers").iter().enumerate() {
+        let field = format!("/spec/additionalContainers/{index}");
+        if text(entry, "/name") != SERVER {
+            let at = draft.push(&format!("{POD}/containers"), entry.clone());
+            draft.map(&at, &field);
+            continue;
+        }
+        draft.forget(CONTAINER);
+        draft.copy(CONTAINER, &field);
+    }
+}
+
+fn add_service(draft: &mut Draft) {
+    let resource = draft.resource;
+    let name = resource.text_or("/spec/serviceSpec/name", &resource.name.name);
+    // Admission reads only the governing Service.
+    draft.set("/spec/serviceName", name);
+    let mut service = json!({
+        "apiVersion": "v1", "kind": "Service", "metadata": metadata(resource, name),
+        "spec": {
+            "type": resource.text_or("/spec/serviceSpec/type", "ClusterIP"),
+            "selector": draft.get("/spec/selector/matchLabels"), "ports": [{"name": "redis", "port": 6379}],
+        },
+    });
+    json_patch::merge(
+        &mut service,
+        &json!({"metadata": {"annotations": resource.get("/spec/serviceSpec/annotations")}}),
+    );
+    draft.make(service, "/spec/serviceSpec/type");
+}

@@ -1,0 +1,62 @@
+//! A Dragonfly that anybody may use without logging in.
+
+use crate::rules::finding::{Finding, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{DENY, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+
+rule! {
+    /// Dragonfly requires no password
+    ///
+    /// ## What it checks
+    /// Dragonfly has `--requirepass` in its arguments or a flag file, the variable `DFLY_requirepass`, or the operator's
+    /// `authentication.passwordFromSecret`. A server with an ACL file, with TLS, or on a loopback address passes. The admin port
+    /// is not checked here: the operator needs it without a password.
+    ///
+    /// ## Why it matters
+    /// Whoever reaches the port can read, change and delete all data. In a container, Dragonfly has no protected mode.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// name: dragonfly
+    /// image: ghcr.io/dragonflydb/dragonfly:v1.40.1
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// name: dragonfly
+    /// image: ghcr.io/dragonflydb/dragonfly:v1.40.1
+    /// env: [{name: DFLY_requirepass, valueFrom: {secretKeyRef: {name: cache, key: password}}}]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix: clients need the password before the server demands it.
+    ///
+    /// ## Sources
+    /// Read in dragonflydb/dragonfly f8eca6d, `src/server/acl/user_registry.cc` and `dfly_main.cc`.
+    pub(crate) struct DragonflyAuthMissing = RuleInfo {
+        id: "dragonfly-auth-missing",
+        group: "dragonfly",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).production(DENY),
+        since: (0, 3),
+    }
+}
+
+impl SceneRule for DragonflyAuthMissing {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for server in scene.dragonflies().iter().filter(|server| server.is_open() && server.port("").is_some()) {
+            let name = &server.container.name;
+            let message =
+                format!("container {name} requires no password: anyone who can connect can read and delete all data");
+            let finding = Self::finding(workload, name, workload.place(server.container.at.clone()), message);
+            findings.push(finding.fix(server.advise(server.keys.password)));
+        }
+    }
+}

@@ -1,0 +1,190 @@
+//! A Dragonfly that exits at its start.
+
+use crate::kubernetes::Place;
+use crate::rules::finding::{Finding, Severity};
+use crate::rules::gap::share;
+use crate::rules::info::FixSafety;
+use crate::rules::maxmemory::size;
+use crate::rules::profile::{ProfileAction, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Answer, Dragonfly, DragonflyMaxmemory as Maxmemory, DragonflyThreads as Threads, Scene};
+
+rule! {
+    /// Dragonfly exits at its start
+    ///
+    /// ## What it checks
+    /// maxmemory is at least 256 MiB for each thread. Without `--maxmemory` it is 80% of the memory limit, so a thread needs
+    /// 320Mi of that. The threads are `--proactor_threads`, else the CPU limit rounded up (cgroup v2), else the node's cores.
+    /// Before v1.38 a CPU limit wins over the flag; where the image's tag names no release, the lower number counts. If the
+    /// node decides, the finding is medium, and is reported where the memory holds fewer than 16 threads.
+    ///
+    /// Dragonfly also exits for `--tls` without a password or a client CA, for the variable `DFLY_PASSWORD` (since v1.14), for a
+    /// maxmemory that is no size, for a flag and its value in one word with a blank, and for Redis' options such as
+    /// `--appendonly` and `--maxmemory-policy`.
+    ///
+    /// Flags are read from `command`, `args`, flag files in ConfigMaps and `DFLY_` variables, but not from a start script.
+    ///
+    /// ## Why it matters
+    /// The Pod ends in `CrashLoopBackOff`. Without a number of threads it may run for months, and then fail on a larger node.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// name: dragonfly
+    /// image: ghcr.io/dragonflydb/dragonfly:v1.40.1
+    /// args: [--proactor_threads=2]
+    /// resources: {limits: {memory: 512Mi}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// name: dragonfly
+    /// image: ghcr.io/dragonflydb/dragonfly:v1.40.1
+    /// args: [--proactor_threads=2]
+    /// resources: {limits: {memory: 640Mi}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix: choose between more memory and fewer threads.
+    ///
+    /// ## Sources
+    /// Read in dragonflydb/dragonfly f8eca6d (`src/server/dfly_main.cc`, `server_family.cc`) and its tags. No server was run.
+    pub(crate) struct DragonflyCannotStart = RuleInfo {
+        id: "dragonfly-cannot-start",
+        group: "dragonfly",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
+        since: (0, 3),
+    }
+}
+
+/// The cores that a node may well have.
+const USUAL_CORES: u64 = 16;
+/// The first release that exits for `DFLY_PASSWORD`.
+const REFUSES_OLD_PASSWORD: (u16, u16) = (1, 14);
+/// Options of Redis that Dragonfly lacks, besides all with a hyphen in their name.
+const REDIS_OPTIONS: [&str; 5] = ["appendfsync", "appendonly", "databases", "loglevel", "save"];
+
+impl SceneRule for DragonflyCannotStart {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        for server in scene.dragonflies() {
+            findings.extend(check_threads(scene, &server));
+            findings.extend(check_flags(scene, &server));
+            findings.extend(check_password(scene, &server));
+        }
+    }
+}
+
+fn new_finding(scene: &Scene, server: &Dragonfly, topic: &str, at: Place, why: &str) -> Finding {
+    let name = &server.container.name;
+    DragonflyCannotStart::finding(scene.workload(), &format!("{name}/{topic}"), at, format!("container {name}: {why}"))
+}
+
+fn check_threads(scene: &Scene, server: &Dragonfly) -> Option<Finding> {
+    let maxmemory = server.maxmemory()?;
+    let fitting = maxmemory.bytes / Dragonfly::THREAD_BYTES;
+    let resources = scene.workload().place(server.container.at.key("resources"));
+    let has = match (&maxmemory.flag, server.container.memory.limit_text()) {
+        (None, Some(limit)) => format!("{}Mi (80% of the limit {limit})", maxmemory.bytes >> 20),
+        _ => format!("{}Mi", maxmemory.bytes >> 20),
+    };
+    let by_flag = format!("set `--proactor_threads={fitting}` in {}", server.keys.args);
+    let by_limit = format!("set {}.limits.cpu to {fitting}", server.keys.resources);
+    let (count, at, source, fewer) = match scene.dragonfly_threads(server) {
+        Threads::Flag(count, at) => (count, at, "", by_flag),
+        Threads::CpuLimit(count) => (count, resources, " (by the CPU limit)", by_limit),
+        Threads::CpuLimitOverFlag(count) => {
+            (count, resources, " (by the CPU limit, which wins over the flag before v1.38)", by_limit)
+        }
+        Threads::Node if fitting == 0 => (1, resources, " or more (one for each core of the node)", by_flag),
+        Threads::Unknown if fitting == 0 => (1, resources, " or more", by_flag),
+        Threads::Node if fitting < USUAL_CORES => {
+            let cores = if fitting == 1 { "1 core".to_owned() } else { format!("{fitting} cores") };
+            let why = format!(
+                "Dragonfly exits on a node with more than {cores}: it runs a thread for each, a thread needs 256Mi, and \
+                 maxmemory is {has}"
+            );
+            let fix = server.advise(&format!("set `--proactor_threads={}` in {}", fitting.min(2), server.keys.args));
+            return Some(new_finding(scene, server, "threads", resources, &why).severity(Severity::Medium).fix(fix));
+        }
+        Threads::Node | Threads::Unknown => return None,
+    };
+    if count <= fitting {
+        return None;
+    }
+    let needed = count.saturating_mul(Dragonfly::THREAD_BYTES);
+    let threads = if count == 1 { format!("1 thread{source} needs") } else { format!("{count} threads{source} need") };
+    let why =
+        format!("Dragonfly exits at its start: {threads} a maxmemory of {}, and it is {has}", size::quantity(needed));
+    let more = advise_memory(server, &maxmemory, needed);
+    let advice = match fitting {
+        0 if source.starts_with(" or more") => format!("{more}, with `--proactor_threads=1`"),
+        0 => more,
+        _ => format!("{fewer}; or {more}"),
+    };
+    let finding = new_finding(scene, server, "threads", at, &why).fix(server.advise(&advice));
+    Some(finding.gap(share(needed - maxmemory.bytes, needed)))
+}
+
+/// Words the way to a maxmemory of `needed` bytes that the limit holds.
+fn advise_memory(server: &Dragonfly, maxmemory: &Maxmemory, needed: u64) -> String {
+    let limit = Dragonfly::limit_for(needed);
+    let flag = format!("set `--maxmemory={}` in {}", size::quantity(needed), server.keys.args);
+    if maxmemory.flag.is_none() {
+        server.set_memory(limit)
+    } else if server.container.memory.most_bytes() >= Some(limit) {
+        flag
+    } else {
+        format!("{flag}, and {}", server.set_memory(limit))
+    }
+}
+
+fn check_flags(scene: &Scene, server: &Dragonfly) -> Option<Finding> {
+    if let Some(at) = server.refused_maxmemory() {
+        let fix = server.advise("write a size such as `--maxmemory=512Mi`, or remove the flag to get 80% of the limit");
+        return Some(
+            new_finding(scene, server, "flags", at, "Dragonfly exits at its start: maxmemory is no size").fix(fix),
+        );
+    }
+    // `--undefok` excuses unknown flags.
+    if server.flags.written().any(|(name, ..)| name == "undefok") {
+        return None;
+    }
+    for (name, _, at) in server.flags.written() {
+        // Only a directive's name is quoted: any other word may be a secret.
+        let (why, advice) = if name.contains(' ') && name.starts_with(|letter: char| letter.is_ascii_lowercase()) {
+            ("a flag and its value are one word with a blank".to_owned(), "write it as `--flag=value`")
+        } else if REDIS_OPTIONS.contains(&name) || (name.contains('-') && crate::redis::is_directive(name)) {
+            (
+                format!("--{name} is an option of Redis that it lacks"),
+                "remove Redis' options; `dragonfly --helpfull` lists its own",
+            )
+        } else {
+            continue;
+        };
+        let why = format!("Dragonfly exits at its start: {why}");
+        return Some(new_finding(scene, server, "flags", at.clone(), &why).fix(server.advise(advice)));
+    }
+    None
+}
+
+fn check_password(scene: &Scene, server: &Dragonfly) -> Option<Finding> {
+    let release = server.release();
+    if server.flags.has_variable("PASSWORD") && release.is_none_or(|release| release >= REFUSES_OLD_PASSWORD) {
+        let at = scene.workload().place(server.container.at.key("env"));
+        let why = "since v1.14 Dragonfly exits at its start if the variable DFLY_PASSWORD is set";
+        let severity = if release.is_some() { Severity::High } else { Severity::Medium };
+        let fix = server.advise("rename the variable to DFLY_requirepass");
+        return Some(new_finding(scene, server, "password", at, why).severity(severity).fix(fix));
+    }
+    let lacks_authority = ["tls_ca_cert_file", "tls_ca_cert_dir"].iter().all(|name| server.has(name) == Answer::No);
+    if server.is_on("tls") != Answer::Yes || !server.lacks_requirepass() || !lacks_authority {
+        return None;
+    }
+    let at = server.flags.get("tls").value()?.origin.clone();
+    let why = "Dragonfly exits at its start: TLS is on without a password or a CA for client certificates";
+    Some(new_finding(scene, server, "password", at, why).fix(server.advise(server.keys.password)))
+}

@@ -1,0 +1,97 @@
+//! A Dragonfly that can be reached from outside the cluster, without a password or without TLS.
+
+use serde_json::Value;
+
+use crate::rules::finding::{Finding, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::network::exposed_outside::{DENY_UNLESS_PRIVATE, find_entrances};
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Answer, Dragonfly, Scene, is_external};
+
+rule! {
+    /// Dragonfly's port is open outside the cluster without a password or TLS
+    ///
+    /// ## What it checks
+    /// The main port and the admin port, where a `LoadBalancer` or `NodePort` Service, `externalIPs`, `hostNetwork` or a `hostPort`
+    /// opens them. The operator's `serviceSpec` counts. High without a password, also on an admin port with `--admin_nopass`;
+    /// medium with one, but without TLS. That is only info for a load balancer that is internal, limits its source ranges or
+    /// terminates TLS. NetworkPolicies are not considered.
+    ///
+    /// ## Why it matters
+    /// Scanners find an open port 6379 within hours. Without TLS the password and all data cross the network in the clear.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// name: dragonfly
+    /// image: ghcr.io/dragonflydb/dragonfly:v1.40.1
+    /// ports: [{containerPort: 6379, hostPort: 6379}]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// name: dragonfly
+    /// image: ghcr.io/dragonflydb/dragonfly:v1.40.1
+    /// ports: [{containerPort: 6379}]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix: clients outside lose their connection.
+    ///
+    /// ## Sources
+    /// Read in dragonflydb/dragonfly f8eca6d (`src/server/main_service.cc`) and dragonfly-operator b28637d.
+    pub(crate) struct DragonflyExposedOutside = RuleInfo {
+        id: "dragonfly-exposed-outside",
+        group: "dragonfly",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).production(DENY_UNLESS_PRIVATE).cache(DENY_UNLESS_PRIVATE),
+        needs: &["Service"],
+        since: (0, 3),
+    }
+}
+
+impl SceneRule for DragonflyExposedOutside {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let mut found = Vec::new();
+        for server in scene.dragonflies() {
+            add_exposures(&mut found, scene, &server, "");
+            add_exposures(&mut found, scene, &server, "admin_");
+        }
+        findings.extend(found.into_iter().rev().max_by_key(|finding| finding.severity));
+    }
+}
+
+/// Adds a finding for each way to one port. `prefix` is that of the port's flags.
+fn add_exposures(found: &mut Vec<Finding>, scene: &Scene, server: &Dragonfly, prefix: &str) {
+    let Some(port) = server.port(prefix) else { return };
+    let is_admin = !prefix.is_empty();
+    let is_open = server.is_open() || (is_admin && server.is_on("admin_nopass") == Answer::Yes);
+    let is_plain =
+        server.is_on("tls") == Answer::No || (is_admin && server.is_on("no_tls_on_admin_port") == Answer::Yes);
+    if !is_open && !is_plain {
+        return;
+    }
+    let services = scene.services().iter().copied().chain(scene.single_pod_services());
+    let services: Vec<&Value> = services.filter(|service| is_external(service)).collect();
+    for entrance in find_entrances(scene, &services, server.container, port) {
+        let in_clear = "without TLS: the password and the data travel in the clear";
+        let (severity, lack) = match (is_open, entrance.is_private) {
+            (true, _) => (Severity::High, "without a password: anybody who finds it has full access"),
+            (false, false) => (Severity::Medium, in_clear),
+            (false, true) => (Severity::Info, in_clear),
+        };
+        let message = format!("{} opens Dragonfly's port {port} outside the cluster, {lack}", entrance.name);
+        let advice = if is_admin {
+            "keep the admin port inside the cluster".to_owned()
+        } else {
+            format!("{}, or require a password and TLS", server.keys.inside)
+        };
+        let finding = DragonflyExposedOutside::finding(scene.workload(), "exposure", entrance.place, message);
+        // The gap lets the ratchet tell an update that drops the password from one that changes nothing.
+        found.push(finding.severity(severity).gap(if is_open { 1.0 } else { 0.0 }).fix(server.advise(&advice)));
+    }
+}

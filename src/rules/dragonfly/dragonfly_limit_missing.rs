@@ -1,0 +1,80 @@
+//! A Dragonfly without a memory limit.
+
+use crate::rules::finding::{Finding, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{DENY, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Answer, Dragonfly, Scene};
+
+rule! {
+    /// Dragonfly has no memory limit
+    ///
+    /// ## What it checks
+    /// Dragonfly's container has a memory limit: its own, its Pod's, or that of a LimitRange.
+    ///
+    /// ## Why it matters
+    /// Dragonfly derives its maxmemory from the limit. Without one it takes 80% of the memory that its node has free at the
+    /// start, which other Pods count on too. With `--maxmemory`, nothing bounds its buffers.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// name: dragonfly
+    /// image: ghcr.io/dragonflydb/dragonfly:v1.40.1
+    /// args: [--proactor_threads=2]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// name: dragonfly
+    /// image: ghcr.io/dragonflydb/dragonfly:v1.40.1
+    /// args: [--proactor_threads=2]
+    /// resources: {limits: {memory: 1Gi}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix: a first limit lowers the derived maxmemory, and Dragonfly exits if that is too small for its threads.
+    ///
+    /// ## Sources
+    /// Read in dragonflydb/dragonfly f8eca6d, `src/server/dfly_main.cc`.
+    pub(crate) struct DragonflyLimitMissing = RuleInfo {
+        id: "dragonfly-limit-missing",
+        group: "dragonfly",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).production(DENY),
+        since: (0, 3),
+    }
+}
+
+impl SceneRule for DragonflyLimitMissing {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for server in scene.dragonflies() {
+            let (name, memory) = (&server.container.name, &server.container.memory);
+            let is_unknown = memory.malformed_limit().is_some()
+                || memory.default_unseen.is_some()
+                || workload.pod_memory.malformed.iter().any(|malformed| malformed.is_limit);
+            if memory.most_bytes().is_some_and(|limit| limit > 0) || is_unknown {
+                continue;
+            }
+            let effect = match server.has("maxmemory") {
+                Answer::No => ", so Dragonfly may take 80% of the node's free memory",
+                Answer::Yes | Answer::Unknown => "",
+            };
+            let advice = match server.maxmemory() {
+                Some(maxmemory) => server.set_memory(Dragonfly::limit_for(maxmemory.bytes)),
+                None => format!(
+                    "set {0}.requests.memory and {0}.limits.memory to the data set and a quarter more, and at least 320Mi for \
+                     each thread (`--proactor_threads` in {1})",
+                    server.keys.resources, server.keys.args
+                ),
+            };
+            let at = workload.place(server.container.at.key("resources"));
+            let finding = Self::finding(workload, name, at, format!("container {name} has no memory limit{effect}"));
+            findings.push(finding.fix(server.advise(&advice)).gap(1.0));
+        }
+    }
+}

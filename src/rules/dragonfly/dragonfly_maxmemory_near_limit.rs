@@ -1,0 +1,99 @@
+//! A Dragonfly whose `--maxmemory` leaves no room below its memory limit.
+
+use crate::rules::finding::{Finding, Severity};
+use crate::rules::gap::share;
+use crate::rules::info::FixSafety;
+use crate::rules::maxmemory::size;
+use crate::rules::profile::{ProfileAction, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Dragonfly, DragonflyMaxmemory as Maxmemory, DragonflyThreads as Threads, Scene};
+
+rule! {
+    /// Dragonfly's maxmemory leaves no room below the memory limit
+    ///
+    /// ## What it checks
+    /// A `--maxmemory` is at most 90% of the memory limit, also one that a `resourceFieldRef` makes of the limit. The finding is
+    /// high above the limit, and medium up to it. Without the flag Dragonfly takes 80%, and passes.
+    ///
+    /// ## Why it matters
+    /// The limit counts the whole process, which holds more than its data. By default Dragonfly lets that grow to 1.25 times
+    /// its maxmemory (`--rss_oom_deny_ratio`), so a full server can be killed before it refuses a write.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// name: dragonfly
+    /// image: ghcr.io/dragonflydb/dragonfly:v1.40.1
+    /// args: [--maxmemory=2gb, --proactor_threads=2]
+    /// resources: {limits: {memory: 1Gi}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// name: dragonfly
+    /// image: ghcr.io/dragonflydb/dragonfly:v1.40.1
+    /// args: [--proactor_threads=2]
+    /// resources: {limits: {memory: 1Gi}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix. A lower maxmemory has to hold the data, and 256 MiB for each thread, so the advice raises the limit
+    /// unless the threads are known to fit 80% of the present one.
+    ///
+    /// ## Sources
+    /// Read in dragonflydb/dragonfly f8eca6d, `src/server/dfly_main.cc` and `server_state.cc`.
+    pub(crate) struct DragonflyMaxmemoryNearLimit = RuleInfo {
+        id: "dragonfly-maxmemory-near-limit",
+        group: "dragonfly",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
+        since: (0, 3),
+    }
+}
+
+impl SceneRule for DragonflyMaxmemoryNearLimit {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        for server in scene.dragonflies() {
+            let (name, memory) = (&server.container.name, &server.container.memory);
+            let Some(Maxmemory { bytes, flag: Some(at) }) = server.maxmemory() else { continue };
+            let (Some(limit), Some(limit_text)) = (memory.most_bytes(), memory.limit_text()) else { continue };
+            let most = limit - limit / 10;
+            if bytes <= most || limit == 0 {
+                continue;
+            }
+            // `resourceFieldRef` rounds the limit up to its divisor, which is mostly 1Mi.
+            let (severity, relation, outcome) = if bytes.saturating_sub(limit) >= 1 << 20 {
+                (Severity::High, "is above", "is")
+            } else {
+                (Severity::Medium, "leaves no room below", "may be")
+            };
+            let message = format!(
+                "container {name}: maxmemory {} {relation} the memory limit {limit_text}, so a full Dragonfly {outcome} OOMKilled",
+                size::rounded_up(bytes)
+            );
+            let finding = Self::finding(scene.workload(), name, at, message).severity(severity);
+            findings.push(
+                finding.fix(server.advise(&advise(scene, &server, bytes, limit))).gap(share(bytes - most, bytes)),
+            );
+        }
+    }
+}
+
+fn advise(scene: &Scene, server: &Dragonfly, maxmemory: u64, limit: u64) -> String {
+    let least = match scene.dragonfly_threads(server) {
+        Threads::Flag(count, _) | Threads::CpuLimit(count) | Threads::CpuLimitOverFlag(count) => {
+            Some(count.saturating_mul(Dragonfly::THREAD_BYTES))
+        }
+        Threads::Node | Threads::Unknown => None,
+    };
+    // Without the flag, it derives the same maxmemory from that limit.
+    let memory = server.set_memory(Dragonfly::limit_for(maxmemory.max(least.unwrap_or(0))));
+    if least.is_some_and(|least| Dragonfly::limit_for(least) <= limit) {
+        format!("remove the maxmemory, so that it is 80% of the limit; if the data needs more, also {memory}")
+    } else {
+        format!("{memory}, and remove the maxmemory, so that it is 80% of that")
+    }
+}

@@ -1,0 +1,84 @@
+//! A password of Dragonfly's that is written into a manifest or a ConfigMap.
+
+use crate::kubernetes::Place;
+use crate::redis::is_password_placeholder;
+use crate::rules::finding::{Finding, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Dragonfly, Scene};
+use crate::workload::Fact;
+
+rule! {
+    /// Dragonfly's password is written in plain text
+    ///
+    /// ## What it checks
+    /// Neither `requirepass` nor `masterauth` is written out in arguments, a flag file or a variable. Placeholders pass. The finding
+    /// names the place, never the password.
+    ///
+    /// ## Why it matters
+    /// Everybody who may view the namespace can read workloads and ConfigMaps, and both end up in Git.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// name: dragonfly
+    /// image: ghcr.io/dragonflydb/dragonfly:v1.40.1
+    /// args: [--requirepass=written-out]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// name: dragonfly
+    /// image: ghcr.io/dragonflydb/dragonfly:v1.40.1
+    /// env: [{name: DFLY_requirepass, valueFrom: {secretKeyRef: {name: cache, key: password}}}]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix: the Secret has to exist first, and a password that was readable should be replaced.
+    ///
+    /// ## Sources
+    /// Kubernetes, "Good practices for Kubernetes Secrets".
+    pub(crate) struct DragonflyPasswordInPlainText = RuleInfo {
+        id: "dragonfly-password-in-plain-text",
+        group: "dragonfly",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN).cache(WARN),
+        since: (0, 3),
+    }
+}
+
+const PASSWORDS: [&str; 3] = ["requirepass", "masterauth", "PASSWORD"];
+
+impl SceneRule for DragonflyPasswordInPlainText {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        for server in scene.dragonflies() {
+            let Some(at) = find_password(&server) else { continue };
+            let name = &server.container.name;
+            let message = format!(
+                "container {name} gets a password in plain text: everybody who may view the namespace can read it"
+            );
+            let fix = server.advise(&format!("remove it, choose a new one, and {}", server.keys.password));
+            findings.push(Self::finding(scene.workload(), name, at, message).fix(fix));
+        }
+    }
+}
+
+fn find_password(server: &Dragonfly) -> Option<Place> {
+    for (name, value, at) in server.flags.written() {
+        if PASSWORDS.contains(&name) && value.is_some_and(is_password) {
+            return Some(at.clone());
+        }
+    }
+    PASSWORDS.iter().find_map(|name| match server.flags.variable(name) {
+        Fact::Set(variable) if is_password(&variable.value) => Some(variable.origin),
+        Fact::Set(_) | Fact::Unset | Fact::Unknown(_) => None,
+    })
+}
+
+fn is_password(value: &str) -> bool {
+    !value.is_empty() && !value.starts_with('$') && !is_password_placeholder(value.as_bytes())
+}

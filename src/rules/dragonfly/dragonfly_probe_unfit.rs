@@ -1,0 +1,97 @@
+//! A Dragonfly without a readiness probe, or with a liveness probe that restarts a healthy server.
+
+use crate::kubernetes::{Pointer, list, words};
+use crate::rules::finding::{Finding, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Dragonfly, Scene};
+
+rule! {
+    /// Dragonfly's probes are missing, or restart a healthy server
+    ///
+    /// ## What it checks
+    /// Dragonfly has a readiness probe (low). A liveness probe that waits for an answer has a timeout of 5 s or more (low). On a
+    /// claim and without a startup probe, the liveness probe does not demand PONG (medium). The probes of Dragonfly's chart and
+    /// operator pass.
+    ///
+    /// ## Why it matters
+    /// Without a readiness probe, clients come before the port is open. A slow command delays the other connections of its
+    /// thread. While it loads a snapshot, Dragonfly answers PING with an error, so a long load may never end.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// name: dragonfly
+    /// image: ghcr.io/dragonflydb/dragonfly:v1.40.1
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// name: dragonfly
+    /// image: ghcr.io/dragonflydb/dragonfly:v1.40.1
+    /// readinessProbe: {tcpSocket: {port: 6379}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix: a changed probe restarts the Pods.
+    ///
+    /// ## Sources
+    /// Read in dragonflydb/dragonfly f8eca6d (`src/server/main_service.cc`, `contrib/charts`) and dragonfly-operator b28637d.
+    pub(crate) struct DragonflyProbeUnfit = RuleInfo {
+        id: "dragonfly-probe-unfit",
+        group: "dragonfly",
+        severity: Severity::Low,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT).production(WARN),
+        since: (0, 3),
+    }
+}
+
+/// The timeout that Dragonfly's chart and operator give, in seconds.
+const TIMEOUT_SECONDS: i64 = 5;
+
+impl SceneRule for DragonflyProbeUnfit {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        for server in scene.dragonflies() {
+            let (probes, prefix) = (&server.container.probes, server.keys.probes);
+            if let Some(port) = server.port("")
+                && probes.readiness.is_none()
+            {
+                let why = " has no readinessProbe: it gets clients before it can answer them";
+                let fix = server.advise(&format!("add {prefix}readinessProbe with a tcpSocket on port {port}"));
+                findings.push(new_finding(scene, &server, "readiness", &server.container.at, why).fix(fix));
+            }
+            let Some(probe) = probes.liveness.as_ref().filter(|probe| !probe.is_open) else { continue };
+            if probe.timeout_seconds < TIMEOUT_SECONDS && probe.declared.get("tcpSocket").is_none() {
+                let why = format!(
+                    ": its livenessProbe times out after {} s, and can restart a busy server",
+                    probe.timeout_seconds
+                );
+                let fix = server.advise(&format!("set {prefix}livenessProbe.timeoutSeconds to {TIMEOUT_SECONDS}"));
+                findings.push(new_finding(scene, &server, "timeout", &probe.at, &why).fix(fix));
+            }
+            let command = words(&probe.declared, "/exec/command").join(" ");
+            if command.contains("PONG") && !command.contains("LOADING") && probes.startup.is_none() && has_claim(scene)
+            {
+                let why = ": its livenessProbe demands PONG, and restarts a server that is still loading its snapshot";
+                let fix = server.advise(&format!("accept LOADING too, or add {prefix}startupProbe"));
+                findings
+                    .push(new_finding(scene, &server, "loading", &probe.at, why).severity(Severity::Medium).fix(fix));
+            }
+        }
+    }
+}
+
+fn new_finding(scene: &Scene, server: &Dragonfly, topic: &str, at: &Pointer, why: &str) -> Finding {
+    let (workload, name) = (scene.workload(), &server.container.name);
+    let message = format!("container {name}{why}");
+    DragonflyProbeUnfit::finding(workload, &format!("{name}/{topic}"), workload.place(at.clone()), message)
+}
+
+fn has_claim(scene: &Scene) -> bool {
+    !list(scene.object(), "/spec/volumeClaimTemplates").is_empty()
+        || list(scene.pod_spec(), "/volumes").iter().any(|volume| volume.get("persistentVolumeClaim").is_some())
+}

@@ -1,0 +1,79 @@
+//! A Dragonfly whose memory request is lower than its limit.
+
+use crate::rules::finding::{Finding, Severity};
+use crate::rules::gap::share;
+use crate::rules::info::FixSafety;
+use crate::rules::maxmemory::size;
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::Scene;
+
+rule! {
+    /// Dragonfly's memory request is below its limit
+    ///
+    /// ## What it checks
+    /// The memory request of Dragonfly's container is its limit. A limit without a request passes: Kubernetes copies it. A Pod
+    /// with memory of its own (`spec.resources`) is not checked.
+    ///
+    /// ## Why it matters
+    /// Dragonfly sizes itself by the limit, and the scheduler plans with the request. On a full node, a Pod above its request
+    /// is the first to be evicted.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// name: dragonfly
+    /// image: ghcr.io/dragonflydb/dragonfly:v1.40.1
+    /// resources: {requests: {memory: 128Mi}, limits: {memory: 1Gi}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// name: dragonfly
+    /// image: ghcr.io/dragonflydb/dragonfly:v1.40.1
+    /// resources: {requests: {memory: 1Gi}, limits: {memory: 1Gi}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix: the Pods restart, and need a node with that much memory.
+    ///
+    /// ## Sources
+    /// Kubernetes, "Node-pressure Eviction".
+    pub(crate) struct DragonflyRequestBelowLimit = RuleInfo {
+        id: "dragonfly-request-below-limit",
+        group: "dragonfly",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        since: (0, 3),
+    }
+}
+
+impl SceneRule for DragonflyRequestBelowLimit {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        if !workload.pod_memory.is_unset() {
+            return;
+        }
+        for server in scene.dragonflies() {
+            let (name, memory) = (&server.container.name, &server.container.memory);
+            let (Some(limit), Some(limit_text)) = (memory.limit_bytes(), memory.limit_text()) else { continue };
+            let (request, text, at) = match (&memory.request, memory.default_request) {
+                (Some(request), _) => (request.bytes, request.text.clone(), request.at.clone()),
+                (None, Some(bytes)) if memory.malformed.is_empty() && memory.limit.is_none() => {
+                    (bytes, size::quantity(bytes), server.container.at.key("resources"))
+                }
+                (None, _) => continue,
+            };
+            if request >= limit {
+                continue;
+            }
+            let message = format!("container {name}: memory request {text} is below the limit {limit_text}");
+            let fix = server.advise(&format!("set {}.requests.memory to {limit_text}", server.keys.resources));
+            let finding = Self::finding(workload, name, workload.place(at), message);
+            findings.push(finding.fix(fix).gap(share(limit - request, limit)));
+        }
+    }
+}

@@ -1,0 +1,232 @@
+//! A Dragonfly as it starts: its maxmemory, threads, ports and password, and the keys that its user edits.
+//!
+//! The facts are from dragonflydb/dragonfly f8eca6d, `src/server/dfly_main.cc`, and from that file's history.
+
+use super::answers::Answer;
+use super::lists::Scene;
+use crate::kubernetes::{Kind, Lookup, Place, Quantity, Seen, field};
+use crate::operators::field_name;
+use crate::rules::finding::Fix;
+use crate::rules::maxmemory::size;
+use crate::workload::{Container, DragonflyFlags, Fact, split_image};
+
+/// The first release in which `--proactor_threads` wins over the CPU limit.
+const FLAG_WINS: (u16, u16) = (1, 38);
+
+/// One container that runs Dragonfly.
+pub(crate) struct Dragonfly<'a> {
+    pub(crate) container: &'a Container,
+    pub(crate) flags: DragonflyFlags,
+    pub(crate) keys: Keys,
+}
+
+/// The names by which its user sets things: fields of a resource, values of its chart, or fields of the container.
+pub(crate) struct Keys {
+    pub(crate) args: String,
+    pub(crate) resources: String,
+    /// The prefix of `livenessProbe` and the other probes.
+    pub(crate) probes: &'static str,
+    /// The way to give it a password, in the imperative.
+    pub(crate) password: &'static str,
+    /// The way to keep its port inside the cluster, in the imperative.
+    pub(crate) inside: &'static str,
+    is_of_chart: bool,
+}
+
+/// The maxmemory in force.
+pub(crate) struct Maxmemory {
+    pub(crate) bytes: u64,
+    /// The place of the flag; `None` if the server derives it from its limit.
+    pub(crate) flag: Option<Place>,
+}
+
+/// The number of threads, by what decides it.
+pub(crate) enum Threads {
+    Flag(u64, Place),
+    CpuLimit(u64),
+    /// The CPU limit, although a flag says otherwise.
+    CpuLimitOverFlag(u64),
+    /// One for each core of the node.
+    Node,
+    Unknown,
+}
+
+impl<'a> Scene<'a> {
+    pub(crate) fn dragonflies(&self) -> Vec<Dragonfly<'a>> {
+        let mut found = Vec::new();
+        for container in self.workload().dragonflies() {
+            let Some(flags) = DragonflyFlags::read(self.object(), &container.at, self.inventory()) else { continue };
+            found.push(Dragonfly { container, flags, keys: self.dragonfly_keys(container) });
+        }
+        found
+    }
+
+    /// Counts a Dragonfly's threads. Where its release decides and is unknown, the lower number counts.
+    pub(crate) fn dragonfly_threads(&self, server: &Dragonfly) -> Threads {
+        let flag = match server.flags.get("proactor_threads") {
+            Fact::Unset => None,
+            Fact::Set(flag) => match flag.value.parse::<u64>() {
+                Ok(0) => None,
+                Ok(count) => Some((count, flag.origin)),
+                Err(_) => return Threads::Unknown,
+            },
+            Fact::Unknown(_) => return Threads::Unknown,
+        };
+        let release = server.release();
+        if let Some((count, at)) = &flag
+            && release >= Some(FLAG_WINS)
+        {
+            return Threads::Flag(*count, at.clone());
+        }
+        let Some(cpu) = self.cpu(server.container) else { return Threads::Unknown };
+        let ranges = Lookup::All(&Kind::LIMIT_RANGE, self.workload().object.namespace.clone());
+        match (flag, cpu.limit.map(|limit| limit.0.div_ceil(1000))) {
+            (_, None) if matches!(self.inventory().look(&ranges), Seen::Unknown(_)) => Threads::Unknown,
+            (None, None) => Threads::Node,
+            (None, Some(cores)) => Threads::CpuLimit(cores),
+            (Some((count, at)), Some(cores)) if release.is_none() && count <= cores => Threads::Flag(count, at),
+            (Some(_), Some(cores)) if release.is_none() => Threads::CpuLimit(cores),
+            (Some(_), Some(cores)) => Threads::CpuLimitOverFlag(cores),
+            (Some((count, at)), None) => Threads::Flag(count, at),
+        }
+    }
+
+    fn dragonfly_keys(&self, container: &Container) -> Keys {
+        let plain = Keys {
+            args: "args".to_owned(),
+            resources: "resources".to_owned(),
+            probes: "",
+            password: "set the variable DFLY_requirepass from a Secret",
+            inside: "keep the port inside (a ClusterIP Service)",
+            is_of_chart: false,
+        };
+        let chart = field(self.object(), "/metadata/labels", "helm.sh/chart").unwrap_or_default();
+        let field = self.component.and_then(|component| component.field_of(&container.at));
+        if let Some(field) = field.as_ref().map(field_name) {
+            Keys { args: format!("{field}.args"), resources: format!("{field}.resources"), ..plain }
+        } else if self.operator_kind().is_some() {
+            Keys {
+                args: "spec.args".to_owned(),
+                resources: "spec.resources".to_owned(),
+                password: "name a Secret and its key in spec.authentication.passwordFromSecret",
+                inside: "set spec.serviceSpec.type to ClusterIP",
+                ..plain
+            }
+        } else if chart.starts_with("dragonfly-v") {
+            Keys {
+                args: "extraArgs".to_owned(),
+                probes: "probes.",
+                password: "set passwordFromSecret.enable to true, and passwordFromSecret.existingSecret to a Secret's name and key",
+                inside: "set service.type to ClusterIP and hostNetwork to false",
+                is_of_chart: true,
+                ..plain
+            }
+        } else {
+            plain
+        }
+    }
+}
+
+impl Dragonfly<'_> {
+    /// The least maxmemory for each thread, in bytes.
+    pub(crate) const THREAD_BYTES: u64 = 256 << 20;
+
+    /// Returns the limit from which the server would derive this maxmemory: it takes 80%.
+    pub(crate) fn limit_for(maxmemory: u64) -> u64 {
+        maxmemory.saturating_add(maxmemory.div_ceil(4))
+    }
+
+    /// Returns major and minor of a tag such as `v1.38.1`.
+    pub(crate) fn release(&self) -> Option<(u16, u16)> {
+        let mut numbers = split_image(&self.container.image).1?.strip_prefix('v')?.split('.');
+        Some((numbers.next()?.parse().ok()?, numbers.next()?.parse().ok()?))
+    }
+
+    /// Returns the maxmemory in force; `None` if it is unknown, or if the node's free memory decides.
+    pub(crate) fn maxmemory(&self) -> Option<Maxmemory> {
+        match self.flags.get("maxmemory") {
+            Fact::Unknown(_) => return None,
+            Fact::Set(flag) => match parse_size(&flag.value)? {
+                0 => {}
+                bytes => return Some(Maxmemory { bytes, flag: Some(flag.origin) }),
+            },
+            Fact::Unset => {}
+        }
+        let limit = self.container.memory.most_bytes().filter(|limit| *limit > 0)?;
+        Some(Maxmemory { bytes: limit - limit.div_ceil(5), flag: None })
+    }
+
+    /// Returns the place of a maxmemory that the server can't parse.
+    pub(crate) fn refused_maxmemory(&self) -> Option<Place> {
+        let Fact::Set(flag) = self.flags.get("maxmemory") else { return None };
+        let unit = flag.value.trim_start_matches(|letter: char| letter.is_ascii_digit() || "+. ".contains(letter));
+        let has_unit =
+            unit.is_empty() || unit.starts_with(|letter: char| "bkmgtpe".contains(letter.to_ascii_lowercase()));
+        (unit.len() == flag.value.len() || !has_unit).then_some(flag.origin)
+    }
+
+    /// Says whether a flag has a value that is not empty.
+    pub(crate) fn has(&self, name: &str) -> Answer {
+        match self.flags.get(name) {
+            Fact::Set(flag) if !flag.value.is_empty() => Answer::Yes,
+            Fact::Set(_) | Fact::Unset => Answer::No,
+            Fact::Unknown(_) => Answer::Unknown,
+        }
+    }
+
+    pub(crate) fn is_on(&self, switch: &str) -> Answer {
+        match self.flags.get(switch) {
+            Fact::Set(flag) if flag.value.starts_with(['t', 'T', 'y', 'Y', '1']) => Answer::Yes,
+            Fact::Set(_) | Fact::Unset => Answer::No,
+            Fact::Unknown(_) => Answer::Unknown,
+        }
+    }
+
+    /// Returns true if it surely has no `requirepass`, also by the variable of old releases.
+    pub(crate) fn lacks_requirepass(&self) -> bool {
+        self.has("requirepass") == Answer::No && self.flags.variable("PASSWORD").is_unset()
+    }
+
+    /// Returns true if its main port surely admits anybody. With TLS it starts only if clients have to authenticate.
+    pub(crate) fn is_open(&self) -> bool {
+        self.lacks_requirepass() && self.has("aclfile") == Answer::No && self.is_on("tls") == Answer::No
+    }
+
+    /// Returns a port that it serves to other Pods. `prefix` is `admin_` for the admin port, and empty for the main one.
+    pub(crate) fn port(&self, prefix: &str) -> Option<u16> {
+        match self.flags.get(&format!("{prefix}bind")) {
+            Fact::Set(bind)
+                if bind.value.starts_with("127.") || ["::1", "localhost"].contains(&bind.value.as_str()) =>
+            {
+                return None;
+            }
+            Fact::Set(_) | Fact::Unset | Fact::Unknown(_) => {}
+        }
+        match self.flags.get(&format!("{prefix}port")) {
+            Fact::Set(port) => port.value.parse().ok().filter(|port| *port > 0),
+            Fact::Unset | Fact::Unknown(_) => prefix.is_empty().then_some(6379),
+        }
+    }
+
+    /// Words the advice to give request and limit this amount.
+    pub(crate) fn set_memory(&self, bytes: u64) -> String {
+        format!("set {0}.requests.memory and {0}.limits.memory to {1}", self.keys.resources, size::rounded_up(bytes))
+    }
+
+    /// Returns a manual fix, which names the chart if its keys are values.
+    pub(crate) fn advise(&self, advice: &str) -> Fix {
+        let chart = if self.keys.is_of_chart { " (Helm values of dragonfly)" } else { "" };
+        Fix::display(&format!("{advice}{chart}"))
+    }
+}
+
+/// Parses a size such as `1.5gb` or `512Mi`. Every unit is a power of 1024.
+fn parse_size(text: &str) -> Option<u64> {
+    let (number, unit) = text.split_at(text.find(|letter: char| letter.is_ascii_alphabetic()).unwrap_or(text.len()));
+    let suffix = match unit.chars().next().map(|letter| letter.to_ascii_uppercase()) {
+        None | Some('B') => String::new(),
+        Some(letter @ ('K' | 'M' | 'G' | 'T' | 'P')) => format!("{letter}i"),
+        Some(_) => return None,
+    };
+    Quantity::parse(&format!("{number}{suffix}")).ok()?.bytes()
+}
