@@ -9,7 +9,7 @@ use super::decide::Step;
 use super::plan::{Entry, Plan};
 use super::rollout::Outlook;
 use super::server::Server;
-use crate::kubernetes::{Quantity, printable};
+use crate::kubernetes::{Quantity, printable, shell_word};
 use crate::report::{Page, ToText, counted};
 use crate::rules::maxmemory::size;
 
@@ -133,26 +133,31 @@ fn summarise(entries: &[&Entry]) -> String {
 
 /// Says what a restart and the next rollout do to a workload that is adopted, or can be.
 fn note_on_rollout(entry: &Entry) -> Option<String> {
-    const RESTART: &str = "a server that restarts has no maxmemory again; `plimsoll adopt --apply --now` sets it anew";
+    let namespace = shell_word(&entry.subject.name().namespace);
+    let restart = format!(
+        "a server that restarts has no maxmemory again; `plimsoll adopt -n {namespace} --apply --now` sets it anew"
+    );
     match &entry.subject.rollout.outlook {
         _ if !entry.decision.step.fits() => None,
         Outlook::Configured => None,
         Outlook::Kept => {
-            Some(format!("once adopted, the webhook writes maxmemory at the next rollout. Until then, {RESTART}."))
+            Some(format!("once adopted, the webhook writes maxmemory at the next rollout. Until then, {restart}."))
         }
         Outlook::Lost(why) => Some(format!(
-            "the next rollout will NOT keep maxmemory, because {why}. Write it into the configuration. Until then, {RESTART}."
+            "the next rollout will NOT keep maxmemory, because {why}. Write it into the configuration. Until then, {restart}."
         )),
         Outlook::Unknown(why) => {
-            Some(format!("it is unknown whether the next rollout keeps maxmemory: {why}. Until one does, {RESTART}."))
+            Some(format!("it is unknown whether the next rollout keeps maxmemory: {why}. Until one does, {restart}."))
         }
     }
 }
 
 fn note_on_undo(entry: &Entry) -> Option<String> {
     (entry.subject.rollout.outlook == Outlook::Configured).then(|| {
-        "maxmemory is in the configuration by now, and stays. If the webhook wrote it, `kubectl rollout undo` takes it \
-         away, with a restart (docs/lifecycle.md)."
-            .to_owned()
+        format!(
+            "maxmemory is in the configuration by now, and stays. If the webhook wrote it, `kubectl -n {} rollout undo` \
+             takes it away, with a restart (docs/lifecycle.md).",
+            shell_word(&entry.subject.name().namespace)
+        )
     })
 }

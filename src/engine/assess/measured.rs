@@ -6,7 +6,7 @@ use super::assessment::Assessment;
 use super::assessor::Assessor;
 use crate::engine::mutate::bounds::bound_of;
 use crate::engine::resource::{Part, find_part};
-use crate::kubernetes::field;
+use crate::kubernetes::{field, shell_word};
 use crate::patch::ownership;
 use crate::policy::Mode;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
@@ -19,9 +19,10 @@ impl Assessor<'_, '_> {
         let Some(measurement) = self.find_measurement(resource) else { return };
         let Some(data) = measurement.data.get(container).filter(|data| **data > bytes) else { return };
         let why = format!(
-            "it held {} on {}; raise the limit, or measure again with `plimsoll adopt --apply`",
+            "it held {} on {}; raise the limit, or measure again with `plimsoll adopt -n {} --apply`",
             size::about(*data),
-            measurement.time.strftime("%Y-%m-%d")
+            measurement.time.strftime("%Y-%m-%d"),
+            shell_word(&part.model.object.namespace)
         );
         one.withhold(&why, false);
     }
@@ -32,6 +33,7 @@ impl Assessor<'_, '_> {
             return Vec::new();
         };
         let measurement = self.find_measurement(resource);
+        let namespace = shell_word(&old.model.object.namespace);
         let mut warnings = Vec::new();
         for (container, bytes) in fixed.iter().filter_map(|finding| self.find_first_bound(finding, old)) {
             let doubt = match measurement.as_ref().filter(|measurement| measurement.data.contains_key(container)) {
@@ -43,7 +45,7 @@ impl Assessor<'_, '_> {
             };
             warnings.push(format!(
                 "container {container} gets its first maxmemory, {}, but {doubt}: if it holds more, it evicts keys or \
-                 refuses writes. `plimsoll adopt` measures it; `kubectl rollout undo` goes back",
+                 refuses writes. `plimsoll adopt -n {namespace}` measures it; `kubectl -n {namespace} rollout undo` goes back",
                 size::directive(bytes)
             ));
         }
@@ -62,7 +64,8 @@ impl Assessor<'_, '_> {
         is_blind.then(|| {
             format!(
                 "{ADOPT} takes effect at the next change of the Pod template, not when a Pod restarts. The data was not \
-                 measured: `plimsoll adopt` says whether it fits"
+                 measured: `plimsoll adopt -n {}` says whether it fits",
+                shell_word(&old.model.object.namespace)
             )
         })
     }

@@ -120,9 +120,10 @@ fn warn_of_unread(policies: &Policies, review: &Review, verdict: &mut Verdict) {
     // A claim or Service of which no workload is known is likely a stranger's.
     let concerns_redis = review.kind == RequestKind::ConfigMap || !review.related.is_empty();
     if concerns_redis && policies.mode(policy).cap() >= Action::Warn {
-        verdict
-            .warnings
-            .insert(0, "it was not checked with all workloads that may use it; run `plimsoll audit`".to_owned());
+        let namespace = crate::kubernetes::shell_word(&review.request.target.namespace);
+        let warning =
+            format!("it was not checked with all workloads that may use it; run `plimsoll audit -n {namespace}`");
+        verdict.warnings.insert(0, warning);
         verdict.warnings = message::fit(std::mem::take(&mut verdict.warnings));
     }
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Judged;
-use crate::kubernetes::{Inventory as _, Lookup, ObjectRef, printable};
+use crate::kubernetes::{Inventory as _, Lookup, ObjectRef, printable, shell_word};
 use crate::patch::ownership::Record;
 use crate::policy::Action;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
@@ -40,8 +40,9 @@ pub(super) fn explain_stored_config(review: &Review, judged: &[Judged]) -> Optio
     let before = changed.into_iter().flatten().find_map(describe_maxmemory).unwrap_or_default();
     Some(printable(&format!(
         "ConfigMap {} is already stored, and the next restart of any Pod will load it despite this denial. To go back, apply \
-         its previous content{before} or run `helm rollback`, then delete the Pods that have restarted since",
-        names.join(", ")
+         its previous content{before} or run `helm -n {} rollback`, then delete the Pods that have restarted since",
+        names.join(", "),
+        shell_word(&old.object.namespace)
     )))
 }
 

@@ -199,9 +199,12 @@ fn make_headless(context: &Context, workload: &Workload, governing: &GoverningSe
     }
     // kubectl would take a name such as `--all` for an option.
     let name = if name.starts_with('-') { format!("-- {}", shell_word(name)) } else { shell_word(name) };
+    let namespace = shell_word(&service.object.namespace);
     use_other_service(
         governing,
-        &format!("a cluster IP can't be changed: kubectl delete service {name}, then apply it with clusterIP: None"),
+        &format!(
+            "a cluster IP can't be changed: kubectl -n {namespace} delete service {name}, then apply it with clusterIP: None"
+        ),
     )
 }
 
