@@ -7,6 +7,7 @@ use super::info::Door;
 use super::maxmemory::buffers::Bound;
 use super::maxmemory::disk::Speed;
 use super::maxmemory::headroom::{BorneRate, Demand, Writes, floor_of_use, measure_write_rate};
+use super::maxmemory::resilient::Buffer;
 use super::maxmemory::size::{self, MAXMEMORY};
 use super::scene::Scene;
 use crate::workload::Container;
@@ -169,10 +170,11 @@ impl<'a, 's> FullServer<'a, 's> {
     fn cure_buffer(&self, reader: Reader, bytes: Option<u64>) -> String {
         // These shares of the room held in the runs. A replica needs all it can get, or it never finishes a sync.
         let bound = if reader == Reader::Replica { self.left() / 3 * 2 } else { (self.left() / 5 * 2).min(32 * MIB) };
+        let for_subscriber = Buffer::Subscriber.value_within(self.limit, bound);
         let bound = size::directive((bound / MIB).max(1) * MIB);
         let set = match reader {
             Reader::Replica => format!("set `client-output-buffer-limit replica {bound} 0 0`"),
-            Reader::Subscriber => format!("set `client-output-buffer-limit pubsub {bound} 0 0`"),
+            Reader::Subscriber => format!("set `client-output-buffer-limit pubsub {for_subscriber}`"),
             Reader::Pipelines => format!("set `maxmemory-clients {bound}` (Redis 7 or later)"),
         };
         // The webhook does not see that a master has replicas in another workload, so the replica speaks for it.

@@ -86,7 +86,12 @@ impl Buffer {
 
     /// Returns the directive's value under a memory limit. A subscriber never gets more than redis-server's default.
     pub(crate) fn value(self, limit: u64) -> String {
-        let hard = (limit.max(SMALLEST_LIMIT) / self.divisor()) / MIB * MIB;
+        self.value_within(limit, u64::MAX)
+    }
+
+    /// Returns that value with a hard limit of at most `most` bytes.
+    pub(crate) fn value_within(self, limit: u64, most: u64) -> String {
+        let hard = (limit.max(SMALLEST_LIMIT) / self.divisor()).min(most.max(MIB)) / MIB * MIB;
         match self {
             // A soft limit would end a long sync below the hard one.
             Self::Replica => format!("{} 0 0", size::directive(hard)),
