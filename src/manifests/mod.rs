@@ -11,6 +11,7 @@ mod definitions;
 mod document;
 mod excludes;
 mod files;
+mod ignored_values;
 mod keep;
 mod labels;
 mod locate;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::document::{Document, Source};
+use super::ignored_values::name_ignored_values;
 use super::labels::find_missing_labels;
 use super::locate::{locate_places, locate_values};
 use super::nearest::NearestFirst;
@@ -247,10 +248,11 @@ impl<'a> ManifestWorkload<'a> {
         let (resource, component) = (self.resource(), self.component());
         let part = ResourcePart { resource, component, workload: &self.workload, standing: self.standing };
         let mut judged = engine::judge_component(policies, part, &self.inventory);
-        if self.is_rendered() {
+        if let Some(origin) = self.inventory.set().origin() {
             self.document.complete_keys(judged.iter_mut().flat_map(|Judged { finding, .. }| {
                 finding.fix.iter_mut().map(|fix| &mut fix.description).chain([&mut finding.message])
             }));
+            name_ignored_values(origin, self.document, &self.workload, &mut judged);
         }
         for judged in judged.iter_mut().filter(|judged| !self.document.is_served && judged.action == Action::Mutate) {
             judged.action = Action::Warn;

@@ -1,12 +1,13 @@
 //! A fix in the words of the Helm chart that made the workload. Each rule says what to set; the keys come from the table
 //! of charts.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::context::Context;
 use super::finding::{Edit, Finding, Fix};
-use crate::kubernetes::Place;
-use crate::workload::{ChartRelease, Container, Directives, Role, Section, Workload};
+use super::info::Door;
+use crate::kubernetes::{Place, plain};
+use crate::workload::{ChartRelease, Container, Directives, Role, Section, Workload, find_preset};
 
 /// Advice for the user of a chart.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,6 +27,7 @@ const SHARED_FILES: [&str; 2] = ["redis.conf", "valkey.conf"];
 /// A finding on a release of a known chart.
 pub(crate) struct ChartFix<'a> {
     pub(super) context: &'a Context<'a>,
+    pub(super) object: &'a Value,
     pub(super) workload: &'a Workload,
     pub(super) finding: &'a Finding,
     pub(super) fix: &'a Fix,
@@ -40,6 +42,7 @@ impl<'a> ChartFix<'a> {
     /// Returns `None` for a finding without a fix, and for a container that the user has added to the chart's.
     pub(crate) fn new(
         context: &'a Context<'a>,
+        object: &'a Value,
         workload: &'a Workload,
         release: ChartRelease,
         finding: &'a Finding,
@@ -51,12 +54,17 @@ impl<'a> ChartFix<'a> {
             return None;
         }
         let keys = release.section(container.role == Role::Sentinel)?;
-        Some(Self { context, workload, finding, fix: finding.fix.as_ref()?, release, container, keys })
+        Some(Self { context, object, workload, finding, fix: finding.fix.as_ref()?, release, container, keys })
     }
 
     /// Names the chart after the text: as a subchart its keys are below that name.
     pub(super) fn advise(&self, text: &str) -> Advice {
         Advice::Set(format!("{text} (Helm values of {})", self.release.chart.name))
+    }
+
+    /// Adds what the user has to know before setting the values.
+    pub(super) fn advise_with(&self, text: &str, remark: &str) -> Advice {
+        Advice::Set(format!("{text} (Helm values of {}); {remark}", self.release.chart.name))
     }
 
     /// Keeps the description, and adds the key that it is about.
@@ -77,13 +85,86 @@ impl<'a> ChartFix<'a> {
         format!("{}.limits.memory", self.keys.resources)
     }
 
-    /// Names both request and limit: Bitnami's charts drop their preset limit once `resources` holds anything.
+    /// Names the preset of Bitnami's charts that the container's resources come from.
+    pub(crate) fn preset(&self) -> Option<&'static str> {
+        if !self.release.chart.is_bitnamis() {
+            return None;
+        }
+        let owns_request = self.context.owned.contains(&self.container.name, "resources.requests.memory");
+        find_preset(self.container.at.join("resources").find(self.object)?, owns_request)
+    }
+
     pub(super) fn set_memory(&self, amount: &str) -> Advice {
-        self.advise(&format!("set {}.requests.memory and {} to {amount}", self.keys.resources, self.limit_key()))
+        self.advise(&self.memory_values(amount))
+    }
+
+    /// Names both request and limit, since a difference between them is a finding.
+    pub(super) fn memory_values(&self, amount: &str) -> String {
+        let key = self.keys.resources;
+        if self.context.door == Door::Admission && self.preset().is_some() {
+            // A warning has no room for the whole preset.
+            return format!("copy the preset to {key}, with a memory request and limit of {amount}");
+        }
+        let kept = self.keep_preset(&["requests.memory", "limits.memory"]);
+        format!("set {key}.requests.memory and {key}.limits.memory to {amount}{kept}")
+    }
+
+    /// Returns a clause with the rest of the preset, which the chart drops once these fields of `resources` are set.
+    pub(super) fn keep_preset(&self, fields: &[&str]) -> String {
+        let (Some(_), Some(resources)) = (self.preset(), self.container.at.join("resources").find(self.object)) else {
+            return String::new();
+        };
+        if self.context.door == Door::Admission {
+            return ", beside the preset's memory request and limit".to_owned();
+        }
+        let mut kept = json!({});
+        for kind in ["requests", "limits"] {
+            for (name, amount) in resources.get(kind).and_then(Value::as_object).into_iter().flatten() {
+                if !fields.contains(&format!("{kind}.{name}").as_str()) {
+                    json_patch::merge(&mut kept, &json!({kind: {name: amount}}));
+                }
+            }
+        }
+        format!(", and keep the preset's `{}` in {}", to_flow_yaml(&kept), self.keys.resources)
+    }
+
+    /// Puts each way to make room in memory, as `weak_points` words them, into values.
+    pub(super) fn make_room(&self) -> Advice {
+        let description = &self.fix.description;
+        let (cures, is_replica) = match description.strip_suffix(" here and on its master") {
+            Some(cures) => (cures, true),
+            None => (description.as_str(), false),
+        };
+        let values: Vec<String> = cures.split(", or ").filter_map(|cure| self.cure_in_values(cure)).collect();
+        if values.is_empty() {
+            self.point_to(self.keys.resources)
+        } else if is_replica {
+            self.advise_with(&values.join(", or "), "its master needs the same line")
+        } else {
+            self.advise(&values.join(", or "))
+        }
+    }
+
+    fn cure_in_values(&self, cure: &str) -> Option<String> {
+        if let Some(quoted) = cure.strip_prefix("set `") {
+            let (line, condition) = quoted.split_once('`')?;
+            let (name, value) = crate::redis::split_directive(line)?;
+            return Some(format!("set {}{condition}", self.assignment(name, value)?));
+        }
+        let (change, rest) = cure.split_once(" to ")?;
+        let amount = rest.split([' ', ';', ',']).next()?;
+        match change {
+            "lower maxmemory" => Some(format!("set {}", self.assignment("maxmemory", amount)?)),
+            "raise the limit" | "raise the memory request and limit" => Some(self.memory_values(amount)),
+            _ => None,
+        }
     }
 
     /// Sets save points, and a claim where the data directory has none. `appendonly yes` is a boolean in some values.
     pub(super) fn turn_on_snapshots(&self) -> Option<Advice> {
+        if self.keys.fixed_directives.contains(&"save") {
+            return Some(self.no_value());
+        }
         let save = self.assignment("save", "900 1")?;
         let has_claim = self.container.storage.as_ref().is_some_and(|storage| storage.claimed().is_some());
         Some(match self.keys.persistence.filter(|_| !has_claim) {
@@ -97,6 +178,7 @@ impl<'a> ChartFix<'a> {
         let Some(Edit::Directive { name, value, .. }) = self.fix.edits.first() else { return None };
         match self.assignment(name, value) {
             Some(assignment) => Some(self.advise(&format!("set {assignment}"))),
+            None if self.keys.fixed_directives.contains(&name.as_str()) => Some(self.no_value()),
             None => self.lacks_directives(),
         }
     }
@@ -112,19 +194,41 @@ impl<'a> ChartFix<'a> {
     /// Returns the key and the value that set a directive, as the object of "set". A directive that is set already is
     /// changed in the key that it comes from.
     pub(super) fn assignment(&self, name: &str, value: &str) -> Option<String> {
+        if self.keys.fixed_directives.contains(&name) {
+            return None;
+        }
         let config = self.container.config.as_ref()?;
         let is_owned = self.context.owned.contains(&self.container.name, name);
         let current = config.directive(name);
         let Some(current) = current.value().filter(|_| !is_owned) else {
             let keys = self.keys.directives.filter(|_| self.reads_charts_files())?;
-            return Some(keys.assignment(name, value));
+            return Some(keys.assignment(name, value) + &self.keep_lines(keys, name));
         };
-        Some(match self.source_of(&current.origin)? {
-            keys @ Directives::Named { others, .. } => {
+        let keys = self.source_of(&current.origin)?;
+        let is_default = self.keys.default_lines.iter().any(|line| line.split(' ').next() == Some(name));
+        Some(match (keys, self.keys.later_lines) {
+            (Directives::Named { others, .. }, _) if keys.key(name) != others => {
                 format!("{} (or its line in {others}) to {value}", keys.key(name))
             }
-            keys => keys.assignment(name, value),
+            _ if is_default => keys.assignment(name, value) + &self.keep_lines(keys, name),
+            (_, Some(later)) => format!("{} (or its line in {later})", keys.assignment(name, value)),
+            _ => keys.assignment(name, value),
         })
+    }
+
+    /// Returns a clause with the default lines that are in effect, and that setting this key would drop.
+    fn keep_lines(&self, keys: Directives, name: &str) -> String {
+        let Some(config) = &self.container.config else { return String::new() };
+        let mut kept = Vec::new();
+        for line in self.keys.lines_replaced_by(&keys.key(name)) {
+            let Some((directive, value)) = line.split_once(' ') else { continue };
+            let current = config.directive(directive);
+            let holds = current.value().is_some_and(|it| it.value.trim_matches('"') == value.trim_matches('"'));
+            if holds && directive != name {
+                kept.push(format!("`{line}`"));
+            }
+        }
+        if kept.is_empty() { String::new() } else { format!(" (keep {} there)", kept.join(", ")) }
     }
 
     /// Returns the key that a line or an option at this place comes from.
@@ -151,4 +255,22 @@ impl<'a> ChartFix<'a> {
         let mut config_maps = files.map(|file| &file.object).filter(|object| object.kind == "ConfigMap");
         config_maps.all(|config_map| self.release.makes_config_map(&self.workload.object.name, &config_map.name))
     }
+}
+
+/// Writes a value as YAML on one line.
+pub(super) fn to_flow_yaml(value: &Value) -> String {
+    match value {
+        Value::Object(map) => {
+            let fields: Vec<String> =
+                map.iter().map(|(key, value)| format!("{key}: {}", to_flow_yaml(value))).collect();
+            format!("{{{}}}", fields.join(", "))
+        }
+        Value::Array(items) => format!("[{}]", items.iter().map(to_flow_yaml).collect::<Vec<_>>().join(", ")),
+        Value::String(text) if text.parse::<f64>().is_ok() || !text.chars().all(is_plain) => value.to_string(),
+        _ => plain(value),
+    }
+}
+
+fn is_plain(letter: char) -> bool {
+    letter.is_ascii_alphanumeric() || matches!(letter, '-' | '_' | '.' | '/' | ' ')
 }

@@ -102,7 +102,11 @@ fn add_section(values: &mut Value, section: &Section, sizes: &Sizes) -> Vec<Stri
     let (maxmemory, policy) = (sizes.maxmemory_directive(), &sizes.load.policy);
     let lines = [format!("maxmemory {maxmemory}"), format!("maxmemory-policy {policy}")];
     match section.directives {
-        Some(Directives::Lines(key)) => set(values, key, (lines.join("\n") + "\n").into()),
+        Some(Directives::Lines(key)) => {
+            let mut all = section.lines_replaced_by(key).to_vec();
+            all.extend(lines.iter().map(String::as_str));
+            set(values, key, (all.join("\n") + "\n").into());
+        }
         Some(Directives::LineList(key)) => set(values, key, json!(lines)),
         Some(Directives::Map(key)) => set(values, key, json!({"maxmemory": maxmemory, "maxmemory-policy": policy})),
         Some(Directives::MapList(key)) => {

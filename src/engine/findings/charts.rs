@@ -1,15 +1,18 @@
 //! Rewrites findings on a release of a known chart, whose user edits values and not manifests.
 
+use serde_json::Value;
+
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::resource::Resource;
 use crate::rules::maxmemory::size;
-use crate::rules::{self, Advice, Applicability, ChartFix, Context, Finding};
+use crate::rules::{self, Advice, Applicability, ChartFix, Context, Door, Finding, Severity};
 use crate::workload::{ChartRelease, FactName, Workload};
 
 /// A workload with the chart that made it.
 pub(crate) struct ChartWording<'a> {
     context: Context<'a>,
+    object: &'a Value,
     workload: &'a Workload,
     release: ChartRelease,
 }
@@ -20,7 +23,8 @@ impl<'a> ChartWording<'a> {
         // An operator copies the labels of its own chart to the workloads that it makes.
         let part = resource.parts.first().filter(|part| part.expanded.is_none() && part.model.operator.is_none())?;
         let release = ChartRelease::of(resource.object, &part.model.servers().next()?.name)?;
-        Some(Self { context: assessor.context(resource.object, part), workload: &part.model, release })
+        let context = assessor.context(resource.object, part);
+        Some(Self { context, object: resource.object, workload: &part.model, release })
     }
 
     /// Rewrites all findings on a resource, if it is of a known chart.
@@ -41,6 +45,7 @@ impl<'a> ChartWording<'a> {
         {
             finding.message.push_str(&hint);
         }
+        self.name_preset(finding);
         let (Some(advice), Some(fix)) = (self.advice(finding), &mut finding.fix) else { return };
         fix.description = match advice {
             Advice::Set(values) => values,
@@ -48,11 +53,24 @@ impl<'a> ChartWording<'a> {
         };
     }
 
-    /// Adds the values that do the same to a fix that admission applies.
-    pub(crate) fn add_alternative(&self, finding: &mut Finding) {
+    /// Names the values that do the same as a fix that admission applies, with that fix's reasons.
+    pub(crate) fn rewrite_applied(&self, finding: &mut Finding) {
+        self.name_preset(finding);
         if let (Some(Advice::Set(values)), Some(fix)) = (self.advice(finding), &mut finding.fix) {
             let is_applied = fix.applicability == Applicability::Safe;
-            fix.description = if is_applied { format!("{}; or {values}", fix.description) } else { values };
+            fix.description = if is_applied { values + &extract_reasons(&fix.description) } else { values };
+        }
+    }
+
+    /// Says first that a server's size is the chart's default, since the advice would fit it to that size.
+    fn name_preset(&self, finding: &mut Finding) {
+        let is_about_memory = rules::entry(&finding.rule).is_some_and(|entry| entry.info.group == "memory");
+        if is_about_memory
+            && finding.severity == Severity::High
+            && self.context.door != Door::Admission
+            && let Some(preset) = self.chart_fix(finding).and_then(|fix| fix.preset())
+        {
+            finding.message = format!("the chart's resourcesPreset {preset} applies: {}", finding.message);
         }
     }
 
@@ -65,8 +83,11 @@ impl<'a> ChartWording<'a> {
     }
 
     fn advice(&self, finding: &Finding) -> Option<Advice> {
-        let fix = ChartFix::new(&self.context, self.workload, self.release, finding)?;
-        rules::entry(&finding.rule)?.in_values(&fix)
+        rules::entry(&finding.rule)?.in_values(&self.chart_fix(finding)?)
+    }
+
+    fn chart_fix<'f>(&'f self, finding: &'f Finding) -> Option<ChartFix<'f>> {
+        ChartFix::new(&self.context, self.object, self.workload, self.release, finding)
     }
 
     /// Says how to set maxmemory in a chart whose configuration can never be read.
@@ -76,5 +97,15 @@ impl<'a> ChartWording<'a> {
         let bytes = self.context.maxmemory_for(self.workload, server, server.memory.limit_bytes()?)?;
         let assignment = release.section(false)?.directives?.assignment(size::MAXMEMORY, &size::directive(bytes));
         Some(format!("; if it has no maxmemory, set {assignment} (Helm values of {})", release.chart.name))
+    }
+}
+
+/// Returns the reasons and assumptions that follow the change in a description, as clauses that can follow another.
+fn extract_reasons(description: &str) -> String {
+    let start = [" (", ", assuming", "; "].iter().filter_map(|opening| description.find(opening)).min();
+    let reasons = start.and_then(|start| description.get(start..)).unwrap_or_default();
+    match reasons.strip_prefix(" (") {
+        Some(inner) => format!("; {}", inner.replacen(')', "", 1)),
+        None => reasons.to_owned(),
     }
 }

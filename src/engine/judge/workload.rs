@@ -53,7 +53,7 @@ pub(super) fn judge_first(assessor: &Assessor, resource: Resource) -> Vec<Judged
         let is_explained = action != Action::Mutate && assessor.stored.is_none();
         let unapplied = if is_explained { why_unapplied(policies, &one, object) } else { None };
         match &chart {
-            Some(chart) if action == Action::Mutate => chart.add_alternative(&mut one.finding),
+            Some(chart) if action == Action::Mutate => chart.rewrite_applied(&mut one.finding),
             Some(chart) => chart.rewrite(&mut one.finding),
             None => {}
         }

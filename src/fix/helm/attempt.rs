@@ -40,6 +40,9 @@ impl Sources<'_> {
         let start = Attempt { drafts: drafts.clone(), ..Attempt::default() };
         let merged = self.values.merged(drafts);
         let keys = Keys { step, merged: &merged };
+        if let Some(why) = keys.describe_ignored_resources() {
+            return (number == 0).then(|| Attempt { obstacle: Some(why), ..start });
+        }
         if keys.follows_assumed_preset() {
             let why = "the memory limit is a preset of the chart that stands in, and yours may have another or none; \
                 set `resources` in the values, or give --charts the release's own version";

@@ -11,7 +11,7 @@ use crate::fix::words::{add_line, replace_value};
 use crate::kubernetes::{Pointer, field, plain};
 use crate::redis::to_arguments;
 use crate::rules::{Edit, Stage};
-use crate::workload::Directives;
+use crate::workload::{Directives, Section};
 
 /// The most guesses of one kind: each costs a rendering.
 const MAX_GUESSES: usize = 2;
@@ -30,7 +30,7 @@ impl Keys<'_> {
         let section = container.section?;
         if let [Edit::Directive { name, value, .. }] = self.step.applied.fixable.finding.fix.as_ref()?.edits.as_slice()
         {
-            return Some(vec![self.set_directive(section.directives?, name, value)?]);
+            return Some(vec![self.set_directive(section, name, value)?]);
         }
         let resources = self.key(section.resources);
         let mut assignments = Vec::new();
@@ -62,6 +62,16 @@ impl Keys<'_> {
             && container.and_then(|it| it.section).is_some_and(|section| self.is_empty(&self.key(section.resources)))
     }
 
+    /// Returns the reason to wait if the fix is derived from the chart's default, while the user's resources are ignored.
+    pub(super) fn describe_ignored_resources(&self) -> Option<String> {
+        let container = self.step.container.as_ref()?;
+        let (release, section) = container.release.zip(container.section)?;
+        let is_sized = matches!(self.step.stage(), Some(Stage::Limit | Stage::Request | Stage::Maxmemory));
+        let ignored = release.find_ignored_resources(find(self.merged, &self.step.prefix)?)?;
+        (is_sized && release.section(false)?.resources == section.resources)
+            .then(|| format!("the chart ignores your value `{ignored}`; first move it to `{}`", section.resources))
+    }
+
     fn key(&self, dotted: &str) -> Pointer {
         below(&self.step.prefix, dotted.split('.'))
     }
@@ -76,14 +86,17 @@ impl Keys<'_> {
         Some(change.at.segments().skip(container.at.segments().count()).collect())
     }
 
-    fn set_directive(&self, directives: Directives, name: &str, value: &str) -> Option<Assignment> {
+    fn set_directive(&self, section: &Section, name: &str, value: &str) -> Option<Assignment> {
+        let directives = section.directives?;
         let (at, line) = (self.key(&directives.key(name)), format!("{name} {value}"));
         let written = find(self.merged, &at);
         let added = match directives {
             Directives::Map(_) => return Some((at, value.into())),
             Directives::Named { .. } if name == "maxmemory" => return Some((at, value.into())),
             Directives::Lines(_) => {
+                let defaults = section.lines_replaced_by(&directives.key(name)).join("\n");
                 let text = written.map_or(Some(""), Value::as_str)?;
+                let text = if text.is_empty() { defaults.as_str() } else { text };
                 let old = text.lines().rev().find_map(|own| own.trim().strip_prefix(name)?.strip_prefix(' '));
                 let new = match old.and_then(|old| replace_value(text, None, name, (old.trim(), value))) {
                     Some(replaced) => replaced,

@@ -21,6 +21,7 @@ use crate::workload::{ChartRelease, Role, Section};
 pub(super) struct Container {
     pub(super) name: String,
     pub(super) at: Pointer,
+    pub(super) release: Option<ChartRelease>,
     /// Its keys in the table of charts.
     pub(super) section: Option<&'static Section>,
     pub(super) has_presets: bool,
@@ -104,7 +105,7 @@ fn list_containers(set: &ManifestSet, policies: &Policies) -> (BTreeMap<(Documen
             let has_presets = release.is_some_and(|release| release.chart.is_bitnamis());
             let (name, at) = (container.name.clone(), container.at.clone());
             let has_stand_in = set.has_stand_in;
-            containers.insert((id, name.clone()), Container { name, at, section, has_presets, has_stand_in });
+            containers.insert((id, name.clone()), Container { name, at, release, section, has_presets, has_stand_in });
         }
     }
     (containers, is_public_chart)

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::actions::{MASK, may_print};
 use super::layer::{Layer, Line, Written, child, find, scalar};
@@ -25,6 +25,8 @@ pub(crate) struct Origin {
     pub(super) objects: Vec<SourceObject>,
     /// Chart values, JSON patches and the fields of kustomizations.
     pub(super) values: Vec<Layer>,
+    /// Whether `values` are those of a single chart.
+    pub(super) has_one_chart: bool,
     /// The files of ConfigMap generators.
     pub(super) texts: Vec<Named>,
     /// The folder of a chart that is the user's own.
@@ -47,6 +49,7 @@ impl Origin {
             anchor,
             objects: Vec::new(),
             values: Vec::new(),
+            has_one_chart: false,
             texts: Vec::new(),
             chart: None,
             dependencies: BTreeMap::new(),
@@ -55,6 +58,21 @@ impl Origin {
 
     pub(crate) fn anchor(&self) -> &Location {
         &self.anchor
+    }
+
+    /// Merges the values of the release; `None` unless the rendering has exactly one.
+    pub(crate) fn merge_values(&self) -> Option<Value> {
+        if !self.has_one_chart {
+            return None;
+        }
+        let mut merged = json!({});
+        for layer in self.values.iter().rev() {
+            let placed = layer.target.iter().rfold(Value::clone(&layer.value), |inner, key| json!({key: inner}));
+            if placed.is_object() {
+                json_patch::merge(&mut merged, &placed);
+            }
+        }
+        Some(merged)
     }
 
     /// Locates a place of a rendered document. A whole object is located at the anchor, which tells renderings apart.

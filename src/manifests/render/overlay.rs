@@ -163,6 +163,7 @@ impl Overlay {
     /// Reads the inputs that findings may point at.
     pub(super) fn origin(&self) -> Origin {
         let mut origin = Origin::new(self.anchor.clone());
+        origin.has_one_chart = self.scan.copy.charts.len() == 1;
         if let Some(Deployer { options, file, .. }) = &self.deployer {
             add_fields(
                 &mut origin,

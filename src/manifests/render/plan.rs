@@ -252,7 +252,7 @@ impl Plan {
     /// Reads the inputs that findings may point at.
     pub(super) fn origin(&self, anchor: Location) -> Origin {
         let chart = self.local_chart().map(|chart| chart.folder.clone());
-        let mut origin = Origin { chart, ..Origin::new(self.anchor.clone().unwrap_or(anchor)) };
+        let mut origin = Origin { chart, has_one_chart: true, ..Origin::new(self.anchor.clone().unwrap_or(anchor)) };
         for dependency in self.local_chart().into_iter().flat_map(Chart::local_dependencies).map(Chart::read) {
             origin.dependencies.insert(dependency.name, dependency.folder);
         }

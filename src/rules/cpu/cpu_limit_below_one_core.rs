@@ -86,10 +86,11 @@ impl SceneRule for CpuLimitBelowOneCore {
     }
 }
 
-/// Names the values of a chart that fix it. Bitnami's charts drop their preset once `resources` holds anything.
+/// Names the values of a chart that fix it.
 #[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    Some(chart.advise(&format!("set {}.limits.cpu to 1, beside its memory request and limit", chart.keys.resources)))
+    let kept = chart.keep_preset(&["limits.cpu"]);
+    Some(chart.advise(&format!("set {}.limits.cpu to 1{kept}", chart.keys.resources)))
 }
 
 #[cfg(test)]

@@ -99,9 +99,16 @@ impl SceneRule for CpuRequestLow {
 }
 
 /// Names the values of a chart that fix it.
-#[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    Some(chart.point_to(&format!("{}.requests.cpu", chart.keys.resources)))
+    let (key, minimum) = (chart.keys.resources, chart.fix.description.split(' ').nth(1)?);
+    if !chart.fix.description.contains("CPU limit") {
+        return Some(
+            chart.advise(&format!("set {key}.requests.cpu to {minimum}{}", chart.keep_preset(&["requests.cpu"]))),
+        );
+    }
+    let limit = if Millicores::parse(minimum)?.0 > 1000 { minimum } else { "1" };
+    let kept = chart.keep_preset(&["requests.cpu", "limits.cpu"]);
+    Some(chart.advise(&format!("set {key}.requests.cpu to {minimum} and {key}.limits.cpu to {limit}{kept}")))
 }
 
 #[cfg(test)]

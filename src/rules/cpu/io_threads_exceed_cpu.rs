@@ -75,10 +75,13 @@ impl SceneRule for IoThreadsExceedCpu {
     }
 }
 
-/// Names the value of a chart that holds the limit.
-#[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
+/// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    Some(chart.point_to(&format!("{}.limits.cpu", chart.keys.resources)))
+    let (raise, fewer) = chart.fix.description.split_once(", or ")?;
+    let (cores, kept) = (raise.rsplit(' ').next()?, chart.keep_preset(&["limits.cpu"]));
+    Some(
+        chart.advise_with(&format!("set {}.limits.cpu to {cores}{kept}", chart.keys.resources), &format!("or {fewer}")),
+    )
 }
 
 #[cfg(test)]

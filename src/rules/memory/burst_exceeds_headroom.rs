@@ -1,5 +1,6 @@
 //! A server that one slow reader, or a snapshot under its writes, takes over its memory limit.
 
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Finding, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -39,7 +40,7 @@ rule! {
     ///
     /// ## Fixed
     /// ```yaml
-    /// args: [--maxmemory, 96mb, --save, "", --client-output-buffer-limit, pubsub 12mb 0 0]
+    /// args: [--maxmemory, 96mb, --save, "", --client-output-buffer-limit, pubsub 12mb 3mb 60]
     /// resources: {requests: {memory: 128Mi}, limits: {memory: 128Mi}}
     /// ```
     ///
@@ -75,6 +76,12 @@ impl SceneRule for BurstExceedsHeadroom {
     }
 }
 
+/// Names the values of a chart that fix it.
+#[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    Some(chart.make_room())
+}
+
 #[cfg(test)]
 mod tests {
     use super::BurstExceedsHeadroom as Rule;
@@ -94,7 +101,7 @@ mod tests {
         advises::<Rule>(&tiny, "set `client-output-buffer-limit replica 10mb 0 0`, or raise the limit to 1280Mi");
         advises::<Rule>(
             &server("128Mi", "--maxmemory, 96mb, --save, ''"),
-            "pubsub 12mb 0 0`, or raise the limit to 150Mi",
+            "pubsub 12mb 3mb 60`, or raise the limit to 150Mi",
         );
     }
 

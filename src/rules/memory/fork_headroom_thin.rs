@@ -150,10 +150,10 @@ fn make_room(scene: &Scene, server: &Container, demand: Demand, (maxmemory, limi
     }
 }
 
-/// Names the value of a chart that holds the limit.
+/// Names the values of a chart that fix it.
 #[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    Some(chart.point_to(chart.keys.resources))
+    Some(chart.make_room())
 }
 
 #[cfg(test)]

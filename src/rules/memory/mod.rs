@@ -49,7 +49,9 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<fork_headroom_thin::ForkHeadroomThin>()
         .leads_to(Harm::OomKill)
         .with_values(fork_headroom_thin::in_values),
-    Entry::with_scene::<burst_exceeds_headroom::BurstExceedsHeadroom>().leads_to(Harm::OomKill).leads_to(Harm::OomKill),
+    Entry::with_scene::<burst_exceeds_headroom::BurstExceedsHeadroom>()
+        .with_values(burst_exceeds_headroom::in_values)
+        .leads_to(Harm::OomKill),
     Entry::with_scene::<autoscaler_fights_memory::AutoscalerFightsMemory>().leads_to(Harm::OomKill),
     Entry::with_scene::<replica_smaller_than_master::ReplicaSmallerThanMaster>()
         .leads_to(Harm::OomKill)

@@ -10,7 +10,7 @@ use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::{SceneRule, rule};
 use crate::rules::scene::Scene;
-use crate::workload::Role;
+use crate::workload::{Role, split_image};
 
 /// The parameters, as a `RedisPolicy` writes them.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -96,9 +96,22 @@ impl SceneRule for ExporterMissing {
     }
 }
 
-/// Names the value of Bitnami's charts that adds the exporter.
+/// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    chart.workload.flavour.name().starts_with("bitnami").then(|| chart.advise("set metrics.enabled to true"))
+    let switch = chart.release.chart.exporter?;
+    // The exporter's default image is gone if the server's is.
+    let (repository, tag) = split_image(&chart.container.image);
+    let repository = repository.trim_start_matches("docker.io/");
+    let is_gone = repository.starts_with("bitnamilegacy/")
+        || (repository.starts_with("bitnami/") && tag.is_some_and(|tag| tag != "latest"));
+    Some(chart.advise(&if chart.release.chart.is_bitnamis() && is_gone {
+        format!(
+            "set {switch} to true, metrics.image.repository to bitnamilegacy/redis-exporter and \
+             global.security.allowInsecureImages to true"
+        )
+    } else {
+        format!("set {switch} to true")
+    }))
 }
 
 fn has_datadog_check(scene: &Scene) -> bool {

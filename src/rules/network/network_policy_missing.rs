@@ -5,6 +5,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, list};
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -105,6 +106,22 @@ fn find_open_port(scene: &Scene, policies: &[&Value]) -> Option<(Place, u16)> {
         }
     }
     None
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let (section, name) = (chart.keys.network_policy?, &chart.workload.object.name);
+    let endings = ["-master", "-primary", "-replicas", "-replica", "-slave", "-node"];
+    let release = endings.iter().find_map(|ending| name.strip_suffix(ending)).unwrap_or(name);
+    let open = &chart.finding.at.object;
+    let values = match open.kind.as_str() {
+        "NetworkPolicy" if open.name == release || open.name == *name => {
+            format!("set {section}.allowExternal to false")
+        }
+        "NetworkPolicy" => return None,
+        _ => format!("set {section}.enabled to true and {section}.allowExternal to false"),
+    };
+    Some(chart.advise_with(&values, &format!("first give its clients' Pods the label `{release}-client: \"true\"`")))
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! A liveness probe that fails when another server does.
 
 use crate::kubernetes::{said, text};
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::chart_fix::{Advice, ChartFix, to_flow_yaml};
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -99,14 +99,17 @@ fn find_dependency(scene: &Scene, redis: &Container, liveness: &Probe) -> Option
     STATES_OF_OTHERS.iter().find(|(field, _)| script.demands(field)).map(|(_, words)| *words)
 }
 
-/// Names the value that replaces the probe of Bitnami's replicas.
+/// Names the values that replace the probe of Bitnami's replicas.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     let prefix = chart.keys.probes?;
-    let command = chart.container.probes.liveness.as_ref()?.declared.pointer("/exec/command")?.as_array()?;
-    let (script, _) = command.last()?.as_str()?.split_once("ping_liveness_local_and_")?;
+    let mut probe = chart.container.probes.liveness.as_ref()?.declared.clone();
+    let command = probe.pointer_mut("/exec/command")?.as_array_mut()?.last_mut()?;
+    let (folder, rest) = command.as_str()?.split_once("ping_liveness_local_and_")?;
+    *command = format!("{folder}ping_liveness_local.sh {}", rest.split_once(' ')?.1).into();
+    // Before 17.2 the chart ignores a custom probe while its own is enabled.
     Some(chart.advise(&format!(
-        "set {prefix}customLivenessProbe to `{{exec: {{command: [sh, -c, {script}ping_liveness_local.sh 5]}}, \
-         initialDelaySeconds: 20, timeoutSeconds: 6}}`"
+        "set {prefix}livenessProbe.enabled to false and {prefix}customLivenessProbe to `{}`",
+        to_flow_yaml(&probe)
     )))
 }
 

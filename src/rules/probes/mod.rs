@@ -28,6 +28,6 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<liveness_depends_on_others::LivenessDependsOnOthers>()
         .leads_to(Harm::ProbeKill)
         .with_values(liveness_depends_on_others::in_values),
-    Entry::with_scene::<readiness_ignores_sync::ReadinessIgnoresSync>(),
+    Entry::with_scene::<readiness_ignores_sync::ReadinessIgnoresSync>().with_values(readiness_ignores_sync::in_values),
     Entry::with_scene::<termination_grace_short::TerminationGraceShort>(),
 ];

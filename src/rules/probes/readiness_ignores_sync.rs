@@ -1,6 +1,7 @@
 //! A replica that is ready before it has the master's data.
 
 use crate::kubernetes::{json, text};
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -133,6 +134,22 @@ fn waits_otherwise(scene: &Scene, server: &Container) -> bool {
     let sync = scene.full_data_set(server).map_or(0, |bytes| scene.disk_speed(server).seconds_for(bytes));
     pause >= sync.max(SHORTEST_PAUSE)
         || server.probes.startup.as_ref().is_some_and(|startup| !only_pings(&scene.probe_script(server, startup)))
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    if !chart.release.chart.is_bitnamis() {
+        return None;
+    }
+    // Bitnami's livenessProbe accepts the reply MASTERDOWN, which would restart the replicas of other charts.
+    if chart.fix.description.contains("replica-serve-stale-data")
+        && let Some(assignment) = chart.assignment("replica-serve-stale-data", "no")
+    {
+        return Some(
+            chart.advise_with(&format!("set {assignment}"), "a replica without its master then refuses reads"),
+        );
+    }
+    Some(chart.point_to(&format!("{}customReadinessProbe", chart.keys.probes?)))
 }
 
 #[cfg(test)]

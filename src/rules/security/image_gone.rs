@@ -86,8 +86,31 @@ fn is_gone(image: &str) -> bool {
 
 /// Names the values of Bitnami's charts, which refuse another repository unless they are told.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let keys = "each image.repository, and global.security.allowInsecureImages";
-    chart.release.chart.is_bitnamis().then(|| chart.point_to(keys))
+    if !chart.release.chart.is_bitnamis() {
+        return None;
+    }
+    let mut values = Vec::new();
+    for place in [&chart.finding.at].into_iter().chain(chart.finding.related.iter().map(|other| &other.place)) {
+        let container = place.at.parent()?.find(chart.object)?;
+        let (name, image) = (text(container, "/name"), text(container, "/image"));
+        let own = chart.release.chart.images.iter().find(|(container, _)| *container == name);
+        let key = match own {
+            Some((_, key)) => *key,
+            None if image == chart.container.image => "image",
+            None => return Some(chart.point_to("each image.repository, and global.security.allowInsecureImages")),
+        };
+        let (registry, product) = split_image(image).0.rsplit_once("bitnami/")?;
+        if !registry.is_empty() && !DOCKER_HUB.contains(&registry) {
+            values.push(format!("{key}.registry to docker.io"));
+        }
+        values.push(format!("{key}.repository to bitnamilegacy/{product}"));
+    }
+    values.sort();
+    values.dedup();
+    Some(chart.advise_with(
+        &format!("set {} and global.security.allowInsecureImages to true", values.join(", ")),
+        "those images get no updates, so move to a maintained one",
+    ))
 }
 
 #[cfg(test)]

@@ -145,8 +145,8 @@ fn find_data_loss(storage: &Storage) -> Option<(Option<&Pointer>, &'static str)>
 
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let persistence = chart.keys.persistence?;
-    Some(chart.advise(&format!("turn persistence off (save \"\", appendonly no), or set {persistence}")))
+    let remark = "or turn persistence off (save \"\", appendonly no)";
+    Some(chart.advise_with(&format!("set {}", chart.keys.persistence?), remark))
 }
 
 #[cfg(test)]

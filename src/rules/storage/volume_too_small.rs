@@ -146,7 +146,16 @@ fn grow_claim(source: &VolumeSource, claim: &Claim, needed: u64) -> Fix {
 
 /// Names the value of a chart that holds the size.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    chart.keys.claim_size.map(|key| chart.point_to(key))
+    let key = chart.keys.claim_size?;
+    let Some((size, rest)) = chart.fix.description.strip_prefix("request ").and_then(|it| it.split_once(" or more"))
+    else {
+        return Some(chart.point_to(key));
+    };
+    let values = format!("set {key} to {size} or more");
+    Some(match rest.split_once("; ") {
+        Some((_, remark)) => chart.advise_with(&values, remark),
+        None => chart.advise(&values),
+    })
 }
 
 #[cfg(test)]

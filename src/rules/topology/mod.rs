@@ -35,10 +35,10 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<spread_missing::SpreadMissing>()
         .leads_to(Harm::NodeLoss)
         .with_values(spread_missing::in_values),
-    Entry::with_scene::<pdb_allows_quorum_loss::PdbAllowsQuorumLoss>(),
+    Entry::with_scene::<pdb_allows_quorum_loss::PdbAllowsQuorumLoss>().with_values(pdb_allows_quorum_loss::in_values),
     Entry::with_scene::<pdb_blocks_drain::PdbBlocksDrain>(),
     Entry::with_scene::<cluster_too_small::ClusterTooSmall>().with_values(cluster_too_small::in_values),
-    Entry::with_scene::<no_failover::NoFailover>(),
+    Entry::with_scene::<no_failover::NoFailover>().with_values(no_failover::in_values),
     Entry::with_scene::<servers_split_data::ServersSplitData>(),
     Entry::with_scene::<parallel_start::ParallelStart>().with_values(parallel_start::in_values),
     Entry::with_scene::<replication_cannot_authenticate::ReplicationCannotAuthenticate>(),

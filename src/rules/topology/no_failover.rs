@@ -1,5 +1,6 @@
 //! A master that no Sentinel and no Cluster replaces when it fails.
 
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{OFF, Profiles, WARN};
@@ -99,6 +100,20 @@ fn has_only_masters(scene: &Scene) -> bool {
         && scene.count_cluster_nodes(SMALLEST_CLUSTER + 1) == Some(SMALLEST_CLUSTER)
         // `cluster-too-small` reports replicas that are wanted.
         && scene.scripts(Commands::Start).cluster_replicas().is_none_or(|replicas| replicas == 0)
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let is_cluster = chart.workload.topology == Topology::Cluster;
+    if is_cluster != chart.release.chart.name.ends_with("-cluster") {
+        return None;
+    }
+    let remark = if is_cluster {
+        "do so if that is too long; a running Cluster has to be told of the new nodes"
+    } else {
+        "do so if that is too long; clients must then ask a Sentinel, and the servers may get other keys and new claims"
+    };
+    Some(chart.advise_with(&format!("set {}", chart.release.chart.failover?), remark))
 }
 
 #[cfg(test)]

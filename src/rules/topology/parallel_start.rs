@@ -90,7 +90,9 @@ fn elects_itself(scene: &Scene) -> bool {
 
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    (chart.keys.resources == "replica.resources").then(|| chart.point_to("replica.podManagementPolicy"))
+    let values = "set replica.podManagementPolicy to OrderedReady";
+    (chart.keys.resources == "replica.resources")
+        .then(|| chart.advise_with(values, "that requires recreating the StatefulSet"))
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! A PodDisruptionBudget that allows more evictions than the topology survives.
 
+use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -104,6 +105,13 @@ fn loses_quorum(sentinels: &Sentinels, evicted: u64, pods: u64) -> bool {
     let Some((own, known)) = sentinels.count.zip(sentinels.known()) else { return false };
     let quorum = sentinels.quorum.value().map_or(0, |quorum| quorum.value);
     known.saturating_sub(evicted.saturating_mul((own / pods).max(1))) < quorum.max(known / 2 + 1)
+}
+
+/// Names the values of a chart whose own budget has a `minAvailable` by default.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let values = chart.keys.disruption_budget.filter(|values| values.contains("minAvailable"))?;
+    let is_of_chart = chart.workload.object.name.starts_with(&chart.finding.at.object.name);
+    is_of_chart.then(|| chart.advise(&format!("set {values}")))
 }
 
 #[cfg(test)]

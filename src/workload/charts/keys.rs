@@ -27,6 +27,12 @@ pub(crate) struct Chart {
     pub(crate) quorum: Option<&'static str>,
     /// The key of the number of Pods that run a Sentinel.
     pub(crate) sentinel_pods: Option<&'static str>,
+    /// Adds Sentinels, or replicas to a Cluster: keys with their values.
+    pub(crate) failover: Option<&'static str>,
+    /// The key that turns `redis_exporter` on.
+    pub(crate) exporter: Option<&'static str>,
+    /// The keys of Bitnami's images, by the name of their container. The server's is `image`.
+    pub(crate) images: &'static [(&'static str, &'static str)],
 }
 
 impl Chart {
@@ -43,6 +49,12 @@ pub(crate) struct Section {
     pub(crate) directives: Option<Directives>,
     /// Holds the lines of the file that all servers share, where that is another key.
     pub(crate) shared_lines: Option<&'static str>,
+    /// The lines that `shared_lines` holds until the user sets it.
+    pub(crate) default_lines: &'static [&'static str],
+    /// Holds lines that win over those of `directives`, but replaces a block that the server needs.
+    pub(crate) later_lines: Option<&'static str>,
+    /// The directives that the chart sets after all of the user's.
+    pub(crate) fixed_directives: &'static [&'static str],
     /// Lists options for the command line, which win over every file.
     pub(crate) options: Option<&'static str>,
     /// Takes the container's `resources`.
@@ -53,10 +65,19 @@ pub(crate) struct Section {
     pub(crate) persistence: Option<&'static str>,
     /// The size of that claim.
     pub(crate) claim_size: Option<&'static str>,
-    /// Creates a PodDisruptionBudget: a key with its value.
+    /// Creates a PodDisruptionBudget: keys with their values.
     pub(crate) disruption_budget: Option<&'static str>,
     /// Takes a Deployment's strategy type.
     pub(crate) strategy: Option<&'static str>,
+    /// The section with `enabled` and `allowExternal` of a NetworkPolicy that admits clients by a label.
+    pub(crate) network_policy: Option<&'static str>,
+}
+
+impl Section {
+    /// Returns the lines that the chart drops once this key has a value.
+    pub(crate) fn lines_replaced_by(&self, key: &str) -> &'static [&'static str] {
+        if self.shared_lines == Some(key) { self.default_lines } else { &[] }
+    }
 }
 
 /// Selects the workloads of a section.
@@ -109,11 +130,15 @@ impl Directives {
         let key = self.key(name);
         match self {
             Self::Lines(_) => format!("`{name} {value}` in {key}"),
+            Self::Map(map) if name.contains(' ') || value.contains([' ', '"']) => {
+                format!("`{{{name}: {value}}}` in {map}")
+            }
             Self::Map(_) => format!("{key} to {value}"),
             Self::Named { policy, .. } if name == "maxmemory" => format!("{key} to {value} and choose {policy}"),
             Self::LineList(_) | Self::Named { .. } => format!("`[{name} {value}]` in {key}"),
             Self::MapList(_) => format!("`[{name}: {value}]` in {key}"),
-            Self::Options(_) if crate::redis::is_buffer_limit(name) => {
+            // An argument is one word, and YAML must not take it for a number.
+            Self::Options(_) if value.contains([' ', '"']) || value.parse::<u64>().is_ok() => {
                 format!("`{:?}` in {key}", crate::redis::to_arguments(name, value))
             }
             Self::Options(_) => format!("`[--{name}, {value}]` in {key}"),

@@ -1,8 +1,10 @@
 //! Recognises the Helm chart that made a workload, and knows which of its values set what.
 
+mod ignored;
 mod keys;
 mod named;
 mod prefix;
+mod presets;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -12,6 +14,7 @@ use serde_json::Value;
 use self::keys::Selector;
 pub(crate) use self::keys::{Chart, Directives, Section};
 pub(crate) use self::prefix::prefix_keys;
+pub(crate) use self::presets::find_preset;
 use self::table::CHARTS;
 use crate::kubernetes::{field, json, text};
 

@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::table::CHARTS;
-use super::{Chart, ChartRelease, Section};
+use super::{Chart, ChartRelease, Section, prefix_keys};
 
 const PAGE: &str = include_str!("../../../docs/reference/helm-values.md");
 
@@ -24,7 +24,7 @@ fn keys_follow_the_version_and_the_component() {
     let key = |chart, component| disruption_budget(chart, component, "bitnami/redis:7.4");
     assert_eq!(key("redis-19.5.0", "master"), Some("master.pdb.create to true"));
     assert_eq!(key("redis-100.0.0-rc.1", "node"), Some("replica.pdb.create to true"));
-    assert_eq!(key("redis-19.4.9", "node"), Some("pdb.create to true"));
+    assert!(key("redis-19.4.9", "node").unwrap().starts_with("pdb.create to true"));
     assert_eq!(key("valkey-4.0.2", "primary"), Some("primary.pdb.create to true"));
 }
 
@@ -63,12 +63,46 @@ fn assert_keys(chart: &Chart, heading: &str, key_of: fn(&Section) -> Option<Stri
     assert_eq!(shown, keys, "docs/reference/helm-values.md: {heading} of {}", chart.documented.0);
 }
 
+/// Lists the keys of a chart that have no column of their own.
+fn list_other_keys(chart: &Chart) -> BTreeSet<String> {
+    let mut texts = vec![chart.password, chart.quorum, chart.sentinel_pods, chart.failover, chart.exporter];
+    let mut keys: BTreeSet<String> = chart.images.iter().map(|(_, key)| (*key).to_owned()).collect();
+    for section in chart.servers {
+        texts.extend([section.shared_lines, section.later_lines, section.options, section.persistence]);
+        texts.extend([section.claim_size, section.disruption_budget, section.strategy, section.network_policy]);
+        keys.extend(section.directives.map(|keys| keys.key("save").replace(".save", "")));
+    }
+    for text in texts.into_iter().flatten() {
+        let marked = prefix_keys(&format!("set {text} to it (Helm values of a)"), "@", "a").unwrap();
+        let words = marked.split(' ').filter_map(|word| word.strip_prefix("@."));
+        keys.extend(words.map(|word| word.trim_end_matches(',').to_owned()));
+    }
+    for key in chart.servers.iter().filter_map(|section| section.directives) {
+        keys.remove(&key.key("maxmemory").replace(".maxmemory", ""));
+    }
+    keys
+}
+
+#[test]
+fn a_subcharts_keys_get_its_name_and_global_ones_do_not() {
+    let advice = "set `save 1 1` in configmap (keep `appendonly yes` there), or set a.b to 1 and global.c to true";
+    assert_eq!(
+        prefix_keys(&format!("{advice} (Helm values of redis); see d.e"), "cache", "shop").unwrap(),
+        "set `save 1 1` in cache.configmap (keep `appendonly yes` there), or set cache.a.b to 1 and global.c to true \
+         (Helm values of shop); see d.e"
+    );
+}
+
+/// `tests/charts/advice.py` demands a proof for each key of the page.
 #[test]
 fn the_page_shows_the_table() {
     for chart in CHARTS {
         assert_eq!(cell(chart, "versions tried"), chart.documented.1);
         assert_keys(chart, "value for maxmemory", |section| Some(section.directives?.key("maxmemory")));
         assert_keys(chart, "value for the limit", |section| Some(section.resources.to_owned()));
+        let others: BTreeSet<String> =
+            cell(chart, "other values").split('`').skip(1).step_by(2).map(str::to_owned).collect();
+        assert_eq!(others, list_other_keys(chart), "other values of {}", chart.documented.0);
         assert_keys(chart, "value for probes", |section| Some(format!("{}livenessProbe", section.probes?)));
     }
 }

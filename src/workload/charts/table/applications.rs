@@ -6,9 +6,11 @@ use crate::workload::charts::keys::{Chart, Directives, Section, Selector};
 pub(super) const ARGO_CD: Chart = Chart {
     documented: ("argo-cd", "10.1.1"),
     name: "argo-cd",
+    exporter: Some("redis.exporter.enabled"),
     servers: &[Section {
         selector: Selector::Component("redis"),
         directives: Some(Directives::Options("redis.extraArgs")),
+        fixed_directives: &["save", "appendonly"],
         options: Some("redis.extraArgs"),
         resources: "redis.resources",
         probes: Some("redis."),

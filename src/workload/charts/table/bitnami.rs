@@ -1,6 +1,6 @@
 //! Bitnami's charts.
 
-use super::{CHART, SECTION, SENTINEL};
+use super::{ADD_SENTINELS, CHART, SECTION, SENTINEL};
 use crate::workload::charts::keys::{Chart, Directives, Section, Selector};
 
 /// A section of Bitnami's `redis`, `valkey` or `keydb`, for the workloads of one component.
@@ -10,16 +10,20 @@ macro_rules! bitnami {
             selector: Selector::Component($component),
             directives: Some(Directives::Lines(concat!($section, ".configuration"))),
             shared_lines: Some("commonConfiguration"),
+            default_lines: &["appendonly yes", "save \"\""],
             options: Some(concat!($section, ".extraFlags")),
             resources: concat!($section, ".resources"),
             probes: Some(concat!($section, ".")),
             persistence: Some(concat!($section, ".persistence.enabled to true")),
             claim_size: Some(concat!($section, ".persistence.size")),
             disruption_budget: Some(concat!($section, ".pdb.create to true")),
-            strategy: None,
+            network_policy: Some("networkPolicy"),
+            ..SECTION
         }
     };
 }
+
+const IMAGES: &[(&str, &str)] = &[("metrics", "metrics.image"), ("volume-permissions", "volumePermissions.image")];
 
 const MASTER: Section = bitnami!("master", "master");
 const PRIMARY: Section = bitnami!("primary", "primary");
@@ -39,10 +43,18 @@ pub(super) const REDIS: Chart = Chart {
     sentinel: Some(SENTINEL),
     quorum: Some("sentinel.quorum"),
     sentinel_pods: Some("replica.replicaCount"),
+    failover: ADD_SENTINELS,
+    exporter: Some("metrics.enabled"),
+    images: &[
+        ("sentinel", "sentinel.image"),
+        ("metrics", "metrics.image"),
+        ("volume-permissions", "volumePermissions.image"),
+    ],
     ..CHART
 };
 
-const PDB_CREATE: Option<&str> = Some("pdb.create to true");
+/// The default of `minAvailable` is 1, which keeps no quorum.
+const PDB_CREATE: Option<&str> = Some("pdb.create to true, pdb.minAvailable to 0 and pdb.maxUnavailable to 1");
 
 pub(super) const REDIS_16: Chart = Chart {
     documented: ("Bitnami redis, 16.3 to 19.4", "16.13.2, 17.9.4"),
@@ -79,6 +91,8 @@ pub(super) const REDIS_10: Chart = Chart {
     password: Some("usePassword to true"),
     since: (10, 0),
     signs: &["/opt/bitnami/redis/mounted-etc"],
+    exporter: Some("metrics.enabled"),
+    images: IMAGES,
     servers: &[
         Section {
             selector: Selector::NameEnd("-master"),
@@ -114,6 +128,20 @@ pub(super) const VALKEY_0: Chart = Chart {
     ..VALKEY
 };
 
+/// A section of `keydb`. Its own `configuration` replaces the lines for the data directory, the ports and TLS.
+macro_rules! keydb {
+    ($section:tt) => {
+        Section {
+            directives: Some(Directives::Lines("commonConfiguration")),
+            default_lines: &["appendonly yes", "save \"\"", "loglevel notice"],
+            later_lines: Some(concat!($section, ".configuration")),
+            options: None,
+            network_policy: Some(concat!($section, ".networkPolicy")),
+            ..bitnami!($section, $section)
+        }
+    };
+}
+
 pub(super) const KEYDB: Chart = Chart {
     documented: ("Bitnami keydb", "0.5.23"),
     name: "keydb",
@@ -121,10 +149,9 @@ pub(super) const KEYDB: Chart = Chart {
     signs: &["bitnami"],
     config_map: Some("-config"),
     takes_whole_probes: true,
-    servers: &[
-        Section { options: None, shared_lines: None, ..MASTER },
-        Section { options: None, shared_lines: None, ..REPLICA },
-    ],
+    servers: &[keydb!("master"), keydb!("replica")],
+    exporter: Some("metrics.enabled"),
+    images: IMAGES,
     ..CHART
 };
 
@@ -138,6 +165,7 @@ macro_rules! bitnami_cluster {
             persistence: Some("persistence.enabled to true"),
             claim_size: Some("persistence.size"),
             disruption_budget: PDB_CREATE,
+            network_policy: Some("networkPolicy"),
             ..SECTION
         }
     };
@@ -150,6 +178,9 @@ pub(super) const REDIS_CLUSTER: Chart = Chart {
     signs: &["bitnami"],
     takes_whole_probes: true,
     servers: &[bitnami_cluster!("redis")],
+    failover: Some("cluster.nodes to 6 and cluster.replicas to 1"),
+    exporter: Some("metrics.enabled"),
+    images: IMAGES,
     ..CHART
 };
 

@@ -1,5 +1,5 @@
-//! The charts whose values findings name. Check each key against a rendering of the chart: some keys have no effect in
-//! some architectures. A new chart is an entry here and a row in `docs/reference/helm-values.md`.
+//! The charts whose values findings name. A new chart is an entry here, a row in `docs/reference/helm-values.md`,
+//! and releases in `tests/charts/advice.yaml` that prove each of its keys.
 
 mod applications;
 mod bitnami;
@@ -46,12 +46,18 @@ const CHART: Chart = Chart {
     password: None,
     quorum: None,
     sentinel_pods: None,
+    failover: None,
+    exporter: None,
+    images: &[],
 };
 
 const SECTION: Section = Section {
     selector: Selector::Any,
     directives: None,
     shared_lines: None,
+    default_lines: &[],
+    later_lines: None,
+    fixed_directives: &[],
     options: None,
     resources: "resources",
     probes: None,
@@ -59,6 +65,9 @@ const SECTION: Section = Section {
     claim_size: None,
     disruption_budget: None,
     strategy: None,
+    network_policy: None,
 };
 
 const SENTINEL: Section = Section { resources: "sentinel.resources", probes: Some("sentinel."), ..SECTION };
+
+const ADD_SENTINELS: Option<&str> = Some("architecture to replication and sentinel.enabled to true");

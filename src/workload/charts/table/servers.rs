@@ -1,6 +1,6 @@
 //! Charts of other publishers that install only a server.
 
-use super::{CHART, SECTION, SENTINEL};
+use super::{ADD_SENTINELS, CHART, SECTION, SENTINEL};
 use crate::workload::charts::keys::{Chart, Directives, Section, Selector};
 
 pub(super) const REDIS_HA: Chart = Chart {
@@ -21,6 +21,7 @@ pub(super) const REDIS_HA: Chart = Chart {
     sentinel: Some(SENTINEL),
     quorum: Some("sentinel.quorum"),
     sentinel_pods: Some("replicas"),
+    exporter: Some("exporter.enabled"),
     ..CHART
 };
 
@@ -28,7 +29,7 @@ const CLOUDPIRATES: Section = Section {
     probes: Some(""),
     persistence: Some("persistence.enabled to true"),
     claim_size: Some("persistence.size"),
-    disruption_budget: Some("pdb.enabled to true"),
+    disruption_budget: Some("pdb.enabled to true, pdb.minAvailable to 0 and pdb.maxUnavailable to 1"),
     ..SECTION
 };
 
@@ -46,6 +47,8 @@ pub(super) const CLOUDPIRATES_REDIS: Chart = Chart {
     sentinel: Some(SENTINEL),
     quorum: Some("sentinel.quorum"),
     sentinel_pods: Some("replicaCount"),
+    failover: ADD_SENTINELS,
+    exporter: Some("metrics.enabled"),
     ..CHART
 };
 
@@ -88,6 +91,8 @@ pub(super) const GROUNDHOG2K_REDIS: Chart = Chart {
     sentinel: Some(Section { resources: "sentinelResources", probes: Some(""), ..SECTION }),
     quorum: Some("haMode.quorum"),
     sentinel_pods: Some("haMode.replicas"),
+    failover: Some("haMode.enabled to true"),
+    exporter: Some("metrics.enabled"),
     ..CHART
 };
 
@@ -112,6 +117,7 @@ pub(super) const VALKEY_HELM: Chart = Chart {
     name: "valkey",
     password: Some("auth.enabled to true, with the user default in auth.aclUsers"),
     signs: &["-init-scripts", "/data/conf/valkey.conf"],
+    exporter: Some("metrics.enabled"),
     servers: &[
         Section {
             selector: Selector::Kind("StatefulSet"),
@@ -135,6 +141,7 @@ pub(super) const PASCALISKE_REDIS: Chart = Chart {
     name: "redis",
     since: (1, 0),
     signs: &["--save 60 1", "--loglevel warning"],
+    exporter: Some("redisExporter.enabled"),
     servers: &[Section {
         directives: Some(Directives::Options("extraArgs")),
         options: Some("extraArgs"),
@@ -149,6 +156,7 @@ pub(super) const ENAPTER_KEYDB: Chart = Chart {
     name: "keydb",
     signs: &["/utils/server.sh"],
     hides_config: true,
+    exporter: Some("exporter.enabled"),
     servers: &[Section {
         directives: Some(Directives::MapList("configExtraArgs")),
         probes: Some(""),

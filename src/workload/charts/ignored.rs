@@ -1,0 +1,86 @@
+//! Values that users write where another chart, version or architecture takes them. Helm ignores these without a word.
+
+use serde_json::Value;
+
+use super::ChartRelease;
+use super::keys::{Section, Selector};
+use crate::kubernetes::plain;
+
+/// The prefixes below which charts keep the keys of a server.
+const SECTIONS: [&str; 7] = ["", "master.", "primary.", "replica.", "slave.", "redis.", "valkey."];
+/// The keys below them that take directives in some chart.
+const DIRECTIVE_KEYS: [&str; 9] = [
+    "configuration",
+    "commonConfiguration",
+    "configmap",
+    "config",
+    "extraConfig",
+    "redisConfig",
+    "valkeyConfig",
+    "extraFlags",
+    "extraArgs",
+];
+
+impl ChartRelease {
+    /// Finds a key that holds memory resources without effect, while the server's own key holds none.
+    pub(crate) fn find_ignored_resources(self, values: &Value) -> Option<String> {
+        if !self.installs_only_servers() || has_memory(values, self.server.resources) {
+            return None;
+        }
+        let mut keys = SECTIONS.iter().map(|section| format!("{section}resources"));
+        keys.find(|key| has_memory(values, key) && !self.list_sections().iter().any(|read| read.resources == *key))
+    }
+
+    /// Finds a key that sets a directive without effect.
+    pub(crate) fn find_ignored_directive(self, values: &Value, name: &str) -> Option<String> {
+        if !self.installs_only_servers() {
+            return None;
+        }
+        for section in SECTIONS {
+            for ending in DIRECTIVE_KEYS.into_iter().chain([name]) {
+                let key = format!("{section}{ending}");
+                let is_set = find(values, &key).is_some_and(|value| ending == name || sets_directive(value, name));
+                if is_set && !self.list_sections().iter().any(|read| takes_directives(read, &key)) {
+                    return Some(key);
+                }
+            }
+        }
+        None
+    }
+
+    /// In the chart of an application, the same keys are the application's.
+    fn installs_only_servers(self) -> bool {
+        ["redis", "valkey", "keydb"].iter().any(|product| self.chart.name.starts_with(product))
+    }
+
+    /// Lists the sections that the release may read. With Sentinel, Bitnami's charts read only one.
+    fn list_sections(self) -> &'static [Section] {
+        match self.server.selector {
+            Selector::Component("node") => std::slice::from_ref(self.server),
+            _ => self.chart.servers,
+        }
+    }
+}
+
+fn find<'a>(values: &'a Value, key: &str) -> Option<&'a Value> {
+    key.split('.').try_fold(values, |value, name| value.get(name))
+}
+
+fn has_memory(values: &Value, key: &str) -> bool {
+    ["limits", "requests"].iter().any(|kind| find(values, &format!("{key}.{kind}.memory")).is_some())
+}
+
+fn sets_directive(value: &Value, name: &str) -> bool {
+    match value {
+        Value::Object(map) => map.contains_key(name),
+        Value::Array(items) => items.iter().any(|item| sets_directive(item, name)),
+        _ => plain(value).lines().any(|line| line.trim().trim_start_matches("--").split(' ').next() == Some(name)),
+    }
+}
+
+fn takes_directives(section: &Section, key: &str) -> bool {
+    [section.shared_lines, section.later_lines, section.options].contains(&Some(key))
+        || section
+            .directives
+            .is_some_and(|keys| keys.key("").split('.').take(key.split('.').count()).eq(key.split('.')))
+}
