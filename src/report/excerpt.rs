@@ -84,7 +84,7 @@ impl Excerpt {
                 marked = shown.len() - rest.len()..shown.len();
             }
         }
-        Some(Self { text: shown, marked })
+        (shown.trim() != ELLIPSIS).then_some(Self { text: shown, marked })
     }
 }
 

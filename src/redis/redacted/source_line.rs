@@ -1,7 +1,8 @@
 //! The part of a line of YAML, JSON or redis.conf that an excerpt may show.
 //!
 //! A password has no shape of its own, and its name may be on another line. So a line is shown only up to the first word
-//! that is not known to be harmless: keys, the values of some fields, and directives without a password.
+//! that is not known to be harmless: keys, the values of some fields, switches, small numbers, references to variables, and
+//! directives without a password.
 
 use std::ops::Range;
 
@@ -13,12 +14,15 @@ use crate::redis::versions::is_directive;
 pub(crate) const ELLIPSIS: &str = "…";
 
 /// Fields whose values are never passwords.
-const FIELDS: &str = "accessModes apiVersion app claimName clusterIP clusterSize component containerPort controlledResources \
+const FIELDS: &str = "accessModes apiVersion app architecture claimName clusterIP clusterSize component containerPort controlledResources \
     cpu enabled expires failureThreshold fsGroup host hostNetwork hostPort image imagePullPolicy kind maxReplicas maxSurge \
     maxUnavailable medium memory minAvailable minReplicas mountPath name namespace nodePort path persistenceEnabled \
     podManagementPolicy port protocol publishNotReadyAddresses quorum readOnly readOnlyRootFilesystem registry replicaCount \
     replicas repository resourcesPreset role runAsUser serviceName shards size sizeLimit storage storageClass storageClassName \
     subPath tag targetPort topologyKey type updateMode";
+/// The ends of the names of more such fields.
+const FIELD_ENDS: &str =
+    "Class Count Limit Mode Name Path Percent Policy Port Preset Seconds Size Strategy Type Version";
 /// Programs and their words.
 const PROGRAMS: &str = "redis-server redis-sentinel redis-cli valkey-server valkey-sentinel valkey-cli keydb-server exec sh \
     bash -c -ec echo ping";
@@ -66,6 +70,7 @@ pub(crate) fn find_harmless(before: &str, text: &str, quoted: Option<&str>) -> H
             next = Next::Anything;
         }
         let after = match (&key, next) {
+            (None, Next::Password | Next::MaybePassword) if is_pod_variable(word) => Some(Next::Anything),
             (_, Next::Password | Next::Comment | Next::Rename(0)) => None,
             (Some((key, _)), _) => Some(after_key(key, next)),
             (None, _) if quoted.is_some_and(|quoted| quoted.eq_ignore_ascii_case(word)) => Some(Next::Comment),
@@ -113,9 +118,12 @@ fn after_last_word(text: &str) -> Next {
 }
 
 fn after_key(key: &str, next: Next) -> Next {
-    if tells_of_password(key) {
+    if tells_of_password(key) && key != "a" {
         Next::Password
-    } else if is_listed(FIELDS, key) || key.ends_with("Seconds") || key.starts_with("app.kubernetes.io/") {
+    } else if is_listed(FIELDS, key)
+        || FIELD_ENDS.split(' ').any(|end| key.ends_with(end))
+        || key.starts_with("app.kubernetes.io/")
+    {
         Next::Field
     } else if key == "value" {
         if next == Next::MaybePassword { Next::Password } else { Next::Variable }
@@ -142,9 +150,13 @@ fn after_word(word: &str, next: Next) -> Option<Next> {
             Some(if tells_of_password(word) { Next::Password } else { Next::Arguments(left - 1) })
         }
         Next::Arguments(0) if word.bytes().all(|byte| byte.is_ascii_digit()) && word.len() <= 5 => Some(next),
+        Next::Arguments(0) if is_address(word) => Some(next),
         Next::MaybePassword if !word.starts_with("--") => None,
         Next::Variable if !word.starts_with("--") && !is_size(word) => None,
-        _ if is_size(word) || is_program(word) || matches!(word, "yes" | "no") => Some(Next::Anything),
+        _ if is_size(word) || is_program(word) || is_plain_value(word) || is_reference(word) => Some(Next::Anything),
+        _ if word.split_once('=').is_some_and(|(option, value)| is_harmless_option(option, value)) => {
+            Some(Next::Anything)
+        }
         _ => after_directive(word.strip_prefix("--").unwrap_or(word)),
     }
 }
@@ -172,6 +184,39 @@ fn tells_of_password(word: &str) -> bool {
 fn is_size(word: &str) -> bool {
     let unit = word.trim_start_matches(|letter: char| letter.is_ascii_digit());
     unit.len() < word.len() && ["kb", "mb", "gb", "Ki", "Mi", "Gi"].iter().any(|known| known.eq_ignore_ascii_case(unit))
+}
+
+/// Returns true for a switch, or for a number that is too short for a password: `50`, `250m`, `30s`, `75%`.
+fn is_plain_value(word: &str) -> bool {
+    let number = word.strip_suffix(['m', 's', '%']).unwrap_or(word);
+    matches!(word, "yes" | "no" | "true" | "false" | "null")
+        || ((1..=3).contains(&number.len()) && number.bytes().all(|byte| byte.is_ascii_digit()))
+}
+
+/// Returns true for `10.0.0.7` or `-::1`.
+fn is_address(word: &str) -> bool {
+    word.contains(['.', ':']) && word.bytes().all(|byte| byte.is_ascii_digit() || b".:-*".contains(&byte))
+}
+
+/// Returns true for `$(NAME)`, which the kubelet replaces.
+fn is_pod_variable(word: &str) -> bool {
+    word.strip_prefix("$(").and_then(|rest| rest.strip_suffix(')')).is_some_and(is_variable_name)
+}
+
+/// Returns true for a variable of the Pod or of a shell.
+fn is_reference(word: &str) -> bool {
+    let name = word.strip_prefix('$').unwrap_or_default();
+    is_pod_variable(word) || is_variable_name(name) || matches!(name.as_bytes(), [b'@' | b'0'..=b'9'])
+}
+
+fn is_variable_name(name: &str) -> bool {
+    !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_')
+}
+
+/// Returns true for the parts of `--maxmemory=1gb`.
+fn is_harmless_option(option: &str, value: &str) -> bool {
+    option.strip_prefix("--").and_then(after_directive) == Some(Next::Arguments(1))
+        && (is_size(value) || is_plain_value(value))
 }
 
 /// Returns true for a program, or the path of a script or configuration file.
@@ -249,6 +294,12 @@ mod tests {
             r#"args: ["/conf/redis.conf", "--maxmemory", "9gb"]"#,
             r#"redis.conf: "maxmemory 9gb\nappendonly yes\n""#,
             "exec redis-server --maxmemory 9gb \\",
+            r#"exec redis-server --save "" --appendonly no "$@""#,
+            r#"args: ["--maxmemory=1gb", --requirepass, "$(REDIS_PASSWORD)", --save, ""]"#,
+            "bind 127.0.0.1 -::1",
+            "securityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}",
+            "redisConfig: {maxMemoryPercentOfLimit: 50, podAntiAffinityPreset: soft}",
+            "command: [sh, -c, /health/ready.sh 1]",
         ] {
             assert_eq!(show("", line), line);
         }
@@ -272,6 +323,11 @@ mod tests {
             ("", "command: [redis-cli, -a, hunter2]", "command: [redis-cli …"),
             ("", "host: redis://:hunter2@cart", "host: …"),
             ("", "maxmemory 1gb # name: hunter2", "maxmemory 1gb # …"),
+            ("", "args: [--requirepass=123]", "args: …"),
+            ("", "args: [--requirepass, $SECRET]", "args: [--requirepass (redacted)"),
+            ("", "args: [--requirepass, $(A)hunter2]", "args: [--requirepass (redacted)"),
+            ("", "pin: 123456", "pin: …"),
+            ("", "adminPassword: true", "adminPassword: (redacted)"),
             ("- --requirepass\n", "- yes", "- (redacted)"),
             ("- name: REDIS_PASSWORD\n", "  value: 12gb", "  value: (redacted)"),
         ] {
