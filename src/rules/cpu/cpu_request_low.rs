@@ -13,6 +13,10 @@ use crate::rules::registry::{SceneRule, rule};
 use crate::rules::scene::{Millicores, Scene};
 use crate::workload::FactName;
 
+const DEFAULT_MINIMUM: Millicores = Millicores(250);
+/// The least request that serves a small cache.
+const SMALL: Millicores = Millicores(50);
+
 /// The parameters, as a `RedisPolicy` writes them.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -23,7 +27,7 @@ pub(crate) struct CpuRequestLow {
 
 impl Default for CpuRequestLow {
     fn default() -> Self {
-        Self { minimum: CpuParam(Millicores(250)) }
+        Self { minimum: CpuParam(DEFAULT_MINIMUM) }
     }
 }
 
@@ -37,7 +41,7 @@ rule! {
     ///
     /// ## Why it matters
     /// On a busy node a container gets CPU in proportion to its request. Redis runs all commands on one thread, so every
-    /// client waits while that thread does.
+    /// client waits while that thread does. A request of 50m or more serves a small cache: it is info, unless `minimum` is raised.
     ///
     /// ## Fails
     /// ```yaml
@@ -91,6 +95,9 @@ impl SceneRule for CpuRequestLow {
                 _ => Fix::unsafe_(&format!("request {minimum} of CPU")).replace(at.clone(), minimum.to_string()),
             };
             let mut finding = Self::finding(workload, &server.name, workload.place(at), message);
+            if request >= SMALL && minimum <= DEFAULT_MINIMUM {
+                finding.severity = Severity::Info;
+            }
             // It then rests on the assumption that the namespace has no default, and is never denied.
             finding.fact = cpu.may_get_default.then_some(FactName::Memory);
             findings.push(finding.gap(share(minimum.0 - request.0, minimum.0)).fix(fix));

@@ -99,29 +99,31 @@ impl SceneRule for ForkHeadroomThin {
             let finding = match full.describe(new_finding) {
                 Some(fatal) if fix.applicability == Applicability::Display => fatal,
                 Some(fatal) => fatal.fix(fix),
-                None => new_finding(describe_sum(server, &full, scene.writes().unwrap_or(Writes::ASSUMED))).fix(fix),
+                None => new_finding(describe_sum(server, &full, scene.writes())).fix(fix),
             };
             findings.push(finding.gap(share(demand.peak(maxmemory).saturating_sub(limit), limit)));
         }
     }
 }
 
-fn describe_sum(server: &Container, full: &FullServer, writes: Writes) -> String {
+fn describe_sum(server: &Container, full: &FullServer, writes: Option<Writes>) -> String {
     let (demand, parts) = (full.demand, full.demand.parts(full.maxmemory));
     let mut terms = vec![
         format!("maxmemory {}", size::as_written(server, full.maxmemory)),
         format!("{} of overhead", size::rounded_up(parts.overhead)),
     ];
     if parts.fork > 0 {
-        let (rate, seconds) = (writes.per_second, demand.snapshot_seconds(full.maxmemory));
+        let (rate, seconds) = (writes.unwrap_or(Writes::ASSUMED).per_second, demand.snapshot_seconds(full.maxmemory));
         terms.push(format!("{} for a snapshot ({rate} writes/s for {seconds} s)", size::rounded_up(parts.fork)));
     }
     if parts.replica_buffer > 0 {
         let reader = if demand.feeds_replicas() { "replica" } else { "subscriber" };
         terms.push(format!("{} for a slow {reader}", size::rounded_up(parts.replica_buffer)));
     }
+    let note =
+        if writes.is_none() { "; its maxmemory suffices while writes are light and readers keep up" } else { "" };
     format!(
-        "container {}: its peak may reach {}, above the memory limit {}: {}",
+        "container {}: its peak may reach {}, above the memory limit {}: {}{note}",
         server.name,
         size::rounded_up(demand.peak(full.maxmemory)),
         server.memory.limit_text().unwrap_or_default(),

@@ -21,7 +21,7 @@ rule! {
     ///
     /// ## Why it matters
     /// The scheduler plans with requests, Redis grows to the limit: where they differ the node is overcommitted, and the
-    /// kernel kills a Redis that has done nothing wrong. A Sentinel is smaller and easier to replace: medium.
+    /// kernel kills a Redis that has done nothing wrong. A Sentinel is smaller and easier to replace: low.
     ///
     /// ## Fails
     /// ```yaml
@@ -74,7 +74,7 @@ impl Rule for MemoryRequestBelowLimit {
                 continue; // The scheduler plans with what the Pod asks for.
             }
             let place = workload.place(request.at.clone());
-            let severity = choose_severity(redis);
+            let severity = choose_severity(redis, request.bytes, limit);
             let name = &redis.name;
             let whose = if redis.memory.limit.is_some() { "" } else { " that a LimitRange gives" };
             let mut finding = if request.bytes > limit {
@@ -118,12 +118,16 @@ fn check_defaults(workload: &Workload, redis: &Container) -> Option<Finding> {
     let description = describe_raise(redis, workload.replicas.value().copied());
     let fix = Fix::safe(&description).add(redis.at.join("resources/requests/memory"), limited);
     let finding = MemoryRequestBelowLimit::finding(workload, name, workload.place(redis.at.clone()), message);
-    Some(finding.severity(choose_severity(redis)).gap(share(limit - request, limit)).fix(fix))
+    Some(finding.severity(choose_severity(redis, request, limit)).gap(share(limit - request, limit)).fix(fix))
 }
 
-/// A Sentinel is smaller, and easier to replace.
-fn choose_severity(redis: &Container) -> Severity {
-    if redis.role == Role::Sentinel { Severity::Medium } else { Severity::High }
+/// A Sentinel is smaller, and easier to replace. Kubernetes refuses a request above the limit.
+fn choose_severity(redis: &Container, request: u64, limit: u64) -> Severity {
+    match redis.role {
+        Role::Sentinel if request < limit => Severity::Low,
+        Role::Sentinel => Severity::Medium,
+        _ => Severity::High,
+    }
 }
 
 /// What a Pod with memory of its own asks for, against what it can use.
@@ -146,7 +150,12 @@ fn check_pod(workload: &Workload) -> Option<Finding> {
         (message, format!("set spec.resources.requests.memory of the Pod to {limited} ({more})"))
     };
     let finding = MemoryRequestBelowLimit::finding(workload, &redis.name, workload.place(at), message);
-    Some(finding.severity(choose_severity(redis)).gap(share(request.abs_diff(limit), limit)).fix(Fix::display(&fix)))
+    Some(
+        finding
+            .severity(choose_severity(redis, request, limit))
+            .gap(share(request.abs_diff(limit), limit))
+            .fix(Fix::display(&fix)),
+    )
 }
 
 fn describe_raise(redis: &Container, replicas: Option<u64>) -> String {

@@ -7,7 +7,7 @@ use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::{Rule, rule};
 use crate::rules::resource_fix::ResourceFix;
-use crate::workload::Workload;
+use crate::workload::{Role, Workload};
 
 rule! {
     /// A Redis container has no memory request
@@ -18,7 +18,8 @@ rule! {
     /// (`spec.resources`), the scheduler plans with that.
     ///
     /// ## Why it matters
-    /// A Pod without a request lands on any node, however full, and is the first to be evicted or killed there.
+    /// A Pod without a request lands on any node, however full, and is the first to be evicted or killed there. A Sentinel is
+    /// smaller and easier to replace: low.
     ///
     /// ## Fails
     /// ```yaml
@@ -73,7 +74,8 @@ impl Rule for MemoryRequestMissing {
             };
             let message = format!("container {} has no memory request", redis.name);
             let place = workload.place(redis.at.join("resources"));
-            findings.push(Self::finding(workload, &redis.name, place, message).fix(fix).gap(1.0));
+            let severity = if redis.role == Role::Sentinel { Severity::Low } else { Severity::High };
+            findings.push(Self::finding(workload, &redis.name, place, message).severity(severity).fix(fix).gap(1.0));
         }
     }
 

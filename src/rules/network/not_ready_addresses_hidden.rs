@@ -17,7 +17,8 @@ rule! {
     /// ## What it checks
     /// The governing Service of a Sentinel or Cluster set has `publishNotReadyAddresses: true` where getting ready takes a peer's
     /// name: the Pods use that Service's names, and either a readiness or startup probe demands a peer (a replication link,
-    /// `cluster_state:ok`), or the start waits for DNS. Pods that get ready on their own pass.
+    /// `cluster_state:ok`), or the start waits for DNS. Pods that get ready on their own pass, and so does a set whose probe
+    /// lets a master pass without a peer, as redis-ha's does: the others follow that master.
     ///
     /// ## Why it matters
     /// DNS answers only for ready Pods. After all Pods have restarted together, each waits for a name that exists only once
@@ -67,9 +68,12 @@ rule! {
     }
 }
 
-/// Words of a probe that passes only with a peer. `ROLE` answers `connected` on a linked replica.
-const NEEDS_PEER: [&str; 5] =
-    ["master_link_status", "cluster_state", "\"connected\"", "ckquorum", "num-other-sentinels"];
+/// Words of a probe that passes only with a peer.
+const NEEDS_PEER: [&str; 3] = ["cluster_state", "ckquorum", "num-other-sentinels"];
+/// Words of a probe that demands a replica's link. `ROLE` answers `connected` on a linked replica.
+const NEEDS_LINK: [&str; 2] = ["master_link_status", "\"connected\""];
+/// Words of a probe that tells a master from a replica.
+const ASKS_ROLE: [&str; 6] = ["role:master", "role:slave", "= \"master\"", "= master", "= \"slave\"", "= slave"];
 const RESOLVES: [&str; 3] = ["getent ", "nslookup ", "dig "];
 /// The variables with the names that Bitnami's cluster images wait for.
 const NODE_LISTS: [&str; 2] = ["REDIS_NODES=", "VALKEY_NODES="];
@@ -112,12 +116,16 @@ fn find_reason(scene: &Scene, service: &ObjectRef) -> Option<&'static str> {
         for probe in [&redis.probes.readiness, &redis.probes.startup].into_iter().flatten() {
             is_gated = true;
             let script = with_scripts(scene, scene.container(redis), join(&probe.declared, "/exec/command"));
-            if NEEDS_PEER.iter().any(|word| script.contains(word)) {
+            if has_any(&script, &NEEDS_PEER) || (has_any(&script, &NEEDS_LINK) && !has_any(&script, &ASKS_ROLE)) {
                 return Some("a probe waits for a peer");
             }
         }
     }
     (is_gated && starts.iter().any(|start| waits_for_dns(start))).then_some("the start waits for their names")
+}
+
+fn has_any(script: &str, words: &[&str]) -> bool {
+    words.iter().any(|word| script.contains(word))
 }
 
 /// Returns the variables, the command line and the mounted scripts that it names, as one text.

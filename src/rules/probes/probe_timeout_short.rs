@@ -40,6 +40,9 @@ rule! {
     /// Redis answers one command at a time. While it forks for a save, or runs one slow command, a probe of one second
     /// fails; the liveness probe then kills a healthy server in the middle of its save.
     ///
+    /// Low for a startup probe, which is tried again and again, and for a readiness probe of 3 s or more. Info for a `tcpSocket`
+    /// probe, which the kernel answers however busy Redis is.
+    ///
     /// ## Fails
     /// ```yaml
     /// livenessProbe:
@@ -101,8 +104,9 @@ impl Rule for ProbeTimeoutShort {
                 #[expect(clippy::cast_precision_loss, reason = "timeouts are small")]
                 let gap = (minimum - effective) as f64 / minimum.max(1) as f64;
                 let place = workload.place(probe.at.join("timeoutSeconds"));
+                let finding = Self::finding(workload, &subject, place, message).gap(gap);
                 findings.push(
-                    Self::finding(workload, &subject, place, message).fix(raise_timeout(probe, minimum, "")).gap(gap),
+                    finding.severity(choose_severity(kind, probe, effective)).fix(raise_timeout(probe, minimum, "")),
                 );
             }
         }
@@ -112,6 +116,15 @@ impl Rule for ProbeTimeoutShort {
         let mut probes = fix.container()?.probes.declared();
         let (_, probe) = probes.find(|(_, probe)| fix.finding.at.at.is_within(&probe.at))?;
         Some(raise_timeout(probe, i64::from(self.minimum), fix.place).description)
+    }
+}
+
+fn choose_severity(kind: &str, probe: &Probe, seconds: i64) -> Severity {
+    match kind {
+        _ if probe.declared.get("tcpSocket").is_some_and(|socket| !socket.is_null()) => Severity::Info,
+        "startupProbe" => Severity::Low,
+        "readinessProbe" if seconds >= 3 => Severity::Low,
+        _ => Severity::Medium,
     }
 }
 

@@ -3,7 +3,7 @@
 use super::lists::Scene;
 use crate::rules::maxmemory::disk::Speed;
 use crate::rules::maxmemory::headroom::{Demand, Writes};
-use crate::workload::{Container, Fact, Persistence, Topology, VolumeSource};
+use crate::workload::{Container, Fact, Persistence, Topology, VolumeSource, Workload};
 
 impl Scene<'_> {
     /// Returns the bytes that a full server holds: its maxmemory, else the one that the policy derives.
@@ -15,6 +15,13 @@ impl Scene<'_> {
             }
             Fact::Unknown(_) => None,
         }
+    }
+
+    /// Returns true if a server's data can be made again: any key may be evicted, or it is Argo CD's cache.
+    pub(crate) fn is_cache(workload: &Workload, server: &Container) -> bool {
+        let policy = server.config.as_ref().and_then(|config| config.maxmemory_policy.value());
+        policy.is_some_and(|policy| policy.value.to_ascii_lowercase().starts_with("allkeys-"))
+            || ["argocd-redis", "argo-cd-redis"].iter().any(|name| workload.object.name.contains(name))
     }
 
     /// Returns the pace at which a server loads and saves under the CPU limit that it gets.

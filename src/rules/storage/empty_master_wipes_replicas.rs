@@ -22,6 +22,8 @@ rule! {
     /// replicas drop their data to copy it. Sentinel does not prevent that: the master is back before it counts as
     /// down.
     ///
+    /// Low for a cache, which fills again: a server with an `allkeys` eviction policy, or Argo CD's.
+    ///
     /// ## Fails
     /// ```yaml
     /// command: [sh, -c]
@@ -81,7 +83,8 @@ impl SceneRule for EmptyMasterWipesReplicas {
         );
         let at = Way::all(server).next().map_or_else(|| workload.place(server.at.clone()), |way| way.place_of("save"));
         let fix = Fix::display("set `appendonly yes` or save points, with a claim at the data directory");
-        findings.push(Self::finding(workload, &server.name, at, message).fix(fix));
+        let severity = if Scene::is_cache(workload, server) { Severity::Low } else { Severity::High };
+        findings.push(Self::finding(workload, &server.name, at, message).severity(severity).fix(fix));
     }
 }
 

@@ -3,13 +3,14 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::kubernetes::Pointer;
+use crate::kubernetes::{Pointer, field};
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, OFF, ProfileAction, Profiles, WARN};
 use crate::rules::registry::{Rule, rule};
+use crate::rules::scene::Scene;
 use crate::workload::{Container, Fact, Persistence, Storage, VolumeSource, Workload};
 
 /// The parameters.
@@ -31,6 +32,10 @@ rule! {
     ///
     /// Low for a server that always starts as a replica of another workload, with no Sentinel beside it: it gets its data back
     /// from the master, whose own storage is checked.
+    ///
+    /// Unless `evenByDefault` says that all data must last, it is also low for a cache (an `allkeys` eviction policy, or Argo
+    /// CD's), for a name or namespace with the word `dev` or `development`, and for a Bitnami release with its persistence
+    /// disabled. The emptyDir of any other chart is medium, since its values may have chosen it.
     ///
     /// ## Why it matters
     /// The server saves its data set so that it survives a restart, and the first Pod that is evicted, moved or rolled
@@ -92,14 +97,28 @@ rule! {
 
 impl Rule for StorageEphemeral {
     fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+        self.find(findings, workload, false);
+    }
+
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        // An operator copies the labels of its own chart to the workloads that it makes.
+        let has_label = field(scene.object(), "/metadata/labels", "helm.sh/chart").is_some();
+        self.find(findings, scene.workload(), has_label && scene.operator_kind().is_none());
+    }
+}
+
+impl StorageEphemeral {
+    fn find(&self, findings: &mut Vec<Finding>, workload: &Workload, is_of_chart: bool) {
         for server in workload.servers() {
             let Some(storage) = server.storage.as_ref().filter(|_| self.is_to_be_kept(server)) else { continue };
             let Some((place, what)) = find_data_loss(storage) else { continue };
             let at = place.cloned().unwrap_or_else(|| server.at.join("volumeMounts"));
             let (severity, note) = if workload.is_plain_replica(server) {
                 (Severity::Low, "; as a replica it loses nothing unless it is promoted")
-            } else {
+            } else if self.even_by_default {
                 (Severity::High, "")
+            } else {
+                (choose_severity(workload, server, is_of_chart && place.is_some()), "")
             };
             let message = format!("container {}: {what}{note}", server.name);
             let fix = Fix::display(
@@ -109,13 +128,26 @@ impl Rule for StorageEphemeral {
                 .push(Self::finding(workload, &server.name, workload.place(at), message).severity(severity).fix(fix));
         }
     }
-}
 
-impl StorageEphemeral {
     fn is_to_be_kept(&self, server: &Container) -> bool {
         let Some(config) = &server.config else { return false };
         let is_on = config.persistence.value().is_some_and(|persistence| *persistence != Persistence::None);
         is_on && (config.persistence_chosen || self.even_by_default)
+    }
+}
+
+/// `is_chosen` says that a chart mounts the volume, which its values decide.
+fn choose_severity(workload: &Workload, server: &Container, is_chosen: bool) -> Severity {
+    let mut words = workload.object.namespace.split('-').chain(workload.object.name.split('-'));
+    let is_for_development = words.any(|word| matches!(word, "dev" | "development"));
+    // Bitnami's charts write `appendonly yes` also with their persistence disabled.
+    let is_disabled = is_chosen && workload.flavour.name().starts_with("bitnami");
+    if is_for_development || is_disabled || Scene::is_cache(workload, server) {
+        Severity::Low
+    } else if is_chosen {
+        Severity::Medium
+    } else {
+        Severity::High
     }
 }
 

@@ -4,12 +4,13 @@ mod before_set;
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, Place, Pointer, shell_word};
+use crate::kubernetes::{ObjectRef, Place, Pointer, Purpose, json, shell_word};
 use crate::rules::context::Context;
 use crate::rules::finding::{Edit, Finding, Fix, Severity};
-use crate::rules::info::{FixSafety, Stage};
+use crate::rules::info::{Door, FixSafety, Stage};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::{Rule, rule};
+use crate::rules::scene::Scene;
 use crate::workload::{GoverningService, Service, Topology, Workload};
 
 rule! {
@@ -21,7 +22,8 @@ rule! {
     /// ## Why it matters
     /// Only a headless Service is guaranteed to give each Pod a name of its own. CoreDNS answers such names under a cluster IP
     /// too, but other DNS servers need not: then a replica does not find its master, nor a Sentinel its peers. Low where no Pod
-    /// name is used: for a standalone server, and for replicas that follow the name of a Service.
+    /// name is used: for a standalone server, and for replicas that follow the name of a Service; info if there is only one Pod.
+    /// `check` and audits, which see the clients, also grade Sentinels low that announce no name and that nobody calls by one.
     ///
     /// ## Fails
     /// ```yaml
@@ -96,7 +98,8 @@ impl Rule for GoverningServiceNotHeadless {
     fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         let Some(governing) = &workload.governing else { return };
         let Some(service) = governing.service.value() else { return };
-        let severity = choose_severity(workload, governing);
+        let severity =
+            if is_single_pod(workload, governing) { Severity::Info } else { choose_severity(workload, governing) };
         let at = |path: &str| Place::new(service.object.clone(), Pointer::new(path));
         let by_name = workload.place(Pointer::new("/spec/serviceName"));
         if !service.headless {
@@ -117,9 +120,18 @@ impl Rule for GoverningServiceNotHeadless {
                 service.mapped_ports.join(", ")
             );
             let fix = Fix::display("make port equal targetPort");
-            let finding =
-                Self::finding(workload, "ports", at("/spec/ports"), message).severity(Severity::Low.min(severity));
+            let finding = Self::finding(workload, "ports", at("/spec/ports"), message).severity(Severity::Low);
             findings.push(finding.fix(fix).related(by_name, "named here"));
+        }
+    }
+
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let first = findings.len();
+        Rule::check(self, scene.context(), findings, scene.workload());
+        for finding in findings.iter_mut().skip(first) {
+            if finding.severity == Severity::High && are_sentinels_without_names(scene) {
+                finding.severity = Severity::Low;
+            }
         }
     }
 
@@ -149,6 +161,30 @@ fn choose_severity(workload: &Workload, governing: &GoverningService) -> Severit
         Topology::Standalone | Topology::Unknown => Severity::Low,
         Topology::Replication | Topology::Sentinel | Topology::Cluster => Severity::High,
     }
+}
+
+/// Returns true for a set of Sentinels alone, if neither they nor a client use the name of a Pod. Admission sees no clients.
+fn are_sentinels_without_names(scene: &Scene) -> bool {
+    let workload = scene.workload();
+    let Some(governing) = &workload.governing else { return false };
+    if scene.context().door == Door::Admission || workload.servers().next().is_some() {
+        return false;
+    }
+    let domain = format!(".{}", governing.name);
+    for sign in ["announce-ip", "announce-hostnames yes", "known-sentinel", domain.as_str()] {
+        let mut files = scene.all_containers().flat_map(|container| scene.mounted_files(container));
+        // A Secret may hold any configuration.
+        if json::mentions(scene.pod_spec(), sign)
+            || files.any(|file| file.text().is_none_or(|text| text.contains(sign)))
+        {
+            return false;
+        }
+    }
+    let purposes = [Purpose::Application, Purpose::Exporter, Purpose::Backup, Purpose::Tool];
+    let mut connections = purposes.into_iter().flat_map(|purpose| scene.connections(purpose));
+    let has_files = scene.all_containers().any(|container| !scene.mounted_files(container).is_empty());
+    (has_files || json::mentions(scene.pod_spec(), "sentinel monitor"))
+        && connections.all(|connection| connection.mentions.iter().all(|mention| mention.host.pod.is_none()))
 }
 
 /// True if the set runs one Pod at most, and nothing is known to look for that Pod by its name.
