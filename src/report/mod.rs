@@ -2,6 +2,7 @@
 //! comes in; nothing here reads, judges, prints to a terminal or decides how a command ends.
 
 mod cases;
+mod causes;
 mod difference;
 mod excerpt;
 mod forecast;

@@ -2,7 +2,8 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::saved::SavedFinding;
+use super::causes::{Member, Merged, Shown, merge};
+use super::saved::{SavedFinding, WorkloadFindings};
 use super::{LocatedFinding, Report};
 use crate::kubernetes::ObjectRef;
 use crate::policy::Action;
@@ -17,6 +18,8 @@ pub(super) struct Repeats {
     later: HashSet<usize>,
     /// For the first of each group, where all of it occurs.
     lists: HashMap<usize, String>,
+    /// The findings with one cause, where those are merged too.
+    merged: Merged,
 }
 
 /// The parts of a finding that its repeats share.
@@ -61,6 +64,42 @@ impl Repeats {
         Self::group(all)
     }
 
+    /// Also merges the findings that have one cause.
+    pub(super) fn with_causes(self, report: &Report) -> Self {
+        let mut members = Vec::new();
+        for reported in &report.workloads {
+            let Some(mut member) = Member::of_reported(reported) else { continue };
+            for found in &reported.findings {
+                if found.counts() && !found.is_unknown() && self.is_first(found) {
+                    member.findings.push(Shown::of_located(found, address_of(found), self.list(found)));
+                }
+            }
+            members.push(member);
+        }
+        self.with_merged(merge(&members))
+    }
+
+    /// The same for a saved report.
+    pub(super) fn with_saved_causes(self, workloads: &[WorkloadFindings]) -> Self {
+        let mut members = Vec::new();
+        for WorkloadFindings { workload, findings } in workloads {
+            let (Some(file), Some(line)) = (workload.file.as_deref(), workload.line) else { continue };
+            let mut shown = Vec::new();
+            for finding in findings.iter().copied() {
+                if finding.counts() && !finding.is_unknown() && self.is_first(finding) {
+                    shown.push(Shown::of_saved(finding, address_of(finding), self.list(finding)));
+                }
+            }
+            members.push(Member { title: workload.title(), object: &workload.object, file, line, findings: shown });
+        }
+        self.with_merged(merge(&members))
+    }
+
+    fn with_merged(mut self, merged: Merged) -> Self {
+        self.later.extend(merged.later.iter().copied());
+        Self { merged, ..self }
+    }
+
     fn group<'a>(all: Vec<(Key<'a>, Occurrence<'a>)>) -> Self {
         let mut groups: HashMap<Key, usize> = HashMap::new();
         let mut members: Vec<Vec<Occurrence>> = Vec::new();
@@ -92,6 +131,17 @@ impl Repeats {
     /// Says where a finding and its repeats occur, such as `in 2 overlays: dev, prod`; `None` if it has none.
     pub(super) fn list<T>(&self, finding: &T) -> Option<&str> {
         self.lists.get(&address_of(finding)).map(String::as_str)
+    }
+
+    /// Names the findings that have the same cause as this one, in sentences.
+    pub(super) fn list_merged<T>(&self, finding: &T) -> Vec<String> {
+        let address = address_of(finding);
+        let mut sentences = self.merged.others.get(&address).cloned().unwrap_or_default();
+        if let Some(rules) = self.merged.covered.get(&address) {
+            let rules: Vec<&str> = rules.iter().map(String::as_str).collect();
+            sentences.push(format!("same cause: {}", rules.join(", ")));
+        }
+        sentences
     }
 
     /// Returns the message of a finding, with that list.

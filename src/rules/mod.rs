@@ -34,6 +34,7 @@ mod registry;
 mod replication_fixtures;
 mod resource_fix;
 mod rule_id;
+mod same_cause;
 mod scene;
 mod security;
 mod sentinel_set;
@@ -71,6 +72,7 @@ pub use self::profile::{ProfileAction, ProfileSetting, Profiles};
 pub use self::registry::{Check, Described, Entry, ParamError, Rule};
 pub(crate) use self::resource_fix::ResourceFix;
 pub use self::rule_id::RuleId;
+pub(crate) use self::same_cause::SameCause;
 pub(crate) use self::scene::{Endpoint, MemoryScaler, Scene};
 pub use self::withheld::{ADOPT, Withheld};
 

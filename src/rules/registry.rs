@@ -10,6 +10,7 @@ use super::finding::{Finding, Identity};
 use super::harm::Harm;
 use super::info::RuleInfo;
 use super::resource_fix::ResourceFix;
+use super::same_cause::SameCause;
 use super::scene::Scene;
 use crate::kubernetes::{ObjectRef, Place};
 use crate::operators::Feature;
@@ -153,6 +154,8 @@ pub struct Entry {
     pub(crate) feature: Option<Feature>,
     /// The harm that its findings lead to.
     pub(crate) harm: Option<Harm>,
+    /// The findings with which its own are shown as one.
+    pub(crate) same_cause: Option<SameCause>,
 }
 
 type Build = fn(Option<&Value>) -> Result<Box<dyn Check>, ParamError>;
@@ -161,7 +164,15 @@ impl Entry {
     /// The line of a rule.
     #[must_use]
     pub const fn new<R: Rule>() -> Self {
-        Self { info: &R::INFO, build: build::<R>, schema: R::json_schema, in_values: None, feature: None, harm: None }
+        Self {
+            info: &R::INFO,
+            build: build::<R>,
+            schema: R::json_schema,
+            in_values: None,
+            feature: None,
+            harm: None,
+            same_cause: None,
+        }
     }
 
     /// Returns the line of a rule that reads a [`Scene`].
@@ -173,6 +184,7 @@ impl Entry {
             in_values: None,
             feature: None,
             harm: None,
+            same_cause: None,
         }
     }
 
@@ -189,6 +201,11 @@ impl Entry {
     /// Names the harm that the rule's findings lead to.
     pub(crate) const fn leads_to(self, harm: Harm) -> Self {
         Self { harm: Some(harm), ..self }
+    }
+
+    /// Names the findings with which the rule's own are shown as one.
+    pub(crate) const fn with_cause(self, same_cause: SameCause) -> Self {
+        Self { same_cause: Some(same_cause), ..self }
     }
 
     /// Returns the values that fix a finding of this rule.

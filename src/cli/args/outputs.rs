@@ -100,7 +100,7 @@ impl Outputs {
     /// Writes what a command has found.
     pub(crate) fn write_findings(&self, report: &Report, gate: Gate) -> Result<(), Failure> {
         // A threshold of info asks for them too.
-        let text = ReportText { report, is_folded: !self.shows_all && gate != Gate::Severity(Severity::Info) };
+        let text = ReportText { report, is_folded: !self.shows_all && gate != Gate::Severity(Severity::Info), gate };
         if self.targets.iter().all(Output::is_full_text) {
             self.write(|_, page| text.write_text(page))?;
         } else {

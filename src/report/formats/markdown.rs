@@ -57,9 +57,9 @@ impl Room {
 }
 
 pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Forecast) -> io::Result<()> {
-    let repeats = Repeats::of_saved(report.counted());
-    writeln!(out, "## Plimsoll: {}", format_headline(report, &repeats))?;
     let (workloads, others) = report.by_workload();
+    let repeats = Repeats::of_saved(report.counted()).with_saved_causes(&workloads);
+    writeln!(out, "## Plimsoll: {}", format_headline(report, &repeats))?;
     let sections = workloads.into_iter().map(|reported| (reported.workload.title(), reported.findings));
     let mut room = Room::new(MAX_BYTES);
     for (title, findings) in sections.chain([("Exceptions".to_owned(), others)]) {
@@ -127,7 +127,11 @@ fn format_failure(report: &SavedReport) -> String {
 }
 
 fn format_row(finding: &SavedFinding, forecast: &Forecast, repeats: &Repeats) -> String {
-    let advice = forecast.advice(finding).map_or(String::new(), |advice| format!("<br>{}", escape_markdown(&advice)));
+    let mut advice = String::new();
+    for sentence in forecast.advice(finding).into_iter().chain(repeats.list_merged(finding)) {
+        advice.push_str("<br>");
+        advice.push_str(&escape_markdown(&sentence));
+    }
     let (rule, message) = (escape_markdown(&finding.rule), escape_markdown(&repeats.message(finding)));
     let (severity, place, action) = (finding.severity, escape_markdown(&finding.place()), finding.action.name());
     format!("| {severity} | {rule} | {message}{advice} | {place} | {action} |")

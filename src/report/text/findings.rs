@@ -14,7 +14,7 @@ use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page, counted, fill};
 use crate::report::repeats::Repeats;
 use crate::report::saved::{describe_unread_redis, introduce_fix};
-use crate::report::{LocatedFinding, NewerAction, Report, ReportedWorkload, UnjudgedCounts};
+use crate::report::{Gate, LocatedFinding, NewerAction, Report, ReportedWorkload, UnjudgedCounts};
 use crate::rules::{Applicability, Finding, Severity};
 
 /// The indentation of what belongs to a finding: that of its rule id.
@@ -24,22 +24,24 @@ const INDENT: usize = 10;
 pub(crate) struct ReportText<'a> {
     pub(crate) report: &'a Report,
     pub(crate) is_folded: bool,
+    /// The findings that decide the exit code are never folded.
+    pub(crate) gate: Gate,
 }
 
 impl ToText for ReportText<'_> {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        self.report.write_findings(page, self.is_folded)
+        self.report.write_findings(page, self.is_folded, self.gate)
     }
 }
 
 impl ToText for Report {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        self.write_findings(page, false)
+        self.write_findings(page, false, Gate::Severity(Severity::Info))
     }
 }
 
 impl Report {
-    fn write_findings(&self, page: &mut Page<'_>, is_folded: bool) -> io::Result<()> {
+    fn write_findings(&self, page: &mut Page<'_>, is_folded: bool, gate: Gate) -> io::Result<()> {
         page.incidents(self, is_folded)?;
         if is_folded && self.is_of_fleet() {
             return self.write_fleet(page);
@@ -48,23 +50,27 @@ impl Report {
         let is_folded = is_folded && self.chosen_rules().is_empty();
         let mut folded: BTreeMap<&str, usize> = BTreeMap::new();
         let repeats = Repeats::of_report(self);
+        let repeats = if is_folded { repeats.with_causes(self) } else { repeats };
+        let failing = self.counted().filter(|found| self.fails(found, gate));
+        let worst = failing.map(|found| found.judged.finding.severity).max();
         for reported in &self.workloads {
             let shown = reported.findings.iter().filter(|found| found.counts() && !found.is_unknown());
             let shown = shown.filter(|found| repeats.is_first(*found));
-            let (minor, shown): (Vec<_>, Vec<_>) = shown.partition(|found| is_folded && is_minor(found));
+            let (minor, shown): (Vec<_>, Vec<_>) =
+                shown.partition(|found| is_folded && self.is_minor(found, gate, worst));
             for found in minor {
                 *folded.entry(&found.judged.finding.rule).or_default() += 1;
             }
             if !shown.is_empty() {
                 page.title(&reported.workload.title(), reported.spot.as_ref())?;
                 for found in shown {
-                    page.finding(found, self, repeats.list(found))?;
+                    page.finding(found, self, &repeats)?;
                 }
             }
         }
         for found in &self.exceptions {
             page.title(&found.judged.finding.at.object, None)?;
-            page.finding(found, self, None)?;
+            page.finding(found, self, &repeats)?;
         }
         page.folded(&folded)?;
         page.quiet_section("Not determined", self, |found| found.counts() && found.is_unknown())?;
@@ -79,12 +85,24 @@ impl Report {
         page.next_steps(self)
     }
 
+    /// Returns true for a finding of low or info that is not denied, and does not decide the exit code. `worst` is the
+    /// highest severity that fails the run.
+    fn is_minor(&self, found: &LocatedFinding, gate: Gate, worst: Option<Severity>) -> bool {
+        let severity = found.judged.finding.severity;
+        let decides = self.fails(found, gate) && (matches!(gate, Gate::Action(_)) || worst == Some(severity));
+        severity <= Severity::Low && found.judged.action != Action::Deny && !decides
+    }
+
+    fn fails(&self, found: &LocatedFinding, gate: Gate) -> bool {
+        gate.fails(found.judged.finding.severity, found.judged.action) && !self.is_advisory(found)
+    }
+
     /// Writes an audit with one line for each workload.
     fn write_fleet(&self, page: &mut Page<'_>) -> io::Result<()> {
         page.fleet(self)?;
         for found in &self.exceptions {
             page.title(&found.judged.finding.at.object, None)?;
-            page.finding(found, self, None)?;
+            page.finding(found, self, &Repeats::default())?;
         }
         page.repairs(&self.repairs)?;
         page.rollouts(self, Naming::Denied)?;
@@ -94,7 +112,7 @@ impl Report {
 }
 
 impl Page<'_> {
-    fn finding(&mut self, found: &LocatedFinding, report: &Report, repeats: Option<&str>) -> io::Result<()> {
+    fn finding(&mut self, found: &LocatedFinding, report: &Report, repeats: &Repeats) -> io::Result<()> {
         let finding = &found.judged.finding;
         let style = color(finding.severity);
         let spot = found.spot.as_ref().map_or_else(|| place(&finding.at), |spot| printable(&spot.to_string()));
@@ -114,8 +132,8 @@ impl Page<'_> {
             writeln!(self.out, "{start}\n{0:INDENT$}{end}\n{0:INDENT$}{DIM}{spot}{DIM:#}", "")?;
         }
         self.wrapped(&finding.message, INDENT)?;
-        if let Some(repeats) = repeats {
-            self.wrapped(repeats, INDENT)?;
+        if let Some(list) = repeats.list(found) {
+            self.wrapped(list, INDENT)?;
         }
         self.excerpts(found, &report.excerpts, style)?;
         if let Some(fix) = &finding.fix {
@@ -128,6 +146,9 @@ impl Page<'_> {
         if let Some(why) = found.judged.unapplied.as_ref().filter(|why| Some(*why) != no_room) {
             self.wrapped(&format!("not applied at admission: {why}"), INDENT)?;
         }
+        for sentence in repeats.list_merged(found) {
+            self.wrapped(&sentence, INDENT)?;
+        }
         writeln!(self.out)
     }
 
@@ -139,7 +160,7 @@ impl Page<'_> {
         writeln!(
             self.out,
             "{DIM}{} of low or info; `--all` shows each{DIM:#}",
-            counted(counts.values().sum(), "audit finding")
+            counted(counts.values().sum(), "finding")
         )?;
         let rules: Vec<String> = counts.iter().map(|(rule, count)| format!("{rule} ({count})")).collect();
         self.wrapped(&rules.join(", "), 2)?;
@@ -281,11 +302,6 @@ fn describe_action(action: Action) -> &'static str {
 fn describe_newer_action(NewerAction { action, ruleset, source, .. }: NewerAction) -> String {
     let setting = if source == RulesetSource::Flag { "--ruleset" } else { "spec.ruleset" };
     format!("; {} with {setting} {ruleset}", describe_action(action))
-}
-
-/// Returns true for a finding of low or info that its policy only audits.
-fn is_minor(found: &LocatedFinding) -> bool {
-    found.judged.action == Action::Audit && found.judged.finding.severity <= Severity::Low
 }
 
 /// One line of a quiet section.

@@ -20,7 +20,10 @@ pub(crate) mod replica_smaller_than_master;
 mod subscriber_buffer_not_sized;
 
 use super::harm::Harm;
-use super::registry::Entry;
+use super::registry::{Described as _, Entry};
+use super::same_cause::SameCause;
+
+const NO_LIMIT: SameCause = SameCause::AsInContainer(memory_limit_missing::MemoryLimitMissing::INFO.id);
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
@@ -28,10 +31,13 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::new::<memory_limit_missing::MemoryLimitMissing>()
         .leads_to(Harm::OomKill)
         .with_values(memory_limit_missing::in_values),
-    Entry::new::<memory_request_missing::MemoryRequestMissing>().with_values(memory_request_missing::in_values),
+    Entry::new::<memory_request_missing::MemoryRequestMissing>()
+        .with_cause(NO_LIMIT)
+        .with_values(memory_request_missing::in_values),
     Entry::new::<memory_request_below_limit::MemoryRequestBelowLimit>()
         .with_values(memory_request_below_limit::in_values),
     Entry::new::<maxmemory_missing::MaxmemoryMissing>()
+        .with_cause(NO_LIMIT)
         .leads_to(Harm::OomKill)
         .with_values(maxmemory_missing::in_values),
     Entry::new::<maxmemory_policy_missing::MaxmemoryPolicyMissing>().with_values(maxmemory_policy_missing::in_values),

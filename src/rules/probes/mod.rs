@@ -11,10 +11,12 @@ mod termination_grace_short;
 
 use super::harm::Harm;
 use super::registry::Entry;
+use super::same_cause::SameCause;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
     Entry::new::<probe_timeout_short::ProbeTimeoutShort>()
+        .with_cause(SameCause::AmongItself)
         .leads_to(Harm::ProbeKill)
         .with_values(probe_timeout_short::in_values),
     Entry::new::<probe_delay_short::ProbeDelayShort>()

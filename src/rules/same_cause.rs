@@ -1,0 +1,12 @@
+//! The ways in which the findings of a rule share a cause with others. Reports for people show them as one.
+
+/// Declared in a rule's line of the table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SameCause {
+    /// Its finding follows from this rule's finding on the same container.
+    AsInContainer(&'static str),
+    /// Its finding follows from this rule's finding on the same workload.
+    AsInWorkload(&'static str),
+    /// Its findings on one workload are one fault, in several places.
+    AmongItself,
+}
