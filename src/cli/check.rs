@@ -55,7 +55,7 @@ impl Check {
         progress::stage("Reading manifests");
         let settings = if self.changed { self.input.load_settings_here()? } else { self.input.load_settings()? };
         let policy_args = self.policies.with_settings(&settings)?;
-        let policies = policy_args.load()?;
+        let policies = policy_args.load()?.with_ignored(&settings.file.ignored);
         let baseline_file = self.baseline.as_ref().or(settings.file.baseline.as_ref());
         let baseline = match baseline_file {
             Some(file) if !self.no_baseline => Some(Baseline::read(&settings.source_of(file))?),
@@ -70,6 +70,7 @@ impl Check {
         input.shows_all = outputs.shows_all;
         let project = input.read(&settings)?;
         let policies = policies.with_namespaces(project.sets().flat_map(ManifestSet::namespaces).collect());
+        let policies = input.add_ignored(&project, policies);
         let workloads = find_workloads(&project, &policies, &input.options);
         let refused = print_mistakes(&workloads, &policies);
         let mut report = report_workloads(project.objects(), workloads, &policies, outputs.detail());

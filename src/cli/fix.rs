@@ -54,7 +54,7 @@ impl Fix {
         let rules = self.rule.iter().map(|id| resolve_rule(id)).collect::<Result<_, _>>()?;
         let selection = Selection { rules, allows_unsafe: self.allows_unsafe, ..Selection::default() };
         let settings = self.input.load_settings()?;
-        let mut policies = self.policies.with_settings(&settings)?.load()?;
+        let mut policies = self.policies.with_settings(&settings)?.load()?.with_ignored(&settings.file.ignored);
         if let Some(bytes) = self.memory {
             policies = policies.with_first_limit(bytes);
         }
@@ -130,6 +130,7 @@ fn fix_paths(
         return Err(Failure::Usage("nothing was fixed, since a path can't be read".to_owned()));
     }
     let policies = policies.with_namespaces(project.sets().flat_map(ManifestSet::namespaces).collect());
+    let policies = input.add_ignored(&project, policies);
     let has_unread = !project.gaps.errors.is_empty() || project.sets().any(|set| set.unread_redis > 0);
     progress::stage("Finding fixes");
     let waiting = find_waiting(project.sets(), &policies, selection);

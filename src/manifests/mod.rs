@@ -45,7 +45,9 @@ pub(crate) use self::misplaced::find_misplaced;
 pub(crate) use self::parallel::{count_parallel_work, map_in_batches, map_in_parallel};
 pub(crate) use self::read::{Manifests, STDIN};
 pub(crate) use self::read_bounded::{read_file, read_stdin, set_max_file_size};
-pub(crate) use self::render::{Address, Drafts, Form, Hop, Overlay, PatchList, Piece, Pieces, is_deployer};
+pub(crate) use self::render::{
+    Address, DeployedIgnores, Drafts, Form, Hop, Overlay, PatchList, Piece, Pieces, is_deployer,
+};
 pub(crate) use self::render::{
     Capabilities, ChartStore, ChartValues, Project, RenderOptions, Sources, Survey, answer_as_helm, find_sources,
     list_sources, normalize,

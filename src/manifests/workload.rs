@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::fs;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -17,7 +19,7 @@ use super::set::{DocumentId, ManifestSet};
 use crate::engine::{self, Fixable, IGNORE, IGNORE_REASON, Judged, ResourcePart, Standing, as_its_maker_leaves_it};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Place};
 use crate::operators::{Component, Note};
-use crate::policy::{Action, Policies, labels_of};
+use crate::policy::{Action, Ignored, Policies, labels_of};
 use crate::workload::{Peer, Surroundings, Workload, find_ties};
 use crate::yaml::{Diagnostic, Location};
 
@@ -243,7 +245,7 @@ impl<'a> ManifestWorkload<'a> {
         &self.inventory
     }
 
-    /// Everything found on it, with what its annotation suppresses marked.
+    /// Everything found on it, with what is ignored marked as suppressed.
     pub(crate) fn judge(&self, policies: &Policies) -> Vec<Judged> {
         let (resource, component) = (self.resource(), self.component());
         let part = ResourcePart { resource, component, workload: &self.workload, standing: self.standing };
@@ -258,6 +260,11 @@ impl<'a> ManifestWorkload<'a> {
             judged.action = Action::Warn;
             judged.unapplied = Some(format!("it is applied once the apiVersion is {}", self.document.name.api_version));
         }
+        for ignored in self.list_ignored(policies) {
+            for judged in judged.iter_mut().filter(|judged| engine::names_rule(&ignored.rule, &judged.finding.rule)) {
+                judged.suppressed_by.get_or_insert_with(|| ignored.by.clone());
+            }
+        }
         if let Some(assuming) = &self.inventory.set().assuming {
             for judged in &mut judged {
                 judged.finding.message = format!("{} ({assuming})", judged.finding.message);
@@ -269,12 +276,30 @@ impl<'a> ManifestWorkload<'a> {
         judged
     }
 
+    /// Lists the rules that its release or the repository switches off for it.
+    fn list_ignored<'b>(&'b self, policies: &'b Policies) -> Vec<&'b Ignored> {
+        let origin = self.inventory.set().origin();
+        let mut all: Vec<&Ignored> = origin.into_iter().flat_map(|origin| &origin.ignored).collect();
+        let file = origin.map_or(&*self.document.file, |origin| &*origin.anchor().file);
+        let has_paths = policies.ignored.iter().any(|ignored| !ignored.paths.is_empty());
+        let real = if has_paths { fs::canonicalize(file).unwrap_or_default() } else { PathBuf::new() };
+        for ignored in policies.ignored.iter() {
+            if ignored.paths.is_empty() || ignored.paths.iter().any(|path| real.starts_with(path)) {
+                all.push(ignored);
+            }
+        }
+        all
+    }
+
     /// Lists the findings that an edit would fix. The first component of a resource has those of all.
     pub(crate) fn find_fixable(&self, policies: &Policies) -> Vec<Fixable> {
         if !self.is_first() {
             return Vec::new();
         }
         let mut found = engine::find_fixable(policies, &self.workload, self.resource(), &self.inventory);
+        for ignored in self.list_ignored(policies) {
+            found.retain(|fixable| !engine::names_rule(&ignored.rule, &fixable.finding.rule));
+        }
         if self.is_rendered() {
             self.document.complete_keys(found.iter_mut().filter_map(|fixable| fixable.values.as_mut()));
         }

@@ -12,6 +12,7 @@ use super::api::load::{self, Policy};
 use super::api::matching::{Labels, Target, labels_of};
 use super::api::schema::{EXCEPTION, OnBudget, OnError, POLICY, WriteTo};
 use super::exception::Exception;
+use super::ignored::Ignored;
 use super::ruleset::{Ruleset, RulesetSource};
 use crate::kubernetes::{Inventory, ObjectRef, text};
 use crate::rules::{self, Finding};
@@ -27,6 +28,7 @@ pub struct Policies {
     fallback: Arc<Policy>,
     fallback_source: RulesetSource,
     pub(crate) exceptions: Arc<[Exception]>,
+    pub(crate) ignored: Arc<[Ignored]>,
     namespaces: Arc<BTreeMap<String, Labels>>,
     mode: Mode,
     /// If true, every policy runs in `enforce`, whatever the modes say.
@@ -125,12 +127,19 @@ impl Policies {
         self
     }
 
+    /// Adds rules that a repository switches off.
+    pub(crate) fn with_ignored(mut self, ignored: &[Ignored]) -> Self {
+        self.ignored = self.ignored.iter().chain(ignored).cloned().collect();
+        self
+    }
+
     fn over(fallback: Policy) -> Self {
         Self {
             ranked: Arc::default(),
             fallback: Arc::new(fallback),
             fallback_source: RulesetSource::Flag,
             exceptions: Arc::default(),
+            ignored: Arc::default(),
             namespaces: Arc::default(),
             mode: Mode::Enforce,
             is_preview: false,

@@ -16,9 +16,10 @@ use super::text_file;
 use crate::cli::failure::Failure;
 use crate::cli::progress;
 use crate::manifests::{
-    Boundary, Capabilities, ChartStore, ChartValues, Manifests, Project, RenderOptions, Sources, Survey, find_sources,
-    folder_of, list_sources,
+    Boundary, Capabilities, ChartStore, ChartValues, DeployedIgnores, Manifests, Project, RenderOptions, Sources,
+    Survey, find_sources, folder_of, list_sources,
 };
+use crate::policy::Policies;
 use crate::yaml::Diagnostic;
 
 /// Manifests, overlays and charts. Flatten it first, as [`SettingsArgs`] requires.
@@ -163,6 +164,13 @@ impl ProjectArgs {
 }
 
 impl Input {
+    /// Adds the rules that annotations switch off in deployed folders, and prints the mistakes in all such annotations.
+    pub(crate) fn add_ignored(&self, project: &Project, policies: Policies) -> Policies {
+        let DeployedIgnores { ignored, mistakes } = DeployedIgnores::read(project.sets(), &self.options.boundary);
+        print_diagnostics(&mistakes);
+        policies.with_ignored(&ignored)
+    }
+
     /// Keeps a file that configures the run from being read as a manifest.
     pub(crate) fn leave_out(&mut self, file: Option<&PathBuf>) {
         self.own_files.extend(canonicalize_all(file));

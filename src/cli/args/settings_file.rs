@@ -11,8 +11,10 @@ use toml::Spanned;
 
 use super::text_file;
 use crate::cli::failure::Failure;
+use crate::engine;
 use crate::manifests::{BaseCheckout, Boundary, Capabilities, ChartValues, Excludes, normalize};
-use crate::policy::{Policies, Ruleset};
+use crate::policy::{Ignored, Policies, Ruleset};
+use crate::rules;
 use crate::yaml::Position;
 
 /// The checked contents. Paths are relative to the working directory.
@@ -34,6 +36,7 @@ pub(crate) struct SettingsFile {
     pub(crate) capabilities: Capabilities,
     /// By the canonical folder of the chart.
     pub(crate) charts: Vec<(PathBuf, ChartValues)>,
+    pub(crate) ignored: Vec<Ignored>,
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum, Deserialize)]
@@ -73,6 +76,16 @@ struct Written {
     kube_version: Option<Spanned<String>>,
     api_versions: Vec<String>,
     chart: Vec<WrittenChart>,
+    ignore: Vec<WrittenIgnore>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct WrittenIgnore {
+    rule: Spanned<String>,
+    #[serde(default)]
+    reason: String,
+    paths: Option<Spanned<Vec<Spanned<String>>>>,
 }
 
 #[derive(Deserialize)]
@@ -162,13 +175,20 @@ impl SettingsFile {
             chart_folders: reach.resolve_all(&written.charts.map(list_folders).unwrap_or_default(), None)?,
             capabilities: check_capabilities(written.kube_version.as_ref(), written.api_versions)?,
             charts,
+            ignored: written.ignore.iter().map(|ignore| check_ignore(ignore, reach)).collect::<Result<_, _>>()?,
         })
     }
 }
 
 fn parse(text: &str) -> Result<Written, Mistake> {
     toml::from_str(text).map_err(|error| {
+        let before = text.get(..error.span().unwrap_or_default().start).unwrap_or_default();
+        let line = text.get(before.rfind('\n').map_or(0, |end| end + 1)..).unwrap_or_default();
+        let is_ignore = line.trim_start_matches([' ', '[']).starts_with("ignore");
         let message = match error.message().trim() {
+            message if is_ignore && message.starts_with("invalid type") => {
+                "write `[[ignore]]` for each rule, with `rule = \"ID\"` and `reason = \"…\"` below it".to_owned()
+            }
             message if message.starts_with("unknown field `allow") => {
                 "a file can't allow downloads; pass --allow-download on the command line".to_owned()
             }
@@ -176,6 +196,33 @@ fn parse(text: &str) -> Result<Written, Mistake> {
         };
         (error.span().unwrap_or_default(), message.replace("expected a sequence", "expected a list in [brackets]"))
     })
+}
+
+fn check_ignore(written: &WrittenIgnore, reach: &Reach) -> Result<Ignored, Mistake> {
+    let (span, rule) = (written.rule.span(), rules::resolve_alias(written.rule.get_ref()));
+    if !engine::is_rule_id(rule) {
+        return Err((span, format!("`{rule}` is not a rule; `plimsoll rules` lists them")));
+    }
+    let reason = engine::shorten_reason(&written.reason);
+    if reason.is_empty() {
+        return Err((span, format!("say why `{rule}` is ignored, with `reason = \"…\"`")));
+    }
+    let mut paths = Vec::new();
+    if let Some(listed) = &written.paths {
+        if listed.get_ref().is_empty() {
+            return Err((listed.span(), "`paths` is empty; leave it out to ignore the rule everywhere".to_owned()));
+        }
+        for path in listed.get_ref() {
+            // With `--settings-from`, a pull request may have deleted the path.
+            let resolved = reach.resolve(path)?;
+            match fs::canonicalize(&resolved) {
+                Ok(real) => paths.push(real),
+                Err(_) if reach.base.is_some() => paths.push(resolved),
+                Err(_) => return Err((path.span(), format!("{} does not exist", resolved.display()))),
+            }
+        }
+    }
+    Ok(Ignored { rule: rule.to_owned(), by: format!("plimsoll.toml: {reason}"), paths })
 }
 
 fn list_folders(written: Spanned<Folders>) -> Vec<Spanned<String>> {

@@ -15,12 +15,13 @@ pub const IGNORE: &str = "plimsoll.dev/ignore";
 pub(crate) const IGNORE_REASON: &str = "plimsoll.dev/ignore-reason";
 /// The characters of a reason that are shown.
 const MAX_REASON: usize = 200;
+/// Stands for all rules.
 const ALL: &str = "*";
 
 /// Marks the findings that the annotation of `object` suppresses, and adds one for each of its words that suppresses none.
 pub fn suppress(judged: &mut Vec<Judged>, workload: &Workload, object: &Value) {
     let mut unused = Vec::new();
-    for word in read_ignored_ids(object).filter(|word| is_known(word)) {
+    for word in read_ignored_ids(object).filter(|word| is_rule_id(word)) {
         let mut is_used = false;
         for judged in judged.iter_mut().filter(|judged| word == ALL || judged.finding.rule == *word) {
             judged.suppressed_by = Some(describe_annotation(object));
@@ -36,9 +37,19 @@ pub fn suppress(judged: &mut Vec<Judged>, workload: &Workload, object: &Value) {
 
 /// Names the annotation, with its reason on one line.
 fn describe_annotation(object: &Value) -> String {
-    let words: Vec<&str> = read_annotation(object, IGNORE_REASON).split_whitespace().collect();
-    let reason: String = printable(&words.join(" ")).chars().take(MAX_REASON).collect();
+    let reason = read_reason(object);
     if reason.is_empty() { format!("annotation {IGNORE}") } else { format!("annotation {IGNORE}: {reason}") }
+}
+
+/// Returns the reason of the annotation; empty if there is none.
+pub(crate) fn read_reason(object: &Value) -> String {
+    shorten_reason(read_annotation(object, IGNORE_REASON))
+}
+
+/// Returns the start of a reason, on one line.
+pub(crate) fn shorten_reason(reason: &str) -> String {
+    let words: Vec<&str> = reason.split_whitespace().collect();
+    printable(&words.join(" ")).chars().take(MAX_REASON).collect()
 }
 
 fn read_annotation<'a>(object: &'a Value, key: &str) -> &'a str {
@@ -47,7 +58,12 @@ fn read_annotation<'a>(object: &'a Value, key: &str) -> &'a str {
 
 /// Returns true if the annotation of `object` suppresses the findings of a rule.
 pub(super) fn is_ignored(object: &Value, rule: &str) -> bool {
-    read_ignored_ids(object).any(|word| word == ALL || word == rule)
+    read_ignored_ids(object).any(|word| names_rule(word, rule))
+}
+
+/// Returns true if a word of the annotation or of the settings stands for a rule.
+pub(crate) fn names_rule(word: &str, rule: &str) -> bool {
+    word == ALL || word == rule
 }
 
 fn unused_word(word: &str, workload: &Workload) -> Finding {
@@ -59,14 +75,16 @@ fn unused_word(word: &str, workload: &Workload) -> Finding {
 
 /// The words of the annotation that are not rule ids: a typo would silently suppress nothing.
 pub fn unknown_words(object: &Value) -> impl Iterator<Item = &str> {
-    read_ignored_ids(object).filter(|word| !is_known(word))
+    read_ignored_ids(object).filter(|word| !is_rule_id(word))
 }
 
-fn is_known(word: &str) -> bool {
+/// Returns true for a word by which findings can be ignored.
+pub(crate) fn is_rule_id(word: &str) -> bool {
     word == ALL || word == UNKNOWN_FACT || word.starts_with("custom/") || rules::entry(word).is_some()
 }
 
-fn read_ignored_ids(object: &Value) -> impl Iterator<Item = &str> {
+/// Lists the words of the annotation.
+pub(crate) fn read_ignored_ids(object: &Value) -> impl Iterator<Item = &str> {
     read_annotation(object, IGNORE)
         .split([',', '\n'])
         .map(str::trim)

@@ -15,6 +15,7 @@ use super::template::Template;
 use crate::kubernetes::{ObjectRef, Place, Pointer};
 use crate::manifests::document::Document;
 use crate::manifests::locate::locate_places;
+use crate::policy::Ignored;
 use crate::yaml::{Location, Span};
 
 /// The inputs of one rendering. In each list the first has the highest precedence.
@@ -33,6 +34,8 @@ pub(crate) struct Origin {
     pub(super) chart: Option<Named>,
     /// The folders of its `file://` dependencies, by their names.
     pub(super) dependencies: BTreeMap<String, Named>,
+    /// The rules that the release's annotation switches off.
+    pub(crate) ignored: Vec<Ignored>,
 }
 
 /// An object as it is written for Kustomize.
@@ -53,6 +56,7 @@ impl Origin {
             texts: Vec::new(),
             chart: None,
             dependencies: BTreeMap::new(),
+            ignored: Vec::new(),
         }
     }
 

@@ -359,7 +359,9 @@ impl Run<'_> {
 
     fn read_rendering(&self, job: &Job) -> Result<ManifestSet, Obstacle> {
         let (text, plan) = (self.text_of(job)?, job.release.plan.as_ref().map_err(Obstacle::clone)?);
-        let mut set = ManifestSet::of_rendering(text, plan.origin(job.location.clone()), Some(&plan.namespace));
+        let mut origin = plan.origin(job.location.clone());
+        origin.ignored = job.release.list_ignored();
+        let mut set = ManifestSet::of_rendering(text, origin, Some(&plan.namespace));
         let mut caveats = plan.list_caveats(&self.tools, text);
         let left_out = LeftOut::list(text);
         if let Some(first) = left_out.first() {

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::bundled::{bundles_server, depends_on_bundle};
 use super::chart::{Chart, ChartSource};
+use super::ignores::read_ignored;
 use super::layer::{Layer, scalar};
 use super::obstacle::Obstacle;
 use super::origin::layer_of;
@@ -14,6 +15,7 @@ use crate::kubernetes::ObjectRef;
 use crate::manifests::boundary::Boundary;
 use crate::manifests::files::{CHART, folder_of};
 use crate::manifests::set::ManifestSet;
+use crate::policy::Ignored;
 use crate::yaml::Location;
 
 /// One chart that an object installs.
@@ -47,6 +49,11 @@ impl Release {
             sign = sign.with_bundle();
         }
         Self { sign, chart: plan.as_ref().ok().map(|plan| plan.chart.clone()), plan, installer: None }
+    }
+
+    /// Lists the rules that the annotation of its installer switches off.
+    pub(super) fn list_ignored(&self) -> Vec<Ignored> {
+        self.installer.as_ref().map(|installer| read_ignored(&installer.value)).unwrap_or_default()
     }
 
     /// Sets the chart of a release that may have no plan. The release is then named by what its chart holds.

@@ -258,7 +258,9 @@ impl HelmReleases {
                 Obstacle::Failed(error) => error,
                 _ => "it can't be rendered".to_owned(),
             })?;
-            let mut set = ManifestSet::of_rendering(&text, Origin::new(release.anchor.clone()), Some(&plan.namespace));
+            let mut origin = Origin::new(release.anchor.clone());
+            origin.ignored = release.origin.iter().flat_map(|first| &first.ignored).cloned().collect();
+            let mut set = ManifestSet::of_rendering(&text, origin, Some(&plan.namespace));
             set.has_stand_in = !plan.chart.list_assumptions(&self.tools).is_empty();
             Ok(set)
         })
