@@ -115,7 +115,10 @@ impl Content {
             begin_with_break(&mut one);
             begin_with_break(&mut two);
         }
-        let start: Vec<(Text, bool)> = one.iter().zip(&two).map_while(join_lines).collect();
+        // Last lines that are alike belong together, so that what is appended later goes on with a certain line.
+        let has_same_end = one.last().zip(two.last()).and_then(join_lines).is_some();
+        let most = (one.len().min(two.len()).saturating_sub(usize::from(has_same_end))).max(1);
+        let start: Vec<(Text, bool)> = one.iter().zip(&two).take(most).map_while(join_lines).collect();
         one.drain(..start.len());
         two.drain(..start.len());
         let end: Vec<(Text, bool)> = one.iter().rev().zip(two.iter().rev()).map_while(join_lines).collect();
@@ -217,6 +220,15 @@ mod tests {
         let parts: Vec<(&str, bool)> =
             joined.parts().iter().map(|part| (part.text.known().unwrap(), part.is_certain)).collect();
         assert_eq!(parts, [("", true), ("\nb", false), ("\na\n", true)]);
+    }
+
+    #[test]
+    fn a_branch_that_begins_with_an_empty_line_leaves_the_end_certain() {
+        let mut joined = file("a\n\nb\n").join(&file("a\n")).unwrap();
+        joined.append(&Text::from("z\n"));
+        let parts: Vec<(&str, bool)> =
+            joined.parts().iter().map(|part| (part.text.known().unwrap(), part.is_certain)).collect();
+        assert_eq!(parts, [("a", true), ("\n\nb", false), ("\nz\n", true)]);
     }
 
     #[test]
