@@ -35,11 +35,22 @@ impl Interpreter<'_> {
 
     /// Takes the work of a tool that searches a text for what its words say; whether the budget has room for it.
     pub(super) fn search(&self, words: &[Text], text: &Text) -> bool {
+        self.compile(words) && self.scan(words, text)
+    }
+
+    /// Takes the work of a filter. An `awk` without a regular expression compiles nothing.
+    pub(super) fn filter(&self, name: &str, words: &[Text], text: &Text) -> bool {
+        if name != "awk" || words.iter().any(|word| count_bytes(word, b"/") > 0) {
+            return self.search(words, text);
+        }
+        let bytes: usize = words.iter().map(Text::size).sum();
+        self.world.meter().work(WORK_OF_STEP * bytes) && self.scan(words, text)
+    }
+
+    fn scan(&self, words: &[Text], text: &Text) -> bool {
         let rounds = if words.iter().any(is_hard_pattern) { HARD_SEARCH } else { 1 };
         let steps = (words.len() + count_expressions(words)) * count_bytes(text, b"\n");
-        self.compile(words)
-            && self.world.meter().work(WORK_OF_STEP * steps + rounds * text.size())
-            && self.read_through([text])
+        self.world.meter().work(WORK_OF_STEP * steps + rounds * text.size()) && self.read_through([text])
     }
 
     /// Takes the work of reading the expressions in the words of a tool; whether the budget has room for it.

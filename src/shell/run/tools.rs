@@ -293,7 +293,7 @@ impl Interpreter<'_> {
         if let Some(line) = self.select_unknown_line(name, call, &input) {
             return State { status: Status::Unknown, ..self.print_and_succeed(&line, state) };
         }
-        if !self.search(call.arguments(), &input) {
+        if !self.filter(name, call.arguments(), &input) {
             return self.end_unknown(name, state);
         }
         match tools::filters::run(name, call.arguments(), &input) {
