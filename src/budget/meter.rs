@@ -6,6 +6,8 @@ use super::review::{Budget, MAX_WORK};
 
 /// The most bytes that one reading may write. Well-known charts take half of it.
 const MAX_MEMORY: usize = 3 << 19;
+/// The most work of all the scripts that one reading runs apart: a sidecar's is run as its start, and beside the server.
+const MAX_WORK_APART: usize = 3 * MAX_WORK;
 /// Bytes that are written in the time in which one is looked at.
 const WRITTEN: usize = 4;
 /// How much work is done before the review's budget is asked again.
@@ -22,6 +24,9 @@ pub struct Meter {
     /// What is left of the reading's own part.
     work: Cell<usize>,
     memory: Cell<usize>,
+    /// The same of the scripts that are run apart.
+    work_apart: Cell<usize>,
+    memory_apart: Cell<usize>,
     /// The least memory that was left, for [`Meter::measure`].
     least_memory: Cell<usize>,
     /// Whether a cached result was tried, and whether anything did not fit since.
@@ -67,6 +72,8 @@ impl Meter {
             review: review.cloned(),
             work: Cell::new(MAX_WORK),
             memory: Cell::new(MAX_MEMORY),
+            work_apart: Cell::new(MAX_WORK_APART),
+            memory_apart: Cell::new(MAX_MEMORY),
             least_memory: Cell::new(MAX_MEMORY),
             has_tried_cache: Cell::new(false),
             ran_out_with_cache: Cell::new(false),
@@ -186,6 +193,27 @@ impl Meter {
         (!self.is_spent()).then_some(done)
     }
 
+    /// Runs a sidecar's script at no cost to the rest of the reading; its review pays all the same. `None` if it does not fit.
+    pub(crate) fn run_apart<T>(&self, run: impl FnOnce() -> T) -> Option<T> {
+        if self.is_spent() {
+            return None;
+        }
+        let part = self.work_apart.get().min(MAX_WORK);
+        let (work, memory) = (self.work.replace(part), self.memory.replace(self.memory_apart.get()));
+        let least_memory = self.least_memory.get();
+        let done = run();
+        let (work_left, memory_left) = (self.work.replace(work), self.memory.replace(memory));
+        self.least_memory.set(least_memory);
+        self.work_apart.update(|left| left.saturating_sub(part));
+        if self.state.get() == State::Spent {
+            self.state.set(State::Open);
+            return None;
+        }
+        self.work_apart.update(|left| left + work_left);
+        self.memory_apart.set(memory_left);
+        (!self.is_spent()).then_some(done)
+    }
+
     fn take(&self, left: &Cell<usize>, amount: usize) -> bool {
         match left.get().checked_sub(amount) {
             Some(rest) => left.set(rest),
@@ -234,6 +262,19 @@ mod tests {
             runs += 1;
         }
         assert!(runs < 100, "what was done in vain counts as well");
+    }
+
+    #[test]
+    fn scripts_that_run_apart_have_a_bound_of_their_own() {
+        let budget = Budget::default();
+        let meter = Meter::new(Some(&budget));
+        assert_eq!(meter.run_apart(|| meter.work(MAX_WORK + 1)), None);
+        assert_eq!(meter.run_apart(|| meter.work(MAX_WORK)), Some(true));
+        assert_eq!(meter.run_apart(|| meter.work(MAX_WORK)), Some(true));
+        assert_eq!(meter.run_apart(|| meter.work(1)), None);
+        assert!(meter.work(MAX_WORK), "the server has all of its part");
+        let others = (0..100).take_while(|_| Meter::new(Some(&budget)).work(MAX_WORK)).count();
+        assert_eq!(others, 59, "the review has paid for all");
     }
 
     #[test]

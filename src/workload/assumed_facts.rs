@@ -40,7 +40,10 @@ impl Workload {
         let mut proven = self.clone();
         for container in &mut proven.containers {
             let assumed = container.config.as_mut().map(|config| std::mem::take(&mut config.assumed));
-            for AssumedFact { unknown, .. } in assumed.unwrap_or_default() {
+            for AssumedFact { unknown, assumptions } in assumed.unwrap_or_default() {
+                if assumptions.contains(&Assumption::FirstStart) {
+                    forget_file(container, &unknown);
+                }
                 match (unknown.fact, &mut proven.sentinels) {
                     (FactName::Topology, _) => proven.topology = Topology::Unknown,
                     (FactName::Quorum, Some(sentinels)) => {
@@ -61,6 +64,12 @@ impl Workload {
     /// Returns `self`, which was read with `assumptions`, if it knows more than the `proven` model and contradicts it nowhere.
     pub(super) fn filling_in(mut self, proven: &Self, assumptions: &[Assumption]) -> Option<Self> {
         let mut knows_more = false;
+        let is_first_start = assumptions.contains(&Assumption::FirstStart);
+        if is_first_start && proven.containers.iter().any(is_refused) {
+            return None;
+        }
+        // A line that is fatal in a copied file does not speak against an empty volume.
+        let may_refuse = is_first_start && !assumptions.contains(&Assumption::UndeclaredVariable);
         for (container, before) in self.containers.iter_mut().zip(&proven.containers) {
             if before.role == Role::Unknown && !container.role.is_redis() {
                 container.clone_from(before);
@@ -70,10 +79,14 @@ impl Workload {
             let (unknown, unknown_before) = (unknown_facts_of(container), unknown_facts_of(before));
             let knows_less = !is_new && !find_missing(&unknown, &unknown_before).is_empty();
             let is_other_role = !is_new && container.role != before.role;
-            if knows_less || is_other_role || (is_refused(container) && !is_refused(before)) {
+            if knows_less || is_other_role || (is_refused(container) && !is_refused(before) && !may_refuse) {
                 return None;
             }
-            container.record_assumed(find_missing(&with_facts_of_role(unknown_before), &unknown), assumptions);
+            let mut assumed = find_missing(&with_facts_of_role(unknown_before), &unknown);
+            if is_first_start && assumed.is_empty() {
+                assumed.extend(find_fact_of_file(container, before));
+            }
+            container.record_assumed(assumed, assumptions);
             let is_reached_now = container.has_delivery() && before.lacks_delivery();
             if let Some(config) = container.config.as_mut().filter(|_| is_reached_now) {
                 config.delivery_assumptions.extend(assumptions);
@@ -130,6 +143,27 @@ fn forget(container: &mut Container, unknown: &UnknownFact) {
     }
     if let Some(config) = &mut container.config {
         config.forget(unknown);
+    }
+}
+
+/// Returns a fact that stands for a configuration file which only `container` has read, if no other fact does.
+fn find_fact_of_file(container: &Container, before: &Container) -> Option<UnknownFact> {
+    let needs = before.config.as_ref()?.unseen.clone()?;
+    let fact = if container.role == Role::Sentinel { FactName::Quorum } else { FactName::Persistence };
+    container.config.as_ref()?.unseen.is_none().then(|| UnknownFact { fact, needs, at: container.at.clone() })
+}
+
+/// Makes the lines of a file unknown that a kept volume may hold in another version, and with them what the server refuses.
+fn forget_file(container: &mut Container, unknown: &UnknownFact) {
+    // Facts of the whole workload are recorded with its first container.
+    let is_own = match unknown.fact {
+        FactName::Topology => false,
+        FactName::Quorum => container.role == Role::Sentinel,
+        _ => true,
+    };
+    if is_own && let Some(config) = &mut container.config {
+        config.forget(unknown);
+        config.problems.clear();
     }
 }
 

@@ -14,6 +14,8 @@ pub(crate) enum Assumption {
     UndeclaredVariable,
     NewestVersion,
     NamedNowhere,
+    FirstStart,
+    Restore,
 }
 
 impl Assumption {
@@ -25,6 +27,8 @@ impl Assumption {
             Self::UndeclaredVariable => "undeclared variables are unset",
             Self::NewestVersion => "options are read as in the newest version",
             Self::NamedNowhere => "no script sets a directive without naming it",
+            Self::FirstStart => "the volume holds no older configuration",
+            Self::Restore => "a restore changes no configuration",
         }
     }
 }
@@ -59,6 +63,10 @@ impl Assumptions {
         let Some(used) = &self.0 else { return false };
         used.borrow_mut().insert(assumption);
         true
+    }
+
+    pub(crate) fn are_allowed(&self) -> bool {
+        self.0.is_some()
     }
 
     pub(crate) fn used(&self) -> Vec<Assumption> {

@@ -134,7 +134,7 @@ impl Interpreter<'_> {
             return Status::Failure;
         }
         let seen = self.look(&from, state);
-        if copy.if_there == IfThere::Kept && self.keep_existing(target, state) {
+        if matches!(copy.if_there, IfThere::Kept | IfThere::Updated) && self.keep_existing(target, copy, state) {
             return Status::Success;
         }
         match seen {
@@ -184,12 +184,13 @@ impl Interpreter<'_> {
         }
     }
 
-    /// `cp -n`: whether something is or may be at the target, which is then not written.
-    fn keep_existing(&mut self, target: &str, state: &mut State) -> bool {
+    /// `cp -n` and `cp -u`: whether something is or may be at the target, which then stays or is unknown.
+    fn keep_existing(&mut self, target: &str, copy: &Copy, state: &mut State) -> bool {
+        self.note_made(target);
         match state.files.look(target, self.world) {
             AtPath::Missing => false,
-            AtPath::File(_) => true,
-            AtPath::Folder | AtPath::Unknown(_) => {
+            AtPath::File(_) if copy.if_there == IfThere::Kept => true,
+            AtPath::File(_) | AtPath::Folder | AtPath::Unknown(_) => {
                 self.forget_known(target, "a copy that is made where there is none", state);
                 true
             }
@@ -278,6 +279,7 @@ impl Interpreter<'_> {
             if writes != Some(true) {
                 state.status = if writes.is_some() { Status::Failure } else { Status::Unknown };
             }
+            self.note_made(&path);
             if matches!(state.files.look(&path, self.world), AtPath::Missing) {
                 self.write(&path, Content::default(), &mut state);
             }
@@ -302,6 +304,7 @@ impl Interpreter<'_> {
             }
             match absolute(word, &state) {
                 Path::Known(path) => {
+                    self.note_made(&path);
                     if makes_parents {
                         self.make_parents(&path, &mut state);
                     }

@@ -8,6 +8,8 @@ pub(super) enum IfThere {
     Written,
     /// `-n`.
     Kept,
+    /// `-u`: it stays if it is not older.
+    Updated,
     /// A new file takes its place, which matters where the old one is a link.
     Replaced,
 }
@@ -60,6 +62,10 @@ impl Copy {
                     }
                     copy.keeps_links |= word.contains(['a', 'R', 'r', 'P', 'd']);
                     follows_links |= word.contains(['L', 'H']);
+                }
+                word if name == "cp" && (is_letters(word, "npvL") || is_letters(word, "upvL")) => {
+                    copy.if_there = if word.contains('n') { IfThere::Kept } else { IfThere::Updated };
+                    follows_links |= word.contains('L');
                 }
                 word if word.starts_with("--preserve") => {}
                 word if word.starts_with("-m") && name == "install" => {}

@@ -235,6 +235,25 @@ impl Files {
         in_volumes.filter(|(_, change)| matches!(change, Change::Written(_))).map(|(location, _)| location.as_str())
     }
 
+    /// Returns true if no script has written, removed or hidden what is at a path.
+    pub(crate) fn is_untouched(&self, path: &str, world: &dyn World) -> bool {
+        !self.changed.contains_key(&world.locate(path))
+    }
+
+    /// Takes over the files that `before` has in other volumes than these, which a container could not reach.
+    pub(crate) fn keep_others(&mut self, before: &Self, volumes: &[&str]) {
+        for (location, change) in &before.changed {
+            if location.split_once(':').is_some_and(|(volume, _)| !volumes.contains(&volume)) {
+                self.changed.insert(location.clone(), change.clone());
+            }
+        }
+    }
+
+    /// Takes it that nothing is at a path.
+    pub(crate) fn lack(&mut self, path: &str, world: &dyn World) {
+        self.changed.insert(world.locate(path), Change::Removed);
+    }
+
     /// Keeps what is in volumes, for later containers: their locations are not paths. What else is in
     /// volumes is not known to them anyway.
     pub(crate) fn keep_volumes(&mut self) {

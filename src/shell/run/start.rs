@@ -68,6 +68,8 @@ pub(crate) struct Outcome {
     pub(crate) changes: Option<Needs>,
     /// Files that something else than a server was given to read: `grep requirepass /conf/redis.conf`.
     pub(crate) searched: BTreeSet<String>,
+    /// Files and folders that a command makes if they are not there.
+    pub(crate) made: BTreeSet<String>,
     /// Programs that were run and are not known.
     pub(crate) programs: Vec<String>,
     /// Whether a script was run.

@@ -3,6 +3,7 @@
 use super::content::Content;
 use super::interpreter::Interpreter;
 use super::paths::Path;
+use super::shared::ENTRY;
 use super::state::{State, Status};
 use super::streams::{Held, Stream};
 use super::world::AtPath;
@@ -49,7 +50,15 @@ impl Interpreter<'_> {
     /// Makes this the content of a file.
     pub(super) fn put(&mut self, path: &str, content: Content, state: &mut State) {
         self.note_written(path);
+        self.note_made(path);
         state.files.write(path, content, self.world);
+    }
+
+    /// Notes a file or folder that a command makes if it is not there.
+    pub(super) fn note_made(&mut self, path: &str) {
+        if !self.outcome.made.contains(path) && self.world.meter().keep(ENTRY + path.len()) {
+            self.outcome.made.insert(path.to_owned());
+        }
     }
 
     /// A file, or any file where its name is not known, is not known any more.

@@ -1,6 +1,8 @@
 //! What runs beside a container's start: its `postStart` hook, its probes, and the other containers of its Pod. Whatever
 //! these write or set, the server may find or not.
 
+use std::rc::Rc;
+
 use serde_json::Value;
 
 use super::container::ContainerWorld;
@@ -14,6 +16,7 @@ use super::reinitializer::is_reinitializer;
 use crate::kubernetes::{list, plain, said, text};
 use crate::needs::Needs;
 use crate::shell::{Effects, Invocation, RunMode, Text, base_name};
+use crate::workload::assumption::Assumption;
 use crate::workload::image::image_name;
 
 /// Variables that are looked for in scripts because they hold the path of a file.
@@ -94,8 +97,10 @@ fn may_set(world: &ContainerWorld, other: &Value) -> bool {
     }
     let environment = Environment::read(pod, other);
     let mounts = Mounts::of_manifest(pod, other, &environment);
-    let outcome = run_sidecar(world, &mounts, &environment).outcome;
-    outcome.changes.is_some() || (is_of_redis && !outcome.hidden.is_empty())
+    match run_sidecar(world, &mounts, &environment) {
+        Some(effects) => effects.outcome.changes.is_some() || (is_of_redis && !effects.outcome.hidden.is_empty()),
+        None => speaks_of(&said, &scripts, "maxmemory") || !world.assume(Assumption::NamedNowhere),
+    }
 }
 
 /// Whether the words of a container or the scripts behind them hold a text.
@@ -108,12 +113,21 @@ fn runs_server(said: &[String], scripts: &[(&str, &str)]) -> bool {
     ["-server", "-sentinel"].iter().any(|program| speaks_of(said, scripts, program))
 }
 
-/// Runs the command line of another container of the same Pod, which has these mounts and this environment.
-fn run_sidecar(world: &ContainerWorld, mounts: &Mounts, environment: &Environment) -> Effects {
+/// Runs the command line of another container of the same Pod, which has these mounts and this environment. It is run
+/// once for all the others; `None` if it is too large.
+fn run_sidecar(world: &ContainerWorld, mounts: &Mounts, environment: &Environment) -> Option<Rc<Effects>> {
+    let (pod, address) = (mounts.pod, std::ptr::from_ref(mounts.container));
+    if let Some(effects) = pod.effects.borrow().get(&address) {
+        return effects.clone();
+    }
     let directory = directory_of(mounts.container, world.images);
     let sidecar =
         ContainerWorld { mounts, environment, directory, keeps_files: false, is_init: false, images: world.images };
-    sidecar.run(&Invocation::new(RunMode::Sidecar, CommandLine::read(&sidecar).words, directory))
+    let effects = pod.meter.run_apart(|| {
+        Rc::new(sidecar.run(&Invocation::new(RunMode::Sidecar, CommandLine::read(&sidecar).words, directory)))
+    });
+    pod.effects.borrow_mut().insert(address, effects.clone());
+    effects
 }
 
 /// Which probe or hook of a container may read a file itself: it, a script that it calls, or a variable that one of them uses names
@@ -182,11 +196,20 @@ fn spoil_by(other: &Value, world: &ContainerWorld, process: &mut Process) {
     }
     let environment = Environment::read(pod, other);
     let mounts = Mounts::of_manifest(pod, other, &environment);
-    let touched = run_sidecar(world, &mounts, &environment).touched;
+    let mut written: Vec<String> = Vec::new();
+    if let Some(effects) = run_sidecar(world, &mounts, &environment) {
+        let places = effects.touched.written.iter().filter_map(|path| mounts.place_in_volume(path));
+        written.extend(places.filter_map(|(mount, inner)| world.mounts.path_of(text(mount, "/name"), &inner)));
+    } else {
+        // Of a script that is too large, only the text is known.
+        if !may_hold_name || world.assume(Assumption::NamedNowhere) {
+            shared.retain(|file| mentions_file(&said, &scripts, file));
+        }
+        let places = shared.iter().filter_map(|file| file.split_once(':'));
+        written.extend(places.filter_map(|(volume, inner)| world.mounts.path_of(volume, inner)));
+    }
     let who = format!("container {}", text(other, "/name"));
-    for path in &touched.written {
-        let Some((mount, inner)) = mounts.place_in_volume(path) else { continue };
-        let Some(path) = world.mounts.path_of(text(mount, "/name"), &inner) else { continue };
+    for path in written {
         for way in &mut process.ways {
             way.spoiled.push((path.clone(), who.clone()));
         }

@@ -7,10 +7,11 @@ use serde_json::Value;
 
 use super::container::ContainerWorld;
 use super::environment::{MAX_WORDS_BYTES, too_long};
+use super::first_start::{Volumes, follow_first_start};
 use super::way::{Way, WayFiles};
 use crate::kubernetes::{ObjectRef, Place, Pointer, json, list, text};
 use crate::needs::Needs;
-use crate::shell::{Files, Invocation, Outcome, RunMode, Shared, Start, Text, World, base_name, is_server};
+use crate::shell::{ANY_FILE, Invocation, Outcome, RunMode, Shared, Start, Text, World, base_name, is_server};
 use crate::workload::start::filesystem::{Found, Mounts};
 
 /// Work and memory of a word of a command line beside its characters, up to the directive that it is.
@@ -126,8 +127,9 @@ impl CommandLine {
     }
 }
 
-/// What a container that is at `at` runs. `files` is what earlier containers left in its volumes.
-pub(crate) fn follow_entrypoint(world: &ContainerWorld, files: Shared<Files>, at: &Pointer) -> Process {
+/// What a container that is at `at` runs. `volumes` is what earlier containers left.
+pub(crate) fn follow_entrypoint(world: &ContainerWorld, volumes: &Volumes, at: &Pointer) -> Process {
+    let files = volumes.files.clone();
     let mut line = CommandLine::read(world);
     if world.meter().is_spent() {
         line = CommandLine::read_unexpanded(world.mounts.container);
@@ -152,12 +154,27 @@ pub(crate) fn follow_entrypoint(world: &ContainerWorld, files: Shared<Files>, at
     let mut invocation =
         Invocation { mode: RunMode::Entrypoint, words: line.words.clone(), directory, files, has_stdin };
     let mut outcome = world.run(&invocation).outcome;
+    let may_be_kept = follow_first_start(world, volumes, &mut invocation, &mut outcome);
     let mut ways = outcome.starts.iter().map(Way::of_start);
     if ways.any(|way| WayFiles { world, way: &way }.is_blurred()) {
         invocation.mode = RunMode::EntrypointByPaths;
         outcome = world.meter().run_within_part(|| world.run(&invocation).outcome).unwrap_or(outcome);
     }
+    if may_be_kept {
+        // An overlay would not reach the copy on a kept volume.
+        outcome.searched.insert(ANY_FILE.to_owned());
+    }
     Process { has_command, ..read_outcome(world, &line, outcome, at) }
+}
+
+/// Returns the process of a sidecar whose script does not fit into the budget of sidecars.
+pub(super) fn read_too_large(world: &ContainerWorld, volumes: &Volumes, at: &Pointer) -> Process {
+    let line = CommandLine::read_unexpanded(world.mounts.container);
+    if line.is_for_image() || world.meter().is_spent() {
+        return follow_entrypoint(world, volumes, at);
+    }
+    let process = read_unfollowed(&line, world.directory.map(str::to_owned));
+    Process { unseen: Some(Needs::Budget), is_unfinished: process.ways.is_empty(), ..process }
 }
 
 /// Returns the process of a container for which no budget is left: a server only if its first word names one.

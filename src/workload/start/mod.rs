@@ -11,8 +11,9 @@ use self::filesystem::{Found, Mounts, Source};
 use self::images::{Images, directory_of};
 use self::pod::Pod;
 use self::prepared::Prepared;
+use self::sidecar::says_sentinel;
 use self::way::{Way, WayFiles};
-use crate::kubernetes::{Pointer, said, text};
+use crate::kubernetes::Pointer;
 use crate::shell::AtPath;
 
 pub(crate) mod concurrent_writers;
@@ -20,6 +21,7 @@ mod container;
 pub(crate) mod entrypoint;
 pub(crate) mod environment;
 pub(crate) mod filesystem;
+mod first_start;
 pub(crate) mod images;
 mod permissions;
 pub(crate) mod pod;
@@ -27,6 +29,7 @@ mod pod_scripts;
 pub(crate) mod prepared;
 mod reinitializer;
 pub(crate) mod script_cache;
+mod sidecar;
 mod transcript;
 mod user;
 pub(crate) mod way;
@@ -72,14 +75,14 @@ impl<'a> Startup<'a> {
             is_init: false,
             images,
         };
-        let mut process = entrypoint::follow_entrypoint(&world, prepared.files.clone(), &at);
-        let keeps_files = process.starts_sentinel();
-        if keeps_files != world.keeps_files {
-            let world = ContainerWorld { keeps_files, ..world };
-            process = entrypoint::follow_entrypoint(&world, prepared.files.clone(), &at);
-        }
+        let mut process = if prepared.main.as_ref() == Some(&at) {
+            follow_process(&world, prepared, &at)
+        } else {
+            let process = pod.meter.run_apart(|| follow_process(&world, prepared, &at));
+            process.unwrap_or_else(|| entrypoint::read_too_large(&world, &prepared.volumes, &at))
+        };
         concurrent_writers::follow_beside(&world, &mut process);
-        process.is_unfinished = pod.meter.is_spent() && process.ways.is_empty();
+        process.is_unfinished |= pod.meter.is_spent() && process.ways.is_empty();
         Self { pod, container, at, environment, process, mounts, images }
     }
 
@@ -119,8 +122,12 @@ impl<'a> Startup<'a> {
     }
 }
 
-/// Whether a container looks like a Sentinel: then it is followed as one first, and again only where it is none.
-fn says_sentinel(container: &Value) -> bool {
-    let mut words = said(container, "/command").chain(said(container, "/args"));
-    text(container, "/name").contains("sentinel") || words.any(|word| word.contains("sentinel"))
+/// Follows a container's command, and once more if it is a Sentinel and did not look like one, or the other way round.
+fn follow_process(world: &ContainerWorld, prepared: &Prepared, at: &Pointer) -> Process {
+    let process = entrypoint::follow_entrypoint(world, &prepared.volumes, at);
+    let keeps_files = process.starts_sentinel();
+    if keeps_files == world.keeps_files {
+        return process;
+    }
+    entrypoint::follow_entrypoint(&ContainerWorld { keeps_files, ..*world }, &prepared.volumes, at)
 }

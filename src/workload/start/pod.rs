@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
+use std::rc::Rc;
 
 use serde_json::Value;
 
@@ -11,7 +12,7 @@ use crate::kubernetes::{
     Inventory, Kind, KindRole, Lookup, ObjectRef, Pointer, Recorder, Seen, is_made_from_another, json, list, text,
 };
 use crate::needs::Needs;
-use crate::shell::Text;
+use crate::shell::{Effects, Text};
 use crate::workload::assumption::Assumptions;
 
 /// Work of looking at a field of an object.
@@ -44,6 +45,8 @@ pub(crate) struct Pod<'a> {
     pub(crate) assumptions: Assumptions,
     /// Long texts of objects that were read, by where they are in memory: containers share files.
     texts: RefCell<HashMap<*const u8, Text>>,
+    /// The effects of each container on the others, by its address; `None` for a script that is too large.
+    pub(super) effects: RefCell<HashMap<*const Value, Option<Rc<Effects>>>>,
 }
 
 impl<'a> Pod<'a> {
@@ -74,6 +77,7 @@ impl<'a> Pod<'a> {
             meter: Meter::new(inventory.budget()),
             assumptions: Assumptions::default(),
             texts: RefCell::default(),
+            effects: RefCell::default(),
         })
     }
 
@@ -86,6 +90,7 @@ impl<'a> Pod<'a> {
             meter: Meter::new(self.inventory.budget()),
             assumptions: Assumptions::allowed(),
             texts: RefCell::default(),
+            effects: RefCell::default(),
             ..*self
         }
     }

@@ -188,8 +188,12 @@ impl WayFiles<'_, '_, '_> {
     /// Whether branches of the script are why nothing is certain of its options, or of its configuration file.
     pub(crate) fn is_blurred(&self) -> bool {
         let file = self.way.argv.get(1).filter(|word| word.starts_with('/'));
-        let unread = file.and_then(|path| self.read_text(path).err());
-        self.way.hidden.iter().chain(&unread).any(|needs| matches!(needs, Needs::Branch(_)))
+        matches!(self.way.hidden, Some(Needs::Branch(_))) || file.is_some_and(|path| self.is_blurred_file(path))
+    }
+
+    /// Returns true if branches of the script are why a configuration file can't be read.
+    pub(super) fn is_blurred_file(&self, path: &str) -> bool {
+        matches!(self.read_text(path), Err(Needs::Branch(_)))
     }
 
     /// What it would take to read what the grammar could not.
