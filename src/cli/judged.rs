@@ -72,8 +72,7 @@ pub(crate) fn report_workloads(
         }
         let labels = workload.labels();
         let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
-        advisory
-            .extend(judged.iter().filter(|it| policy.is_advisory(&it.finding.rule)).map(|it| it.finding.fingerprint()));
+        advisory.extend(judged.iter().filter(|it| policy.is_advisory(&it.finding)).map(|it| it.finding.fingerprint()));
         // Earlier releases did not read this server, so its unknown facts are as new as its rules.
         if workload.workload.is_other_server() && policy.ruleset <= Some(Ruleset::LAST_COUNTED) {
             advisory.extend(judged.iter().filter(|it| it.finding.needs.is_some()).map(|it| it.finding.fingerprint()));

@@ -156,6 +156,15 @@ pub struct Entry {
     pub(crate) harm: Option<Harm>,
     /// The findings with which its own are shown as one.
     pub(crate) same_cause: Option<SameCause>,
+    widening: Option<Widening>,
+}
+
+/// The findings that a later version added to a rule. They belong to the ruleset of that version.
+#[derive(Debug, Clone, Copy)]
+struct Widening {
+    since: (u16, u16),
+    /// The text that their subjects hold, and those of older findings don't.
+    mark: &'static str,
 }
 
 type Build = fn(Option<&Value>) -> Result<Box<dyn Check>, ParamError>;
@@ -172,6 +181,7 @@ impl Entry {
             feature: None,
             harm: None,
             same_cause: None,
+            widening: None,
         }
     }
 
@@ -185,6 +195,7 @@ impl Entry {
             feature: None,
             harm: None,
             same_cause: None,
+            widening: None,
         }
     }
 
@@ -206,6 +217,17 @@ impl Entry {
     /// Names the findings with which the rule's own are shown as one.
     pub(crate) const fn with_cause(self, same_cause: SameCause) -> Self {
         Self { same_cause: Some(same_cause), ..self }
+    }
+
+    /// Says that the findings with this text in their subject came with a later version than the rule.
+    pub(crate) const fn widened(self, since: (u16, u16), mark: &'static str) -> Self {
+        Self { widening: Some(Widening { since, mark }), ..self }
+    }
+
+    /// Returns the version that brought a finding, if it is later than that of the rule.
+    pub(crate) fn widened_since(&self, finding: &Finding) -> Option<(u16, u16)> {
+        let widening = self.widening?;
+        finding.subject.contains(widening.mark).then_some(widening.since)
     }
 
     /// Returns the values that fix a finding of this rule.

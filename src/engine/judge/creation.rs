@@ -71,8 +71,7 @@ impl Creation {
         if let Some(action) = action_in(&self.validated.judged, finding).max(reported) {
             return action;
         }
-        let action =
-            if finding.needs.is_some() { Action::Audit } else { policy.action(&finding.rule, finding.severity).0 };
+        let action = if finding.needs.is_some() { Action::Audit } else { policy.action_on(finding).0 };
         let is_checked = rules::entry(&finding.rule).is_none_or(|entry| is_gone_only_if_fixed(entry.info));
         // What is gone was fixed, if only by what fixed something else: a limit that is derived gives a maxmemory.
         let is_fixed = is_checked && action > Action::Off && finding.needs.is_none() && !self.mutated.patch.is_empty();

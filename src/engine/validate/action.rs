@@ -40,7 +40,7 @@ pub(super) fn action_without_fix(one: &Assessment) -> Action {
 
 fn action_of_policy(one: &Assessment) -> Action {
     let Assessment { policy, finding, .. } = one;
-    let (action, otherwise) = policy.action(&finding.rule, finding.severity);
+    let (action, otherwise) = policy.action_on(finding);
     if action != Action::Mutate {
         return action;
     }

@@ -109,6 +109,22 @@ impl Policy {
         })
     }
 
+    /// Returns the same for one finding. One that came after its rule is capped as a new rule is, even if the rule is named.
+    pub(crate) fn action_on(&self, finding: &Finding) -> (Action, Action) {
+        let (action, otherwise) = self.action(&finding.rule, finding.severity);
+        if self.unnamed_widening(finding).is_none() {
+            return (action, otherwise);
+        }
+        let cap = if self.ruleset.is_some() { Action::Audit } else { Action::Warn };
+        (action.min(cap), otherwise.min(cap))
+    }
+
+    /// Returns the ruleset that added a finding to an older rule, unless this policy names it or a later one.
+    fn unnamed_widening(&self, finding: &Finding) -> Option<Ruleset> {
+        let since = Ruleset(rules::entry(&finding.rule)?.widened_since(finding)?);
+        (self.ruleset < Some(since)).then_some(since)
+    }
+
     /// Whether a missing directive is written into the mounted ConfigMap.
     pub(crate) fn adds_to_config_map(&self, directive: &str) -> bool {
         self.delivery == DeliveryMode::ConfigMap && self.rules.values().any(|setting| setting.adds(directive))
@@ -151,14 +167,18 @@ impl Policy {
 
     /// Returns the ruleset under which this policy has a stronger action for a finding.
     pub(crate) fn ruleset_to_raise(&self, finding: &Finding) -> Option<Ruleset> {
+        if let Some(ruleset) = self.unnamed_widening(finding) {
+            return Some(ruleset);
+        }
         let full = self.uncapped.get(finding.rule.as_str())?;
         let is_capped = full.response(finding.severity) != self.rules.get(full.info.id)?.response(finding.severity);
         is_capped.then_some(Ruleset(full.info.since))
     }
 
-    /// Returns true if a rule must not change an exit code: it is too new, and the user has not asked for it.
-    pub(crate) fn is_advisory(&self, rule: &str) -> bool {
-        self.uncapped.get(rule).is_some_and(|full| Ruleset(full.info.since) > Ruleset::LAST_COUNTED)
+    /// Returns true if a finding must not change an exit code: it is too new, and the user has not asked for it.
+    pub(crate) fn is_advisory(&self, finding: &Finding) -> bool {
+        let of_rule = self.uncapped.get(finding.rule.as_str()).map(|full| Ruleset(full.info.since));
+        self.unnamed_widening(finding).or(of_rule) > Some(Ruleset::LAST_COUNTED)
     }
 
     /// Returns this policy with the full actions of the rules up to a ruleset.
