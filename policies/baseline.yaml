@@ -50,6 +50,7 @@ spec:
     service-mixes-roles: warn
     cluster-not-reachable-by-pod: warn
     cluster-bus-port-blocked: warn
+    master-unreachable: warn
     mesh-breaks-sentinel: warn
     exposed-outside: warn
     network-policy-missing: audit
@@ -66,6 +67,7 @@ spec:
     no-failover: off
     servers-split-data: warn
     parallel-start: audit
+    ordered-start-deadlocks: warn
     replication-cannot-authenticate: warn
     cluster-loses-peers: warn
     min-replicas-unreachable: warn
@@ -88,6 +90,9 @@ spec:
     snapshot-not-kept: {action: mutate, otherwise: warn, severities: {info: audit}}
     server-leaves-container: deny
     sentinel-config-read-only: deny
+    root-cannot-start: warn
+    stop-signal-lost: warn
+    modules-not-loaded: warn
     config-file-not-read: warn
     image-cannot-read-data: warn
     rename-hides-aof-command: warn

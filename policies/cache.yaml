@@ -24,6 +24,7 @@ spec:
     storage-ephemeral: off
     volume-too-small: off
     volume-not-ssd: off
+    stop-signal-lost: audit
     rename-hides-aof-command: audit
     password-in-plain-text: warn
     image-gone: warn

@@ -1,12 +1,13 @@
 //! What only a start shows: configurations that are read to the end, and then the server gives up.
 
 use super::acl;
+use super::conflict::{Conflict, find_conflict, first};
 use super::loaded::{Applied, FileSeen, Files, Loaded, Mode, Problem, ProblemKind, Stage};
 
 /// Adds what keeps the server from starting.
 pub(crate) fn check(loaded: &mut Loaded, files: &dyn Files) {
     let found: Vec<Problem> = if loaded.mode == Mode::Server {
-        [nowhere(loaded), comment_in_bind(loaded), tls(loaded), modules(loaded, files), users(loaded, files)]
+        [conflict(loaded), comment_in_bind(loaded), modules(loaded, files), users(loaded, files)]
             .into_iter()
             .flatten()
             .collect()
@@ -30,14 +31,9 @@ fn problem(applied: Option<&Applied>, message: String) -> Problem {
     }
 }
 
-fn first<'a>(loaded: &'a Loaded, name: &str) -> &'a [u8] {
-    loaded.last(name).and_then(|applied| applied.words.first()).map_or(&[], |word| word.bytes())
-}
-
-fn nowhere(loaded: &Loaded) -> Option<Problem> {
-    let tls = !matches!(first(loaded, "tls-port"), b"" | b"0");
-    let none = first(loaded, "port") == b"0" && !tls && first(loaded, "unixsocket").is_empty();
-    none.then(|| problem(loaded.last("port"), "port: 0, and it listens nowhere else".to_owned()))
+fn conflict(loaded: &Loaded) -> Option<Problem> {
+    let Conflict { line, reason, .. } = find_conflict(loaded)?;
+    Some(problem(Some(line), format!("{}: it {reason}", line.name)))
 }
 
 /// `bind 127.0.0.1 # local` takes `#` for an address, and so is an address that begins with a dash behind the first.
@@ -46,12 +42,6 @@ fn comment_in_bind(loaded: &Loaded) -> Option<Problem> {
     let wrong =
         bind.words.iter().find(|word| word.bytes().first() == Some(&b'#') || word.bytes().starts_with(b"--"))?;
     Some(problem(Some(bind), format!("bind: `{wrong}` is not an address; a comment needs a line of its own")))
-}
-
-fn tls(loaded: &Loaded) -> Option<Problem> {
-    let on = !matches!(first(loaded, "tls-port"), b"" | b"0");
-    let none = on && first(loaded, "tls-cert-file").is_empty();
-    none.then(|| problem(loaded.last("tls-port"), "tls-port: tls-cert-file is not set".to_owned()))
 }
 
 fn modules(loaded: &Loaded, files: &dyn Files) -> Option<Problem> {
@@ -71,8 +61,7 @@ fn names_missing_file(applied: &Applied, files: &dyn Files) -> bool {
 }
 
 fn users(loaded: &Loaded, files: &dyn Files) -> Option<Problem> {
-    let declared: Vec<&Applied> = loaded.all("user").collect();
-    for applied in &declared {
+    for applied in loaded.all("user") {
         let words: Vec<&[u8]> = applied.words.iter().map(super::word::Word::bytes).collect();
         if words.first().is_some_and(|name| name.iter().any(u8::is_ascii_whitespace)) {
             return Some(problem(Some(applied), "user: a name has no blanks".to_owned()));
@@ -82,9 +71,6 @@ fn users(loaded: &Loaded, files: &dyn Files) -> Option<Problem> {
         }
     }
     let aclfile = loaded.last("aclfile").filter(|_| !first(loaded, "aclfile").is_empty())?;
-    if !declared.is_empty() {
-        return Some(problem(Some(aclfile), "aclfile: it excludes user lines".to_owned()));
-    }
     let path = aclfile.words.first()?.text()?;
     match files.read(path) {
         FileSeen::Text(text) if files.take_room(4 * text.len()) => {

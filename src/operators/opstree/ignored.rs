@@ -53,6 +53,14 @@ pub(super) fn percentage(resource: &Resource, gate: Option<Gate>, has_limit: boo
     }
 }
 
+/// Checks the TLS of a `RedisReplication` that has Sentinels inside.
+pub(super) fn embedded_tls(resource: &Resource) -> Option<Note> {
+    const TLS: &str = "/spec/TLS";
+    let why = "has no effect on the Sentinels of spec.sentinel: they call the TLS-only servers in plain text, and never fail over";
+    let advice = "run the Sentinels as a RedisSentinel with TLS and `tls-replication yes`, unless your operator's release has mended this";
+    resource.has(TLS).then(|| Note::ignored(TLS, why, advice))
+}
+
 /// Checks the quorum of the Sentinels inside a `RedisReplication`.
 pub(super) fn embedded_quorum(resource: &Resource, real: u64) -> Option<Note> {
     const QUORUM: &str = "/spec/sentinel/quorum";

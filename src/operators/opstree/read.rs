@@ -126,6 +126,7 @@ fn embedded_sentinels(resource: &Resource, notes: &mut Vec<Note>) -> Option<Comp
     draft.copy(&format!("{POD}/securityContext"), "/spec/sentinel/podSecurityContext");
     let quorum = resource.number(EMBEDDED_SIZE).map(|size| size / 2 + 1);
     notes.extend(quorum.and_then(|quorum| ignored::embedded_quorum(resource, quorum)));
+    notes.extend(ignored::embedded_tls(resource));
     monitor(&mut draft, &resource.name.name, EMBEDDED, quorum.map(|quorum| (quorum, EMBEDDED_SIZE)));
     Some(draft.finish())
 }

@@ -2,9 +2,12 @@
 
 mod config_file_not_read;
 mod image_cannot_read_data;
+mod modules_not_loaded;
 mod rename_hides_aof_command;
+mod root_cannot_start;
 mod sentinel_config_read_only;
 mod server_leaves_container;
+mod stop_signal_lost;
 
 use super::harm::Harm;
 use super::registry::Entry;
@@ -13,6 +16,9 @@ use super::registry::Entry;
 pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<server_leaves_container::ServerLeavesContainer>().leads_to(Harm::FailedStart),
     Entry::with_scene::<sentinel_config_read_only::SentinelConfigReadOnly>().leads_to(Harm::FailedStart),
+    Entry::with_scene::<root_cannot_start::RootCannotStart>().leads_to(Harm::FailedStart),
+    Entry::with_scene::<stop_signal_lost::StopSignalLost>(),
+    Entry::with_scene::<modules_not_loaded::ModulesNotLoaded>(),
     Entry::with_scene::<config_file_not_read::ConfigFileNotRead>(),
     Entry::with_scene::<image_cannot_read_data::ImageCannotReadData>(),
     Entry::with_scene::<rename_hides_aof_command::RenameHidesAofCommand>(),

@@ -6,7 +6,11 @@ use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{FixSafety, Strongest};
 use crate::rules::profile::{DENY, Profiles};
 use crate::rules::registry::{Rule, rule};
-use crate::workload::{Directives, Workload};
+use crate::rules::scene::{Scene, Way};
+use crate::workload::{Container, Directives, Workload};
+
+/// The text in the subject of a conflict.
+pub(super) const CONFLICT: &str = "/conflict/";
 
 rule! {
     /// redis-server refuses this configuration
@@ -15,6 +19,12 @@ rule! {
     /// The redis.conf, its includes and the arguments of each server and Sentinel, with the grammar of redis-server
     /// itself: quoting, names, numbers of arguments and values, each by the product and version that the image's name and
     /// tag say. Where they say none, only what every version refuses.
+    ///
+    /// From ruleset 0.3, also directives that are fatal together:
+    /// - TLS without a certificate and key; or without a CA, unless clients and peers are not verified;
+    /// - one number for `tls-port` and `port`, which is 6379 by default; `port 0` with nothing else to listen on;
+    /// - `user` lines beside `aclfile`;
+    /// - in a Cluster `replicaof`, and a port that leaves none for the bus.
     ///
     /// ## Why it matters
     /// redis-server exits at the first line that it does not understand: the Pod crash-loops, and on an update the old
@@ -72,6 +82,32 @@ impl Rule for ConfigNotAccepted {
             }
         }
     }
+
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        self.check(scene.context(), findings, scene.workload());
+        // An operator adds directives that its resource does not show.
+        if scene.operator_kind().is_none() {
+            findings.extend(scene.workload().redis_containers().filter_map(|redis| report_conflict(scene, redis)));
+        }
+    }
+}
+
+/// Reports a conflict if each way to start has one, and no script may mend it or start another server.
+fn report_conflict(scene: &Scene, redis: &Container) -> Option<Finding> {
+    let mut first = None;
+    for way in Way::all(redis) {
+        let conflict = way.conflict()?;
+        if way.is_scripted_by_image(scene.container(redis)) || !(way.is_main_process() || way.is_awaited()) {
+            return None;
+        }
+        first.get_or_insert((way, conflict));
+    }
+    let (way, conflict) = first?;
+    let directive = &conflict.line.name;
+    let message = format!("container {}: redis-server exits at its start: {directive} {}", redis.name, conflict.reason);
+    let subject = format!("{}{CONFLICT}{directive}", redis.name);
+    let finding = ConfigNotAccepted::finding(scene.workload(), &subject, way.place(conflict.line), message);
+    Some(finding.fix(Fix::display(conflict.remedy)))
 }
 
 /// Names the value of a chart that holds the line.

@@ -48,6 +48,7 @@ pub(crate) const RULES: &[Entry] = &[
         .with_values(maxmemory_fixed_while_limit_changes::in_values),
     Entry::with_scene::<memory_limit_below_data::MemoryLimitBelowData>(),
     Entry::new::<config_not_accepted::ConfigNotAccepted>()
+        .widened((0, 3), config_not_accepted::CONFLICT)
         .leads_to(Harm::FailedStart)
         .with_values(config_not_accepted::in_values),
     Entry::with_scene::<maxmemory_far_below_limit::MaxmemoryFarBelowLimit>(),

@@ -6,6 +6,7 @@ pub(crate) mod exposed_outside;
 pub(crate) mod governing_service_missing;
 pub(crate) mod governing_service_not_headless;
 mod governing_service_selects_others;
+mod master_unreachable;
 mod mesh_breaks_sentinel;
 mod network_policy_missing;
 mod not_ready_addresses_hidden;
@@ -23,10 +24,12 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<governing_service_selects_others::GoverningServiceSelectsOthers>(),
     Entry::with_scene::<not_ready_addresses_hidden::NotReadyAddressesHidden>()
         .with_values(not_ready_addresses_hidden::in_values),
-    Entry::with_scene::<unreachable_by_clients::UnreachableByClients>(),
+    Entry::with_scene::<unreachable_by_clients::UnreachableByClients>()
+        .widened((0, 3), unreachable_by_clients::IP_FAMILY),
     Entry::with_scene::<service_mixes_roles::ServiceMixesRoles>(),
     Entry::with_scene::<cluster_not_reachable_by_pod::ClusterNotReachableByPod>(),
     Entry::with_scene::<cluster_bus_port_blocked::ClusterBusPortBlocked>(),
+    Entry::with_scene::<master_unreachable::MasterUnreachable>(),
     Entry::with_scene::<mesh_breaks_sentinel::MeshBreaksSentinel>(),
     Entry::with_scene::<exposed_outside::ExposedOutside>().leads_to(Harm::Intrusion),
     Entry::with_scene::<network_policy_missing::NetworkPolicyMissing>().with_values(network_policy_missing::in_values),

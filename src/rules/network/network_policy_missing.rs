@@ -10,7 +10,7 @@ use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::{SceneRule, rule};
-use crate::rules::scene::Scene;
+use crate::rules::scene::{Direction, Scene};
 
 /// The parameters, as a `RedisPolicy` writes them.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -82,7 +82,13 @@ impl SceneRule for NetworkPolicyMissing {
         let workload = scene.workload();
         let Some(policies) = scene.ingress_policies() else { return };
         if policies.is_empty() && (self.required || scene.is_whole_cluster() || scene.has_network_policies()) {
-            let message = "no NetworkPolicy selects its Pods: every Pod of the cluster may connect".to_owned();
+            let has_egress = scene.policies(Direction::Egress).is_some_and(|policies| !policies.is_empty());
+            let lack = if has_egress {
+                "its NetworkPolicies restrict only egress"
+            } else {
+                "no NetworkPolicy selects its Pods"
+            };
+            let message = format!("{lack}: every Pod of the cluster may connect");
             let fix = Fix::display("create a NetworkPolicy that admits only its clients, its peers and monitoring");
             let place = workload.place(scene.pod_pointer("metadata/labels"));
             findings.push(Self::finding(workload, "ingress", place, message).fix(fix));
@@ -147,9 +153,9 @@ mod tests {
     fn only_a_policy_for_ingress_that_selects_the_pods_counts() {
         passes::<NetworkPolicyMissing>(&with_policy("{}", "{podSelector: {}}"));
         passes::<NetworkPolicyMissing>(&with_policy("{}", "{policyTypes: [Ingress]}"));
-        for spec in ["{podSelector: {matchLabels: {app: other}}}", "{podSelector: {}, policyTypes: [Egress]}"] {
-            finds::<NetworkPolicyMissing>(&with_policy("{}", spec), "no NetworkPolicy selects");
-        }
+        let other = with_policy("{}", "{podSelector: {matchLabels: {app: other}}}");
+        finds::<NetworkPolicyMissing>(&other, "no NetworkPolicy selects");
+        finds::<NetworkPolicyMissing>(&with_policy("{}", "{policyTypes: [Egress]}"), "restrict only egress");
     }
 
     #[test]

@@ -28,7 +28,7 @@ rule! {
     /// ```yaml
     /// args: [--cluster-enabled, "yes", --cluster-announce-hostname, $(POD_NAME).cache]
     /// readinessProbe: {exec: {command: [sh, -c, "redis-cli cluster info | grep cluster_state:ok"]}}
-    /// set: {replicas: 6}
+    /// set: {replicas: 6, podManagementPolicy: Parallel}
     /// ---
     /// apiVersion: v1
     /// kind: Service
@@ -40,7 +40,7 @@ rule! {
     /// ```yaml
     /// args: [--cluster-enabled, "yes", --cluster-announce-hostname, $(POD_NAME).cache]
     /// readinessProbe: {exec: {command: [sh, -c, "redis-cli cluster info | grep cluster_state:ok"]}}
-    /// set: {replicas: 6}
+    /// set: {replicas: 6, podManagementPolicy: Parallel}
     /// ---
     /// apiVersion: v1
     /// kind: Service

@@ -7,7 +7,7 @@ use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::{SceneRule, rule};
-use crate::rules::scene::{Auth, LocalOnly, Port, Scene, is_headless};
+use crate::rules::scene::{Auth, IpFamily, LocalOnly, Port, Scene, is_headless};
 use crate::workload::{Container, Role};
 
 rule! {
@@ -19,6 +19,9 @@ rule! {
     ///
     /// A Service for Redis leads to a port on which the server listens, whatever `containerPort` says. That is low for a headless
     /// Service, whose clients may know the right port.
+    ///
+    /// From ruleset 0.3, `bind` also covers the IP family of a single-stack Service: `0.0.0.0` and `*` are IPv4 only, `::` is
+    /// IPv6 only.
     ///
     /// ## Why it matters
     /// Probes with `redis-cli` connect from inside the Pod and pass, so the Pod is ready while each client gets "Connection
@@ -53,12 +56,37 @@ rule! {
     }
 }
 
+/// The text in the subject of a finding on the IP family.
+pub(super) const IP_FAMILY: &str = "/ipFamilies";
+
 impl SceneRule for UnreachableByClients {
     fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         for redis in scene.workload().redis_containers() {
-            findings.extend(find_local_server(scene, redis).or_else(|| find_wrong_target(scene, redis)));
+            let finding = find_local_server(scene, redis).or_else(|| find_wrong_target(scene, redis));
+            findings.extend(finding.or_else(|| find_wrong_family(scene, redis)));
         }
     }
+}
+
+fn find_wrong_family(scene: &Scene, redis: &Container) -> Option<Finding> {
+    for service in scene.services() {
+        let Some(family) = IpFamily::of_service(service) else { continue };
+        let Some(place) = scene.bind_without(redis, family) else { continue };
+        // A proxy in the Pod may listen for the server.
+        let mut ports = scene.auth(redis).ports().filter(|port| !is_declared_by_other(scene, *port));
+        if scene.mesh().is_some() || !ports.any(|port| scene.leads_to(service, port)) {
+            continue;
+        }
+        let (name, family) = (text(service, "/metadata/name"), family.name());
+        let message = format!(
+            "container {} binds no {family} address, but Service {name} is {family} only: its clients are refused",
+            redis.name
+        );
+        let finding =
+            UnreachableByClients::finding(scene.workload(), &format!("{}{IP_FAMILY}", redis.name), place, message);
+        return Some(finding.fix(Fix::display("write `bind * -::*`")));
+    }
+    None
 }
 
 fn find_local_server(scene: &Scene, redis: &Container) -> Option<Finding> {

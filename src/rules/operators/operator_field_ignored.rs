@@ -16,6 +16,8 @@ rule! {
     /// - OpsTree: `maxMemoryPercentOfLimit` without a memory limit, or without the feature gate
     ///   GenerateConfigInInitContainer; an `additionalRedisConfig` whose ConfigMap lacks the key `redis-additional.conf`;
     ///   a line of `dynamicConfig` that CONFIG SET refuses; the `quorum` of embedded Sentinels.
+    /// - OpsTree's RedisReplication, from ruleset 0.3: `TLS`, which does not reach the embedded Sentinels. That is high: they
+    ///   can't watch servers that take only TLS.
     /// - OpsTree's RedisCluster: `spec.resources`, the top-level `additionalRedisConfig`, a role's percentage or
     ///   `dynamicConfig`, and a claim template without `persistenceEnabled`.
     /// - ValkeyCluster: an entry of `config` that the operator's own directives override.
@@ -69,9 +71,14 @@ rule! {
     }
 }
 
+/// The subject of the finding on TLS.
+pub(super) const TLS: &str = "spec.TLS";
+
 impl SceneRule for OperatorFieldIgnored {
     fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
-        findings.extend(scene.note_findings(&Self::INFO, NoteKind::Ignored));
+        for finding in scene.note_findings(&Self::INFO, NoteKind::Ignored) {
+            findings.push(if finding.subject == TLS { finding.severity(Severity::High) } else { finding });
+        }
     }
 }
 

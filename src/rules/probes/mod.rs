@@ -23,7 +23,9 @@ pub(crate) const RULES: &[Entry] = &[
         .leads_to(Harm::ProbeKill)
         .with_values(probe_delay_short::in_values),
     Entry::with_scene::<probe_missing::ProbeMissing>().with_values(probe_missing::in_values),
-    Entry::with_scene::<probe_cannot_pass::ProbeCannotPass>().leads_to(Harm::ProbeKill),
+    Entry::with_scene::<probe_cannot_pass::ProbeCannotPass>()
+        .widened((0, 3), probe_cannot_pass::LOGIN)
+        .leads_to(Harm::ProbeKill),
     Entry::with_scene::<liveness_fails_while_loading::LivenessFailsWhileLoading>()
         .leads_to(Harm::ProbeKill)
         .with_values(liveness_fails_while_loading::in_values),

@@ -7,7 +7,7 @@ use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::{SceneRule, rule};
-use crate::rules::scene::{Answer, ClientCall, Host, Port, ProbeScript, Scene, Variable, runs_bitnami_script};
+use crate::rules::scene::{Answer, ClientCall, Host, Port, ProbeScript, Refusal, Scene, Variable, runs_bitnami_script};
 use crate::workload::{Container, Probe, Role, Topology};
 
 rule! {
@@ -16,6 +16,9 @@ rule! {
     /// ## What it checks
     /// No probe of a server or Sentinel connects to a port on which nothing in the Pod listens, speaks plain text to the TLS
     /// port (or TLS or HTTP to the plain one), or demands PONG without the password that the server wants.
+    ///
+    /// From ruleset 0.3, also: `redis-cli --tls` has `--cert` where the server demands one, as it does by default; and a
+    /// probe that demands PONG logs in as a user that is on and may run PING.
     ///
     /// `redis-cli ping` alone exits 0 on NOAUTH, so it passes. So does a probe whose container has `REDISCLI_AUTH`
     /// (for Valkey's client also `VALKEYCLI_AUTH`) or may get it by `envFrom`. Scripts that can't be read and ports that a
@@ -65,7 +68,18 @@ enum Fault {
     TlsToPlain(u16),
     Http(u16),
     NoPassword,
+    NoCertificate,
+    UnfitUser,
 }
+
+impl Fault {
+    fn is_of_login(self) -> bool {
+        matches!(self, Self::NoCertificate | Self::UnfitUser)
+    }
+}
+
+/// The text in the subject of a fault of the certificate or the user.
+pub(super) const LOGIN: &str = "/login";
 
 impl SceneRule for ProbeCannotPass {
     fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
@@ -75,6 +89,8 @@ impl SceneRule for ProbeCannotPass {
             for (name, probe) in redis.probes.declared() {
                 failing.extend(find_fault(scene, redis, probe).map(|fault| (name, probe, fault)));
             }
+            // A fault of an older ruleset may be denied, and must not be hidden.
+            failing.sort_by_key(|(_, _, fault)| fault.is_of_login());
             let Some(&(_, probe, fault)) = failing.first() else { continue };
             let names: Vec<&str> = failing.iter().filter(|other| other.2 == fault).map(|other| other.0).collect();
             let restarts = names != ["readinessProbe"] && fault != Fault::UndeclaredPortName;
@@ -82,7 +98,8 @@ impl SceneRule for ProbeCannotPass {
             let (reason, fix) = describe(scene, redis, fault);
             let message =
                 format!("container {}: {} can never pass: {reason}, so {outcome}", redis.name, names.join(" and "));
-            let finding = Self::finding(workload, &redis.name, workload.place(probe.at.clone()), message);
+            let subject = format!("{}{}", redis.name, if fault.is_of_login() { LOGIN } else { "" });
+            let finding = Self::finding(workload, &subject, workload.place(probe.at.clone()), message);
             findings.push(finding.fix(Fix::display(&fix)));
         }
     }
@@ -114,7 +131,8 @@ fn find_fault(scene: &Scene, redis: &Container, probe: &Probe) -> Option<Fault> 
     // One call may stand in for another, so all have to fail.
     let faults: Option<Vec<Fault>> =
         script.calls.iter().map(|call| find_call_fault(scene, redis, &script, call)).collect();
-    faults?.first().copied()
+    let faults = faults?;
+    faults.iter().find(|fault| fault.is_of_login()).or(faults.first()).copied()
 }
 
 fn find_socket_fault(scene: &Scene, redis: &Container, probe: &Probe, target: &Value, is_http: bool) -> Option<Fault> {
@@ -145,19 +163,28 @@ fn find_call_fault(scene: &Scene, redis: &Container, script: &ProbeScript, call:
         return None;
     }
     let (port, auth) = (call.port?, scene.auth(redis));
-    let fault = match call.uses_tls? {
-        false if auth.tls_port == Port::Open(port) => Fault::PlainToTls(port),
-        true if auth.port == Port::Open(port) => Fault::TlsToPlain(port),
-        _ if auth.ports().any(|open| open == port) => {
-            let is_refused = !call.may_authenticate && call.command == "ping" && script.fails_on_reply("noauth");
-            let lacks_password = is_refused && auth.password == Answer::Yes && !may_have_password(scene, redis, script);
-            return lacks_password.then_some(Fault::NoPassword);
+    call.uses_tls?;
+    let is_open = auth.ports().any(|open| open == port);
+    let fault = match scene.refusal(redis, call.caller()) {
+        Some(Refusal::PlainToTls) => Fault::PlainToTls(port),
+        Some(Refusal::TlsToPlain) => Fault::TlsToPlain(port),
+        _ if is_open && lacks_password(scene, redis, script, call) => return Some(Fault::NoPassword),
+        Some(Refusal::NoCertificate) => Fault::NoCertificate,
+        Some(Refusal::DefaultUser(_) | Refusal::NamedUser(_)) => {
+            // The client exits with 0 on an error. After a failed login it goes on as the user `default`.
+            let fails = ["noauth", "noperm", "wrongpass"].iter().all(|error| script.fails_on_reply(error));
+            return (fails && auth.password == Answer::Yes).then_some(Fault::UnfitUser);
         }
         _ if is_closed(scene, port) => Fault::ClosedPort(port),
         _ => return None,
     };
     // A script that tests for something else than PONG may be content with an empty reply.
     (script.demands("pong") || script.ends_with(call)).then_some(fault)
+}
+
+fn lacks_password(scene: &Scene, redis: &Container, script: &ProbeScript, call: &ClientCall) -> bool {
+    let is_refused = !call.may_authenticate && call.command == "ping" && script.fails_on_reply("noauth");
+    is_refused && scene.auth(redis).password == Answer::Yes && !may_have_password(scene, redis, script)
 }
 
 /// Returns true if no container of the Pod can be listening on a port.
@@ -216,6 +243,14 @@ fn describe(scene: &Scene, redis: &Container, fault: Fault) -> (String, String) 
         Fault::NoPassword => (
             "PING without the password gets NOAUTH".to_owned(),
             "set the variable REDISCLI_AUTH in the container, from the Secret that holds the password".to_owned(),
+        ),
+        Fault::NoCertificate => (
+            "the server demands a client certificate, and redis-cli has no --cert".to_owned(),
+            "give redis-cli --cert and --key, or set `tls-auth-clients optional`".to_owned(),
+        ),
+        Fault::UnfitUser => (
+            "the user that it logs in as is off, undeclared or may not run PING".to_owned(),
+            "give redis-cli --user and the password of a user that has `on +ping`".to_owned(),
         ),
     }
 }

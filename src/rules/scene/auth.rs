@@ -47,6 +47,11 @@ impl<'a> Scene<'a> {
     /// Reads the ACL file of a way as `user` lines; `None` if it has none, or if the text is unknown.
     pub(crate) fn acl_file(&self, container: &'a Value, way: Way) -> Option<Vec<Applied>> {
         let Written::Text(path) = way.value("aclfile") else { return None };
+        self.read_users(container, path)
+    }
+
+    /// Reads a mounted ACL file as `user` lines.
+    pub(super) fn read_users(&self, container: &'a Value, path: &str) -> Option<Vec<Applied>> {
         let file = self.mounted_files(container).into_iter().rfind(|file| file.path == path)?;
         Some(read_acl_file(path, file.text()?))
     }

@@ -34,7 +34,7 @@ impl<'s, 'a> ImageVariables<'s, 'a> {
         if image.contains("redis-stack") {
             return written; // Its script takes `REDIS_ARGS`, which the model reads.
         }
-        if !image.contains("bitnami") || self.has_own_file {
+        if !self.is_bitnami() {
             return self.doubt(written);
         }
         let own = if self.is_sentinel { "SENTINEL_" } else { "" };
@@ -48,6 +48,70 @@ impl<'s, 'a> ImageVariables<'s, 'a> {
         }
         self.apply_ports(&mut auth, own);
         auth
+    }
+
+    /// Returns whether it calls its master with TLS, given what its directives say.
+    pub(super) fn calls_with_tls(&self, written: Answer) -> Answer {
+        if !self.is_bitnami() {
+            return if self.may_name(&["TLS"]) { either(written, Answer::Unknown) } else { written };
+        }
+        let own = if self.is_sentinel { "SENTINEL_" } else { "" };
+        match self.get(&format!("{own}TLS_ENABLED")) {
+            Variable::Text(value)
+                if is_yes(value) && self.get("REPLICATION_MODE") == Variable::Unset && !self.is_sentinel =>
+            {
+                either(written, Answer::Unknown)
+            }
+            Variable::Text(value) if is_yes(value) => Answer::Yes,
+            Variable::Text(_) | Variable::Unset => written,
+            _ => either(written, Answer::Unknown),
+        }
+    }
+
+    /// Returns the user as which it logs in to its master, given the one of its directives; `None` if unknown.
+    pub(super) fn master_user(&self, written: Option<&'a [u8]>) -> Option<&'a [u8]> {
+        match self.of_master("USER") {
+            _ if !self.is_bitnami() => None,
+            Variable::Text(user) if self.is_sentinel => Some(user.as_bytes()),
+            Variable::Unset if self.is_given("MASTER_USER") == Answer::No => written,
+            _ => None,
+        }
+    }
+
+    pub(super) fn master_host(&self) -> Option<&'a str> {
+        match self.of_master("HOST") {
+            Variable::Text(host) if self.is_bitnami() => Some(host),
+            _ => None,
+        }
+    }
+
+    pub(super) fn master_port(&self) -> Option<u16> {
+        match self.of_master("PORT_NUMBER") {
+            _ if !self.is_bitnami() => None,
+            Variable::Text(port) => port.parse().ok(),
+            Variable::Unset => Some(6379),
+            _ => None,
+        }
+    }
+
+    pub(super) fn acl_path(&self) -> Option<&'a str> {
+        match self.get("ACLFILE") {
+            Variable::Text(path) if self.is_bitnami() => Some(path),
+            _ => None,
+        }
+    }
+
+    /// Returns true if Bitnami's script writes the variables into the configuration.
+    fn is_bitnami(&self) -> bool {
+        text(self.container, "/image").contains("bitnami") && !self.has_own_file
+    }
+
+    /// Reads a variable about the master, which Valkey's images call the primary.
+    fn of_master(&self, name: &str) -> Variable<'a> {
+        match self.get(&format!("MASTER_{name}")) {
+            Variable::Unset => self.get(&format!("PRIMARY_{name}")),
+            variable => variable,
+        }
     }
 
     /// Takes back the answers that an unknown script may change with the variables at hand.
@@ -84,7 +148,7 @@ impl<'s, 'a> ImageVariables<'s, 'a> {
             auth.port = Port::Unknown; // A file and a variable disagree.
         }
         match self.get(&format!("{own}TLS_ENABLED")) {
-            Variable::Text(value) if value == "1" || ["yes", "true"].contains(&&*value.to_ascii_lowercase()) => {}
+            Variable::Text(value) if is_yes(value) => {}
             Variable::Text(_) | Variable::Unset => return,
             _ => return *auth = Auth { password: auth.password, master_auth: auth.master_auth, ..Auth::UNKNOWN },
         }
@@ -132,6 +196,10 @@ impl<'s, 'a> ImageVariables<'s, 'a> {
         let mut names = list(self.container, "/env").iter().map(|entry| text(entry, "/name"));
         !list(self.container, "/envFrom").is_empty() || names.any(|name| parts.iter().any(|part| name.contains(part)))
     }
+}
+
+fn is_yes(value: &str) -> bool {
+    ["1", "yes", "true"].iter().any(|yes| value.eq_ignore_ascii_case(yes))
 }
 
 fn either(one: Answer, other: Answer) -> Answer {

@@ -1,6 +1,6 @@
 //! The NetworkPolicies that restrict the traffic of a workload's Pods.
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::lists::Scene;
 use crate::kubernetes::{Kind, field, json, list, selects, text};
@@ -47,11 +47,20 @@ impl<'a> Scene<'a> {
 
     /// Returns the same for either direction.
     pub(crate) fn policies(&self, direction: Direction) -> Option<Vec<&'a Value>> {
+        self.policies_for(direction, self.pod_labels())
+    }
+
+    /// Returns the same for other Pods of the namespace.
+    pub(super) fn policies_for(
+        &self,
+        direction: Direction,
+        labels: Option<&Map<String, Value>>,
+    ) -> Option<Vec<&'a Value>> {
         let mut policies = Vec::new();
         for policy in self.list(&Kind::NETWORK_POLICY)? {
             // An omitted podSelector is the empty one, which selects all Pods.
             let selector = json::at(policy, "/spec/podSelector").filter(|selector| !selector.is_null());
-            if (selector.is_none() || selects(selector, self.pod_labels())) && direction.is_restricted_by(policy) {
+            if (selector.is_none() || selects(selector, labels)) && direction.is_restricted_by(policy) {
                 policies.push(&**policy);
             }
         }

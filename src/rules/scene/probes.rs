@@ -6,9 +6,12 @@ use std::net::IpAddr;
 
 use serde_json::Value;
 
+use super::answers::Answer;
 use super::lists::Scene;
+use super::login::{Caller, DEFAULT_USER};
 use super::variables::Variable;
 use crate::kubernetes::{json, words};
+use crate::redis::Job;
 use crate::shell::{CLIENT_OPTIONS_WITH_VALUE, Link, Step, base_name};
 use crate::workload::{Container, Probe};
 
@@ -39,6 +42,10 @@ pub(crate) struct ClientCall {
     pub(crate) uses_tls: Option<bool>,
     /// True if an option gives a password, or may.
     pub(crate) may_authenticate: bool,
+    /// Whether it shows a certificate, by `--cert`.
+    has_certificate: Answer,
+    /// The user that it logs in as; `None` if a variable may name one.
+    user: Option<String>,
     /// True with `-e`: an error reply ends the client with 1.
     fails_on_error: bool,
     /// The first word of the command, in lower case.
@@ -103,6 +110,8 @@ impl<'a> Scene<'a> {
             port: Some(6379),
             uses_tls: Some(false),
             may_authenticate: false,
+            has_certificate: Answer::No,
+            user: Some(String::from_utf8_lossy(DEFAULT_USER).into_owned()),
             fails_on_error: false,
             command: String::new(),
         };
@@ -117,6 +126,8 @@ impl<'a> Scene<'a> {
                 "-a" | "--pass" | "--askpass" => call.may_authenticate = true,
                 "-e" => call.fails_on_error = true,
                 "--tls" => call.uses_tls = Some(true),
+                "--cert" => call.has_certificate = Answer::Yes,
+                "--user" => call.user = (!value.contains('$')).then(|| value.to_owned()),
                 "-u" => {
                     let address = value.rsplit(['@', '/']).find(|part| part.parse::<u8>().is_err()).unwrap_or("$");
                     call.host = self.classify_host(address.rsplit_once(':').map_or(address, |(host, _)| host));
@@ -151,6 +162,14 @@ impl<'a> Scene<'a> {
 impl ClientCall {
     fn leave_open(&mut self) {
         (self.port, self.uses_tls, self.may_authenticate) = (None, None, true);
+        (self.has_certificate, self.user) = (Answer::Unknown, None);
+    }
+
+    /// Returns the client that a server sees.
+    pub(crate) fn caller(&self) -> Caller<'_> {
+        let uses_tls = self.uses_tls.map_or(Answer::Unknown, |is_on| if is_on { Answer::Yes } else { Answer::No });
+        let user = self.user.as_deref().filter(|user| !user.is_empty() && self.command == "ping").map(str::as_bytes);
+        Caller { job: Job::Ping, port: self.port, uses_tls, has_certificate: self.has_certificate, user }
     }
 }
 
@@ -177,6 +196,12 @@ impl ProbeScript {
         self.steps.iter().enumerate().any(|(index, step)| {
             is_test(step) && !is_inverted_grep(step) && step_mentions(step, text) && self.decides(index)
         })
+    }
+
+    /// Returns true if it demands `text`, and tests for nothing but PONG besides: no other state makes it pass.
+    pub(crate) fn always_demands(&self, text: &str) -> bool {
+        let mut tests = self.steps.iter().filter(|step| is_test(step));
+        self.demands(text) && tests.all(|step| step_mentions(step, text) || step_mentions(step, "pong"))
     }
 
     /// Returns true if the probe fails when `PING` gets this error, such as `loading` or `noauth`.

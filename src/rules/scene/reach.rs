@@ -1,9 +1,13 @@
 //! Settings that keep a server from accepting connections from other Pods.
 
+use std::net::IpAddr;
+
+use serde_json::Value;
+
 use super::answers::{Answer, Port};
 use super::lists::Scene;
 use super::ways::{Way, Written};
-use crate::kubernetes::Place;
+use crate::kubernetes::{Place, list, text};
 use crate::redis::{Product, release_of};
 use crate::workload::Container;
 
@@ -18,7 +22,41 @@ pub(crate) enum LocalOnly {
     NoPort,
 }
 
+/// A version of IP.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum IpFamily {
+    V4,
+    V6,
+}
+
+impl IpFamily {
+    /// Returns the only family of a Service; `None` if it may have both, or leaves the choice to the cluster.
+    pub(crate) fn of_service(service: &Value) -> Option<Self> {
+        let [family] = list(service, "/spec/ipFamilies") else { return None };
+        let is_single = matches!(text(service, "/spec/ipFamilyPolicy"), "" | "SingleStack");
+        [Self::V4, Self::V6].into_iter().find(|known| is_single && family == known.name())
+    }
+
+    pub(crate) fn name(self) -> &'static str {
+        if self == Self::V4 { "IPv4" } else { "IPv6" }
+    }
+}
+
 impl Scene<'_> {
+    /// Returns the `bind` line of a server that other Pods can't reach by this family, in any way to start.
+    pub(crate) fn bind_without(&self, redis: &Container, family: IpFamily) -> Option<Place> {
+        let mut first = None;
+        for way in Way::all(redis) {
+            let bind = way.lines("bind")?.last()?;
+            let may_listen = bind.words.iter().any(|word| word.text().is_none_or(|it| may_be_reached_by(it, family)));
+            if may_listen || way.is_scripted_by_image(self.container(redis)) {
+                return None;
+            }
+            first.get_or_insert_with(|| way.place(bind));
+        }
+        first
+    }
+
     /// Returns why a server accepts only local connections, with the line; `None` unless that holds for every way to start.
     pub(crate) fn local_only(&self, redis: &Container) -> Option<(LocalOnly, Place)> {
         let mut first = None;
@@ -41,6 +79,18 @@ impl Scene<'_> {
         };
         // The scripts of Bitnami and Redis Stack override these lines.
         (!way.is_scripted_by_image(self.container(redis))).then_some(reason)
+    }
+}
+
+/// Redis opens an IPv6 socket for IPv6 alone, and `*` stands for all IPv4 addresses.
+fn may_be_reached_by(address: &str, family: IpFamily) -> bool {
+    match address.trim_start_matches('-') {
+        "*" => family == IpFamily::V4,
+        "::*" => family == IpFamily::V6,
+        address => match address.parse::<IpAddr>() {
+            Ok(ip) => !ip.is_loopback() && ip.is_ipv4() == (family == IpFamily::V4),
+            Err(_) => true,
+        },
     }
 }
 

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::kubernetes::{Place, list, said, text};
-use crate::redis::{Applied, Stage, directive_name, has_placeholder, is_official_image};
+use crate::redis::{Applied, Conflict, Stage, directive_name, find_conflict, has_placeholder, is_official_image};
 use crate::workload::{Config, Container, LoadedWay};
 
 /// One way to start a server or Sentinel.
@@ -61,6 +61,16 @@ impl<'a> Way<'a> {
             Some(text) => Written::Text(text),
             None => Written::Unknown,
         }
+    }
+
+    /// Returns the conflict that ends the server; `None` unless all lines were read and accepted.
+    pub(crate) fn conflict(self) -> Option<Conflict<'a>> {
+        let loaded = &*self.way.loaded;
+        let is_accepted = loaded.problems.iter().all(|problem| problem.stage == Stage::Start);
+        if self.is_hidden() || !loaded.unseen.is_empty() || !is_accepted {
+            return None;
+        }
+        find_conflict(loaded)
     }
 
     /// Returns the place of a line.

@@ -7,6 +7,7 @@ pub(crate) mod min_replicas_unreachable;
 pub(crate) mod no_failover;
 pub(crate) mod no_handover_on_stop;
 pub(crate) mod no_promotable_replica;
+mod ordered_start_deadlocks;
 pub(crate) mod parallel_start;
 mod pdb_allows_quorum_loss;
 mod pdb_blocks_drain;
@@ -44,7 +45,9 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<no_failover::NoFailover>().with_values(no_failover::in_values),
     Entry::with_scene::<servers_split_data::ServersSplitData>(),
     Entry::with_scene::<parallel_start::ParallelStart>().with_values(parallel_start::in_values),
-    Entry::with_scene::<replication_cannot_authenticate::ReplicationCannotAuthenticate>(),
+    Entry::with_scene::<ordered_start_deadlocks::OrderedStartDeadlocks>(),
+    Entry::with_scene::<replication_cannot_authenticate::ReplicationCannotAuthenticate>()
+        .widened((0, 3), replication_cannot_authenticate::LOGIN),
     Entry::with_scene::<cluster_loses_peers::ClusterLosesPeers>(),
     Entry::with_scene::<min_replicas_unreachable::MinReplicasUnreachable>()
         .with_values(min_replicas_unreachable::in_values),

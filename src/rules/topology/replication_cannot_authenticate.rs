@@ -3,11 +3,12 @@
 use std::cell::OnceCell;
 
 use crate::kubernetes::Place;
+use crate::redis::Denial;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::{SceneRule, rule};
-use crate::rules::scene::{Answer, Commands, Scene, StartsAs, Way, Written};
+use crate::rules::scene::{Answer, Commands, Refusal, Scene, StartsAs, Way, Written};
 use crate::workload::{Config, Container, Role, Topology};
 
 rule! {
@@ -19,6 +20,11 @@ rule! {
     /// - under Sentinel and in a Cluster with replicas the master has it too, since it comes back from a failover as a
     ///   replica;
     /// - every Sentinel has `sentinel auth-pass`. Its own `requirepass` does not replace that.
+    ///
+    /// From ruleset 0.3, also:
+    /// - `tls-replication` is on if the master's port takes TLS, and off if it does not. A Sentinel needs it too;
+    /// - the user that logs in is declared and on. That is `default`, unless `masteruser` or `sentinel auth-user` names one;
+    /// - that user may run PSYNC. A Sentinel's may run PING, INFO, SLAVEOF, SUBSCRIBE and PUBLISH, on `__sentinel__:hello`.
     ///
     /// A replica with `masterauth` for a master without a password is reported too. Passwords are not compared, and one
     /// that a script may set at run time passes. Admission does not look up a master in another workload.
@@ -60,11 +66,11 @@ rule! {
 
 const ADD_MASTERAUTH: &str =
     "set masterauth to the master's password on every server (with masteruser for an ACL user)";
-/// The most nodes that a Cluster without replicas is taken to have.
-const ONLY_MASTERS: u64 = 3;
+/// The text in the subject of a refusal for the transport or the user.
+pub(super) const LOGIN: &str = "/login";
 
 /// The fault of one container.
-struct Refusal {
+struct Fault {
     at: Place,
     why: &'static str,
     fix: &'static str,
@@ -78,16 +84,81 @@ impl SceneRule for ReplicationCannotAuthenticate {
             return;
         }
         for redis in workload.redis_containers() {
-            let refusal =
+            let fault =
                 if redis.role == Role::Server { check_server(scene, redis) } else { check_sentinel(scene, redis) };
-            let Some(Refusal { at, why, fix }) = refusal.filter(|_| !may_be_set_later(scene, redis)) else { continue };
-            let message = format!("container {}: {why}", redis.name);
-            findings.push(Self::finding(workload, &redis.name, at, message).fix(Fix::display(fix)));
+            match fault {
+                Some(_) if may_be_set_later(scene, redis) => {}
+                Some(Fault { at, why, fix }) => {
+                    let message = format!("container {}: {why}", redis.name);
+                    findings.push(Self::finding(workload, &redis.name, at, message).fix(Fix::display(fix)));
+                }
+                None => findings.extend(check_login(scene, redis)),
+            }
         }
     }
 }
 
-fn check_server(scene: &Scene, server: &Container) -> Option<Refusal> {
+/// Reports a container whose master refuses each of its links.
+fn check_login<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Finding> {
+    let mut links = scene.links(redis);
+    // A link that is made at the start says more than one after a failover.
+    links.sort_by_key(|link| link.host.is_none());
+    let (link, others) = links.split_first()?;
+    let refusal = scene.link_refusal(redis, link)?;
+    let changes = ["set masteruser", "set primaryuser", "set tls-", "sentinel set"];
+    if others.iter().any(|other| scene.link_refusal(redis, other).is_none())
+        || !scene.scripts(Commands::All).lack(&changes)
+    {
+        return None;
+    }
+    let (why, fix) = describe(refusal, redis.role)?;
+    let harm = link.harm(redis.role);
+    let (subject, message) = (format!("{}{LOGIN}", redis.name), format!("container {}: {why}: {harm}", redis.name));
+    let finding = ReplicationCannotAuthenticate::finding(scene.workload(), &subject, link.at.clone(), message);
+    Some(finding.fix(Fix::display(&fix)))
+}
+
+/// Returns the reason and the fix. They name no user, since that may come from another object.
+fn describe(refusal: Refusal, role: Role) -> Option<(String, String)> {
+    let (directive, rights) = if role == Role::Sentinel {
+        (
+            "sentinel auth-user",
+            "`&* +multi +slaveof +ping +exec +subscribe +config|rewrite +role +publish +info +client +script|kill`",
+        )
+    } else {
+        ("masteruser", "`+psync +replconf +ping`")
+    };
+    let (user, denial, fix) = match refusal {
+        Refusal::PlainToTls => {
+            let why = "the master's port takes only TLS, but tls-replication is off";
+            return Some((why.to_owned(), "set `tls-replication yes`, with the certificate, key and CA".to_owned()));
+        }
+        Refusal::TlsToPlain => {
+            let why = "tls-replication is on, but the master's port does not take TLS";
+            return Some((why.to_owned(), "name the master's tls-port, or turn tls-replication off".to_owned()));
+        }
+        Refusal::NoCertificate => return None,
+        Refusal::DefaultUser(denial) => (
+            format!("without {directive} it logs in as the user default, which"),
+            denial,
+            format!("set {directive} to a user of the master that has {rights}"),
+        ),
+        Refusal::NamedUser(denial) => (
+            format!("the user of {directive}"),
+            denial,
+            format!("declare that user on every server, with `on` and {rights}"),
+        ),
+    };
+    let why = match denial {
+        Denial::Undeclared => format!("{user} is not declared on the master"),
+        Denial::Off => format!("{user} is off on the master"),
+        Denial::Command(command) => format!("{user} may not run {command} on the master"),
+        Denial::Channel => format!("{user} may not use the channel __sentinel__:hello"),
+    };
+    Some((why, fix))
+}
+
+fn check_server(scene: &Scene, server: &Container) -> Option<Fault> {
     let master_password = OnceCell::new();
     for (way, host) in Way::all(server).zip(server.config.as_ref()?.master_hosts()) {
         let auth = scene.auth_of_way(server, way);
@@ -97,7 +168,7 @@ fn check_server(scene: &Scene, server: &Container) -> Option<Refusal> {
         }
         let of_master = match host {
             Some(_) => *master_password.get_or_init(|| password_of_master(scene)),
-            None if auth.password == Answer::Yes && may_be_demoted(scene) => Answer::Yes,
+            None if auth.password == Answer::Yes && scene.may_be_demoted() => Answer::Yes,
             None => continue,
         };
         let (directive, why, fix) = match (of_master, auth.master_auth, host) {
@@ -119,12 +190,12 @@ fn check_server(scene: &Scene, server: &Container) -> Option<Refusal> {
             ),
             _ => continue,
         };
-        return Some(Refusal { at: way.place_of(directive), why, fix });
+        return Some(Fault { at: way.place_of(directive), why, fix });
     }
     None
 }
 
-fn check_sentinel(scene: &Scene, sentinel: &Container) -> Option<Refusal> {
+fn check_sentinel(scene: &Scene, sentinel: &Container) -> Option<Fault> {
     let master = scene.workload().sentinels.as_ref()?.masters.first()?;
     let has_none = match scene.auth(sentinel).master_auth {
         Answer::Unknown => scene.lacks_sentinel_line(sentinel, "auth-pass"),
@@ -137,7 +208,7 @@ fn check_sentinel(scene: &Scene, sentinel: &Container) -> Option<Refusal> {
         Some(_) => password_of_master(scene),
         None => password_of_own_master(&scene.of(&scene.master_at(&master.host)?)),
     };
-    (password == Answer::Yes).then(|| Refusal {
+    (password == Answer::Yes).then(|| Fault {
         at: master.quorum.origin.clone(),
         why: "the master requires a password, but the Sentinels have no auth-pass and never fail over",
         fix: "add `sentinel auth-pass <master name> <password>` (with auth-user for an ACL user)",
@@ -169,17 +240,6 @@ fn password_of_own_master(scene: &Scene) -> Answer {
     match answers.first() {
         Some((_, first)) if answers.iter().all(|(_, answer)| answer == first) => *first,
         _ => Answer::Unknown,
-    }
-}
-
-fn may_be_demoted(scene: &Scene) -> bool {
-    match scene.workload().topology {
-        Topology::Sentinel => scene.feeds_replicas(),
-        Topology::Cluster => {
-            scene.count_cluster_nodes(ONLY_MASTERS + 1).is_some_and(|nodes| nodes > ONLY_MASTERS)
-                && scene.scripts(Commands::All).cluster_replicas() != Some(0)
-        }
-        _ => false,
     }
 }
 

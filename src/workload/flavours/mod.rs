@@ -24,6 +24,7 @@ use std::fmt;
 use serde_json::Value;
 
 use self::facts::FlavourFacts;
+pub(crate) use self::official::{changes_user_blindly, keeps_capability, starts_as_root};
 pub(crate) use self::plain::runs_start_script as runs_server_script;
 use self::variable::FlagsVariable;
 use super::charts;

@@ -158,11 +158,38 @@ fn is_redis_8_or_later(image: &str) -> bool {
 
 /// Whether a container keeps the capabilities that changing its user takes.
 fn may_change_user(container: &Value) -> bool {
-    let lists =
-        |at: &str, name: &str| said(container, at).any(|word| word == "ALL" || word.trim_start_matches("CAP_") == name);
-    let keeps =
-        |name| !lists("/securityContext/capabilities/drop", name) || lists("/securityContext/capabilities/add", name);
-    keeps("SETUID") && keeps("SETGID")
+    keeps_capability(container, "SETUID") && keeps_capability(container, "SETGID")
+}
+
+/// Returns true if a container keeps one of the capabilities that it has by default.
+pub(crate) fn keeps_capability(container: &Value, name: &str) -> bool {
+    !lists_capability(container, "/securityContext/capabilities/drop", name)
+        || lists_capability(container, "/securityContext/capabilities/add", name)
+}
+
+fn lists_capability(container: &Value, pointer: &str, name: &str) -> bool {
+    let mut words = said(container, pointer);
+    words.any(|word| word.eq_ignore_ascii_case("ALL") || word.trim_start_matches("CAP_").eq_ignore_ascii_case(name))
+}
+
+/// Returns true if an image is known to name no user.
+pub(crate) fn starts_as_root(image: &str) -> bool {
+    is_official(image)
+}
+
+/// Returns true if the entrypoint, run as root, takes over `/data` and changes its user without testing whether it may.
+pub(crate) fn changes_user_blindly(container: &Value) -> bool {
+    let image = text(container, "/image");
+    let server = match image_name(image) {
+        "redis" if tag_numbers(image).next().is_some_and(|major| major < 8) => "redis-server",
+        "valkey" => "valkey-server",
+        _ => return false,
+    };
+    let mut words = said(container, "/command").chain(said(container, "/args"));
+    if !list(container, "/command").is_empty() && !words.next().is_some_and(|program| is_entrypoint(&program)) {
+        return false;
+    }
+    words.next().is_none_or(|first| first == server || first.starts_with('-') || first.ends_with(".conf"))
 }
 
 /// Whether an image of Docker Hub's own lacks a program: those of servers, and the small ones that init containers run.

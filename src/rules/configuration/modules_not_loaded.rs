@@ -1,0 +1,82 @@
+//! A command that skips the script by which an image loads its modules.
+
+use crate::kubernetes::list;
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Commands, Scene, Way};
+use crate::workload::{Container, split_image};
+
+rule! {
+    /// The command skips the modules that the image was chosen for
+    ///
+    /// ## What it checks
+    /// A container of Redis Stack, `valkey-bundle` or `redismod` runs the image's own start, or has a `loadmodule` line.
+    ///
+    /// ## Why it matters
+    /// The modules are loaded by the image's start script, not by its server. Without them each `JSON.` and `FT.` command is
+    /// unknown, and a server whose snapshot holds their keys exits while it loads.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// image: redis/redis-stack-server:7.4.0-v8
+    /// command: [redis-server, --appendonly, "yes"]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// image: redis/redis-stack-server:7.4.0-v8
+    /// env: [{name: REDIS_ARGS, value: --appendonly yes}]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix: move the options, or name the modules that you use.
+    ///
+    /// ## Sources
+    /// The start scripts of redis-stack/redis-stack and valkey-io/valkey-bundle; RedisLabsModules/redismod#50. The images
+    /// were not run.
+    pub(crate) struct ModulesNotLoaded = RuleInfo {
+        id: "modules-not-loaded",
+        group: "configuration",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        since: (0, 3),
+    }
+}
+
+impl SceneRule for ModulesNotLoaded {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for server in workload.servers() {
+            let field = if list(scene.container(server), "/command").is_empty() { "args" } else { "command" };
+            let remedy = match (split_image(&server.image).0.rsplit('/').next(), field) {
+                // Redis Stack's script is its default command, which `args` replace too.
+                (Some("redis-stack" | "redis-stack-server"), _) => "remove it, and put the options into REDIS_ARGS",
+                (Some("valkey-bundle"), "command") => "remove it, and put the options into args",
+                (Some("redismod"), _) => "add --loadmodule for each module",
+                _ => continue,
+            };
+            if list(scene.container(server), &format!("/{field}")).is_empty() || may_load_modules(scene, server) {
+                continue;
+            }
+            let message =
+                format!("container {}: `{field}` skips the start that loads the image's modules", server.name);
+            let at = workload.place(server.at.join(field));
+            findings.push(Self::finding(workload, &server.name, at, message).fix(Fix::display(remedy)));
+        }
+    }
+}
+
+fn may_load_modules(scene: &Scene, server: &Container) -> bool {
+    let names_program = !list(scene.container(server), "/command").is_empty();
+    let own_starts = ["entrypoint.sh", "redis-stack-server", "loadmodule", "module load"];
+    scene.operator_kind().is_some()
+        || Way::all(server).any(|way| way.lines("loadmodule").is_none_or(|mut lines| lines.next().is_some()))
+        || (names_program && Way::all(server).any(|way| way.is_scripted_by_image(scene.container(server))))
+        || !scene.scripts(Commands::All).lack(&own_starts)
+}

@@ -1,0 +1,133 @@
+//! A shell that stays process 1 and keeps SIGTERM from the server.
+
+use serde_json::Value;
+
+use crate::kubernetes::{text, words};
+use crate::redis::is_official_image;
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Commands, Scene, Way, Written};
+use crate::shell::{base_name, mentions_server, outline};
+use crate::workload::{Container, Persistence, split_image};
+
+rule! {
+    /// The stop signal does not reach the server
+    ///
+    /// ## What it checks
+    /// A script that starts a server with save points hands its process over, by `exec`. Some shells do that by themselves:
+    ///
+    /// | shell | `-c` with the server last | script file, or a command after the server |
+    /// |---|---|---|
+    /// | `sh` of Debian's images (dash) | signal lost | signal lost |
+    /// | bash; `sh` of Alpine's images (busybox) | arrives | signal lost |
+    ///
+    /// A script with a `trap` passes, and so does a preStop hook that saves or stops the server. Low with an append-only file.
+    ///
+    /// ## Why it matters
+    /// The kubelet sends SIGTERM to process 1, where a shell ignores it. At the end of the grace period the server is
+    /// killed without its final snapshot. So each rollout is slow, and loses the writes since the last save point.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// command: [sh, -c, 'redis-server --save "900 1"']
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// command: [sh, -c, 'exec redis-server --save "900 1"']
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix: nothing of the script runs after `exec`.
+    ///
+    /// ## Sources
+    /// Redis, "Signal handling"; bitnami/charts#3711, apache/airflow#58432. Tried with dash, bash and busybox.
+    pub(crate) struct StopSignalLost = RuleInfo {
+        id: "stop-signal-lost",
+        group: "configuration",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN).cache(AUDIT),
+        since: (0, 3),
+    }
+}
+
+impl SceneRule for StopSignalLost {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        for server in workload.servers() {
+            let (severity, harm) = match Scene::kept_persistence(server) {
+                Some(Persistence::Rdb) => (Severity::Medium, "each stop loses the writes since the last snapshot"),
+                Some(Persistence::Both) => {
+                    (Severity::Low, "each stop takes the whole grace period, and ends with a kill")
+                }
+                _ => continue,
+            };
+            if scene.operator_kind().is_some() || !keeps_shell(scene, server) || is_stopped_otherwise(scene, server) {
+                continue;
+            }
+            let message = format!("container {}: its shell keeps SIGTERM from the server: {harm}", server.name);
+            let fix = Fix::display("start the server with `exec`, as the last command of each script on the way");
+            let field = if scene.container(server)["command"].is_null() { "args" } else { "command" };
+            let finding = Self::finding(workload, &server.name, workload.place(server.at.join(field)), message);
+            findings.push(finding.severity(severity).fix(fix));
+        }
+    }
+}
+
+/// Returns true if a shell is process 1 while the server runs, in every way to start.
+fn keeps_shell(scene: &Scene, server: &Container) -> bool {
+    let container = scene.container(server);
+    let line = [words(container, "/command"), words(container, "/args")].concat();
+    let Some((program, arguments)) = line.split_first() else { return false };
+    let lacks_exec = Way::all(server).all(|way| !way.is_main_process());
+    let shell = base_name(program);
+    if !matches!(shell, "sh" | "dash" | "ash" | "bash") {
+        return lacks_exec && runs_mounted_script(scene, container, program);
+    }
+    let Some(operand) = arguments.iter().position(|word| !word.starts_with(['-', '+']) && word != "pipefail") else {
+        return false;
+    };
+    let is_inline = arguments.iter().take(operand).any(|option| !option.starts_with("--") && option.contains('c'));
+    let (Some(script), true) = (arguments.get(operand), is_inline) else { return lacks_exec };
+    if shell == "dash" || (shell == "sh" && has_dash(text(container, "/image"))) {
+        return lacks_exec || !may_exec(script);
+    }
+    // The other shells run a last command in their own place. Bash does not if it is inside a compound command.
+    let ends_in_compound = shell == "bash" && matches!(script.split_whitespace().last(), Some("fi" | "esac"));
+    let is_in_file = !mentions_server(script) && runs_mounted_script(scene, container, script);
+    lacks_exec && (ends_in_compound || is_in_file || Way::all(server).all(|way| !way.is_awaited()))
+}
+
+/// Returns true if an inline script has `exec`, or runs a text that may have it.
+fn may_exec(script: &str) -> bool {
+    let Some(steps) = outline(script) else { return true };
+    let mut programs = steps.iter().filter_map(|step| step.words.first());
+    programs.any(|program| matches!(program.as_str(), "exec" | "eval" | "." | "source") || program.starts_with('$'))
+}
+
+fn runs_mounted_script<'a>(scene: &Scene<'a>, container: &'a Value, command: &str) -> bool {
+    let files = scene.mounted_files(container);
+    let mut named = files.iter().filter(|file| command.contains(&file.path) && !file.name().contains(".conf"));
+    named.any(|file| file.text().is_some_and(mentions_server))
+}
+
+/// Returns true if the image is known to be built on Debian or Ubuntu. A digest alone does not say.
+fn has_dash(image: &str) -> bool {
+    match split_image(image).1 {
+        Some(tag) => tag.contains("debian") || (is_official_image(image) && !tag.contains("alpine")),
+        None => is_official_image(image) && !image.contains('@'),
+    }
+}
+
+/// Returns true if a trap or a hook may save the data, or if the server would not save on SIGTERM either.
+fn is_stopped_otherwise(scene: &Scene, server: &Container) -> bool {
+    Way::all(server).any(|way| way.value("shutdown-on-sigterm") != Written::Unset)
+        || scene.scripts(Commands::Start).mentions("trap ")
+        || !scene.scripts(Commands::Stop).lack(&["shutdown", "save", "kill"])
+}

@@ -1,0 +1,136 @@
+//! Replicas or Sentinels whose connections don't arrive at their master.
+
+use serde_json::Value;
+
+use crate::kubernetes::{ObjectRef, Place, Pointer, text};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Obstacle, Scene};
+use crate::workload::{Container, Topology};
+
+rule! {
+    /// A replica or Sentinel can't reach the master
+    ///
+    /// ## What it checks
+    /// For each replica, each Sentinel, and each master that a failover turns into a replica:
+    /// - where NetworkPolicies restrict its egress, one of them allows the master's Pods and port;
+    /// - one allows DNS over UDP too, if the master is given by name. A `podSelector` alone means the own namespace;
+    /// - where NetworkPolicies open the master's port to some Pods, they open it to this one;
+    /// - the master listens on the port that is named.
+    ///
+    /// Medium: the master's name has another namespace than the Service of that name, as a rename leaves it.
+    ///
+    /// ## Why it matters
+    /// All Pods start and get ready. But the replicas hold no data, and the Sentinels take the master for down and find no
+    /// replica to promote. A namespace that denies egress by default usually causes it.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--replicaof, cart-master, "6379"]
+    /// ---
+    /// apiVersion: networking.k8s.io/v1
+    /// kind: NetworkPolicy
+    /// metadata: {name: closed, namespace: shop}
+    /// spec:
+    ///   podSelector: {}
+    ///   policyTypes: [Egress]
+    ///   egress: [{to: [{podSelector: {}}]}]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--replicaof, cart-master, "6379"]
+    /// ---
+    /// apiVersion: networking.k8s.io/v1
+    /// kind: NetworkPolicy
+    /// metadata: {name: closed, namespace: shop}
+    /// spec:
+    ///   podSelector: {}
+    ///   policyTypes: [Egress]
+    ///   egress: [{to: [{podSelector: {}}]}, {ports: [{port: 53, protocol: UDP}, {port: 53, protocol: TCP}]}]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix. No profile denies it: policies add up, and one that is deployed by other means, or is of a network
+    /// plugin's own kind, may allow the traffic.
+    ///
+    /// ## Sources
+    /// Kubernetes, "Network Policies"; helm/charts#16830 and #11082. No network plugin was run.
+    pub(crate) struct MasterUnreachable = RuleInfo {
+        id: "master-unreachable",
+        group: "network",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        doors: Doors::FILES_AND_CLUSTER,
+        needs: &["NetworkPolicy", "Service"],
+        since: (0, 3),
+    }
+}
+
+impl SceneRule for MasterUnreachable {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        if workload.topology != Topology::Standalone && scene.operator_kind().is_none() {
+            // The containers of a Pod share its network, so one finding speaks for all.
+            findings.extend(workload.redis_containers().find_map(|redis| check_container(scene, redis)));
+        }
+    }
+}
+
+fn check_container<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Finding> {
+    let links = scene.links(redis);
+    let (link, obstacle) = links.iter().find_map(|link| Some((link, scene.obstacle(link)?)))?;
+    let (why, fix, at) = match obstacle {
+        Obstacle::Egress { policy } => (
+            format!(
+                "NetworkPolicy {} restricts its egress, and none allows the master",
+                text(policy, "/metadata/name")
+            ),
+            "add an egress rule for the port of the master and of each replica".to_owned(),
+            place_in(policy, "egress"),
+        ),
+        Obstacle::Dns { policy } => (
+            format!(
+                "NetworkPolicy {} restricts its egress, and none allows DNS for the master's name",
+                text(policy, "/metadata/name")
+            ),
+            "add an egress rule for port 53, UDP and TCP, to the cluster's DNS".to_owned(),
+            place_in(policy, "egress"),
+        ),
+        Obstacle::Ingress { policy } => (
+            format!("NetworkPolicy {} opens the master's port to other Pods only", text(policy, "/metadata/name")),
+            "add the Pods of the replicas and Sentinels to `from`".to_owned(),
+            place_in(policy, "ingress"),
+        ),
+        Obstacle::ClosedPort { port, open } => (
+            format!("it calls port {port}, but the master listens on {open}"),
+            format!("name port {open} for the master"),
+            link.at.clone(),
+        ),
+        Obstacle::OtherNamespace => return Some(report_namespace(scene, redis, link.at.clone())),
+    };
+    let harm = link.harm(redis.role);
+    let message = format!("container {}: {why}: {harm}", redis.name);
+    Some(MasterUnreachable::finding(scene.workload(), "master", at, message).fix(Fix::display(&fix)))
+}
+
+fn report_namespace(scene: &Scene, redis: &Container, at: Place) -> Finding {
+    let namespace = &scene.workload().object.namespace;
+    let message = format!(
+        "container {}: it looks for its master in another namespace, but the Service of that name is in {namespace}",
+        redis.name
+    );
+    let fix = Fix::display("leave the namespace out of the master's name, unless the master does run there");
+    MasterUnreachable::finding(scene.workload(), "master", at, message).severity(Severity::Medium).fix(fix)
+}
+
+fn place_in(policy: &Value, field: &str) -> Place {
+    let spec = Pointer::new("/spec");
+    Place::new(ObjectRef::of(policy), if policy["spec"][field].is_null() { spec } else { spec.key(field) })
+}

@@ -1,0 +1,116 @@
+//! A first Pod that gets ready only with the Pods that start after it.
+
+use crate::kubernetes::{Pointer, text};
+use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::{SceneRule, rule};
+use crate::rules::scene::{Commands, MountedFile, Scene, runs_bitnami_script};
+use crate::workload::{Container, Probe, Role, Topology};
+
+rule! {
+    /// The first Pod waits for Pods that start only after it
+    ///
+    /// ## What it checks
+    /// A StatefulSet has `podManagementPolicy: Parallel` if a readiness or startup probe demands `cluster_state:ok`, or
+    /// an OK from `SENTINEL CKQUORUM`.
+    ///
+    /// A probe passes if it has another way to succeed, such as for a node that has not joined yet. So does a set whose
+    /// peers may run in other workloads.
+    ///
+    /// ## Why it matters
+    /// Under `OrderedReady`, the default, each Pod is created when the one before it is ready. A node that is alone says
+    /// `cluster_state:fail`, so the set stays at one Pod: at its first start, and whenever all Pods were gone.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes"]
+    /// readinessProbe: {exec: {command: [sh, -c, "redis-cli cluster info | grep -q cluster_state:ok"]}}
+    /// set: {replicas: 6}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--cluster-enabled, "yes"]
+    /// readinessProbe: {exec: {command: [sh, -c, "redis-cli cluster info | grep -q cluster_state:ok"]}}
+    /// set: {replicas: 6, podManagementPolicy: Parallel}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix: the field is immutable, so the StatefulSet has to be created again (`kubectl delete
+    /// --cascade=orphan` keeps its Pods). No profile denies it, since other nodes may be deployed by other means.
+    ///
+    /// ## Sources
+    /// Kubernetes, "StatefulSets", Pod management policies; OT-CONTAINER-KIT/redis-operator#1016.
+    pub(crate) struct OrderedStartDeadlocks = RuleInfo {
+        id: "ordered-start-deadlocks",
+        group: "topology",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        since: (0, 3),
+    }
+}
+
+/// The fewest Pods that make a Cluster, or a quorum of Sentinels, by themselves.
+const WHOLE_SET: u64 = 3;
+
+impl SceneRule for OrderedStartDeadlocks {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let workload = scene.workload();
+        let policy = text(scene.object(), "/spec/podManagementPolicy");
+        let is_ordered = workload.object.kind == "StatefulSet" && matches!(policy, "" | "OrderedReady");
+        let pods = workload.replicas.value().copied().unwrap_or(0);
+        if !is_ordered || pods < WHOLE_SET || scene.operator_kind().is_some() {
+            return;
+        }
+        for redis in workload.redis_containers() {
+            for (name, probe) in redis.probes.declared().filter(|(name, _)| *name != "livenessProbe") {
+                let Some(demand) = find_demand(scene, redis, probe, pods) else { continue };
+                let message = format!(
+                    "container {}: {name} demands {demand}, but the other Pods start only when the first is ready: \
+                     the set stays at one Pod",
+                    redis.name
+                );
+                let fix = Fix::display("set podManagementPolicy: Parallel, which requires recreating the StatefulSet");
+                let at = if policy.is_empty() { probe.at.clone() } else { Pointer::new("/spec/podManagementPolicy") };
+                findings.push(Self::finding(workload, "podManagementPolicy", workload.place(at), message).fix(fix));
+                return;
+            }
+        }
+    }
+}
+
+/// Returns the answer that a probe demands, and that the first of these Pods can't give alone.
+fn find_demand(scene: &Scene, redis: &Container, probe: &Probe, pods: u64) -> Option<&'static str> {
+    const STATE: &str = "cluster_state:ok";
+    if redis.role == Role::Sentinel {
+        let master = scene.workload().sentinels.as_ref()?.masters.first()?;
+        let script = scene.probe_script(redis, probe);
+        let needs_others = master.quorum.value > 1 && master.named == 0 && master.fellows == Some(0);
+        return (needs_others && script.mentions("ckquorum") && script.always_demands("ok")).then_some("a quorum");
+    }
+    if scene.workload().topology != Topology::Cluster {
+        return None;
+    }
+    let demands_state = if runs_bitnami_script(probe) {
+        // The script of Bitnami's Cluster charts demands the state until it has seen it once.
+        let files = scene.mounted_files(scene.container(redis));
+        let script = files.iter().find(|file| file.name() == "ping_readiness_local.sh").and_then(MountedFile::text);
+        script.is_some_and(|script| script.contains(STATE)) && probe.declared.to_string().contains("ping_readiness")
+    } else {
+        scene.probe_script(redis, probe).always_demands(STATE)
+    };
+    if !demands_state {
+        return None;
+    }
+    let is_alone = match scene.count_cluster_nodes(pods.saturating_add(1)) {
+        Some(nodes) => nodes == pods,
+        None => !scene.is_named_as_part(),
+    };
+    // A node that takes slots by itself may be a whole Cluster.
+    (is_alone && !scene.scripts(Commands::All).mentions("addslots")).then_some(STATE)
+}
