@@ -27,14 +27,19 @@ fn main() -> io::Result<()> {
     let tree = Tree::write(folder.path())?;
     let mut output = io::stdout().lock();
     writeln!(output, "{} objects in {} files, {} MB", tree.objects, tree.files, tree.bytes / 1_000_000)?;
-    writeln!(output, "| output | wall s | CPU s | peak MB |")?;
-    writeln!(output, "|---|---|---|---|")?;
+    let mut reading = Command::new("find");
+    reading.arg(folder.path()).args(["-type", "f", "-exec", "cat", "{}", "+"]);
+    let reading = run_fastest(&mut reading, RUNS)?.wall.as_secs_f64();
+    writeln!(output, "`cat` reads them in {reading:.2} s")?;
+    writeln!(output, "| output | wall s | to reading | CPU s | peak MB |")?;
+    writeln!(output, "|---|---|---|---|---|")?;
     for format in ["text", "json"] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_plimsoll"));
         command.args(["check", "--no-exit-codes", "--output", format]).arg(folder.path());
         let run = run_fastest(&mut command, RUNS)?;
         let (wall, processor) = (run.wall.as_secs_f64(), run.processor.as_secs_f64());
-        writeln!(output, "| {format} | **{wall:.2}** | {processor:.2} | {} |", run.memory / 1_000_000)?;
+        let (ratio, peak) = (wall / reading, run.memory / 1_000_000);
+        writeln!(output, "| {format} | {wall:.2} | **{ratio:.1}** | {processor:.2} | {peak} |")?;
     }
     Ok(())
 }

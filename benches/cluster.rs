@@ -1,9 +1,10 @@
-//! A create on a real API server: without a hook, with an empty hook, with one that replays Plimsoll, and with Plimsoll.
+//! A create on a real API server: without a hook, with an empty hook, and with Plimsoll; then beside many workloads.
 //!
 //! All are measured in turn on one API server, each in a namespace of its own: registrations select namespaces by
 //! label, so nothing has to be registered anew between two rounds. The empty hook is registered for the same calls as
 //! Plimsoll, with the same TLS stack and certificate, and allows at once: no webhook can do less. Without etcd,
 //! kube-apiserver and kubectl (`make control-plane`) nothing is measured, and the output says so.
+//! `cargo bench --bench cluster -- crowds` leaves the first part out.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a benchmark may end at an error")]
 
 #[path = "cluster/hook.rs"]
@@ -12,16 +13,14 @@ mod hook;
 mod load;
 #[expect(dead_code, reason = "benches/check.rs uses the rest")]
 mod process;
-#[path = "cluster/replay.rs"]
-mod replay;
 #[expect(dead_code, reason = "the tests use all of it")]
 #[path = "../tests/it/support/mod.rs"]
 mod support;
 
 use std::io::{self, Write};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use hook::FloorHook;
+use hook::EmptyHook;
 use load::{Cost, Load, Work};
 use process::Process;
 use serde_json::{Value, json};
@@ -33,8 +32,9 @@ use support::webhook::Webhook;
 const ROUNDS: usize = 3;
 /// Creates before anything is measured: then connections are open, and match conditions compiled.
 const WARM_UP: usize = 40;
-/// Clients at once, and how many objects they create together in one round.
-const CLIENTS: [(usize, usize); 2] = [(1, 200), (8, 400)];
+/// Objects of one round, all clients together.
+const CREATES: usize = 200;
+const ARGUMENTS: [&str; 4] = ["--profile", "baseline", "--mode", "enforce"];
 /// What makes a StatefulSet one of Redis, and what another says instead.
 const WORDS: [(&str, &str); 3] = [("redis", "nginx"), ("sentinel", "companion"), ("6379", "8080")];
 
@@ -43,19 +43,17 @@ const WORDS: [(&str, &str); 3] = [("redis", "nginx"), ("sentinel", "companion"),
 enum Hook {
     Absent,
     Empty,
-    Replaying,
     Plimsoll,
 }
 
 impl Hook {
-    const ALL: [Self; 4] = [Self::Absent, Self::Empty, Self::Replaying, Self::Plimsoll];
+    const ALL: [Self; 3] = [Self::Absent, Self::Empty, Self::Plimsoll];
 
     /// The namespace in which it is asked; its registration bears the same name.
     fn namespace(self) -> &'static str {
         match self {
             Self::Absent => "without-hook",
-            Self::Empty => hook::EMPTY,
-            Self::Replaying => hook::REPLAYING,
+            Self::Empty => hook::NAME,
             Self::Plimsoll => "with-plimsoll",
         }
     }
@@ -63,7 +61,7 @@ impl Hook {
     fn process(self) -> Option<Process> {
         match self {
             Self::Absent => None,
-            Self::Empty | Self::Replaying => Process::child(self.namespace()),
+            Self::Empty => Process::child(self.namespace()),
             Self::Plimsoll => Process::child("plimsoll"),
         }
     }
@@ -71,81 +69,141 @@ impl Hook {
 
 fn main() -> io::Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    if let [name, folder, kubeconfig] = arguments.as_slice()
-        && [hook::EMPTY, hook::REPLAYING].contains(&name.as_str())
+    if let [name, folder] = arguments.as_slice()
+        && name == hook::NAME
     {
-        return hook::serve(name, folder.as_ref(), kubeconfig.as_ref());
+        return hook::serve(folder.as_ref());
     }
     let Some(cluster) = control_plane::shared("a create on a real API server") else { return Ok(()) };
     // Nothing may happen beside the creates: no Pods, no revisions.
     if control_plane::has_controllers() {
         Process::await_child("kube-controller-manager").terminate();
     }
-    let (set, surroundings) = release(include_str!("../tests/fixtures/releases/wrapped-sentinel.yaml"));
-    let plain = include_str!("check/redis.yaml").replace("namespace: NAMESPACE, ", "").replace("NAME", "plain");
-    let (plain, around_plain) = release(&plain);
-    let plimsoll = Webhook::start(cluster, Hook::Plimsoll.namespace(), &["--profile", "baseline", "--mode", "enforce"]);
-    let empty = FloorHook::start(cluster, Hook::Empty.namespace(), Hook::Plimsoll.namespace());
+    let objects = Objects::read()?;
+    let mut plimsoll = Webhook::start(cluster, Hook::Plimsoll.namespace(), &ARGUMENTS);
+    let empty = EmptyHook::start(cluster, Hook::Plimsoll.namespace());
     cluster.namespace(Hook::Absent.namespace());
-    empty.cover(cluster, Hook::Empty.namespace(), &set);
-    let replaying = FloorHook::start(cluster, hook::REPLAYING, Hook::Plimsoll.namespace());
-    replaying.cover(cluster, hook::REPLAYING, &set);
+    empty.cover(cluster, Hook::Empty.namespace(), &objects.scripted);
     plimsoll.namespace(Hook::Plimsoll.namespace());
+    plimsoll.await_index();
     for hook in Hook::ALL {
-        store(cluster, hook.namespace(), &[surroundings.as_slice(), &around_plain].concat());
+        store(cluster, hook.namespace(), &objects.surroundings);
     }
-
-    let load = Load::new(cluster);
-    let mut output = io::stdout().lock();
-    writeln!(
-        output,
-        "| create | clients | hook | p50 ms | p99 ms | API server CPU ms | hook CPU ms | look-ups | p50 to replaying |"
-    )?;
-    writeln!(output, "|---|---|---|---|---|---|---|---|---|")?;
-    // An argument that no script reads, and that still makes each command line a new one.
-    let with_new_scripts = serde_json::from_str(&set.to_string().replace(r#".sh"]"#, r#".sh","SERIAL"]"#))?;
-    let objects = [
-        ("a Redis StatefulSet with new scripts", &with_new_scripts),
-        ("a Redis StatefulSet with known scripts", &set),
-        ("a plain Redis StatefulSet", &plain),
-        ("another StatefulSet", &stranger(&set)),
-    ];
-    for (name, object) in objects {
-        for (clients, count) in CLIENTS {
-            let costs = measure(&load, object, clients, count);
-            write_rows(&mut output, &format!("{name} | {clients}"), &costs)?;
-        }
+    let (load, mut output) = (Load::new(cluster), io::stdout().lock());
+    if !arguments.iter().any(|word| word == "crowds") {
+        measure_creates(&mut output, &load, &objects)?;
     }
-    measure_crowd(&mut output, (cluster, &plimsoll), &load, (&plain, &around_plain[0]))
+    measure_crowd(&mut output, &plimsoll, &load, &objects)?;
+    measure_memory(&mut output, &mut plimsoll, &load, &objects)
 }
 
-/// The review of a ConfigMap lists the workloads of its namespace: here a thousand, which name another one.
-fn measure_crowd(
-    output: &mut impl Write,
-    (cluster, plimsoll): (&ControlPlane, &Webhook),
-    load: &Load,
-    (set, config_map): (&Value, &Value),
-) -> io::Result<()> {
-    let namespace = &cluster.namespace("crowded");
-    load.create(&Work { namespace, object: set, clients: 8, count: 1000 });
-    plimsoll.cover(namespace);
-    let process = Process::await_child("plimsoll");
-    let cost = load.measure(&Work { namespace, object: config_map, clients: 4, count: 100 }, Some(&process));
-    let [ours, theirs] = [cost.hook, cost.api_server].map(|time| time / cost.creates());
-    let (median, peak) = (cost.percentile(50), process.peak_memory() / 1_000_000);
-    writeln!(output, "\nfour ConfigMaps at once beside 1,000 StatefulSets: p50 {median:.0?}")?;
-    writeln!(output, "hook CPU {ours:.0?}, API server CPU {theirs:.0?}, peak of the hook {peak} MB")
+/// The objects that are created, and those that they name.
+struct Objects {
+    /// A StatefulSet like those of the heaviest charts.
+    scripted: Value,
+    /// The same with an argument that no script reads, and that still makes each command line a new one.
+    with_new_scripts: Value,
+    /// Its Sentinels are too few, so those of other workloads count.
+    two_sentinels: Value,
+    plain: Value,
+    redis_conf: Value,
+    surroundings: Vec<Value>,
+}
+
+impl Objects {
+    fn read() -> io::Result<Self> {
+        let (scripted, around_scripted) = release(include_str!("../tests/fixtures/releases/wrapped-sentinel.yaml"));
+        let with_new_scripts = serde_json::from_str(&scripted.to_string().replace(r#".sh"]"#, r#".sh","SERIAL"]"#))?;
+        let (two_sentinels, around_two) = release(include_str!("../tests/fixtures/releases/two-sentinels.yaml"));
+        let (plain, around_plain) = release(&named(include_str!("check/redis.yaml"), "plain"));
+        let redis_conf = around_plain[0].clone();
+        let surroundings = [around_scripted, around_two, around_plain].concat();
+        Ok(Self { scripted, with_new_scripts, two_sentinels, plain, redis_conf, surroundings })
+    }
+}
+
+/// Fills in the name of an object of `benches/check`, and leaves it without a namespace.
+fn named(text: &str, name: &str) -> String {
+    text.replace("namespace: NAMESPACE, ", "").replace("NAMESPACE", "default").replace("NAME", name)
+}
+
+fn measure_creates(output: &mut impl Write, load: &Load, objects: &Objects) -> io::Result<()> {
+    let columns = "p50 ms | p99 ms | API server CPU ms | hook CPU ms | look-ups | p50 to no hook | p50 to empty hook";
+    writeln!(output, "| create | clients | hook | {columns} |\n|{}", "---|".repeat(10))?;
+    let config_map = documents(&named(include_str!("check/configmap.yaml"), "web")).remove(0);
+    let service = documents(&named(include_str!("check/service.yaml"), "web")).remove(0);
+    let template = &stranger(&objects.plain)["spec"]["template"];
+    let mut pod =
+        json!({"apiVersion": "v1", "kind": "Pod", "metadata": template["metadata"], "spec": template["spec"]});
+    pod["spec"]["containers"][0]["volumeMounts"] = json!([]);
+    for (name, object, clients, is_busy) in [
+        ("Redis, plain", &objects.plain, 1, false),
+        ("Redis, two Sentinels", &objects.two_sentinels, 1, false),
+        ("the same, 20 writes a second", &objects.two_sentinels, 1, true),
+        ("Redis, known scripts", &objects.scripted, 1, false),
+        ("Redis, known scripts", &objects.scripted, 8, false),
+        ("Redis, new scripts", &objects.with_new_scripts, 1, false),
+        ("another StatefulSet", &stranger(&objects.scripted), 1, false),
+        ("another ConfigMap", &config_map, 1, false),
+        ("another Service", &service, 1, false),
+        ("another Pod", &pod, 1, false),
+    ] {
+        let costs = measure(load, &Work { namespace: "", object, clients, count: CREATES, is_busy });
+        write_rows(output, &format!("{name} | {clients}"), &costs)?;
+    }
+    Ok(())
+}
+
+/// Measures a redis.conf beside 1,000 large StatefulSets, against one in an empty namespace.
+fn measure_crowd(output: &mut impl Write, plimsoll: &Webhook, load: &Load, objects: &Objects) -> io::Result<()> {
+    let namespaces = [plimsoll.namespace("empty"), plimsoll.cluster.namespace("crowded")];
+    load.store(&namespaces[1], &stranger(&objects.scripted), 1000);
+    plimsoll.cover(&namespaces[1]);
+    writeln!(
+        output,
+        "\n| redis.conf, clients | p50 ms alone | beside 1,000 | ratio | slowest ms |\n|---|---|---|---|---|"
+    )?;
+    for clients in [1, 8] {
+        let mut costs: [Cost; 2] = Default::default();
+        for _ in 0..ROUNDS {
+            for (cost, namespace) in costs.iter_mut().zip(&namespaces) {
+                let work = Work { namespace, object: &objects.redis_conf, clients, count: CREATES, is_busy: true };
+                cost.add(load.measure(&work, None));
+            }
+        }
+        let [alone, crowded] = costs.each_ref().map(|cost| millis(cost.percentile(50)));
+        let (ratio, slowest) = (crowded / alone, millis(costs[1].percentile(100)));
+        writeln!(output, "| {clients} | {alone:.1} | {crowded:.1} | **{ratio:.2}** | {slowest:.0} |")?;
+    }
+    let metrics = plimsoll.metrics();
+    let late = metrics.lines().find(|line| line.starts_with("plimsoll_lookups_total") && line.contains("late"));
+    writeln!(output, "late look-ups: {}", late.and_then(|line| line.rsplit(' ').next()).unwrap_or("0"))
+}
+
+/// Adds workloads up to 10,000, and measures the webhook that followed them, and a new one that lists them.
+fn measure_memory(output: &mut impl Write, plimsoll: &mut Webhook, load: &Load, objects: &Objects) -> io::Result<()> {
+    for team in 0..10 {
+        let namespace = plimsoll.cluster.namespace(&format!("team-{team}"));
+        load.store(&namespace, &objects.scripted, 200);
+        load.store(&namespace, &stranger(&objects.scripted), 700);
+    }
+    let followed = Process::await_child("plimsoll").peak_memory() >> 20;
+    let began = Instant::now();
+    plimsoll.restart(&ARGUMENTS, Hook::Plimsoll.namespace());
+    plimsoll.await_index();
+    let (took, listed) = (began.elapsed(), Process::await_child("plimsoll").peak_memory() >> 20);
+    writeln!(output, "\n10,000 workloads, 2,000 of them Redis: the hook peaks at {followed} MiB over the whole run")?;
+    writeln!(output, "a new one has indexed them after {took:.0?}, and peaks at {listed} MiB")
 }
 
 /// What the creates with each of [`Hook::ALL`] cost, all rounds together.
-fn measure(load: &Load, object: &Value, clients: usize, count: usize) -> [Cost; 4] {
-    let mut costs: [Cost; 4] = Default::default();
+fn measure(load: &Load, work: &Work<'_>) -> [Cost; 3] {
+    let mut costs: [Cost; 3] = Default::default();
     let processes = Hook::ALL.map(Hook::process);
     for round in 0..=ROUNDS {
         for (index, hook) in Hook::ALL.into_iter().enumerate() {
-            let count = if round == 0 { WARM_UP } else { count };
-            let work = Work { namespace: hook.namespace(), object, clients, count };
-            let cost = load.measure(&work, processes[index].as_ref());
+            let count = if round == 0 { WARM_UP } else { work.count };
+            let cost = load.measure(&Work { namespace: hook.namespace(), count, ..*work }, processes[index].as_ref());
             if round > 0 {
                 costs[index].add(cost);
             }
@@ -154,24 +212,27 @@ fn measure(load: &Load, object: &Value, clients: usize, count: usize) -> [Cost; 
     costs
 }
 
-fn write_rows(output: &mut impl Write, name: &str, costs: &[Cost; 4]) -> io::Result<()> {
-    let millis = |duration: Duration| duration.as_secs_f64() * 1e3;
-    let [_, _, replaying, _] = costs;
-    let replaying = millis(replaying.percentile(50));
+fn write_rows(output: &mut impl Write, name: &str, costs: &[Cost; 3]) -> io::Result<()> {
+    let [absent, empty, _] = costs.each_ref().map(|cost| millis(cost.percentile(50)));
     for (hook, cost) in Hook::ALL.into_iter().zip(costs) {
         let median = millis(cost.percentile(50));
         writeln!(
             output,
-            "| {name} | {} | **{median:.1}** | {:.1} | {:.1} | {:.2} | {:.1} | {:.2} |",
+            "| {name} | {} | **{median:.1}** | {:.1} | {:.1} | {:.2} | {:.1} | {:.2} | {:.2} |",
             hook.namespace().replace('-', " "),
             millis(cost.percentile(99)),
             millis(cost.api_server / cost.creates()),
             millis(cost.hook / cost.creates()),
             f64::from(cost.look_ups) / f64::from(cost.creates()),
-            median / replaying,
+            median / absent,
+            median / empty,
         )?;
     }
     output.flush()
+}
+
+fn millis(duration: Duration) -> f64 {
+    duration.as_secs_f64() * 1e3
 }
 
 /// The StatefulSet of a release, and the objects around it.

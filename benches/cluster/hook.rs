@@ -1,4 +1,4 @@
-//! The hooks that Plimsoll is measured against. They are registered for the same calls, and allow at once or [`Replay`].
+//! The empty hook that Plimsoll is measured against. It is registered for the same calls, and allows at once.
 
 use std::fs;
 use std::io::{self, Write as _};
@@ -22,30 +22,28 @@ use serde_json::{Value, json};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 
-use crate::replay::Replay;
 use crate::support::control_plane::{ControlPlane, PATIENCE, Server, wait_until};
 
-/// The names of the hooks. With one of them as its first argument the benchmark runs as that hook.
-pub(crate) const EMPTY: &str = "with-empty-hook";
-pub(crate) const REPLAYING: &str = "with-replaying-hook";
+/// The name of the hook. With it as its first argument the benchmark runs as the hook.
+pub(crate) const NAME: &str = "with-empty-hook";
 /// The label by which a webhook of the tests selects namespaces.
 const LABEL: &str = "plimsoll.dev/tests";
 
 /// A running hook.
 #[derive(Debug)]
-pub(crate) struct FloorHook {
+pub(crate) struct EmptyHook {
     server: Server,
 }
 
-impl FloorHook {
-    /// Starts it and registers it under `name` as the webhook of the tests `like` is registered.
-    pub(crate) fn start(cluster: &ControlPlane, name: &str, like: &str) -> Self {
+impl EmptyHook {
+    /// Starts it and registers it as the webhook of the tests `like` is registered.
+    pub(crate) fn start(cluster: &ControlPlane, like: &str) -> Self {
         // Its certificate is good for every webhook on the loopback.
         let folder = cluster.folder().join(format!("webhook-{like}"));
         let mut command = Command::new(std::env::current_exe().unwrap());
-        command.arg(name).arg(&folder).arg(cluster.kubeconfig());
-        let mut server = Server::start(name, &command, &folder).unwrap();
-        let address = wait_until(name, PATIENCE, || {
+        command.arg(NAME).arg(&folder);
+        let mut server = Server::start(NAME, &command, &folder).unwrap();
+        let address = wait_until(NAME, PATIENCE, || {
             server.check_alive()?;
             let log = server.log();
             let address = log.lines().find_map(|line| line.parse::<SocketAddr>().ok());
@@ -53,7 +51,7 @@ impl FloorHook {
         });
         for kind in ["mutatingwebhookconfigurations", "validatingwebhookconfigurations"] {
             let text = cluster.kubectl(&["get", kind, &format!("plimsoll-tests-{like}"), "-o", "json"], "").done();
-            let configuration = configuration(&text.replace(like, name), address);
+            let configuration = configuration(&text.replace(like, NAME), address);
             cluster.kubectl(&["create", "-f", "-"], &configuration.to_string()).done();
         }
         Self { server }
@@ -89,17 +87,16 @@ fn configuration(text: &str, address: SocketAddr) -> Value {
 }
 
 /// Serves until it is killed. The first line of its output is the address.
-pub(crate) fn serve(name: &str, folder: &Path, kubeconfig: &Path) -> io::Result<()> {
+pub(crate) fn serve(folder: &Path) -> io::Result<()> {
     let acceptor = TlsAcceptor::from(Arc::new(tls(folder)));
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     runtime.block_on(async {
-        let replay = if name == REPLAYING { Some(Arc::new(Replay::connect(kubeconfig).await)) } else { None };
         let listener = TcpListener::bind("127.0.0.1:0").await?;
         writeln!(io::stdout(), "{}", listener.local_addr()?)?;
         loop {
             let (stream, _) = listener.accept().await?;
             stream.set_nodelay(true)?;
-            tokio::spawn(connection(stream, acceptor.clone(), replay.clone()));
+            tokio::spawn(connection(stream, acceptor.clone()));
         }
     })
 }
@@ -115,12 +112,10 @@ fn tls(folder: &Path) -> ServerConfig {
     config
 }
 
-async fn connection(stream: TcpStream, acceptor: TlsAcceptor, replay: Option<Arc<Replay>>) {
+async fn connection(stream: TcpStream, acceptor: TlsAcceptor) {
     let Ok(stream) = acceptor.accept(stream).await else { return };
     let server = auto::Builder::new(TokioExecutor::new());
-    drop(
-        server.serve_connection(TokioIo::new(stream), service_fn(move |request| answer(request, replay.clone()))).await,
-    );
+    drop(server.serve_connection(TokioIo::new(stream), service_fn(answer)).await);
 }
 
 /// What is read of a review.
@@ -133,23 +128,14 @@ struct Review<'a> {
 #[derive(Deserialize)]
 struct ReviewRequest<'a> {
     uid: &'a str,
-    #[serde(default)]
-    name: &'a str,
 }
 
-async fn answer(
-    request: Request<Incoming>,
-    replay: Option<Arc<Replay>>,
-) -> Result<Response<Full<Bytes>>, hyper::Error> {
-    let uri = request.uri().clone();
-    note(uri.path());
+async fn answer(request: Request<Incoming>) -> Result<Response<Full<Bytes>>, hyper::Error> {
+    note(request.uri().path());
     let body = request.into_body().collect().await?.to_bytes();
     let review: Review<'_> = serde_json::from_slice(&body).unwrap();
-    let mut answer = match replay {
-        Some(replay) => replay.answer(uri.path(), review.request.name, &body).await,
-        None => json!({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "response": {"allowed": true}}),
-    };
-    answer["response"]["uid"] = review.request.uid.into();
+    let allowed = json!({"uid": review.request.uid, "allowed": true});
+    let answer = json!({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "response": allowed});
     let mut response = Response::new(Full::new(Bytes::from(answer.to_string())));
     response.headers_mut().insert("content-type", "application/json".parse().unwrap());
     Ok(response)

@@ -1,9 +1,10 @@
 //! Creates objects through the API server and measures what each costs.
 
 use std::cell::Cell;
+use std::pin::pin;
 use std::time::{Duration, Instant};
 
-use futures_util::future::join_all;
+use futures_util::future::{Either, join_all, select};
 use hyper::{Method, Request};
 use kube::Client;
 use kube::config::{Config, KubeConfigOptions, Kubeconfig};
@@ -64,7 +65,7 @@ impl Cost {
     }
 }
 
-/// Creates StatefulSets and removes them again.
+/// Creates objects, beside steady writes or on an idle cluster.
 pub(crate) struct Load {
     runtime: Runtime,
     client: Client,
@@ -74,15 +75,18 @@ pub(crate) struct Load {
 }
 
 /// What is created, and by how many at once.
+#[derive(Clone, Copy)]
 pub(crate) struct Work<'a> {
     /// The namespace.
     pub(crate) namespace: &'a str,
-    /// The StatefulSet or ConfigMap; each gets a name of its own, and its number in place of `SERIAL`.
+    /// The object; each gets a name of its own, and its number in place of `SERIAL`.
     pub(crate) object: &'a Value,
     /// Clients at once, each with one request in flight.
     pub(crate) clients: usize,
     /// Objects, all clients together.
     pub(crate) count: usize,
+    /// Whether another client writes 20 times a second meanwhile, as the controllers of any real cluster do.
+    pub(crate) is_busy: bool,
 }
 
 impl Load {
@@ -99,32 +103,42 @@ impl Load {
         Self { runtime, client, api_server, created: Cell::new(0) }
     }
 
-    /// Creates the objects, measures, and deletes them.
+    /// Measures dry runs, which meet the same webhooks and leave the namespace as it is.
     pub(crate) fn measure(&self, work: &Work<'_>, hook: Option<&Process>) -> Cost {
         let look_ups = self.look_ups();
         let api_server = self.api_server.cpu_time();
         let hook_time = hook.map(Process::cpu_time).unwrap_or_default();
-        let latencies = self.create(work);
-        let cost = Cost {
+        let latencies = self.create(work, "?dryRun=All");
+        Cost {
             latencies,
             api_server: self.api_server.cpu_time().saturating_sub(api_server),
             hook: hook.map(Process::cpu_time).unwrap_or_default().saturating_sub(hook_time),
             look_ups: self.look_ups() - look_ups,
-        };
-        self.send(Method::DELETE, &path(work), Vec::new());
-        cost
+        }
+    }
+
+    /// Stores the objects.
+    pub(crate) fn store(&self, namespace: &str, object: &Value, count: usize) {
+        self.create(&Work { namespace, object, clients: 8, count, is_busy: false }, "");
     }
 
     /// Creates the objects; how long each took.
-    pub(crate) fn create(&self, work: &Work<'_>) -> Vec<Duration> {
+    fn create(&self, work: &Work<'_>, query: &str) -> Vec<Duration> {
         let first = self.created.get();
         self.created.set(first + work.count);
         let each = work.count / work.clients;
         let clients = (0..work.clients).map(|client| {
             let names = first + client * each..first + (client + 1) * each;
-            create_in_turn(self.client.clone(), work, names)
+            create_in_turn(self.client.clone(), work, query, names)
         });
-        self.runtime.block_on(join_all(clients)).concat()
+        let creates = join_all(clients);
+        if !work.is_busy {
+            return self.runtime.block_on(creates).concat();
+        }
+        match self.runtime.block_on(select(pin!(creates), pin!(write_steadily(&self.client)))) {
+            Either::Left((latencies, _)) => latencies.concat(),
+            Either::Right(_) => panic!("the steady writes ended"),
+        }
     }
 
     /// How many single objects and lists of these kinds the API server has handed out.
@@ -146,8 +160,26 @@ impl Load {
     }
 }
 
+/// Changes a Lease 20 times a second.
+async fn write_steadily(client: &Client) {
+    let path = "/apis/coordination.k8s.io/v1/namespaces/default/leases/steady?fieldManager=bench";
+    let mut ticks = tokio::time::interval(Duration::from_millis(50));
+    for number in 0..u32::MAX {
+        ticks.tick().await;
+        let spec = json!({"holderIdentity": number.to_string()});
+        let lease = json!({"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "spec": spec});
+        let request = Request::patch(path).header("content-type", "application/apply-patch+yaml");
+        client.request_text(request.body(lease.to_string().into_bytes()).unwrap()).await.unwrap();
+    }
+}
+
 /// One client: the next create is sent when the last is answered.
-async fn create_in_turn(client: Client, work: &Work<'_>, numbers: std::ops::Range<usize>) -> Vec<Duration> {
+async fn create_in_turn(
+    client: Client,
+    work: &Work<'_>,
+    query: &str,
+    numbers: std::ops::Range<usize>,
+) -> Vec<Duration> {
     let base = work.object["metadata"]["name"].as_str().unwrap_or("created");
     let mut latencies = Vec::new();
     for number in numbers {
@@ -155,7 +187,7 @@ async fn create_in_turn(client: Client, work: &Work<'_>, numbers: std::ops::Rang
         object["metadata"]["namespace"] = json!(work.namespace);
         object["metadata"]["name"] = json!(format!("{base}-{number}"));
         let body = object.to_string().replace("SERIAL", &number.to_string()).into_bytes();
-        let (latency, _) = send(&client, Method::POST, &path(work), body).await;
+        let (latency, _) = send(&client, Method::POST, &(path(work) + query), body).await;
         latencies.push(latency);
     }
     latencies
@@ -172,8 +204,7 @@ async fn send(client: &Client, method: Method, path: &str, body: Vec<u8>) -> (Du
 }
 
 fn path(Work { namespace, object, .. }: &Work<'_>) -> String {
-    if object["kind"] == "ConfigMap" {
-        return format!("/api/v1/namespaces/{namespace}/configmaps");
-    }
-    format!("/apis/apps/v1/namespaces/{namespace}/statefulsets")
+    let group = if object["apiVersion"] == "v1" { "api" } else { "apis/apps" };
+    let kind = object["kind"].as_str().unwrap().to_lowercase();
+    format!("/{group}/v1/namespaces/{namespace}/{kind}s")
 }
