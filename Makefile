@@ -1,9 +1,10 @@
+# `make try` builds Plimsoll and shows the webhook at work.
 # `make test` is what a contributor runs; .ci/run adds the linters. `make test-all` adds the long tests, which are `#[ignore]`d.
 # `make bless` writes all that is generated or expected; read its diff as you would read a change of the code.
 # `make bench` measures; docs/performance.md says what the rows mean.
 # `make image` and `make dist` write the container image and the release tarball into target/dist.
 
-.PHONY: image dist
+.PHONY: try image dist
 .PHONY: test test-all bless bless-cluster bench bench-hostile bench-cluster bench-audit bench-check bench-survival fuzz
 .PHONY: programs control-plane debian-packages servers clients prometheus sarif-schema nothing-left-out
 
@@ -11,6 +12,11 @@
 # .ci/run names a file of its own.
 LEFT_OUT := $(abspath $(or $(CARGO_TARGET_DIR),target)/left-out.txt)
 export PLIMSOLL_LEFT_OUT ?= $(LEFT_OUT)
+
+# With `--examples` the dependencies get the features that the tests give them, so `make test` compiles none of this again.
+try:
+	@cargo build --bins --examples
+	@$(or $(CARGO_TARGET_DIR),target)/debug/plimsoll try
 
 # Many tests wait for a server, so even two processors have room for four.
 test: export RUST_TEST_THREADS ?= $(shell n=$$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN); echo $$((n < 4 ? 4 : n)))
