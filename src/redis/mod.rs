@@ -10,6 +10,7 @@ mod budget;
 mod commands;
 mod config_set;
 mod conflict;
+mod dated_facts;
 mod effective;
 mod glob;
 mod image;
@@ -38,6 +39,7 @@ mod written;
 
 pub(crate) use self::config_set::{SetAnswer, config_set, is_start_only};
 pub(crate) use self::conflict::{Conflict, find_conflict};
+pub(crate) use self::dated_facts::{DATED_FACTS, GoneFolder, official_release};
 pub use self::image::is_official_image;
 pub(crate) use self::image::release_of;
 pub use self::line::{Unbalanced, split_line};

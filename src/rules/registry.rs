@@ -157,6 +157,10 @@ pub struct Entry {
     /// The findings with which its own are shown as one.
     pub(crate) same_cause: Option<SameCause>,
     widening: Option<Widening>,
+    /// Tells further findings that ruleset 0.3 added, where no subject does.
+    is_added: Option<fn(&Finding) -> bool>,
+    /// True if admission lists the namespace's Services for it, where a server has no password.
+    pub(crate) lists_services: bool,
 }
 
 /// The findings that a later version added to a rule. They belong to the ruleset of that version.
@@ -182,6 +186,8 @@ impl Entry {
             harm: None,
             same_cause: None,
             widening: None,
+            is_added: None,
+            lists_services: false,
         }
     }
 
@@ -196,6 +202,8 @@ impl Entry {
             harm: None,
             same_cause: None,
             widening: None,
+            is_added: None,
+            lists_services: false,
         }
     }
 
@@ -219,6 +227,16 @@ impl Entry {
         Self { same_cause: Some(same_cause), ..self }
     }
 
+    /// Names findings that ruleset 0.3 added to the rule, and that share their subjects with older ones.
+    pub(crate) const fn widened_by(self, is_added: fn(&Finding) -> bool) -> Self {
+        Self { is_added: Some(is_added), ..self }
+    }
+
+    /// Has admission list the namespace's Services where a server has no password.
+    pub(crate) const fn listing_services(self) -> Self {
+        Self { lists_services: true, ..self }
+    }
+
     /// Says that the findings with this text in their subject came with a later version than the rule.
     pub(crate) const fn widened(self, since: (u16, u16), mark: &'static str) -> Self {
         Self { widening: Some(Widening { since, mark }), ..self }
@@ -226,6 +244,9 @@ impl Entry {
 
     /// Returns the version that brought a finding, if it is later than that of the rule.
     pub(crate) fn widened_since(&self, finding: &Finding) -> Option<(u16, u16)> {
+        if self.is_added.is_some_and(|is_added| is_added(finding)) {
+            return Some((0, 3));
+        }
         let widening = self.widening?;
         finding.subject.contains(widening.mark).then_some(widening.since)
     }

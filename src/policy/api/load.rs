@@ -181,6 +181,10 @@ impl Policy {
         self.unnamed_widening(finding).or(of_rule) > Some(Ruleset::LAST_COUNTED)
     }
 
+    pub(crate) fn names_current_ruleset(&self) -> bool {
+        self.ruleset >= Some(Ruleset::CURRENT)
+    }
+
     /// Returns this policy with the full actions of the rules up to a ruleset.
     pub(crate) fn with_ruleset(&self, ruleset: Ruleset) -> Self {
         let mut raised = self.clone();

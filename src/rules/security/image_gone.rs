@@ -1,7 +1,7 @@
 //! An image that its registry no longer serves.
 
 use crate::kubernetes::{list, text};
-use crate::redis::has_placeholder;
+use crate::redis::{DATED_FACTS, GoneFolder, has_placeholder};
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
@@ -15,7 +15,8 @@ rule! {
     ///
     /// ## What it checks
     /// No container of the Pod takes a versioned tag from `docker.io/bitnami`. From 28 August 2025 on Bitnami moved those to
-    /// `bitnamilegacy`. `latest`, digests, other registries and `imagePullPolicy: Never` pass.
+    /// `bitnamilegacy`; `latest` and digests pass. From ruleset 0.3 on, every image of `public.ecr.aws/bitnami` counts too: that
+    /// folder was closed on 10 June 2026. Other registries and `imagePullPolicy: Never` pass.
     ///
     /// ## Why it matters
     /// The Pod runs as long as its node has the image. On the next node it stays in `ImagePullBackOff`, typically during an
@@ -39,7 +40,7 @@ rule! {
     /// Turn the rule off if your nodes pull Docker Hub through a mirror that keeps them.
     ///
     /// ## Sources
-    /// bitnami/containers, issue 83267.
+    /// Bitnami's announcements: bitnami/containers, issues 83267 and 93713. The registries were not asked.
     pub(crate) struct ImageGone = RuleInfo {
         id: "image-gone",
         group: "security",
@@ -59,7 +60,8 @@ impl SceneRule for ImageGone {
         for field in ["containers", "initContainers"] {
             for (index, container) in list(scene.pod_spec(), &format!("/{field}")).iter().enumerate() {
                 let image = text(container, "/image");
-                if !is_gone(image) || text(container, "/imagePullPolicy") == "Never" {
+                let Some(GoneFolder { registry, when, .. }) = find_gone_folder(image) else { continue };
+                if text(container, "/imagePullPolicy") == "Never" {
                     continue;
                 }
                 let place = workload.place(scene.pod_pointer("spec").key(field).key(index).key("image"));
@@ -67,7 +69,7 @@ impl SceneRule for ImageGone {
                     finding.related(place, "gone too")
                 } else {
                     let message =
-                        format!("Docker Hub stopped serving {image} in 2025: a Pod on a new node can't start");
+                        format!("{registry} stopped serving {image} in {when}: a Pod on a new node can't start");
                     let fix = "move to a maintained image; until then bitnamilegacy has the same tags, without updates";
                     Self::finding(workload, "image", place, message).fix(Fix::display(fix))
                 });
@@ -77,11 +79,20 @@ impl SceneRule for ImageGone {
     }
 }
 
-fn is_gone(image: &str) -> bool {
+fn find_gone_folder(image: &str) -> Option<&'static GoneFolder> {
+    if has_placeholder(image.as_bytes()) {
+        return None;
+    }
     let (repository, tag) = split_image(image);
     let repository = DOCKER_HUB.iter().find_map(|host| repository.strip_prefix(host)).unwrap_or(repository);
     let is_versioned = tag.is_some_and(|tag| tag.starts_with(|first: char| first.is_ascii_digit()));
-    repository.starts_with("bitnami/") && is_versioned && !image.contains('@') && !has_placeholder(image.as_bytes())
+    let folder = DATED_FACTS.gone.iter().find(|folder| repository.starts_with(&folder.prefix))?;
+    (!folder.keeps_latest || (is_versioned && !image.contains('@'))).then_some(folder)
+}
+
+/// Returns true if the finding is on a registry that ruleset 0.2 does not know.
+pub(super) fn is_added(finding: &Finding) -> bool {
+    DATED_FACTS.gone.iter().any(|folder| folder.added && finding.message.contains(&folder.registry))
 }
 
 /// Names the values of Bitnami's charts, which refuse another repository unless they are told.
@@ -123,6 +134,14 @@ mod tests {
         let init = "pod: {initContainers: [{name: a, image: 'docker.io/bitnami/os-shell:12'}]}";
         finds::<ImageGone>(init, "docker.io/bitnami/os-shell:12");
         finds::<ImageGone>(&format!("image: registry-1.docker.io/bitnami/valkey:8.1\n{init}"), "bitnami/valkey:8.1");
+    }
+
+    #[test]
+    fn ecr_public_has_no_tag_left() {
+        for tag in ["", ":latest", ":7.4.2-debian-12-r0", "@sha256:0"] {
+            finds::<ImageGone>(&format!("image: 'public.ecr.aws/bitnami/redis{tag}'"), "ECR Public stopped serving");
+        }
+        passes::<ImageGone>("image: public.ecr.aws/docker/library/redis:7.4");
     }
 
     #[test]

@@ -1,30 +1,36 @@
 //! A release with a published flaw that lets a client run code on the server.
 
 use crate::kubernetes::list;
-use crate::redis::Product::{Redis, Valkey};
-use crate::redis::{Product, is_official_image, release_of};
+use crate::redis::{DATED_FACTS, Product, official_release};
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::{SceneRule, rule};
 use crate::rules::scene::{Answer, Scene};
-use crate::workload::Container;
+use crate::workload::{Container, split_image};
 
 rule! {
     /// The release has a known flaw that allows remote code execution
     ///
     /// ## What it checks
-    /// The release of each server against this table, within its release line. An older line without a fix fails. The table
-    /// was checked against the release notes in December 2026. It replaces no image scanner: later patches fix further flaws.
+    /// The release of each server against this table, within its release line. A line without a fix fails under any of its
+    /// tags (`redis:7.0`, `redis:5`), and so does every server from `bitnamilegacy`, which is older than all these fixes.
+    /// The table ends with the release notes of August 2026, so it replaces no image scanner.
     ///
-    /// | flaw | published | fixed in Redis | fixed in Valkey |
+    /// | flaw | ruleset | fixed in Redis | fixed in Valkey |
     /// |---|---|---|---|
-    /// | CVE-2025-49844 (Lua) | October 2025 | 6.2.20, 7.2.11, 7.4.6, 8.0.4, 8.2.2 | 7.2.11, 8.0.6, 8.1.4 |
-    /// | CVE-2026-25243 (`RESTORE`) | May 2026 | 6.2.22, 7.2.14, 7.4.9, 8.2.6, 8.4.3, 8.6.3 | 7.2.13, 8.0.8, 8.1.7, 9.0.4 |
+    /// | CVE-2025-49844 (October 2025) | 0.2 | 6.2.20, 7.2.11, 7.4.6, 8.0.4, 8.2.2 | 7.2.11, 8.0.6, 8.1.4 |
+    /// | CVE-2026-25243 (May 2026) | 0.2 | 6.2.22, 7.2.14, 7.4.9, 8.2.6, 8.4.3, 8.6.3 | 7.2.13, 8.0.8, 8.1.7, 9.0.4 |
+    /// | a flaw in RESTORE (July 2026) | 0.3 | 6.2.23, 7.2.15, 7.4.10, 8.2.8, 8.4.5, 8.6.5, 8.8.1 | |
+    /// | CVE-2026-63639 (July 2026) | 0.3 | | 7.2.14, 8.0.10, 8.1.9, 9.0.5, 9.1.1 |
+    /// | flaws in RDB loading or TLS (August 2026) | 0.3 | 6.2.24, 7.2.16, 7.4.11, 8.2.9, 8.4.6, 8.6.6, 8.8.2, 8.10.1 | |
     ///
-    /// Digests, moving tags and images of other vendors pass, since their contents are unknown. Both flaws take a client that
-    /// is logged in, so the finding is info where there is a password and NetworkPolicies name who may connect. Admission
-    /// reads no NetworkPolicies.
+    /// Until you name ruleset 0.3, its flaws, the tags of a whole line, release candidates and `bitnamilegacy` warn at most
+    /// and fail no run.
+    ///
+    /// Digests, tags that still move and images of other vendors pass, since their contents are unknown. The flaws take a
+    /// client that can connect, so the finding is info where there is a password and NetworkPolicies name who may.
+    /// Admission reads no NetworkPolicies.
     ///
     /// ## Why it matters
     /// Any client can take over the server's container, with its data, its passwords and its place in the network.
@@ -46,7 +52,8 @@ rule! {
     /// Manual fix. A patch release reads and writes the same files; from a newer line there may be no way back.
     ///
     /// ## Sources
-    /// The release notes of Redis and Valkey.
+    /// The release notes of Redis, and those of Valkey as its packagers quote them. `src/redis/dated_facts.toml` names the
+    /// source and its date for each row.
     pub(crate) struct ImageKnownRce = RuleInfo {
         id: "image-known-rce",
         group: "security",
@@ -57,73 +64,87 @@ rule! {
     }
 }
 
-type Release = [u16; 3];
+/// Begins the name of several releases in a message.
+const EVERY: &str = "every ";
 
-/// A flaw with the first fixed release of each line, oldest line first.
-struct Flaw {
-    name: &'static str,
-    redis: &'static [Release],
-    valkey: &'static [Release],
-}
-
-/// Oldest first.
-const FLAWS: [Flaw; 2] = [
-    Flaw {
-        name: "CVE-2025-49844 (October 2025)",
-        redis: &[[6, 2, 20], [7, 2, 11], [7, 4, 6], [8, 0, 4], [8, 2, 2]],
-        valkey: &[[7, 2, 11], [8, 0, 6], [8, 1, 4]],
-    },
-    Flaw {
-        name: "CVE-2026-25243 (May 2026)",
-        redis: &[[6, 2, 22], [7, 2, 14], [7, 4, 9], [8, 2, 6], [8, 4, 3], [8, 6, 3]],
-        valkey: &[[7, 2, 13], [8, 0, 8], [8, 1, 7], [9, 0, 4]],
-    },
-];
-
-impl Flaw {
-    /// Returns the nearest release with the fix; `None` if this release has it.
-    fn fix_for(&self, product: Product, release: Release) -> Option<Release> {
-        let fixes = match product {
-            Redis => self.redis,
-            Valkey => self.valkey,
-            Product::KeyDb => &[],
-        };
-        let [major, minor, _] = release;
-        fixes.iter().copied().find(|fix| *fix >= [major, minor, 0]).filter(|fix| release < *fix)
-    }
+/// The flaws of an image.
+struct Exposure {
+    /// The release or releases, as the subject of a sentence.
+    what: String,
+    /// The names of the flaws, oldest first.
+    flaws: Vec<&'static str>,
+    remark: String,
+    fix: String,
 }
 
 impl SceneRule for ImageKnownRce {
     fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in workload.servers() {
-            let Some((product, release)) = exact_release(&server.image) else { continue };
-            let open = FLAWS.iter().filter_map(|flaw| Some((flaw.name, flaw.fix_for(product, release)?)));
-            let (names, fixes): (Vec<&str>, Vec<Release>) = open.unzip();
-            let Some([major, minor, patch]) = fixes.into_iter().max() else { continue };
-            let has_ended = release < [major, minor, 0];
-            let message = format!(
-                "container {}: {} {} lets a client run code on the server: {}{}",
-                server.name,
-                product.name(),
-                release.map(|number| number.to_string()).join("."),
-                names.join(", "),
-                if has_ended { "; its release line gets no more fixes" } else { "" },
-            );
-            let fix = Fix::display(&format!(
-                "update to the latest patch of {major}.{minor}, at least {major}.{minor}.{patch}"
-            ));
+            let Some(exposure) = judge_archived(&server.image).or_else(|| judge_official(&server.image)) else {
+                continue;
+            };
+            let flaws = match exposure.flaws.as_slice() {
+                [] => continue,
+                [only] => (*only).to_owned(),
+                [first, second] => format!("{first}, {second}"),
+                [first, later @ ..] => format!("{first} and {} later flaws", later.len()),
+            };
+            let Exposure { what, remark, fix, .. } = exposure;
+            let message =
+                format!("container {}: {what} lets a client run code on the server: {flaws}{remark}", server.name);
             let severity = if is_shielded(scene, server) { Severity::Info } else { Severity::Medium };
             let place = workload.place(server.at.join("image"));
-            findings.push(Self::finding(workload, &server.name, place, message).severity(severity).fix(fix));
+            let finding = Self::finding(workload, &server.name, place, message);
+            findings.push(finding.severity(severity).fix(Fix::display(&fix)));
         }
     }
 }
 
-fn exact_release(image: &str) -> Option<(Product, Release)> {
-    let (product, numbers) = release_of(image)?;
-    let release = [numbers.major, numbers.minor?, numbers.patch?];
-    (is_official_image(image) && !image.contains('@')).then_some((product, release))
+fn judge_official(image: &str) -> Option<Exposure> {
+    let (product, numbers) = official_release(image)?;
+    let open = DATED_FACTS.flaws.iter().filter_map(|flaw| Some((flaw.name.as_str(), flaw.fix_for(product, numbers)?)));
+    let (flaws, fixes): (Vec<&str>, Vec<[u16; 3]>) = open.unzip();
+    let [major, minor, patch] = fixes.into_iter().max()?;
+    let release = [numbers.major, numbers.minor.unwrap_or(0), numbers.patch.unwrap_or(0)];
+    let remark = if release < [major, minor, 0] {
+        "; its release line gets no more fixes"
+    } else if DATED_FACTS.is_withdrawn(product, release) {
+        "; the release was withdrawn"
+    } else {
+        ""
+    };
+    let what = if split_image(image).1.is_some_and(|tag| tag.contains("-rc")) {
+        format!("{EVERY}candidate for {} {numbers}", product.name())
+    } else if numbers.patch.is_none() {
+        format!("{EVERY}release of {} {numbers}", product.name())
+    } else {
+        format!("{} {numbers}", product.name())
+    };
+    let fix = format!("update to the latest patch of {major}.{minor}, at least {major}.{minor}.{patch}");
+    Some(Exposure { what, flaws, remark: remark.to_owned(), fix })
+}
+
+fn judge_archived(image: &str) -> Option<Exposure> {
+    let archive = DATED_FACTS.archive_of(image)?;
+    let product = match split_image(image).0.rsplit('/').next()? {
+        "redis" | "redis-cluster" => Product::Redis,
+        "valkey" | "valkey-cluster" => Product::Valkey,
+        _ => return None,
+    };
+    let flaws = DATED_FACTS.flaws.iter().filter(|flaw| !flaw.fixes.of(product).is_empty());
+    Some(Exposure {
+        what: format!("{EVERY}{} in {}", product.name(), archive.folder),
+        flaws: flaws.map(|flaw| flaw.name.as_str()).collect(),
+        remark: format!("; it has had no updates since {}", archive.when),
+        fix: "move to a maintained image".to_owned(),
+    })
+}
+
+/// Returns true unless the finding is on a single release whose oldest flaw ruleset 0.2 knows.
+pub(super) fn is_added(finding: &Finding) -> bool {
+    let mut known = DATED_FACTS.flaws.iter().filter(|flaw| !flaw.added);
+    finding.message.contains(&format!(": {EVERY}")) || !known.any(|flaw| finding.message.contains(&flaw.name))
 }
 
 /// Returns true if only named Pods can connect, and have to log in. `needs` omits the kind, so that admission lists nothing.
@@ -140,27 +161,39 @@ fn is_shielded(scene: &Scene, server: &Container) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{FLAWS, ImageKnownRce};
+    use super::{DATED_FACTS, ImageKnownRce, Product};
     use crate::rules::finding::Severity;
     use crate::rules::registry::Described;
     use crate::rules::testing::{Fixture, advises, finds, passes};
 
     #[test]
     fn a_release_is_compared_within_its_line() {
-        finds::<ImageKnownRce>("image: redis:7.4.5-alpine", "server: CVE-2025-49844 (October 2025), CVE-2026-25243");
-        finds::<ImageKnownRce>("image: redis:7.4.8", "server: CVE-2026-25243");
-        advises::<ImageKnownRce>("image: valkey/valkey:8.1.3", "at least 8.1.7");
-        for image in ["redis:6.2.22", "redis:7.4.9", "redis:8.2.6", "redis:8.8.0", "valkey/valkey:9.1.0"] {
+        finds::<ImageKnownRce>("image: redis:7.4.5-alpine", "server: CVE-2025-49844 (October 2025) and 3 later flaws");
+        finds::<ImageKnownRce>("image: redis:7.4.9", "server: a flaw in RESTORE (July 2026), flaws in RDB");
+        finds::<ImageKnownRce>("image: valkey/valkey:8.0.8", "CVE-2026-63639 (July 2026); the release was withdrawn");
+        advises::<ImageKnownRce>("image: valkey/valkey:8.1.3", "at least 8.1.9");
+        advises::<ImageKnownRce>("image: redis:8.10-rc2", "at least 8.10.1");
+        for image in ["redis:6.2.24", "redis:7.4.11", "redis:8.10.1", "redis:8.12.0", "valkey/valkey:9.1.1"] {
             passes::<ImageKnownRce>(&format!("image: {image}"));
         }
     }
 
     #[test]
     fn a_line_without_a_fix_has_ended() {
-        for image in ["redis:5.0.5", "redis:7.0.15", "redis:8.0.6"] {
-            finds::<ImageKnownRce>(&format!("image: {image}"), "gets no more fixes");
+        for tag in ["5.0.5", "7.0.15", "8.0.6", "7.0", "7.0-alpine", "6.0", "5", "4-alpine", "5.0-rc", "8.0"] {
+            finds::<ImageKnownRce>(&format!("image: redis:{tag}"), "gets no more fixes");
         }
-        advises::<ImageKnownRce>("image: redis:7.0.15", "at least 7.2.14");
+        advises::<ImageKnownRce>("image: redis:7.0.15", "at least 7.2.16");
+        for image in ["redis:6", "redis:7", "redis:8", "redis:latest", "valkey/valkey:7", "valkey/valkey:8.0"] {
+            passes::<ImageKnownRce>(&format!("image: {image}"));
+        }
+    }
+
+    #[test]
+    fn an_archive_has_no_fix_under_any_tag() {
+        for image in ["bitnamilegacy/redis", "example.com/hub/bitnamilegacy/valkey:8.1.3-debian-12-r3@sha256:0"] {
+            finds::<ImageKnownRce>(&format!("image: '{image}'"), "no updates since August 2025");
+        }
     }
 
     #[test]
@@ -188,10 +221,15 @@ mod tests {
 
     #[test]
     fn the_page_shows_the_table() {
-        for fixes in FLAWS.iter().flat_map(|flaw| [flaw.redis, flaw.valkey]) {
-            let releases: Vec<String> =
-                fixes.iter().map(|[major, minor, patch]| format!("{major}.{minor}.{patch}")).collect();
-            assert!(ImageKnownRce::INFO.page.contains(&format!("| {} |", releases.join(", "))), "{releases:?}");
+        for flaw in &DATED_FACTS.flaws {
+            let mut row = format!("| {} | {} |", flaw.name, if flaw.added { "0.3" } else { "0.2" });
+            for product in [Product::Redis, Product::Valkey] {
+                let fixes = flaw.fixes.of(product).iter();
+                let fixes: Vec<String> =
+                    fixes.map(|[major, minor, patch]| format!(" {major}.{minor}.{patch}")).collect();
+                row.extend([fixes.join(",").as_str(), " |"]);
+            }
+            assert!(ImageKnownRce::INFO.page.contains(&row), "{row}");
         }
     }
 }

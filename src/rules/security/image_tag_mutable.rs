@@ -1,6 +1,6 @@
 //! An image whose tag moves from release to release.
 
-use crate::redis::has_placeholder;
+use crate::redis::{DATED_FACTS, has_placeholder};
 use crate::rules::context::Context;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
@@ -13,7 +13,8 @@ rule! {
     ///
     /// ## What it checks
     /// The image of each server and Sentinel has a digest, or a tag with three version numbers, a commit hash or a build
-    /// number. `latest`, no tag, `alpine` and `7.4` all move.
+    /// number. `latest`, no tag, `alpine` and `7.4` all move. The tags of a release line that has ended (`7.0`) and those of
+    /// `bitnamilegacy` no longer do.
     ///
     /// ## Why it matters
     /// A Pod that restarts on another node pulls another release than its peers run. A newer server writes files that an older
@@ -54,7 +55,8 @@ impl Rule for ImageTagMutable {
             let image = redis.image.as_str();
             let (_, tag) = split_image(image);
             let is_open = image.is_empty() || has_placeholder(image.as_bytes());
-            if image.contains('@') || tag.is_some_and(is_pinned) || is_open || reported.contains(&image) {
+            let is_fixed = image.contains('@') || tag.is_some_and(is_pinned) || DATED_FACTS.is_frozen(image);
+            if is_fixed || is_open || reported.contains(&image) {
                 continue;
             }
             reported.push(image);
@@ -96,6 +98,9 @@ mod tests {
         for image in [
             "redis:7.4.11-alpine",
             "redis:7@sha256:00",
+            "redis:7.0-alpine",
+            "redis:5.0-rc",
+            "bitnamilegacy/redis:latest",
             "eqalpha/keydb:x86_64_v6.3.4",
             "example.com/redis:sha-1a2b3c4",
             "example.com/redis:20260501",

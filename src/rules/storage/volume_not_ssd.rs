@@ -1,5 +1,7 @@
 //! Data files on magnetic disks or a network file system.
 
+use std::cmp::Reverse;
+
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
@@ -119,10 +121,19 @@ impl SceneRule for VolumeNotSsd {
 /// Returns the StorageClass of this name, or the default one.
 fn find_class<'a>(scene: &Scene<'a>, name: Option<&str>) -> Option<&'a Value> {
     let mut classes = scene.list_everywhere(&Kind::STORAGE_CLASS)?.iter().map(|class| &**class);
-    classes.find(|class| match name {
-        Some(name) => text(class, "/metadata/name") == name,
-        None => field(class, "/metadata/annotations", "storageclass.kubernetes.io/is-default-class") == Some("true"),
+    if let Some(name) = name {
+        return classes.find(|class| text(class, "/metadata/name") == name);
+    }
+    // Of several defaults Kubernetes takes the newest, then the first by name. One without a time is yet to be created.
+    classes.filter(|class| is_default(class)).max_by_key(|class| {
+        let created = text(class, "/metadata/creationTimestamp");
+        (created.is_empty(), created, Reverse(text(class, "/metadata/name")))
     })
+}
+
+fn is_default(class: &Value) -> bool {
+    let keys = ["storageclass.kubernetes.io/is-default-class", "storageclass.beta.kubernetes.io/is-default-class"];
+    keys.iter().any(|key| field(class, "/metadata/annotations", key) == Some("true"))
 }
 
 fn find_slow_medium(class: &Value) -> Option<&'static str> {

@@ -1,0 +1,160 @@
+//! Facts about images that age: flaws, removals, archives and operators' defaults. `dated_facts.toml` has their sources.
+
+use std::sync::LazyLock;
+
+use serde::Deserialize;
+
+use super::image::{is_official_image, release_of};
+use super::server::Numbers;
+use super::versions::{Product, Version};
+
+const TEXT: &str = include_str!("dated_facts.toml");
+
+/// A test proves that the file is read.
+pub(crate) static DATED_FACTS: LazyLock<DatedFacts> = LazyLock::new(|| toml::from_str(TEXT).unwrap_or_default());
+
+#[derive(Debug, Default, Deserialize)]
+pub(crate) struct DatedFacts {
+    /// Oldest first.
+    #[serde(rename = "flaw")]
+    pub(crate) flaws: Vec<Flaw>,
+    withdrawn: Vec<ByProduct>,
+    pub(crate) gone: Vec<GoneFolder>,
+    #[serde(rename = "archive")]
+    archives: Vec<Archive>,
+    #[serde(rename = "operator")]
+    operators: Vec<OperatorImages>,
+}
+
+/// A flaw that lets a client run code on the server.
+#[derive(Debug, Deserialize)]
+pub(crate) struct Flaw {
+    pub(crate) name: String,
+    /// The first fixed release of each line, oldest line first.
+    #[serde(flatten)]
+    pub(crate) fixes: ByProduct,
+    /// True if it was added after the ruleset of its rule.
+    #[serde(default)]
+    pub(crate) added: bool,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct ByProduct {
+    redis: Vec<Version>,
+    valkey: Vec<Version>,
+}
+
+/// A folder that its registry no longer serves.
+#[derive(Debug, Deserialize)]
+pub(crate) struct GoneFolder {
+    pub(crate) prefix: String,
+    pub(crate) registry: String,
+    pub(crate) when: String,
+    /// True if only the tags with a version are gone.
+    #[serde(default)]
+    pub(crate) keeps_latest: bool,
+    /// True if it was added after the ruleset of its rule.
+    #[serde(default)]
+    pub(crate) added: bool,
+}
+
+/// A folder of images that get no updates.
+#[derive(Debug, Deserialize)]
+pub(crate) struct Archive {
+    pub(crate) folder: String,
+    pub(crate) when: String,
+}
+
+/// The images that an operator starts if a resource names none.
+#[derive(Debug, Deserialize)]
+struct OperatorImages {
+    name: String,
+    server: String,
+    exporter: String,
+}
+
+impl ByProduct {
+    pub(crate) fn of(&self, product: Product) -> &[Version] {
+        match product {
+            Product::Redis => &self.redis,
+            Product::Valkey => &self.valkey,
+            Product::KeyDb => &[],
+        }
+    }
+}
+
+impl Flaw {
+    /// Returns the nearest release with the fix; `None` if a release that these numbers may name has it.
+    pub(crate) fn fix_for(&self, product: Product, numbers: Numbers) -> Option<Version> {
+        let line = [numbers.major, numbers.minor.unwrap_or(0), 0];
+        let newest = [numbers.major, numbers.minor.unwrap_or(u16::MAX), numbers.patch.unwrap_or(u16::MAX)];
+        self.fixes.of(product).iter().copied().find(|fix| *fix >= line).filter(|fix| newest < *fix)
+    }
+}
+
+impl DatedFacts {
+    pub(crate) fn is_withdrawn(&self, product: Product, release: Version) -> bool {
+        self.withdrawn.iter().any(|releases| releases.of(product).contains(&release))
+    }
+
+    /// Returns the archive that an image is from, also through a mirror.
+    pub(crate) fn archive_of(&self, image: &str) -> Option<&Archive> {
+        self.archives.iter().find(|archive| image.rsplit('/').skip(1).any(|folder| folder == archive.folder))
+    }
+
+    /// Returns true if a tag no longer moves: it is in an archive, or names a release line that gets no fixes.
+    pub(crate) fn is_frozen(&self, image: &str) -> bool {
+        let Some((product, numbers)) = official_release(image) else { return self.archive_of(image).is_some() };
+        let line = Numbers { patch: None, ..numbers };
+        self.flaws.iter().any(|flaw| flaw.fix_for(product, line).is_some())
+    }
+
+    pub(crate) fn default_server(&self, operator: &str) -> &str {
+        self.operators.iter().find(|images| images.name == operator).map_or("", |images| &images.server)
+    }
+
+    pub(crate) fn default_exporter(&self, operator: &str) -> &str {
+        self.operators.iter().find(|images| images.name == operator).map_or("", |images| &images.exporter)
+    }
+}
+
+/// Returns the product and the numbers in the tag of an official image. A release candidate counts as its release.
+pub(crate) fn official_release(image: &str) -> Option<(Product, Numbers)> {
+    if !is_official_image(image) || image.contains('@') {
+        return None;
+    }
+    let Some((release, _)) = image.rsplit_once("-rc").filter(|(_, rest)| !rest.contains(['/', ':'])) else {
+        return release_of(image);
+    };
+    let (product, numbers) = release_of(release)?;
+    Some((product, Numbers { patch: numbers.minor.and(numbers.patch.or(Some(0))), ..numbers }))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+
+    #[derive(Deserialize)]
+    struct Provenance {
+        source: String,
+        source_date: String,
+        read: String,
+    }
+
+    #[test]
+    fn each_entry_says_where_and_when_it_was_read() {
+        let facts: DatedFacts = toml::from_str(TEXT).unwrap();
+        for flaw in &facts.flaws {
+            assert!(flaw.fixes.redis.is_sorted() && flaw.fixes.valkey.is_sorted(), "{}", flaw.name);
+        }
+        let entries: BTreeMap<String, Vec<Provenance>> = toml::from_str(TEXT).unwrap();
+        for entry in entries.values().flatten() {
+            let [written, read] =
+                [&entry.source_date, &entry.read].map(|date| date.parse::<jiff::civil::Date>().unwrap());
+            assert!(!entry.source.is_empty() && written <= read, "{}", entry.source);
+        }
+    }
+}
