@@ -38,6 +38,11 @@ rules:
   - apiGroups: [""]
     resources: [configmaps, services, persistentvolumeclaims]
     verbs: [get]
+  # The Services that may open a server without a password outside the cluster. Without this right, only such a Service that is
+  # written after its workload is warned of.
+  - apiGroups: [""]
+    resources: [services]
+    verbs: [list]
   # Whether Pods of a new workload already run: that of a StatefulSet by its name. And what is free on a node.
   - apiGroups: [""]
     resources: [pods]

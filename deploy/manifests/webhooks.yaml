@@ -845,6 +845,7 @@ webhooks:
           (object.metadata.?name.orValue('') + ' ' + object.metadata.?generateName.orValue('')).matches('redis|valkey|keydb|sentinel') ||
           size(object.metadata.?labels.orValue({})) > 500 ||
           object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('redis|valkey|keydb')) ||
+          object.spec.?type.orValue('') in ['LoadBalancer', 'NodePort'] || size(object.spec.?externalIPs.orValue([])) > 0 ||
           size(object.spec.?selector.orValue({})) > 500 || size(object.spec.?ports.orValue([])) > 500 ||
           object.spec.?selector.orValue({}).exists(k, object.spec.selector[k].matches('redis|valkey|keydb')) ||
           object.spec.?ports.orValue([]).exists(p, p.port in [6379, 26379, 16379] || p.?targetPort.orValue(0) in [6379, 26379, 16379])

@@ -23,7 +23,7 @@ use super::policy_review::{
 use super::preview::{Decision, Preview};
 use super::request::{Scale, has_long_name, may_concern_redis, read_request};
 use crate::cluster::{IndexedLookups, WorkloadIndex};
-use crate::engine::{Hook, Request, Resolution, Sender, Step, Verdict, WorkloadCache};
+use crate::engine::{Hook, Request, Resolution, Sender, Step, Verdict, WorkloadCache, is_external_service};
 use crate::kubernetes::{Kind, KindRole, Lookup, Lookups, Seen, Snapshot, json};
 use crate::policy::Policies;
 
@@ -356,7 +356,7 @@ fn forget_workloads(seen: &mut Snapshot, request: &Request) -> bool {
 /// The name that a workload holds which has to do with the object under review; empty where it need not hold one.
 fn name_in_workloads(request: &Request) -> &str {
     let is_named = matches!(request.target.kind.as_str(), "ConfigMap" | "Service");
-    if is_named { &request.target.name } else { "" }
+    if is_named && !is_external_service(request) { &request.target.name } else { "" }
 }
 
 #[cfg(test)]

@@ -14,7 +14,11 @@ use crate::kubernetes::{self, Kind, KindRole, ObjectRef, is_being_deleted, json}
 pub(crate) fn may_concern_redis(request: &AdmissionRequest<'_>) -> bool {
     let is_scale = request.sub_resource.as_deref() == Some("scale"); // It holds a number, and no word.
     let objects = [request.object, request.old_object];
-    is_scale || objects.into_iter().flatten().any(|raw| kubernetes::may_concern_server(raw.get().as_bytes()))
+    let is_external =
+        &*request.kind.kind == "Service" && request.object.is_some_and(|raw| kubernetes::may_be_external(raw.get()));
+    is_scale
+        || is_external
+        || objects.into_iter().flatten().any(|raw| kubernetes::may_concern_server(raw.get().as_bytes()))
 }
 
 /// Whether a review has the field manager of `audit --server-dry-run` in its options. That tries one patch alone, and wants

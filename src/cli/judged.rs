@@ -8,11 +8,12 @@ use super::edits::find_edits;
 use super::excerpts::ExcerptReader;
 use super::newer_ruleset::find_newer_actions;
 use super::progress;
+use super::weights::Weights;
 use crate::engine::{self, Judged};
 use crate::impact::measure_creation;
 use crate::kubernetes::{Place, Pointer, Snapshot};
 use crate::manifests::{ManifestWorkload, judge_workloads, locate_in_manifests};
-use crate::policy::{Policies, Ruleset, Target};
+use crate::policy::{Policies, Target};
 use crate::report::{self, Excerpts, Report, ReportedWorkload, TextEdit};
 use crate::rules::{Context, Derivation, Door, Finding, Lifecycle, Scene};
 use crate::workload::{Topology, Workload};
@@ -64,7 +65,7 @@ pub(crate) fn report_workloads(
     let mut locations = locations.into_iter();
     let mut edits = collect_edits(&found, detail).into_iter();
     let mut reported = Vec::with_capacity(found.len());
-    let (mut writes, mut rendered, mut advisory) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
+    let (mut writes, mut rendered, mut weights) = (BTreeMap::new(), BTreeSet::new(), Weights::default());
     for JudgedWorkload { workload, judged, .. } in found {
         let spot = locations.next().flatten();
         if workload.is_rendered() {
@@ -72,11 +73,7 @@ pub(crate) fn report_workloads(
         }
         let labels = workload.labels();
         let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
-        advisory.extend(judged.iter().filter(|it| policy.is_advisory(&it.finding)).map(|it| it.finding.fingerprint()));
-        // Earlier releases did not read this server, so its unknown facts are as new as its rules.
-        if workload.workload.is_other_server() && policy.ruleset <= Some(Ruleset::LAST_COUNTED) {
-            advisory.extend(judged.iter().filter(|it| it.finding.needs.is_some()).map(|it| it.finding.fingerprint()));
-        }
+        weights.add(policies, policy, &workload.workload, &judged);
         if let Some(given) = policy.writes {
             writes.insert(workload.workload.object.clone(), given);
         }
@@ -96,7 +93,8 @@ pub(crate) fn report_workloads(
         excerpts,
         rendered,
         newer,
-        advisory,
+        advisory: &weights.advisory - &weights.counted,
+        gate_actions: weights.actions,
         ..Report::default()
     }
 }

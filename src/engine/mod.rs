@@ -55,6 +55,7 @@ pub(crate) use self::notices::Notices;
 pub(crate) use self::request::intent::{OPT_OUT, is_opted_out};
 pub(crate) use self::request::maker::as_its_maker_leaves_it;
 pub use self::request::maker::{Maker, usual_user};
+pub(crate) use self::request::related::{is_external_service, is_in_unnamed_service};
 pub(crate) use self::request::sender::Sender;
 pub use self::resolve::{Resolution, Step, WorkloadCache};
 pub(crate) use self::simulate::{Outcome, adopted, ask, ask_with_lookups};

@@ -14,6 +14,8 @@ use crate::budget::Budget;
 pub struct Layered<'a> {
     below: &'a dyn Inventory,
     name: Lookup,
+    /// The list that holds nothing but the object.
+    list: Option<Lookup>,
     object: Option<Arc<Value>>,
 }
 
@@ -21,19 +23,24 @@ impl<'a> Layered<'a> {
     /// With this object in place of the one of its name.
     #[must_use]
     pub fn with(below: &'a dyn Inventory, object: Arc<Value>) -> Self {
-        Self { below, name: Lookup::Object(ObjectRef::of(&object)), object: Some(object) }
+        Self { below, name: Lookup::Object(ObjectRef::of(&object)), list: None, object: Some(object) }
     }
 
     /// Without the object of this name.
     #[must_use]
     pub fn without(below: &'a dyn Inventory, name: ObjectRef) -> Self {
-        Self { below, name: Lookup::Object(name), object: None }
+        Self { below, name: Lookup::Object(name), list: None, object: None }
+    }
+
+    /// Answers a list with the object alone.
+    pub(crate) fn alone_in(self, list: Lookup) -> Self {
+        Self { list: Some(list), ..self }
     }
 }
 
 impl Inventory for Layered<'_> {
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
-        if *lookup != self.name {
+        if *lookup != self.name && self.list.as_ref() != Some(lookup) {
             return self.below.look(lookup);
         }
         match &self.object {

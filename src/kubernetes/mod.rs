@@ -46,7 +46,7 @@ pub(crate) use self::parse::{deserialize_object, parse_object};
 pub(crate) use self::printable::{is_unprintable, printable, printable_lines, shell_word};
 pub use self::quantity::Quantity;
 pub(crate) use self::recorder::{Recorder, Recording};
-pub(crate) use self::redis_words::{may_concern_redis, may_concern_server};
+pub(crate) use self::redis_words::{may_be_external, may_concern_redis, may_concern_server};
 pub(crate) use self::selector::{Operator, selects};
 pub use self::snapshot::Snapshot;
 pub(crate) use self::tree_size::tree_bytes;

@@ -6,6 +6,11 @@ use memchr::memmem;
 const WORDS: [&str; 9] =
     ["redis", "spotahome", "valkey", "keydb", "sentinel", "6379", "maxmemory", "appendonly", "plimsoll.dev"];
 
+/// Whether a Service may have an address outside the cluster, given its JSON. Its selector need not say that it leads to Redis.
+pub(crate) fn may_be_external(service: &str) -> bool {
+    [r#""LoadBalancer""#, r#""NodePort""#, r#""externalIPs""#].iter().any(|word| service.contains(word))
+}
+
 /// Returns true if an object may be Redis or Dragonfly, given its text.
 pub(crate) fn may_concern_server(text: &[u8]) -> bool {
     may_concern_redis(text) || memmem::find(text, b"dragonfly").is_some()

@@ -8,7 +8,7 @@ use super::field_map::FieldMap;
 use super::made::{MadeInventory, WithMade};
 use super::note::Note;
 use super::switch::Switch;
-use crate::kubernetes::{Inventory, ObjectRef, Place, Pointer, text};
+use crate::kubernetes::{Inventory, Kind, ObjectRef, Place, Pointer, text};
 use crate::workload::{Fact, FactName, Needs, Surroundings, Topology, Workload};
 
 /// The server or Sentinel of every component.
@@ -157,6 +157,11 @@ impl Component {
     /// Names a model after the resource, with the origins of its values in the resource's fields.
     pub(crate) fn present(&self, workload: &mut Workload) {
         workload.put_under(self.resource.clone(), &|place| self.locate(place));
+    }
+
+    /// Lists the objects of a kind that the operator makes together with the workload.
+    pub(crate) fn made_of(&self, kind: &'static Kind) -> impl Iterator<Item = &Value> {
+        self.made.iter().map(|made| &**made).filter(move |made| text(made, "/kind") == kind.name)
     }
 
     /// True if the operator makes this object together with the workload.

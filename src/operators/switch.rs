@@ -8,6 +8,10 @@ pub(crate) enum Feature {
     DisruptionBudget,
     Claim,
     Exporter,
+    /// A claim for the `nodes.conf` of a Cluster node.
+    NodesFileClaim,
+    /// Different nodes for the Pods of one shard.
+    ShardSpread,
 }
 
 /// The field that turns on a feature which a component lacks.

@@ -129,8 +129,7 @@ impl<'a> Difference<'a> {
     /// The highest severity among the findings that are new or worse and fail a run.
     #[must_use]
     pub fn highest_new(&self, gate: Gate) -> Option<Severity> {
-        let failing = self.added().filter(|finding| gate.fails(finding.severity, finding.action));
-        let failing = failing.filter(|finding| !self.new.advisory.contains(&finding.fingerprint));
+        let failing = self.added().filter(|finding| self.new.fails(finding, gate));
         failing.map(|finding| finding.severity).max()
     }
 }

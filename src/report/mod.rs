@@ -126,6 +126,8 @@ pub struct Report {
     pub(crate) newer: NewerActions,
     /// The fingerprints of the findings that fail no run, since nobody has named their rule or its ruleset.
     pub(crate) advisory: BTreeSet<String>,
+    /// By fingerprint, the actions that `--fail-on` counts in place of the webhook's.
+    pub(crate) gate_actions: BTreeMap<String, Action>,
 }
 
 /// Counts of the objects that are not judged.
@@ -212,6 +214,12 @@ impl Report {
         self.writes.get(&reported.workload.object).copied().unwrap_or(Writes::ASSUMED)
     }
 
+    /// Returns the action that `--fail-on` counts for a finding.
+    pub(crate) fn gate_action(&self, found: &LocatedFinding) -> Action {
+        let counted = self.gate_actions.get(&found.judged.finding.fingerprint());
+        counted.copied().unwrap_or(found.judged.action)
+    }
+
     /// Returns true if a finding fails no run until its rule or ruleset is named.
     pub(crate) fn is_advisory(&self, found: &LocatedFinding) -> bool {
         !self.advisory.is_empty() && self.advisory.contains(&found.judged.finding.fingerprint())
@@ -242,6 +250,7 @@ impl Report {
             if self.excluded.contains_key(&reported.workload.object.namespace) {
                 for found in &mut reported.findings {
                     found.judged.action = found.judged.action.min(Action::Audit);
+                    self.gate_actions.remove(&found.judged.finding.fingerprint());
                 }
             }
         }

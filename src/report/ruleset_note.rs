@@ -24,13 +24,23 @@ impl Report {
                 passed.entry((newer.ruleset, newer.source)).or_default().push(finding);
             }
         }
-        passed.iter().map(|((ruleset, source), findings)| write_note(*ruleset, *source, findings)).collect()
+        let notes = passed.iter().map(|((ruleset, source), findings)| write_note(*ruleset, *source, findings));
+        notes.chain(self.explain_denials_in_files()).collect()
+    }
+
+    /// Names the rules whose findings fail the run although the webhook lets them pass.
+    fn explain_denials_in_files(&self) -> Option<String> {
+        let raised = self.counted().filter(|found| self.gate_action(found) > found.judged.action);
+        let rules: BTreeSet<&str> = raised.map(|found| found.judged.finding.rule.as_str()).collect();
+        let rules = Vec::from_iter(rules).join(", ");
+        (!rules.is_empty())
+            .then(|| format!("the policy denies {rules}, so that counts although the webhook would let it pass"))
     }
 
     /// Names the rules whose findings alone would have failed the run.
     fn explain_advisory(&self, gate: Gate) -> Option<String> {
         let mut rules = BTreeSet::new();
-        for found in self.counted().filter(|found| gate.fails(found.judged.finding.severity, found.judged.action)) {
+        for found in self.counted().filter(|found| gate.fails(found.judged.finding.severity, self.gate_action(found))) {
             if !self.is_advisory(found) {
                 return None;
             }

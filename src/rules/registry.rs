@@ -227,7 +227,8 @@ impl Entry {
         Self { same_cause: Some(same_cause), ..self }
     }
 
-    /// Names findings that ruleset 0.3 added to the rule, and that share their subjects with older ones.
+    /// Names findings that ruleset 0.3 added to the rule for newer facts about images and operators. Those are
+    /// worth a warning under an older ruleset too.
     pub(crate) const fn widened_by(self, is_added: fn(&Finding) -> bool) -> Self {
         Self { is_added: Some(is_added), ..self }
     }
@@ -242,9 +243,14 @@ impl Entry {
         Self { widening: Some(Widening { since, mark }), ..self }
     }
 
+    /// Returns true if [`Entry::widened_by`] names a finding.
+    pub(crate) fn is_added(&self, finding: &Finding) -> bool {
+        self.is_added.is_some_and(|is_added| is_added(finding))
+    }
+
     /// Returns the version that brought a finding, if it is later than that of the rule.
     pub(crate) fn widened_since(&self, finding: &Finding) -> Option<(u16, u16)> {
-        if self.is_added.is_some_and(|is_added| is_added(finding)) {
+        if self.is_added(finding) {
             return Some((0, 3));
         }
         let widening = self.widening?;

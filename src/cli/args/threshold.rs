@@ -70,7 +70,7 @@ impl ThresholdArgs {
         }
         let gate = self.gate();
         let failing = report.counted().filter(|found| !report.is_advisory(found));
-        let failing = failing.map(|found| (found.judged.finding.severity, found.judged.action));
+        let failing = failing.map(|found| (found.judged.finding.severity, report.gate_action(found)));
         let failing = failing.filter(|(severity, action)| gate.fails(*severity, *action));
         let clean = if is_whole { 0 } else { INCOMPLETE };
         exit_code(failing.map(|(severity, _)| severity).max(), clean)

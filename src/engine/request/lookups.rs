@@ -13,11 +13,11 @@ use crate::engine::mutate::pod::resize_lookup;
 use crate::engine::operator::carry::Carried;
 use crate::engine::resource::{Part, find_part};
 use crate::engine::verdict::Hook;
-use crate::kubernetes::{Inventory, KindRole, Lookup, ObjectRef, Seen};
+use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen};
 use crate::patch::ownership::Update;
 use crate::patch::resource::Marked;
 use crate::policy::{Mode, Policies, Policy, Target};
-use crate::rules::Existing;
+use crate::rules::{Context, Derivation, Door, Existing, Lifecycle, Scene};
 
 impl Review<'_> {
     /// What has to be looked up before this can be decided, all at once: nothing on which the verdict of this hook under
@@ -91,6 +91,9 @@ impl Review<'_> {
             return;
         }
         wanted.extend(past_lookups(&request, inventory, &needs));
+        if needs.services && self.has_open_server(part) {
+            wanted.insert(Lookup::All(&Kind::SERVICE, request.target.namespace.clone()));
+        }
         if self.intent.lowers_request {
             wanted.extend(pending_lookups(&request, inventory));
         }
@@ -106,6 +109,12 @@ impl Review<'_> {
             wanted.extend(capacity_lookups(self.hook, &request, &part.model, inventory));
             wanted.extend(scheduling_lookups(policies, self, part));
         }
+    }
+
+    fn has_open_server(&self, part: &Part) -> bool {
+        let context = Context::new(Door::Admission, Lifecycle::Creating, Derivation::default());
+        Scene::new(&context, &part.model, part.object(&self.request.object), self.surroundings.inventory)
+            .has_open_server()
     }
 
     /// Adds the look-ups for the owned fields of an operator's resource.

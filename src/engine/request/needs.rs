@@ -6,11 +6,12 @@ use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::{Kind, KindRole, Lookup};
 use crate::patch::{self, ownership};
 use crate::policy::{Action, Mode, Policies, Policy, Replaces, custom_rules};
-use crate::rules::{Door, FixSafety, Stage};
+use crate::rules::{self, Door, FixSafety, Stage};
 use crate::workload;
 
 /// What the active rules of a policy need beyond a workload and its configuration.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent needs")]
 pub(crate) struct LookupNeeds {
     /// The names of kinds.
     kinds: Vec<&'static str>,
@@ -20,6 +21,8 @@ pub(crate) struct LookupNeeds {
     pub(crate) pods: bool,
     /// Whether it matters that its claims may hold data.
     pub(crate) claims: bool,
+    /// Whether it matters which Services expose a server without a password.
+    pub(crate) services: bool,
 }
 
 impl LookupNeeds {
@@ -59,6 +62,7 @@ impl LookupNeeds {
         for setting in policy.active_at(Door::Admission) {
             if setting.may_respond(|response| response.action != Action::Off) {
                 needs.kinds.extend(setting.info.needs);
+                needs.services |= rules::entry(setting.info.id).is_some_and(|entry| entry.lists_services);
             }
             needs.pods |= setting.may_respond(|response| match response.action {
                 Action::Mutate => response.otherwise == Action::Deny,
@@ -143,7 +147,6 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::rules;
 
     /// Whether admission lists a kind that belongs to a workload: where a rule that it checks needs the kind.
     fn is_listed_at_admission(kind: &Kind) -> bool {
@@ -186,7 +189,8 @@ mod tests {
             let is_granted = |verb| granted.contains(&(kind.group(), kind.plural, verb));
             let is_followed = kind.role == KindRole::Policy || ["Namespace", "ResourceQuota"].contains(&kind.name);
             let is_revision = ["ControllerRevision", "ReplicaSet"].contains(&kind.name);
-            let is_listed = is_listed_at_admission(kind) || *kind == Kind::VERTICAL_POD_AUTOSCALER;
+            let is_listed =
+                is_listed_at_admission(kind) || [Kind::VERTICAL_POD_AUTOSCALER, Kind::SERVICE].contains(kind);
             assert_eq!(is_granted("list"), is_listed || is_revision || is_followed, "list {}", kind.plural);
             let is_indexed = Kind::with_template().any(|indexed| indexed == kind);
             assert_eq!(is_granted("watch"), is_followed || is_indexed, "watch {}", kind.plural);

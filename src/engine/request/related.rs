@@ -1,5 +1,5 @@
-//! The workloads that an object under review belongs to: those that read a ConfigMap, are governed by a Service or mount a
-//! claim, and the controllers of a Pod.
+//! The workloads that an object under review belongs to: those that read a ConfigMap, are governed or exposed by a Service or
+//! mount a claim, and the controllers of a Pod.
 
 use std::sync::Arc;
 
@@ -10,6 +10,7 @@ use crate::engine::verdict::Request;
 use crate::kubernetes::{
     Inventory, Kind, Layered, Lookup, ObjectRef, Seen, controller, json, list, member, referenced_deployment,
 };
+use crate::rules::{Finding, exposes, is_external};
 use crate::workload::{Needs, Role, Surroundings, Workload};
 
 /// The memory of the workloads that one review judges, in bytes: a hundred usual ones.
@@ -44,6 +45,7 @@ pub(crate) fn candidates(kind: RequestKind, request: &Request, inventory: &dyn I
                 RequestKind::ConfigMap => reads_config_map(object, &own.name),
                 RequestKind::Service => {
                     json::at(object, "/spec/serviceName").and_then(Value::as_str) == Some(&own.name)
+                        || exposes(&request.object, object)
                 }
                 // The model names only the first claim of a set, so all are matched by name.
                 RequestKind::Claim => Workload::mounts_claim(object, &request.target.name),
@@ -90,11 +92,23 @@ pub(crate) fn related(
         }
         bytes += workload.size();
         has_unread |= workload.unknown.iter().any(|unknown| unknown.needs == Needs::Budget);
-        if kind == RequestKind::Claim || workload.references.contains(&own) || hides_its_start(&workload, &after) {
+        let is_matched = kind == RequestKind::Claim || is_external_service(request);
+        if is_matched || workload.references.contains(&own) || hides_its_start(&workload, &after) {
             related.push(RelatedWorkload { workload, object: Arc::clone(object) });
         }
     }
     (related, has_unread)
+}
+
+/// Returns true for a Service with an address outside the cluster. It concerns the workloads that it selects.
+pub(crate) fn is_external_service(request: &Request) -> bool {
+    request.target.kind == "Service" && is_external(&request.object)
+}
+
+/// Returns true if a finding is in a Service that only selects the workload's Pods. Admission sees that by a list alone.
+pub(crate) fn is_in_unnamed_service(finding: &Finding, workload: &Workload) -> bool {
+    let object = &finding.at.object;
+    object.kind == "Service" && workload.governing.as_ref().is_none_or(|governing| governing.name != object.name)
 }
 
 /// Whether it takes a look at more objects to know what a workload runs, and so what it reads.

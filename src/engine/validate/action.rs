@@ -5,6 +5,7 @@ use super::ratchet::Before;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::request::brought_back::BroughtBack;
 use crate::engine::request::kind::RequestKind;
+use crate::engine::request::related::is_in_unnamed_service;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Operation;
 use crate::policy::{Action, Replaces};
@@ -26,7 +27,10 @@ pub(super) fn action_at_admission(review: &Review, one: &Assessment, before: &Be
 
 /// The policy's action, capped by the door: what a finding gets if nothing of its workload ran yet.
 pub(super) fn action_when_new(review: &Review, one: &Assessment) -> Action {
-    action_without_fix(one).min(strongest_action(review.kind, review.request, &one.finding))
+    let action = action_without_fix(one).min(strongest_action(review.kind, review.request, &one.finding));
+    // A Service is never denied, so the answer is the same whichever of the two objects comes second.
+    let is_of_service = review.new.get(one.part).is_some_and(|part| is_in_unnamed_service(&one.finding, &part.model));
+    if is_of_service { action.min(Action::Warn) } else { action }
 }
 
 /// The policy's action for a remaining finding: a fixable one follows `otherwise`.

@@ -8,11 +8,12 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::charts::ChartWording;
 use crate::engine::findings::evaluate::unnamed_findings;
+use crate::engine::request::kind::RequestKind;
 use crate::engine::request::related::RelatedWorkload;
 use crate::engine::request::review::Review;
 use crate::engine::resource::{Part, Resource};
 use crate::engine::verdict::Operation;
-use crate::kubernetes::{Layered, ObjectRef};
+use crate::kubernetes::{Kind, Layered, Lookup, ObjectRef};
 use crate::patch::ownership;
 use crate::policy::{Policies, Target};
 use crate::rules::Lifecycle;
@@ -20,9 +21,14 @@ use crate::workload::{Container, Workload};
 
 /// The findings on the workloads around a ConfigMap, Service or claim, with it as it will be and as it was.
 pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) -> Findings<'a> {
-    let before = before_request(review);
+    let mut before = before_request(review);
+    let mut after = Layered::with(review.surroundings.inventory, Arc::clone(&review.request.object));
+    if review.kind == RequestKind::Service {
+        // The other Services are not this request's doing.
+        let services = Lookup::All(&Kind::SERVICE, review.request.target.namespace.clone());
+        (before, after) = (before.alone_in(services.clone()), after.alone_in(services));
+    }
     let before = review.surroundings.with(&before);
-    let after = Layered::with(review.surroundings.inventory, Arc::clone(&review.request.object));
     let mut findings = Findings::default();
     if review.related.is_empty() && review.past.object.is_none() {
         findings.now = unnamed_findings(policies, &review.request.target.namespace, &review.request.object);

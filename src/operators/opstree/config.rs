@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::set::{CLAIM, Set};
+use super::set::{CLAIM, PORT, Set};
 use crate::kubernetes::{Pointer, Quantity, Seen, field, list, plain, text};
 use crate::operators::component::CONTAINER;
 use crate::operators::draft::{Draft, Line, POD};
@@ -48,7 +48,7 @@ pub(super) fn configure(draft: &mut Draft, set: &Set, gate: Gate, notes: &mut Ve
     draft.directives = Some(DYNAMIC);
     let mut lines = vec![Line::fixed("protected-mode no"), Line::fixed("tcp-keepalive 60"), Line::fixed("dir /data")];
     match set.setup {
-        "cluster" => lines.extend(["cluster-enabled yes", "cluster-require-full-coverage no"].map(Line::fixed)),
+        "cluster" => lines.extend(configure_cluster(draft, set)),
         // The operator chooses the master later.
         "replication" => lines.push(Line::fixed(format!("replicaof {}-0 6379", set.name))),
         _ => {}
@@ -79,14 +79,32 @@ pub(super) fn configure(draft: &mut Draft, set: &Set, gate: Gate, notes: &mut Ve
         lines.push(Line::from_field("aclfile /etc/redis/user.acl", "/spec/acl"));
     }
     draft.mount_file(&format!("{}-operator-config", set.name), ("/operator", "redis.conf"), &lines);
-    let secret = "/spec/kubernetesConfig/redisSecret";
+    add_password(draft);
+    apply_dynamic_config(draft, notes);
+}
+
+/// Returns the lines of a Cluster node, and notes whether its `nodes.conf` ends with the Pod.
+fn configure_cluster(draft: &mut Draft, set: &Set) -> [Line; 3] {
+    const SWITCH: &str = "/spec/storage/nodeConfVolume";
+    let resource = draft.resource;
+    let is_mounted = resource.list(MOUNTS).iter().any(|mount| text(mount, "/mountPath").starts_with("/node-conf"));
+    let is_moved = resource.list("/spec/env").iter().any(|entry| text(entry, "/name") == "NODE_CONF_DIR");
+    if !resource.is_true(SWITCH) && !is_mounted && !is_moved {
+        draft.lacks(Feature::NodesFileClaim, SWITCH, "true, with a claim template in nodeConfVolumeClaimTemplate");
+    }
+    let port = Line::from_field(format!("port {}", set.port(resource)), PORT);
+    [Line::fixed("cluster-enabled yes"), Line::fixed("cluster-require-full-coverage no"), port]
+}
+
+/// Gives a server or Sentinel the resource's password.
+pub(super) fn add_password(draft: &mut Draft) {
+    let (resource, secret) = (draft.resource, "/spec/kubernetesConfig/redisSecret");
     if resource.has(secret) {
         let (name, key) = (resource.text(&format!("{secret}/name")), resource.text(&format!("{secret}/key")));
         draft.require_password((name, key), secret);
     } else {
         read_password_variable(draft);
     }
-    apply_dynamic_config(draft, notes);
 }
 
 /// The image makes `REDIS_PASSWORD` the server's password, also if it comes from `spec.env`.

@@ -102,6 +102,7 @@ fn sentinels(resource: &Resource) -> Component {
     let set = Set { name, setup: "sentinel", role: "sentinel", block: "/spec", size: (Some(SIZE.to_owned()), 3) };
     let mut draft = set.start(resource);
     set.add_shared(&mut draft);
+    config::add_password(&mut draft);
     let field = format!("{CONFIG}/quorum");
     let quorum = resource.get(&field).map_or(Some(2), |quorum| plain(quorum).parse().ok());
     let replication = resource.text_or("/spec/redisSentinelConfig/redisReplicationName", &resource.name.name);

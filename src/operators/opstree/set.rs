@@ -2,17 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use crate::kubernetes::{json, said};
 use crate::operators::component::CONTAINER;
-use crate::operators::draft::{Draft, POD, ping_probe};
+use crate::operators::draft::{Draft, POD, metadata, ping_probe};
 use crate::operators::field::HANDLERS;
 use crate::operators::resource::Resource;
 use crate::operators::switch::Feature;
 
 pub(super) const KUBERNETES_CONFIG: &str = "/spec/kubernetesConfig";
 pub(super) const CLAIM: &str = "/spec/storage/volumeClaimTemplate";
+pub(super) const PORT: &str = "/spec/port";
 
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 const SCHEDULING: [&str; 5] =
@@ -74,6 +75,43 @@ impl Set {
             draft.copy(&format!("{at}/volumeMounts"), &format!("{field}/mountPath"));
         }
         self.add_budget(draft);
+        self.add_external_service(draft);
+        if let Some(host_port) = resource.number("/spec/hostPort") {
+            let port = json!({"containerPort": self.port(resource), "hostPort": host_port});
+            draft.push_from(&format!("{CONTAINER}/ports"), port, "/spec/hostPort");
+        }
+    }
+
+    /// Returns the port of its servers or Sentinels. Only a `RedisCluster` can choose it.
+    pub(super) fn port(&self, resource: &Resource) -> u16 {
+        match self.setup {
+            "sentinel" => 26379,
+            "cluster" => resource.number(PORT).and_then(|port| u16::try_from(port).ok()).unwrap_or(6379),
+            _ => 6379,
+        }
+    }
+
+    /// Makes the Service `NAME-additional`, if it has an address outside the cluster.
+    fn add_external_service(&self, draft: &mut Draft) {
+        const TYPE: &str = "/spec/kubernetesConfig/service/serviceType";
+        let resource = draft.resource;
+        let kind = resource.text(TYPE);
+        let is_off = resource.get("/spec/kubernetesConfig/service/additional/enabled") == Some(&Value::Bool(false));
+        // Replications and Sentinels ignore the switch, and a cluster has a NodePort for each Pod besides.
+        let obeys = self.setup == "standalone" || (self.setup == "cluster" && kind == "LoadBalancer");
+        if !matches!(kind, "LoadBalancer" | "NodePort") || (is_off && obeys) {
+            return;
+        }
+        let mut annotations = Map::new();
+        for field in ["/metadata/annotations", "/spec/kubernetesConfig/service/annotations"] {
+            annotations.extend(resource.get(field).and_then(Value::as_object).cloned().unwrap_or_default());
+        }
+        let suffix = if is_off && self.setup == "cluster" { "0" } else { "additional" };
+        let mut metadata = metadata(resource, &format!("{}-{suffix}", self.name));
+        json_patch::merge(&mut metadata, &json!({"annotations": annotations}));
+        let selector = draft.get("/spec/selector/matchLabels");
+        let spec = json!({"type": kind, "selector": selector, "ports": [{"port": self.port(resource)}]});
+        draft.make(json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec}), TYPE);
     }
 
     fn add_budget(&self, draft: &mut Draft) {

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::ceiling;
+use super::defaults::{self, is_valkey};
 use crate::kubernetes::{ObjectRef, Pointer, plain, text};
 use crate::operators::component::{CONTAINER, Component};
 use crate::operators::draft::{Draft, Line, POD, ping_probe};
@@ -14,7 +15,7 @@ use crate::operators::live_config::{self, LiveLine, MAX_LINES, Refusal};
 use crate::operators::note::Note;
 use crate::operators::resource::Resource;
 use crate::operators::switch::Feature;
-use crate::redis::HIDDEN;
+use crate::redis::{DATED_FACTS, HIDDEN};
 
 const REDIS: &str = "/spec/redis";
 const SENTINEL: &str = "/spec/sentinel";
@@ -223,11 +224,8 @@ fn add_common(draft: &mut Draft, (block, component): (&str, &str), arguments: &[
         "app.kubernetes.io/name": resource.name.name,
         "app.kubernetes.io/part-of": "redis-failover",
     }));
-    let (program, image) = if resource.text("/spec/engine").eq_ignore_ascii_case("valkey") {
-        ("valkey-server", "valkey/valkey:7.2.11-alpine")
-    } else {
-        ("redis-server", "redis:6.2.6-alpine")
-    };
+    let program = if is_valkey(resource) { "valkey-server" } else { "redis-server" };
+    let image = DATED_FACTS.default_server(defaults::guess_operator(resource));
     draft.set(&container("name"), component);
     draft.copy_each(CONTAINER, block, &["image", "resources", "command"]);
     draft.set(&container("image"), resource.text_or(&field("image"), image));
@@ -285,7 +283,7 @@ fn add_pod(draft: &mut Draft, block: &str) {
     if draft.resource.is_true(&format!("{block}/exporter/enabled")) {
         let resources =
             json!({"requests": {"cpu": "10m", "memory": "50Mi"}, "limits": {"cpu": "1", "memory": "100Mi"}});
-        let image = "quay.io/oliver006/redis_exporter:v1.43.0";
+        let image = DATED_FACTS.default_exporter(defaults::guess_operator(draft.resource));
         let name = if block == REDIS { "redis-exporter" } else { "sentinel-exporter" };
         let at =
             draft.push(&format!("{POD}/containers"), json!({"name": name, "image": image, "resources": resources}));

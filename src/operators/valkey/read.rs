@@ -12,8 +12,11 @@ use crate::operators::live_config::{self, LiveLine};
 use crate::operators::note::Note;
 use crate::operators::resource::{Resource, Twins};
 use crate::operators::switch::Feature;
+use crate::redis::DATED_FACTS;
 
 pub(super) const CLUSTER_LABEL: &str = "valkey.io/cluster";
+/// Its name in the table of default images.
+const OPERATOR: &str = "valkey-operator";
 /// Nodes that are named. A cluster is not meant to have more.
 const MAX_NODES: usize = 1000;
 /// The memory for the copies of one resource in its nodes, in bytes. It bounds the nodes that are built.
@@ -21,7 +24,7 @@ const MAX_COPIED_BYTES: usize = 16 << 20;
 const PROBES: [&str; 3] = ["livenessProbe", "readinessProbe", "startupProbe"];
 
 /// The operator's own directives. They end the file, and so win.
-const OWN_DIRECTIVES: [(&str, &str); 8] = [
+const OWN_DIRECTIVES: [(&str, &str); 9] = [
     ("aclfile", "/config/users/users.acl"),
     ("cluster-allow-replica-migration", "no"),
     ("cluster-config-file", "/data/nodes.conf"),
@@ -30,6 +33,7 @@ const OWN_DIRECTIVES: [(&str, &str); 8] = [
     ("cluster-replica-validity-factor", "0"),
     ("dir", "/data"),
     ("protected-mode", "no"),
+    ("shutdown-on-sigterm", "failover"),
 ];
 
 pub(super) fn expand(resource: &Resource) -> Expansion {
@@ -78,7 +82,7 @@ fn node<'a>(resource: &'a Resource<'a>, cluster: &str, (shard, index): (u64, u64
     let command = ["sh", "-c", "redis-cli ping | grep -E 'PONG|LOADING|MASTERDOWN'"];
     json_patch::merge(&mut liveness, &json!({"exec": {"command": command}}));
     let server = json!({
-        "name": "server", "image": resource.text_or("/spec/image", "valkey/valkey:9.0.0"),
+        "name": "server", "image": resource.text_or("/spec/image", DATED_FACTS.default_server(OPERATOR)),
         "command": ["valkey-server", "/config/valkey.conf"],
         "livenessProbe": liveness, "readinessProbe": probe(2, 5), "startupProbe": probe(5, 20),
     });
@@ -92,10 +96,13 @@ fn node<'a>(resource: &'a Resource<'a>, cluster: &str, (shard, index): (u64, u64
     draft.copy_each(POD, "/spec", &["terminationGracePeriodSeconds", "imagePullSecrets"]);
     let scheduling = ["affinity", "tolerations", "nodeSelector", "topologySpreadConstraints", "priorityClassName"];
     draft.copy_each(POD, "/spec/scheduling", &scheduling);
+    if resource.number("/spec/replicas").is_some_and(|replicas| replicas > 0) && !spreads_shards(resource) {
+        draft.lacks(Feature::ShardSpread, "/spec/scheduling/node/spread/shard/mode", "Preferred or Required");
+    }
     draft.mount_file(cluster, ("/config", "valkey.conf"), &config_file(resource, notes));
     add_storage(&mut draft);
     if resource.get("/spec/exporter").is_none() || resource.is_true("/spec/exporter/enabled") {
-        let exporter = json!({"name": "metrics-exporter", "image": "oliver006/redis_exporter:v1.80.0"});
+        let exporter = json!({"name": "metrics-exporter", "image": DATED_FACTS.default_exporter(OPERATOR)});
         let at = draft.push(&format!("{POD}/containers"), exporter);
         draft.derive(&at, "/spec/exporter");
         draft.copy_each(&at, "/spec/exporter", &["image", "resources", "args", "securityContext"]);
@@ -122,10 +129,39 @@ fn config_file(resource: &Resource, notes: &mut Vec<Note>) -> Vec<Line> {
             let why = format!("has no effect: the operator sets it to {own} after it");
             notes.push(Note::ignored(at.as_str(), &why, "remove the entry"));
         }
-        lines.push(Line::from_field(format!("{name} {value}"), at.as_str()));
+        if is_modelled(resource, name) {
+            lines.push(Line::from_field(format!("{name} {value}"), at.as_str()));
+        }
     }
-    lines.extend(OWN_DIRECTIVES.map(|(name, value)| Line::fixed(format!("{name} {value}"))));
+    let own = OWN_DIRECTIVES.iter().filter(|(name, _)| is_modelled(resource, name));
+    lines.extend(own.map(|(name, value)| Line::fixed(format!("{name} {value}"))));
     lines
+}
+
+/// Returns false for a directive that the model is better without.
+fn is_modelled(resource: &Resource, directive: &str) -> bool {
+    match directive {
+        // Its file is in a Secret, and would hide that anybody may log in.
+        "aclfile" => !is_default_user_open(resource),
+        // Valkey 8 refuses the operator's value, but runs under older versions of the operator.
+        "shutdown-on-sigterm" => false,
+        _ => true,
+    }
+}
+
+/// The operator's ACL file holds the user `default` only if `users` does.
+fn is_default_user_open(resource: &Resource) -> bool {
+    match resource.list("/spec/users").iter().find(|user| text(user, "/name") == "default") {
+        Some(user) => user["nopass"] == true && user["enabled"] != false,
+        None => !resource.has("/spec/config/requirepass"),
+    }
+}
+
+/// Returns true if the operator keeps the Pods of a shard apart, by node or by zone.
+fn spreads_shards(resource: &Resource) -> bool {
+    let spreads = ["node/spread/shard", "node/spread/pods", "zone/spread/shard", "zone/spread/pods"];
+    let mut modes = spreads.iter().map(|spread| resource.text(&format!("/spec/scheduling/{spread}/mode")));
+    modes.any(|mode| matches!(mode, "Preferred" | "Required")) || resource.has("/spec/scheduling/zone/pinning")
 }
 
 fn add_storage(draft: &mut Draft) {

@@ -115,7 +115,8 @@ impl Policy {
         if self.unnamed_widening(finding).is_none() {
             return (action, otherwise);
         }
-        let cap = if self.ruleset.is_some() { Action::Audit } else { Action::Warn };
+        let warns = rules::entry(&finding.rule).is_some_and(|entry| entry.is_added(finding));
+        let cap = if self.ruleset.is_some() && !warns { Action::Audit } else { Action::Warn };
         (action.min(cap), otherwise.min(cap))
     }
 

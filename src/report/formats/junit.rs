@@ -102,7 +102,7 @@ fn build_suites(report: &SavedReport) -> Vec<Suite<'_>> {
 fn classify_finding(report: &SavedReport, finding: &SavedFinding, gate: Gate) -> Outcome {
     if !finding.counts() || finding.is_unknown() {
         Outcome::Skipped
-    } else if gate.fails(finding.severity, finding.action) && !report.advisory.contains(&finding.fingerprint) {
+    } else if report.fails(finding, gate) {
         Outcome::Failed
     } else {
         Outcome::Passed

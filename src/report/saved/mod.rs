@@ -33,9 +33,11 @@ pub use self::workload::SavedWorkload;
 
 use self::gap::{SavedGap, list_gaps};
 use self::snapshot::list_snapshots;
+use super::gate::Gate;
 use super::{Repair, Report};
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
+use crate::policy::Action;
 use crate::rules::Severity;
 
 /// The version of the shape that this program writes.
@@ -96,6 +98,9 @@ pub struct SavedReport {
     /// The fingerprints of the findings that fail no run, since nobody has named their rule or its ruleset.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) advisory: BTreeSet<String>,
+    /// By fingerprint, the actions that `--fail-on` counts in place of the webhook's. They are not saved.
+    #[serde(skip)]
+    pub(crate) gate_actions: BTreeMap<String, Action>,
 }
 
 /// Counts. Suppressed findings are counted as such and nowhere else; unknown facts count as the `info` that they are, too.
@@ -190,7 +195,14 @@ impl SavedReport {
             excluded_namespaces: report.excluded.iter().map(|(name, why)| SavedExclusion::new(name, why)).collect(),
             gaps: Some(list_gaps(report)),
             advisory: report.advisory.clone(),
+            gate_actions: report.gate_actions.clone(),
         }
+    }
+
+    /// Returns true if a finding that nobody suppressed fails the run.
+    pub(super) fn fails(&self, finding: &SavedFinding, gate: Gate) -> bool {
+        let action = self.gate_actions.get(&finding.fingerprint).copied().unwrap_or(finding.action);
+        gate.fails(finding.severity, action) && !self.advisory.contains(&finding.fingerprint)
     }
 
     /// A report of findings that were saved elsewhere, in this many objects.
@@ -227,6 +239,7 @@ impl SavedReport {
             gaps: None,
             snapshots: Vec::new(),
             advisory: BTreeSet::new(),
+            gate_actions: BTreeMap::new(),
         }
     }
 

@@ -94,7 +94,7 @@ impl Report {
     }
 
     fn fails(&self, found: &LocatedFinding, gate: Gate) -> bool {
-        gate.fails(found.judged.finding.severity, found.judged.action) && !self.is_advisory(found)
+        gate.fails(found.judged.finding.severity, self.gate_action(found)) && !self.is_advisory(found)
     }
 
     /// Writes an audit with one line for each workload.

@@ -7,7 +7,7 @@ use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, ProfileAction, ProfileSetting, Profiles, WARN};
 use crate::rules::registry::{SceneRule, rule};
-use crate::rules::scene::{Answer, Auth, Scene, is_external, is_internal_balancer};
+use crate::rules::scene::{Answer, Auth, Scene, is_internal_balancer};
 use crate::workload::Container;
 
 /// A private load balancer in front of a password is only reported.
@@ -20,6 +20,12 @@ rule! {
     /// The ports of servers and Sentinels that a `LoadBalancer` or `NodePort` Service, `externalIPs`, `hostNetwork` or a
     /// `hostPort` opens. High without authentication; medium with it, but without TLS. That is only info for a load balancer
     /// that is internal, limits its source ranges or terminates TLS.
+    ///
+    /// Admission warns of a Service in front of a server without a password, whichever of the two comes second. It denies only
+    /// for the workload's own fields and its governing Service. Where there is a password, it reads no other Service.
+    ///
+    /// An operator's resource is reported only without a password. From ruleset 0.3 on, that includes a `ValkeyCluster`, and
+    /// the fields `kubernetesConfig.service.serviceType` and `hostPort` of the resources that have them.
     ///
     /// ## Why it matters
     /// Scanners find an open Redis within hours. Without TLS the password and all data cross the network in the clear.
@@ -48,7 +54,7 @@ rule! {
     /// None.
     ///
     /// ## Fix safety
-    /// Manual fix: clients outside lose their connection. Admission reads only the governing Service.
+    /// Manual fix: clients outside lose their connection.
     ///
     /// ## Sources
     /// Redis, "Security" and "TLS".
@@ -74,8 +80,7 @@ pub(crate) struct Entrance {
 impl SceneRule for ExposedOutside {
     fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
-        let services = scene.services().iter().copied().chain(scene.single_pod_services());
-        let services: Vec<&Value> = services.filter(|service| is_external(service)).collect();
+        let services = scene.external_services();
         let mut worst: Option<Finding> = None;
         for redis in workload.redis_containers() {
             let auth = scene.auth(redis);
@@ -113,6 +118,14 @@ impl SceneRule for ExposedOutside {
     }
 }
 
+/// Returns true if the finding comes from a field of an operator's resource that ruleset 0.2 does not read.
+pub(super) fn is_added(finding: &Finding) -> bool {
+    let field = finding.at.at.as_str();
+    finding.workload.kind == "ValkeyCluster"
+        || field == "/spec/hostPort"
+        || field.starts_with("/spec/kubernetesConfig/")
+}
+
 fn judge(auth: Auth, port: u16, entrance: &Entrance) -> Option<(Severity, &'static str)> {
     let is_plain = auth.port.number() == Some(port);
     if auth.password == Answer::No && (is_plain || auth.client_certificates == Answer::No) {
@@ -125,16 +138,7 @@ fn judge(auth: Auth, port: u16, entrance: &Entrance) -> Option<(Severity, &'stat
 pub(crate) fn find_entrances(scene: &Scene, services: &[&Value], redis: &Container, port: u16) -> Vec<Entrance> {
     let workload = scene.workload();
     let mut entrances = Vec::new();
-    for service in services.iter().filter(|service| scene.leads_to(service, port)) {
-        let has_own_type = matches!(text(service, "/spec/type"), "LoadBalancer" | "NodePort");
-        let field = if has_own_type { "/spec/type" } else { "/spec/externalIPs" };
-        let place = Place::new(ObjectRef::of(service), Pointer::new(field));
-        entrances.push(Entrance {
-            name: format!("Service {}", place.object.name),
-            place,
-            is_private: is_private(service),
-        });
-    }
+    // The workload's own fields come first, since admission may deny for those.
     if scene.pod_spec()["hostNetwork"] == true {
         let place = workload.place(scene.pod_pointer("spec/hostNetwork"));
         entrances.push(Entrance { name: "hostNetwork".to_owned(), place, is_private: false });
@@ -145,6 +149,16 @@ pub(crate) fn find_entrances(scene: &Scene, services: &[&Value], redis: &Contain
             let place = workload.place(redis.at.join("ports").key(index).key("hostPort"));
             entrances.push(Entrance { name: "a hostPort".to_owned(), place, is_private: false });
         }
+    }
+    for service in services.iter().filter(|service| scene.leads_to(service, port)) {
+        let has_own_type = matches!(text(service, "/spec/type"), "LoadBalancer" | "NodePort");
+        let field = if has_own_type { "/spec/type" } else { "/spec/externalIPs" };
+        let place = Place::new(ObjectRef::of(service), Pointer::new(field));
+        entrances.push(Entrance {
+            name: format!("Service {}", place.object.name),
+            place,
+            is_private: is_private(service),
+        });
     }
     entrances
 }

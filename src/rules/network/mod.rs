@@ -31,7 +31,10 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<cluster_bus_port_blocked::ClusterBusPortBlocked>(),
     Entry::with_scene::<master_unreachable::MasterUnreachable>(),
     Entry::with_scene::<mesh_breaks_sentinel::MeshBreaksSentinel>(),
-    Entry::with_scene::<exposed_outside::ExposedOutside>().leads_to(Harm::Intrusion),
+    Entry::with_scene::<exposed_outside::ExposedOutside>()
+        .widened_by(exposed_outside::is_added)
+        .listing_services()
+        .leads_to(Harm::Intrusion),
     Entry::with_scene::<network_policy_missing::NetworkPolicyMissing>().with_values(network_policy_missing::in_values),
     Entry::with_scene::<tls_off::TlsOff>(),
 ];

@@ -82,6 +82,11 @@ impl SceneRule for OperatorFieldIgnored {
     }
 }
 
+/// Returns true for the directive that ruleset 0.2 does not know to be overridden.
+pub(super) fn is_added(finding: &Finding) -> bool {
+    finding.subject.ends_with("shutdown-on-sigterm")
+}
+
 #[cfg(test)]
 mod tests {
     use super::OperatorFieldIgnored as Rule;

@@ -2,7 +2,7 @@
 
 use super::lists::Scene;
 use crate::kubernetes::Place;
-use crate::operators::NoteKind;
+use crate::operators::{Feature, NoteKind};
 use crate::rules::finding::{Finding, Fix, Identity};
 use crate::rules::info::RuleInfo;
 
@@ -10,6 +10,11 @@ impl Scene<'_> {
     /// Returns the kind of the resource that an operator makes the workload from.
     pub(crate) fn operator_kind(&self) -> Option<&str> {
         self.component.map(|component| component.resource.kind.as_str()).or(self.workload().operator.as_deref())
+    }
+
+    /// Returns true if the resource does not ask its operator for a feature.
+    pub(crate) fn lacks_feature(&self, feature: Feature) -> bool {
+        self.component.is_some_and(|component| component.switches.iter().any(|switch| switch.feature == feature))
     }
 
     /// Returns the number of shards of a `ValkeyCluster`, on the component of its first node.

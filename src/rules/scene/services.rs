@@ -2,8 +2,10 @@
 
 use serde_json::{Map, Value};
 
+use super::answers::Answer;
 use super::lists::Scene;
-use crate::kubernetes::{Kind, json, list, text};
+use crate::kubernetes::{Kind, Lookup, json, list, text};
+use crate::rules::info::Door;
 
 /// The labels by which a Service selects one Pod of a StatefulSet. Its controller adds them.
 const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
@@ -23,6 +25,26 @@ impl<'a> Scene<'a> {
             };
             listed.iter().map(|service| &**service).filter(|service| service_selects(service, labels)).collect()
         })
+    }
+
+    /// Lists the Services that open the Pods outside the cluster. Admission lists them only for an open server.
+    pub(crate) fn external_services(&self) -> Vec<&'a Value> {
+        let made = self.component.into_iter().flat_map(|component| component.made_of(&Kind::SERVICE));
+        let mut services: Vec<&Value> = self.governing_service().into_iter().chain(made).collect();
+        if self.context().door != Door::Admission || self.has_open_server() {
+            let all = Lookup::All(&Kind::SERVICE, self.workload().object.namespace.clone());
+            services.extend(self.inventory().look(&all).found().into_iter().flatten().map(|service| &**service));
+        }
+        services.retain(|service| {
+            let selects_one = self.workload().governing.is_some() && self.selects_single_pod(service);
+            is_external(service) && (selects_one || service_selects(service, self.pod_labels()))
+        });
+        services
+    }
+
+    /// Returns true if a server or Sentinel is known to require no password.
+    pub(crate) fn has_open_server(&self) -> bool {
+        self.workload().redis_containers().any(|redis| self.auth(redis).password == Answer::No)
     }
 
     /// Returns true if the namespace's Services are at hand, as they are not at admission.
@@ -83,6 +105,19 @@ pub(crate) fn service_selects(service: &Value, labels: Option<&Map<String, Value
     let selector = json::at(service, "/spec/selector").and_then(Value::as_object);
     let (Some(selector), Some(labels)) = (selector, labels) else { return false };
     !selector.is_empty() && selector.iter().all(|(key, value)| json::get(labels, key) == Some(value))
+}
+
+/// Returns true if a Service has an address outside the cluster, and may select Pods of a workload with a Pod template.
+pub(crate) fn exposes(service: &Value, workload: &Value) -> bool {
+    let Some(selector) = json::at(service, "/spec/selector").and_then(Value::as_object) else { return false };
+    let labels = json::at(workload, "/spec/template/metadata/labels").and_then(Value::as_object);
+    is_external(service)
+        && !selector.is_empty()
+        && selector.iter().all(|(key, value)| match key.as_str() {
+            POD_NAME => value.as_str().is_some_and(|pod| pod.starts_with(text(workload, "/metadata/name"))),
+            POD_INDEX => true,
+            _ => labels.and_then(|labels| json::get(labels, key)) == Some(value),
+        })
 }
 
 pub(crate) fn is_headless(service: &Value) -> bool {

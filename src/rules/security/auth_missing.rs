@@ -80,6 +80,7 @@ fn explain(scene: &Scene, server: &Container, way: Way) -> (&'static str, &'stat
     if let Some(kind) = scene.operator_kind() {
         let fix = match kind {
             "RedisFailover" => "name a Secret with the key `password` in spec.auth.secretPath",
+            "ValkeyCluster" => "add the user default to spec.users, with a passwordSecret or with `enabled: false`",
             _ if server.image.contains("opstree") => "name a Secret and its key in spec.kubernetesConfig.redisSecret",
             _ => "give the operator's resource a password from a Secret",
         };
@@ -114,6 +115,11 @@ fn explain(scene: &Scene, server: &Container, way: Way) -> (&'static str, &'stat
         return ("protected-mode", ", and protected-mode is off", BY_OPTION);
     }
     ("requirepass", "", BY_OPTION)
+}
+
+/// Returns true for a `ValkeyCluster`, whose users ruleset 0.2 does not read.
+pub(super) fn is_added(finding: &Finding) -> bool {
+    finding.workload.kind == "ValkeyCluster"
 }
 
 /// Names the values of a chart that fix it.

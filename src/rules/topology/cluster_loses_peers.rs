@@ -1,5 +1,6 @@
 //! Cluster nodes that don't find each other again after a restart.
 
+use crate::operators::Feature;
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
@@ -15,7 +16,7 @@ rule! {
     /// it:
     /// - a script of the Pod that runs `CLUSTER MEET` or edits the file, as Bitnami's image does;
     /// - an address that each Pod keeps (`cluster-announce-ip` of a Service for each Pod, or `hostNetwork`);
-    /// - or an operator.
+    /// - or an operator. From ruleset 0.3 on, its `RedisCluster` still needs `storage.nodeConfVolume` to keep the file.
     ///
     /// Announcing the Pod's IP or its host name mends nothing: the cluster bus dials the addresses that it has stored.
     ///
@@ -75,12 +76,22 @@ rule! {
     }
 }
 
+const FILE_IS_LOST: &str =
+    "nodes.conf is deleted with the Pod, so its replacement starts with a new identity, outside the Cluster";
+
 /// The commands that introduce a node to others.
 const MEETING: [&str; 3] = ["cluster meet", "add-node", "cluster_meet"];
 
 impl SceneRule for ClusterLosesPeers {
     fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
+        if scene.lacks_feature(Feature::NodesFileClaim)
+            && let Some(server) = workload.servers().next()
+        {
+            let message = format!("container {}: {FILE_IS_LOST}", server.name);
+            let finding = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
+            findings.push(finding.fix(Fix::display("keep nodes.conf on a claim")));
+        }
         if workload.topology != Topology::Cluster || scene.operator_kind().is_some() {
             return;
         }
@@ -104,7 +115,7 @@ impl SceneRule for ClusterLosesPeers {
             return;
         } else if is_lost {
             (
-                "nodes.conf is deleted with the Pod, so its replacement starts with a new identity, outside the Cluster",
+                FILE_IS_LOST,
                 "keep nodes.conf on a claim: mount one at the data directory, or point cluster-config-file into one",
             )
         } else if has_changing_address(scene, server, way, &scripts) {
@@ -119,6 +130,11 @@ impl SceneRule for ClusterLosesPeers {
         let finding = Self::finding(workload, &server.name, way.place_of("cluster-enabled"), message);
         findings.push(finding.fix(Fix::display(fix)));
     }
+}
+
+/// Returns true for an operator's `RedisCluster`, which ruleset 0.2 excuses.
+pub(super) fn is_added(finding: &Finding) -> bool {
+    finding.workload.kind == "RedisCluster"
 }
 
 /// Returns whether the file ends with the Pod; `None` if its place is unknown.

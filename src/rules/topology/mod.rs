@@ -37,6 +37,8 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::new::<deployment_shares_claim::DeploymentSharesClaim>().with_values(deployment_shares_claim::in_values),
     Entry::new::<servers_share_claim::ServersShareClaim>(),
     Entry::with_scene::<spread_missing::SpreadMissing>()
+        .widened_by(spread_missing::is_added)
+        .fixed_by(Feature::ShardSpread)
         .leads_to(Harm::NodeLoss)
         .with_values(spread_missing::in_values),
     Entry::with_scene::<pdb_allows_quorum_loss::PdbAllowsQuorumLoss>().with_values(pdb_allows_quorum_loss::in_values),
@@ -48,7 +50,9 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<ordered_start_deadlocks::OrderedStartDeadlocks>(),
     Entry::with_scene::<replication_cannot_authenticate::ReplicationCannotAuthenticate>()
         .widened((0, 3), replication_cannot_authenticate::LOGIN),
-    Entry::with_scene::<cluster_loses_peers::ClusterLosesPeers>(),
+    Entry::with_scene::<cluster_loses_peers::ClusterLosesPeers>()
+        .widened_by(cluster_loses_peers::is_added)
+        .fixed_by(Feature::NodesFileClaim),
     Entry::with_scene::<min_replicas_unreachable::MinReplicasUnreachable>()
         .with_values(min_replicas_unreachable::in_values),
     Entry::with_scene::<no_promotable_replica::NoPromotableReplica>().with_values(no_promotable_replica::in_values),

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::kubernetes::{json, list, selects, text};
+use crate::operators::Feature;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
@@ -19,7 +20,7 @@ rule! {
     /// ## What it checks
     /// From two replicas on, a Pod anti-affinity or a topology spread constraint selects the workload's own Pods. Preferred
     /// terms count, and so do zones, a `hostPort` and `hostNetwork`. A single replica whose master is another workload at hand
-    /// passes if either of the two has such a term.
+    /// passes if either of the two has such a term. From ruleset 0.3 on, a `ValkeyCluster` with replicas has to spread its shards.
     ///
     /// ## Why it matters
     /// By default the scheduler spreads Pods only loosely. If a master shares a node with its replicas or with most
@@ -76,6 +77,10 @@ impl SceneRule for SpreadMissing {
             return;
         }
         let (message, apart_from) = match pods {
+            1 if selectors.is_empty() && scene.lacks_feature(Feature::ShardSpread) => (
+                "nothing keeps a shard's replicas off its primary's node: one node may take a shard down".to_owned(),
+                scene.object(),
+            ),
             1 => {
                 let master = find_master(scene).filter(|_| selectors.is_empty());
                 let Some(master) =
@@ -99,6 +104,11 @@ impl SceneRule for SpreadMissing {
         let place = workload.place(scene.pod_pointer("spec"));
         findings.push(Self::finding(workload, "replicas", place, message).fix(add_anti_affinity(scene, apart_from)));
     }
+}
+
+/// Returns true for a `ValkeyCluster`, whose shards ruleset 0.2 does not judge.
+pub(super) fn is_added(finding: &Finding) -> bool {
+    finding.workload.kind == "ValkeyCluster"
 }
 
 /// Lists the label selectors of all anti-affinity terms and spread constraints.

@@ -14,18 +14,19 @@ metadata:
   labels: {app.kubernetes.io/name: plimsoll}
 rules:
   # The workload behind a scale; those that read a ConfigMap, are governed by a Service, mount a claim or add Sentinels.
+  # They are found through a watch. Without that verb each such review lists its namespace.
   - apiGroups: [apps]
     resources: [statefulsets, deployments, daemonsets]
-    verbs: [get, list]
+    verbs: [get, list, watch]
   - apiGroups: [argoproj.io]
     resources: [rollouts]
-    verbs: [get, list]
+    verbs: [get, list, watch]
   - apiGroups: [apps.kruise.io]
     resources: [clonesets, statefulsets]
-    verbs: [get, list]
+    verbs: [get, list, watch]
   - apiGroups: [apps.openshift.io]
     resources: [deploymentconfigs]
-    verbs: [get, list]
+    verbs: [get, list, watch]
   # The Deployment behind a Pod is the owner of its owner. These also tell what a deleted workload ran with.
   - apiGroups: [apps]
     resources: [replicasets, controllerrevisions]
@@ -37,6 +38,11 @@ rules:
   - apiGroups: [""]
     resources: [configmaps, services, persistentvolumeclaims]
     verbs: [get]
+  # The Services that may open a server without a password outside the cluster. Without this right, only such a Service that is
+  # written after its workload is warned of.
+  - apiGroups: [""]
+    resources: [services]
+    verbs: [list]
   # Whether Pods of a new workload already run: that of a StatefulSet by its name. And what is free on a node.
   - apiGroups: [""]
     resources: [pods]

@@ -1,0 +1,42 @@
+//! The operator whose default images a `RedisFailover` gets.
+
+use serde_json::Value;
+
+use super::ceiling::is_freshworks;
+use crate::operators::live_config::MAX_LINES;
+use crate::operators::resource::Resource;
+use crate::redis::{DATED_FACTS, Server, SetAnswer, config_set};
+
+const SPOTAHOME: &str = "spotahome";
+const FRESHWORKS: &str = "freshworks";
+
+pub(super) fn is_valkey(resource: &Resource) -> bool {
+    resource.text("/spec/engine").eq_ignore_ascii_case("valkey")
+}
+
+/// Returns the operator's name in the table of default images.
+pub(super) fn guess_operator(resource: &Resource) -> &'static str {
+    if is_valkey(resource) {
+        "freshworks-valkey"
+    } else if is_freshworks(resource.object) || needs_newer_default(resource) {
+        FRESHWORKS
+    } else {
+        SPOTAHOME
+    }
+}
+
+/// Returns true if only the fork's default image takes a setting. Either operator may serve the resource, so that is no refusal.
+fn needs_newer_default(resource: &Resource) -> bool {
+    if !resource.text("/spec/redis/image").is_empty() {
+        return false;
+    }
+    let lines = resource.list("/spec/redis/customConfig").iter().filter_map(|line| line.as_str()?.split_once(' '));
+    let command: Vec<&str> = resource.list("/spec/redis/command").iter().filter_map(Value::as_str).collect();
+    let pairs = command.iter().zip(command.iter().skip(1));
+    let options = pairs.filter_map(|(name, value)| Some((name.strip_prefix("--")?, *value)));
+    let [older, newer] = [SPOTAHOME, FRESHWORKS].map(|name| Server::of_image(DATED_FACTS.default_server(name)));
+    lines.chain(options).take(MAX_LINES).any(|(name, value)| {
+        matches!(config_set(&older, name, value), SetAnswer::Refused(_))
+            && !matches!(config_set(&newer, name, value), SetAnswer::Refused(_))
+    })
+}
