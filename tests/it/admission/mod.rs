@@ -17,6 +17,7 @@ mod looked_up;
 mod measured;
 mod old_data;
 mod operators;
+mod plans;
 mod pods;
 mod quotas;
 mod ratchet;

@@ -13,6 +13,7 @@ mod incidents;
 mod installation;
 mod lives;
 mod overlay;
+mod plans;
 mod proof;
 mod quotas;
 mod running;

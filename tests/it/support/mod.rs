@@ -11,6 +11,7 @@ pub(crate) mod left_out;
 pub(crate) mod namespace;
 pub(crate) mod operators;
 pub(crate) mod plain;
+pub(crate) mod plans;
 pub(crate) mod policy;
 pub(crate) mod redis;
 pub(crate) mod releases;

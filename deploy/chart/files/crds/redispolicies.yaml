@@ -232,6 +232,12 @@ spec:
                 - auto
                 - configmap
                 - deny
+              writeTo:
+                description: "Where the fixes of a workload are written: into the `workload`, the default, or into its `pods`, which Argo CD does not take for drift. workload: Into its Pod template. pods: Into an annotation of its Pod template, and from there into each Pod that is created."
+                type: string
+                enum:
+                - workload
+                - pods
               replaces:
                 description: "What happens where a Safe fix would replace a value that the user wrote. mutate: It is replaced. deny: The object is refused, with the fix shown: for manifests that a GitOps tool would put back."
                 type: string

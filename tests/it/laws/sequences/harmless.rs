@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use super::subject::{CLAIM, Subject, read_maxmemory};
 use super::{Revision, Walk};
 use crate::support::namespace::Namespace;
+use crate::support::plans::{as_run, bare_template, plan_of, with_plan_of};
 
 const NOW: &str = "2026-01-01T12:00:00Z";
 
@@ -26,12 +27,28 @@ pub(super) struct Remains {
 impl Walk<'_> {
     /// Sends a manifest that was just stored a second time.
     pub(super) fn apply_again(&mut self, manifest: &Value, stored: &Arc<Value>) -> Result<(), String> {
-        let (again, verdict) = self.namespace.apply(&with_mark_of(manifest, stored), Some(stored));
+        let (again, verdict) =
+            self.namespace.apply(&with_plan_of(&with_mark_of(manifest, stored), stored), Some(stored));
         let changes = plimsoll::patch::diff(stored, &again);
         match verdict.denial {
             None if changes.is_empty() => Ok(()),
             denial => Err(format!("the same manifest again is {denial:?}, with {changes:?}")),
         }
+    }
+
+    /// Fails if a workload with a plan has another Pod template than its user wrote, or a rollout took the wrong way.
+    pub(super) fn check_way(&self, sent: &Value, stored: &Value) -> Result<(), String> {
+        let (before, has_plan) = (&self.running.stored, plan_of(stored).is_some());
+        let is_rollout = stored["spec"]["template"] != before["spec"]["template"];
+        let is_planned = if is_rollout { self.writes_to_pods } else { plan_of(before).is_some() };
+        if has_plan && !is_planned && plan_of(before).is_none() {
+            return Err("it got a plan that no policy asks for".to_owned());
+        }
+        let drift = plimsoll::patch::diff(&bare_template(sent), &bare_template(stored));
+        if is_planned && !drift.is_empty() {
+            return Err(format!("the planned template drifts by {drift:?}"));
+        }
+        Ok(())
     }
 
     /// Fails if an update that was refused would pass as the user wrote it.
@@ -88,7 +105,7 @@ impl Walk<'_> {
         });
         let mut found = vec![(Lookup::Object(ObjectRef::of(&claim)), claim)];
         if remains.has_terminating_pod {
-            let mut pod = pod_of(stored, &format!("{}-0", name.name));
+            let mut pod = pod_of(&as_run(&self.namespace, stored), &format!("{}-0", name.name));
             pod["metadata"]["deletionTimestamp"] = json!(NOW);
             let selected = stored["spec"]["selector"]["matchLabels"].as_object().into_iter().flatten();
             let mut labels: Vec<_> =
@@ -116,7 +133,7 @@ impl Walk<'_> {
             let loads_refused = self.configured != self.running.configured && denial.contains("is already stored");
             return if loads_refused { Ok(()) } else { Err(format!("the opt-out is refused: {denial}")) };
         }
-        let owned = plimsoll::patch::ownership::still_owned(&after).entries;
+        let owned = plimsoll::patch::ownership::still_owned(&as_run(&self.namespace, &after)).entries;
         if owned.is_empty() || (demands_values && self.mode == Mode::Enforce) {
             Ok(())
         } else {

@@ -1,7 +1,7 @@
 //! Seeded sequences of operations on each of our releases. After every step: the Pod template has changed only if the user's
 //! did, a maxmemory is lost only by going back to a revision without one, the user's own wins, a rollback has what its
 //! revision ran with, and a workload that ran without Plimsoll keeps its requests. `harmless` adds that Plimsoll causes no
-//! outage.
+//! outage. All of it holds whether the fixes are written into the workload or into its Pods, and while that changes.
 
 mod harmless;
 mod subject;
@@ -17,6 +17,7 @@ use self::harmless::{Remains, apply_pod_twice, with_mark_of};
 use self::subject::{CONTAINERS, Subject, Template, read_maxmemory, read_request};
 use crate::support::left_out::is_test_all;
 use crate::support::namespace::Namespace;
+use crate::support::plans::{as_run, with_plan_of, writing_to};
 use crate::support::releases::own_releases;
 
 /// Sequences for each workload; the first starts without Plimsoll.
@@ -97,11 +98,18 @@ struct Revision {
     is_seen: bool,
 }
 
+/// A profile with one value of `writeTo`.
+struct Way {
+    policies: Policies,
+    writes_to_pods: bool,
+}
+
 /// One workload on its way through a sequence.
 struct Walk<'a> {
     subject: &'a Subject,
     namespace: Namespace,
     enforced: Policies,
+    writes_to_pods: bool,
     mode: Mode,
     ran_without_us: bool,
     is_adopted: bool,
@@ -116,7 +124,8 @@ struct Walk<'a> {
 }
 
 impl<'a> Walk<'a> {
-    fn start(subject: &'a Subject, mut namespace: Namespace, ran_without_us: bool) -> Self {
+    fn start(subject: &'a Subject, mut namespace: Namespace, ran_without_us: bool, way: &Way) -> Self {
+        namespace.policies = way.policies.clone();
         let template = Template::default();
         let manifest = subject.render(template);
         let stored = if ran_without_us { Arc::new(manifest) } else { namespace.apply(&manifest, None).0 };
@@ -128,6 +137,7 @@ impl<'a> Walk<'a> {
             subject,
             namespace,
             enforced,
+            writes_to_pods: way.writes_to_pods,
             mode,
             ran_without_us,
             is_adopted: false,
@@ -137,6 +147,11 @@ impl<'a> Walk<'a> {
             configured: None,
             was_configured: false,
         }
+    }
+
+    fn change_way(&mut self, way: &Way) {
+        (self.enforced, self.writes_to_pods) = (way.policies.clone(), way.writes_to_pods);
+        self.namespace.policies = self.enforced.clone().capped(self.mode);
     }
 
     fn take(&mut self, step: Step, route: Route) -> Result<(), String> {
@@ -162,6 +177,9 @@ impl<'a> Walk<'a> {
             object["spec"]["template"] = undone.stored["spec"]["template"].clone();
             object["metadata"]["annotations"][LAST_APPLIED] = json!("{}");
         }
+        if undone.is_none() && !route.replaces {
+            object = with_plan_of(&object, &self.running.stored);
+        }
         if undone.is_some() || !route.replaces {
             object = with_mark_of(&object, &self.running.stored);
         }
@@ -176,6 +194,7 @@ impl<'a> Walk<'a> {
             }
         }
         if is_mutated && undone.is_none() {
+            self.check_way(&object, &stored)?;
             self.apply_again(&object, &stored)?;
         }
         if matches!(step, Step::TakeOver) && stored["spec"]["template"] == self.running.stored["spec"]["template"] {
@@ -229,7 +248,7 @@ impl<'a> Walk<'a> {
             }
             (Step::RemoveOwn, _) => (self.configured, template.checksum, template.own) = (None, None, None),
             (Step::TakeOver, _) if self.subject.takes_words() && template.own.is_none() => {
-                let owned = plimsoll::patch::ownership::still_owned(&self.running.stored);
+                let owned = plimsoll::patch::ownership::still_owned(&as_run(&self.namespace, &self.running.stored));
                 template.own = owned.entries.values().find_map(|entry| Some(entry.maxmemory_bytes()? >> 20));
             }
             (Step::Adopt, _) => self.is_adopted = true,
@@ -278,7 +297,7 @@ impl<'a> Walk<'a> {
     }
 
     fn check_rollout(&self, new: &Revision, target: Option<&Revision>) -> Result<(), String> {
-        let request = |object: &Value| read_request(object, &self.subject.server);
+        let request = |object: &Value| read_request(&as_run(&self.namespace, object), &self.subject.server);
         if self.ran_without_us && !self.is_adopted {
             let is_kept = request(&new.stored) == request(&self.subject.manifest);
             return if is_kept { Ok(()) } else { Err("a request was raised that nobody asked for".to_owned()) };
@@ -306,8 +325,12 @@ fn surround(profile: &str, objects: &[Value]) -> Namespace {
     namespace
 }
 
-/// Walks the sequences under a profile, and fails with every one that breaks the law.
-fn walk_all(profile: &str, mut random: Random) {
+/// Walks the sequences under a profile, and fails with every one that breaks the law. The values of `writeTo` take turns.
+fn walk_all(profile: &str, places: &[&str], mut random: Random) {
+    let ways: Vec<Way> = places
+        .iter()
+        .map(|place| Way { policies: writing_to(profile, place), writes_to_pods: *place == "pods" })
+        .collect();
     let (mut broken, mut deliveries) = (Vec::new(), Vec::new());
     for release in own_releases() {
         let objects = release.objects();
@@ -322,8 +345,9 @@ fn walk_all(profile: &str, mut random: Random) {
                 if seed >= QUICK_SEEDS && !is_test_all() {
                     continue;
                 }
-                let mut walk = Walk::start(&subject, surround(profile, &objects), seed == 0);
+                let mut walk = Walk::start(&subject, surround(profile, &objects), seed == 0, &ways[0]);
                 for (index, (step, route)) in steps.iter().enumerate() {
+                    walk.change_way(&ways[index / 3 % ways.len()]);
                     let taken = walk.take(*step, *route);
                     if let Err(why) = taken.and_then(|()| walk.check_way_back(profile != "baseline")) {
                         broken.push(format!("{}, {}: {why}, after {:?}", release.name, subject.via, &steps[..=index]));
@@ -346,15 +370,31 @@ fn seed(test: u64) -> Random {
 
 #[test]
 fn no_sequence_restarts_a_redis_or_loses_its_bound_under_baseline() {
-    walk_all("baseline", seed(0));
+    walk_all("baseline", &["workload"], seed(0));
 }
 
 #[test]
 fn no_sequence_restarts_a_redis_or_loses_its_bound_under_production() {
-    walk_all("production", seed(1));
+    walk_all("production", &["workload"], seed(1));
 }
 
 #[test]
 fn no_sequence_restarts_a_redis_or_loses_its_bound_under_resilient() {
-    walk_all("resilient", seed(1));
+    walk_all("resilient", &["workload"], seed(1));
+}
+
+#[test]
+fn no_sequence_restarts_a_redis_or_loses_its_bound_with_plans() {
+    walk_all("baseline", &["pods"], seed(0));
+}
+
+#[test]
+fn no_sequence_restarts_a_redis_or_loses_its_bound_while_the_way_changes() {
+    walk_all("production", &["pods", "workload"], seed(1));
+}
+
+#[test]
+#[ignore = "long: `make test-all` runs it"]
+fn no_sequence_restarts_a_redis_or_loses_its_bound_with_plans_under_resilient() {
+    walk_all("resilient", &["pods"], seed(1));
 }

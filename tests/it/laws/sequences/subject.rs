@@ -6,6 +6,7 @@ use plimsoll::workload::Workload;
 use serde_json::{Value, json};
 
 use crate::support::namespace::Namespace;
+use crate::support::plans::as_run;
 
 pub(super) const CONTAINERS: &str = "/spec/template/spec/containers";
 /// A claim that each subject is given, so that it can be created over old data.
@@ -101,7 +102,7 @@ fn append_to_variable(container: &mut Value, name: &str, words: &str) {
 }
 
 pub(super) fn read_maxmemory(namespace: &Namespace, object: &Value, server: &str) -> Option<u64> {
-    let workload = Workload::read(object, &namespace.snapshot)?;
+    let workload = Workload::read(&as_run(namespace, object), &namespace.snapshot)?;
     let config = workload.servers().find(|found| found.name == server)?.config.as_ref()?;
     config.maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0)
 }
