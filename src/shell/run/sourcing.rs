@@ -9,6 +9,9 @@ use crate::needs::Needs;
 use crate::shell::dialect::Dialect;
 use crate::shell::text::{Piece, Shape, Text, Unknown};
 
+/// The beginning of the variables that stand for the unknown words of an `eval`.
+const WORD_VARIABLE: &str = "__word_of_eval_";
+
 impl Interpreter<'_> {
     pub(super) fn run_eval(&mut self, call: &Call, mut state: State) -> Option<State> {
         if let Some(words) = call.known_arguments() {
@@ -20,6 +23,15 @@ impl Interpreter<'_> {
             let value = Unknown::new(shape, Needs::variable(&name));
             state.set(&name, Value::Text(value.into()), self.world);
             return Some(State { status: Status::Success, ..state });
+        }
+        if let Some((text, words)) = name_unknown_words(call) {
+            for (name, word) in &words {
+                state.set(name, Value::Text(word.clone()), self.world);
+            }
+            state.status = Status::Success;
+            let mut end = self.run_text(&text, state)?;
+            end.variables.retain(|name, _| !name.starts_with(WORD_VARIABLE));
+            return Some(end);
         }
         self.outcome.hide(Needs::thing("the text that `eval` is given"));
         self.forget_state(&mut state, &Needs::thing("`eval` of a text that is not known"));
@@ -97,4 +109,26 @@ impl Interpreter<'_> {
         }
         Some(end)
     }
+}
+
+/// Writes the text of an `eval` with a variable for each unknown word, as in `eval redis-cli -p $PORT ping`. `None` unless it
+/// is one simple command, and those words hold no character that the shell would read again.
+fn name_unknown_words(call: &Call) -> Option<(String, Vec<(String, Text)>)> {
+    if call.rest.is_some() || call.known(1).is_none() {
+        return None;
+    }
+    let (mut text, mut words) = (String::new(), Vec::new());
+    for word in call.arguments() {
+        match word.known() {
+            Some(known) if known.contains(|letter: char| "'\"`\\;&|<>(){}#\n".contains(letter)) => return None,
+            Some(known) => text.extend([known, " "]),
+            None if word.shape() == Shape::Word => {
+                let name = format!("{WORD_VARIABLE}{}", words.len());
+                text.extend(["\"$", name.as_str(), "\" "]);
+                words.push((name, word.clone()));
+            }
+            None => return None,
+        }
+    }
+    Some((text, words))
 }
