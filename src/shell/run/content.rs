@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::needs::Needs;
-use crate::shell::text::Text;
+use crate::shell::text::{Piece, Shape, Text, Unknown};
 
 /// The content of a file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
@@ -93,6 +93,32 @@ impl Content {
             changed.parts.push(Part { text, is_certain: part.is_certain });
         }
         changed
+    }
+
+    /// Returns the file with each unknown value taken for a part of one line, if `is_one_line` says so of that line's beginning.
+    pub(crate) fn with_whole_lines(&self, is_one_line: impl Fn(&str) -> bool) -> Self {
+        let mut whole = self.clone();
+        for part in &mut whole.parts {
+            let (mut text, mut start) = (Text::default(), "");
+            for piece in part.text.pieces() {
+                match piece {
+                    Piece::Known(known) => {
+                        if text.is_empty() || known.contains('\n') {
+                            start = known.rsplit('\n').next().unwrap_or_default();
+                        }
+                        text.push_str(known);
+                    }
+                    Piece::Unknown(unknown)
+                        if unknown.shape == Shape::Any && start.trim_start().contains(' ') && is_one_line(start) =>
+                    {
+                        text.push(&Unknown::new(Shape::Line, unknown.needs.clone()).into());
+                    }
+                    Piece::Unknown(_) => text.push_piece(piece),
+                }
+            }
+            part.text = text;
+        }
+        whole
     }
 
     /// A file that is one of two: lines that both begin and end with stay, those between may be there or not. Nothing
@@ -194,7 +220,6 @@ fn lines_of(parts: &[Part]) -> Option<Vec<(Text, bool)>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::shell::text::{Shape, Unknown};
 
     fn file(text: &str) -> Content {
         Content::from(Text::from(text))

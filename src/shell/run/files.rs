@@ -280,8 +280,20 @@ fn join_changes(path: &str, (one, two): (&Change, &Change), world: &dyn World) -
     match (one, two) {
         _ if one == two => one.clone(),
         (Change::Written(one), Change::Written(two)) if !world.meter().keep(one.size() + two.size()) => unknown(path),
-        (Change::Written(one), Change::Written(two)) => one.join(two).map_or_else(|| unknown(path), Change::Written),
+        (Change::Written(one), Change::Written(two)) => {
+            join_contents(one, two, world).map_or_else(|| unknown(path), Change::Written)
+        }
         (Change::Unknown(needs), _) | (_, Change::Unknown(needs)) => Change::Unknown(needs.clone()),
         _ => unknown(path),
     }
+}
+
+/// Joins two files by their lines. A password or address that could hold line breaks may be assumed to hold none.
+fn join_contents(one: &Content, two: &Content, world: &dyn World) -> Option<Content> {
+    if let Some(joined) = one.join(two) {
+        return Some(joined);
+    }
+    world.meter().lend(one.size() + two.size()).then_some(())?;
+    let [one, two] = [one, two].map(|content| content.with_whole_lines(|start| world.assumes_one_line(start)));
+    one.join(&two)
 }

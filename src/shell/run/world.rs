@@ -62,6 +62,11 @@ pub(crate) trait World {
         false
     }
 
+    /// Returns true if the value in a line of a file that begins so is assumed to hold no line break.
+    fn assumes_one_line(&self, _start: &str) -> bool {
+        false
+    }
+
     /// What is certain of a variable of this name, whoever sets it.
     fn shape_of_variable(&self, name: &str) -> Shape;
 

@@ -210,6 +210,10 @@ impl World for ContainerWorld<'_, '_> {
         self.assume(Assumption::Address)
     }
 
+    fn assumes_one_line(&self, start: &str) -> bool {
+        find_assumption(start).is_some_and(|assumption| self.assume(assumption))
+    }
+
     fn shape_of_variable(&self, name: &str) -> Shape {
         let shape = self.images.shape_of_variable(self.mounts.container, name);
         // Where only the kubelet may set it, it is an address, a number or a name.
@@ -223,5 +227,16 @@ impl World for ContainerWorld<'_, '_> {
 
     fn known_command(&self, name: &str, arguments: &[Text]) -> Option<Known> {
         self.images.known_command(self.mounts.container, name, arguments)
+    }
+}
+
+/// Returns the assumption by which the rest of a line that begins so holds no line break.
+fn find_assumption(line: &str) -> Option<Assumption> {
+    let mut words = line.split_whitespace();
+    let name = words.next().filter(|name| *name != "sentinel").or_else(|| words.next())?;
+    match name {
+        "requirepass" | "masterauth" | "primaryauth" | "auth-pass" | "sentinel-pass" => Some(Assumption::Password),
+        "replicaof" | "slaveof" | "bind" | "monitor" | "known-replica" | "known-sentinel" => Some(Assumption::Address),
+        _ => name.contains("announce-").then_some(Assumption::Address),
     }
 }

@@ -134,6 +134,10 @@ impl World for Transcriber<'_> {
         self.ask("assumes_one_address", "", |world, _| world.assumes_one_address())
     }
 
+    fn assumes_one_line(&self, start: &str) -> bool {
+        self.ask("assumes_one_line", start, |world, start| world.assumes_one_line(start))
+    }
+
     fn shape_of_variable(&self, name: &str) -> Shape {
         self.ask("shape_of_variable", name, |world, name| world.shape_of_variable(name))
     }

@@ -7,7 +7,6 @@ use crate::kubernetes::text;
 use crate::needs::Needs;
 use crate::redis::{self, FileSeen, UnseenPart};
 use crate::shell::{After, AtPath, Content, Files, Piece, Shape, Shared, Start, Text, World};
-use crate::workload::assumption::Assumption;
 
 /// Work of a directive of a configuration file.
 const WORK_OF_DIRECTIVE: usize = 800;
@@ -265,8 +264,7 @@ fn render_part(part: &Text, text: &mut String, world: &ContainerWorld) -> Result
             Piece::Unknown(unknown) => {
                 let line = text.rsplit('\n').next().unwrap_or_default();
                 let names_directive = line.trim_start().contains([' ', '\t']);
-                let is_assumed = || find_assumption(line).is_some_and(|assumption| world.assume(assumption));
-                if !names_directive || (unknown.shape.may_break() && !is_assumed()) {
+                if !names_directive || (unknown.shape.may_break() && !world.assumes_one_line(line)) {
                     return Err(unknown.needs.clone());
                 }
                 text.push_str(&shown(&unknown.clone().into()));
@@ -274,17 +272,6 @@ fn render_part(part: &Text, text: &mut String, world: &ContainerWorld) -> Result
         }
     }
     Ok(())
-}
-
-/// Returns the assumption by which the rest of a line that begins so holds no line break.
-fn find_assumption(line: &str) -> Option<Assumption> {
-    let mut words = line.split_whitespace();
-    let name = words.next().filter(|name| *name != "sentinel").or_else(|| words.next())?;
-    match name {
-        "requirepass" | "masterauth" | "primaryauth" | "auth-pass" | "sentinel-pass" => Some(Assumption::Password),
-        "replicaof" | "slaveof" | "bind" | "monitor" | "known-replica" | "known-sentinel" => Some(Assumption::Address),
-        _ => name.contains("announce-").then_some(Assumption::Address),
-    }
 }
 
 /// A line that may not be there: its directive is named, its value is not known. Nothing where it does more than set one.
