@@ -17,6 +17,7 @@ mod finding;
 mod gap;
 mod harm;
 mod info;
+mod input;
 mod live;
 mod live_check;
 pub(crate) mod maxmemory;

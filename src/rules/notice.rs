@@ -41,7 +41,8 @@ pub const NOTICES: [Notice; 5] = [
 ## What it says
 A rule depends on something that Plimsoll could not determine: a ConfigMap that was not given or does not exist yet, a start
 script that can't be followed, a directive that only some versions of Redis know. The finding names the cause.
-Facts with the same cause share one finding; `plimsoll inspect` lists each.
+Facts with the same cause share one finding; `plimsoll inspect` lists each. The finding also names the main rules that could not
+run, such as `auth-missing`. Other rules that read the same configuration are silent too.
 
 ## Why it matters
 An unknown fact is neither right nor wrong. It is never a silent pass and never a denial, and no fix that depends on

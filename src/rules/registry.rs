@@ -9,6 +9,7 @@ use super::context::Context;
 use super::finding::{Finding, Identity};
 use super::harm::Harm;
 use super::info::RuleInfo;
+use super::input::Input;
 use super::resource_fix::ResourceFix;
 use super::same_cause::SameCause;
 use super::scene::Scene;
@@ -154,6 +155,8 @@ pub struct Entry {
     pub(crate) feature: Option<Feature>,
     /// The harm that its findings lead to.
     pub(crate) harm: Option<Harm>,
+    /// The input without which it is silent.
+    pub(crate) input: Option<Input>,
     /// The findings with which its own are shown as one.
     pub(crate) same_cause: Option<SameCause>,
     widening: Option<Widening>,
@@ -184,6 +187,7 @@ impl Entry {
             in_values: None,
             feature: None,
             harm: None,
+            input: None,
             same_cause: None,
             widening: None,
             is_added: None,
@@ -200,6 +204,7 @@ impl Entry {
             in_values: None,
             feature: None,
             harm: None,
+            input: None,
             same_cause: None,
             widening: None,
             is_added: None,
@@ -215,6 +220,11 @@ impl Entry {
     /// Names the feature of an operator that fixes the rule's findings on a resource.
     pub(crate) const fn fixed_by(self, feature: Feature) -> Self {
         Self { feature: Some(feature), ..self }
+    }
+
+    /// Names the input without which the rule is silent.
+    pub(crate) const fn reads(self, input: Input) -> Self {
+        Self { input: Some(input), ..self }
     }
 
     /// Names the harm that the rule's findings lead to.

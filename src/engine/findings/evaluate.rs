@@ -9,7 +9,7 @@ use crate::engine::message::describe_unseen;
 use crate::kubernetes::{Place, text};
 use crate::policy::{Action, Facts, Policies, Policy, Target};
 use crate::rules::{Applicability, Door, Edit, Finding, Identity, Scene, Severity, UNKNOWN_FACT};
-use crate::workload::{Needs, Workload};
+use crate::workload::{FactName, Needs, Workload};
 
 /// The rules to run.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -45,7 +45,8 @@ pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> V
         if policy.custom.iter().any(|rule| rule.action() != Action::Off) {
             found.extend(mark_assumed(policy, workload, |workload| custom_findings(policy, workload, scene.object())));
         }
-        found.extend(unknown_facts(workload).into_iter().map(|finding| Assessment::new(policy, finding)));
+        let unknown = unknown_facts(policy, scene, &found);
+        found.extend(unknown.into_iter().map(|finding| Assessment::new(policy, finding)));
     }
     found.sort_by(|Assessment { finding: one, .. }, Assessment { finding: other, .. }| {
         other.severity.cmp(&one.severity).then_with(|| (&one.rule, &one.subject).cmp(&(&other.rule, &other.subject)))
@@ -87,10 +88,16 @@ pub(crate) fn unnamed_findings<'p>(policies: &'p Policies, namespace: &str, obje
     findings.into_iter().map(|finding| Assessment::new(policy, finding)).collect()
 }
 
-fn unknown_facts(workload: &Workload) -> Vec<Finding> {
+/// Returns one finding for each cause of unknown facts. `found` is what the rules say.
+fn unknown_facts(policy: &Policy, scene: &Scene, found: &[Assessment]) -> Vec<Finding> {
+    let workload = scene.workload();
     let mut findings = Vec::new();
     for (unknown, facts) in group_by_cause(workload) {
-        let message = describe_unseen(&facts, &unknown.needs);
+        let mut message = describe_unseen(&facts, &unknown.needs);
+        let silent = list_silent_rules(policy, scene, &facts, found);
+        if !silent.is_empty() {
+            message = format!("{message}; not checked, among others: {}", silent.join(", "));
+        }
         let mut finding = unknown_fact(workload, unknown.fact.field(), workload.place(unknown.at.clone()), message);
         finding.fact = Some(unknown.fact);
         findings.push(finding.needs(unknown.needs.clone()));
@@ -107,6 +114,23 @@ fn unknown_facts(workload: &Workload) -> Vec<Finding> {
         }
     }
     findings
+}
+
+/// Lists the active rules that say nothing because the cause of these facts hides their input.
+fn list_silent_rules(policy: &Policy, scene: &Scene, facts: &[FactName], found: &[Assessment]) -> Vec<&'static str> {
+    let mut silent = Vec::new();
+    if scene.workload().is_other_server() {
+        return silent;
+    }
+    for setting in policy.active_at(scene.context().door) {
+        let id = setting.info.id;
+        let input = crate::rules::entry(id).and_then(|entry| entry.input);
+        let is_hidden = input.is_some_and(|input| input.is_hidden_with(facts, scene));
+        if is_hidden && found.iter().all(|one| one.finding.rule != id) {
+            silent.push(id);
+        }
+    }
+    silent
 }
 
 fn unknown_fact(workload: &Workload, subject: &str, at: Place, message: String) -> Finding {

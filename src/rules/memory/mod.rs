@@ -20,8 +20,10 @@ pub(crate) mod replica_smaller_than_master;
 mod subscriber_buffer_not_sized;
 
 use super::harm::Harm;
+use super::input::Input;
 use super::registry::{Described as _, Entry};
 use super::same_cause::SameCause;
+use crate::workload::FactName;
 
 const NO_LIMIT: SameCause = SameCause::AsInContainer(memory_limit_missing::MemoryLimitMissing::INFO.id);
 
@@ -37,17 +39,20 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::new::<memory_request_below_limit::MemoryRequestBelowLimit>()
         .with_values(memory_request_below_limit::in_values),
     Entry::new::<maxmemory_missing::MaxmemoryMissing>()
+        .reads(Input::Fact(FactName::MaxmemoryBytes))
         .with_cause(NO_LIMIT)
         .leads_to(Harm::OomKill)
         .with_values(maxmemory_missing::in_values),
     Entry::new::<maxmemory_policy_missing::MaxmemoryPolicyMissing>().with_values(maxmemory_policy_missing::in_values),
     Entry::new::<maxmemory_above_ratio::MaxmemoryAboveRatio>()
+        .reads(Input::Fact(FactName::MaxmemoryBytes))
         .leads_to(Harm::OomKill)
         .with_values(maxmemory_above_ratio::in_values),
     Entry::new::<maxmemory_fixed_while_limit_changes::MaxmemoryFixedWhileLimitChanges>()
         .with_values(maxmemory_fixed_while_limit_changes::in_values),
     Entry::with_scene::<memory_limit_below_data::MemoryLimitBelowData>(),
     Entry::new::<config_not_accepted::ConfigNotAccepted>()
+        .reads(Input::Configuration)
         .widened((0, 3), config_not_accepted::CONFLICT)
         .leads_to(Harm::FailedStart)
         .with_values(config_not_accepted::in_values),

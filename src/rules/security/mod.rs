@@ -8,11 +8,13 @@ mod image_tag_mutable;
 mod password_in_plain_text;
 
 use super::harm::Harm;
+use super::input::Input;
 use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<auth_missing::AuthMissing>()
+        .reads(Input::Password)
         .widened_by(auth_missing::is_added)
         .with_values(auth_missing::in_values),
     Entry::with_scene::<password_in_plain_text::PasswordInPlainText>(),

@@ -14,12 +14,15 @@ mod volume_not_ssd;
 pub(crate) mod volume_too_small;
 
 use super::harm::Harm;
+use super::input::Input;
 use super::registry::Entry;
 use crate::operators::Feature;
+use crate::workload::FactName;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
     Entry::new::<storage_ephemeral::StorageEphemeral>()
+        .reads(Input::Fact(FactName::Persistence))
         .with_values(storage_ephemeral::in_values)
         .fixed_by(Feature::Claim),
     Entry::new::<dir_off_volume::DirOffVolume>(),

@@ -23,14 +23,17 @@ mod spread_missing;
 pub(crate) mod too_few_sentinels;
 
 use super::harm::Harm;
+use super::input::Input;
 use super::registry::{Described as _, Entry};
 use super::same_cause::SameCause;
 use crate::operators::Feature;
+use crate::workload::FactName;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
     Entry::new::<too_few_sentinels::TooFewSentinels>().with_values(too_few_sentinels::in_values),
     Entry::new::<quorum_not_majority::QuorumNotMajority>()
+        .reads(Input::Fact(FactName::Quorum))
         .with_cause(SameCause::AsInWorkload(too_few_sentinels::TooFewSentinels::INFO.id))
         .with_values(quorum_not_majority::in_values),
     Entry::new::<pdb_missing::PdbMissing>().with_values(pdb_missing::in_values).fixed_by(Feature::DisruptionBudget),
