@@ -37,6 +37,7 @@ mod settings;
 mod shell;
 mod silent;
 mod size;
+mod start_scripts;
 mod suppressions;
 mod triage;
 mod trial;
