@@ -109,6 +109,14 @@ spec:
     client-single-node-of-cluster: audit
     operator-refuses-resource: warn
     operator-field-ignored: warn
+    dragonfly-cannot-start: warn
+    dragonfly-limit-missing: warn
+    dragonfly-request-below-limit: warn
+    dragonfly-maxmemory-near-limit: warn
+    dragonfly-probe-unfit: audit
+    dragonfly-auth-missing: warn
+    dragonfly-password-in-plain-text: audit
+    dragonfly-exposed-outside: warn
     live-maxmemory-differs: audit
     live-config-differs: audit
     live-memory-near-limit: audit

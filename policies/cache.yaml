@@ -28,3 +28,5 @@ spec:
     rename-hides-aof-command: audit
     password-in-plain-text: warn
     image-gone: warn
+    dragonfly-password-in-plain-text: warn
+    dragonfly-exposed-outside: {action: deny, severities: {info: audit}}

@@ -76,3 +76,10 @@ spec:
     client-bypasses-sentinel: warn
     client-single-node-of-cluster: warn
     operator-refuses-resource: deny
+    dragonfly-cannot-start: {action: warn, severities: {high: deny}}
+    dragonfly-limit-missing: deny
+    dragonfly-maxmemory-near-limit: {action: warn, severities: {high: deny}}
+    dragonfly-probe-unfit: warn
+    dragonfly-auth-missing: deny
+    dragonfly-password-in-plain-text: warn
+    dragonfly-exposed-outside: {action: deny, severities: {info: audit}}
