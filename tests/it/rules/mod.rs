@@ -4,6 +4,7 @@ mod examples;
 mod expected;
 mod generated;
 mod guide;
+pub(crate) mod outages;
 mod replication;
 mod security;
 mod well_run;

@@ -1,4 +1,5 @@
 //! Servers by their version: real ones against what the tables were made from, and releases whose image decides.
 
 pub(crate) mod live;
+mod outages;
 mod releases;
