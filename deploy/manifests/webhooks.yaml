@@ -8,8 +8,11 @@
 # conditions of workloads first bound the totals over all containers, and send a larger object to Plimsoll: 2,000 arguments, ports
 # and variables at about 100 units each, and 2,000,000 characters of arguments. The longer these are, the coarser the search:
 # patterns (7 units a character) up to 32,768 characters, seven `contains` (0.1 each) up to 700,000, and then three.
+# The API server evaluates every condition, even after one is false. So the built-in workloads have their long tests in one
+# expression, behind a guard. The guard is a cheaper search for the same words, and holds whenever the full search does: it gives
+# up on any object whose containers could exceed a bound together.
 # Conditions can't choose a failure policy, so a webhook that fails closed has an `-open` one beside it. That one gets the requests
-# that must pass while Plimsoll is down: its `may-fail-open` is the negation of the other's last conditions.
+# that must pass while Plimsoll is down: its last test is the negation of the other's last ones.
 # A validation may lead to Events, but not in a dry run.
 # DELETE is never intercepted.
 apiVersion: admissionregistration.k8s.io/v1
@@ -44,9 +47,22 @@ webhooks:
       # Denying the removal of a finalizer would hang the deletion.
       - name: not-being-deleted
         expression: "!has(object.metadata.deletionTimestamp)"
+      # The guard, and the search.
       - name: may-be-redis
         expression: >-
-          size(object.metadata.?labels.orValue({})) > 500 ||
+          (size(object.metadata.?labels.orValue({})) > 500 || size(object.spec.template.spec.containers) > 8 ||
+          object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('redis|valkey|keydb')) ||
+          (has(object.spec.template.spec.initContainers) && (size(object.spec.template.spec.initContainers) > 8 ||
+          object.spec.template.spec.initContainers.exists(c, has(c.restartPolicy)))) ||
+          object.spec.template.spec.containers.exists(c, c.name.matches('redis|valkey|keydb|sentinel') ||
+          (has(c.image) && (size(c.image) > 256 || c.image.matches('redis|valkey|keydb'))) ||
+          (has(c.ports) && (size(c.ports) > 25 || c.ports.exists(p, p.containerPort in [6379, 26379]))) ||
+          [c.?command.orValue([]) + c.?args.orValue([])].exists(l, size(l) > 75 || l.exists(a, size(a) * size(l) > 16384 ||
+          a.contains('redis') || a.contains('valkey') || a.contains('keydb') || a.contains('sentinel'))) ||
+          (has(c.env) && (size(c.env) > 150 || c.env.exists(e, size(e.name) < 30 &&
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
+          &&
+          (size(object.metadata.?labels.orValue({})) > 500 ||
           object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('redis|valkey|keydb')) ||
           size(object.spec.template.spec.containers) + size(object.spec.template.spec.?initContainers.orValue([])) > 64 ||
           [object.spec.template.spec.containers +
@@ -62,7 +78,7 @@ webhooks:
           a.matches('(redis|valkey|keydb)-(server|sentinel)|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)'))) ||
           c.?env.orValue([]).exists(e, size(e.name) < 30 &&
           (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) &&
-          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
   # A new workload without the mark was missed by the webhook above, which may have met a dead replica. This one asks again and
   # fails closed, for the same objects as `workloads.validate`. In `observe` and `warn` it has no rules.
   - name: workloads.retry.plimsoll.dev
@@ -84,15 +100,27 @@ webhooks:
         - {key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, plimsoll-system]}
         - {key: plimsoll.dev/mode, operator: NotIn, values: ["off"]}
     matchConditions:
-      - name: not-mutated
-        expression: "!('plimsoll.dev/applied' in object.metadata.?annotations.orValue({}))"
       # The object is not validated yet. Without containers, it gets the API server's own error.
       - name: has-containers
         expression: "object.?spec.?template.?spec.?containers.orValue(null) != null"
-      # This webhook fails closed, so clients, exporters, proxies and scripts that wait for a Redis are left out.
+      # No mark, the guard, and the search and the signs of a server as in `workloads.validate`.
       - name: may-be-redis
         expression: >-
-          size(object.metadata.?labels.orValue({})) > 500 ||
+          !('plimsoll.dev/applied' in object.metadata.?annotations.orValue({}))
+          &&
+          (size(object.metadata.?labels.orValue({})) > 500 || size(object.spec.template.spec.containers) > 8 ||
+          object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('redis|valkey|keydb')) ||
+          (has(object.spec.template.spec.initContainers) && (size(object.spec.template.spec.initContainers) > 8 ||
+          object.spec.template.spec.initContainers.exists(c, has(c.restartPolicy)))) ||
+          object.spec.template.spec.containers.exists(c, c.name.matches('redis|valkey|keydb|sentinel') ||
+          (has(c.image) && (size(c.image) > 256 || c.image.matches('redis|valkey|keydb'))) ||
+          (has(c.ports) && (size(c.ports) > 25 || c.ports.exists(p, p.containerPort in [6379, 26379]))) ||
+          [c.?command.orValue([]) + c.?args.orValue([])].exists(l, size(l) > 75 || l.exists(a, size(a) * size(l) > 16384 ||
+          a.contains('redis') || a.contains('valkey') || a.contains('keydb') || a.contains('sentinel'))) ||
+          (has(c.env) && (size(c.env) > 150 || c.env.exists(e, size(e.name) < 30 &&
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
+          &&
+          (size(object.metadata.?labels.orValue({})) > 500 ||
           size(object.spec.template.spec.containers) + size(object.spec.template.spec.?initContainers.orValue([])) > 64 ||
           [(object.spec.template.spec.containers +
           object.spec.template.spec.?initContainers.orValue([]).filter(c, c.?restartPolicy.orValue('') == 'Always')).filter(c,
@@ -118,17 +146,9 @@ webhooks:
           (!a.matches('(wait|check|ping|ready)[^ /]*[.]sh') || a.matches('(start|run)[-_](redis|valkey|keydb|sentinel)'))))))) ||
           c.?env.orValue([]).exists(e, size(e.name) < 30 &&
           (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) &&
-          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
-      # Argo CD takes a comparison that failed for one without differences. A dry run stores nothing.
-      - &not-argo-diff
-        name: not-argo-diff
-        expression: >-
-          !(request.?dryRun.orValue(false) && request.?options.?fieldManager.orValue('') == 'argocd-controller')
-      # A word in a label, or in a name such as redis-sync, is no reason to refuse a workload.
-      - &shows-a-server
-        name: shows-a-server
-        expression: >-
-          (oldObject != null && 'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))))
+          &&
+          ((oldObject != null && 'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
           [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
           size(object.spec.template.spec.containers) + size(init) > 64 ||
           [object.spec.template.spec.containers + init.filter(c, c.?restartPolicy.orValue('') == 'Always')].exists(running,
@@ -145,7 +165,12 @@ webhooks:
           string(a).matches('^--(maxmemory|appendonly|replicaof)|/(start|run)([.]sh)?$') ||
           (has(c.volumeMounts) && string(a).contains('.sh'))))) ||
           (c.?env.orValue(null) != null && c.env.exists(e, size(e.name) < 30 &&
-          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))))
+      # Argo CD takes a comparison that failed for one without differences. A dry run stores nothing.
+      - &not-argo-diff
+        name: not-argo-diff
+        expression: >-
+          !(request.?dryRun.orValue(false) && request.?options.?fieldManager.orValue('') == 'argocd-controller')
   # Workloads that only some clusters have. Their fields get no defaults and may be null, and a Rollout may have no template.
   # The open webhook comes first: after the other's patch an update may look unchanged, and would be sent twice.
   - name: custom-workloads.mutate-open.plimsoll.dev
@@ -250,7 +275,27 @@ webhooks:
           !(oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
           object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
           oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue(''))
-      - *shows-a-server
+      # A word in a label, or in a name such as redis-sync, is no reason to refuse a workload.
+      - name: shows-a-server
+        expression: >-
+          (oldObject != null && 'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
+          [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
+          size(object.spec.template.spec.containers) + size(init) > 64 ||
+          [object.spec.template.spec.containers + init.filter(c, c.?restartPolicy.orValue('') == 'Always')].exists(running,
+          running.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null), c.?env.orValue(null)].map(l,
+          l == null ? 0 : size(l)).sum()).sum() > 2000 ||
+          running.map(c, [c.?command.orValue(null), c.?args.orValue(null)].map(l,
+          l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() > 32768 ||
+          running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb', 'sentinel', 'redis-server', 'redis-master'] ||
+          [c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 || t.matches(
+          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) ||
+          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) ||
+          [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
+          string(a).matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)($|[^a-z])') ||
+          string(a).matches('^--(maxmemory|appendonly|replicaof)|/(start|run)([.]sh)?$') ||
+          (has(c.volumeMounts) && string(a).contains('.sh'))))) ||
+          (c.?env.orValue(null) != null && c.env.exists(e, size(e.name) < 30 &&
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
   # Operators' resources. A rule for a kind that is not installed matches nothing. `/status` carries a blanked spec.
   - name: resources.mutate-open.plimsoll.dev
     clientConfig:
@@ -448,11 +493,24 @@ webhooks:
       # Denying the removal of a finalizer would hang the deletion.
       - name: not-being-deleted
         expression: "!has(object.metadata.deletionTimestamp)"
-      # This webhook fails closed, so clients, exporters, proxies and scripts that wait for a Redis are left out.
+      # The guard; the search, which leaves out clients, exporters, proxies and scripts that wait for a Redis; and the texts of
+      # `changes-spec-or-mark` and `shows-a-server` below.
       - &may-be-redis
         name: may-be-redis
         expression: >-
-          size(object.metadata.?labels.orValue({})) > 500 ||
+          (size(object.metadata.?labels.orValue({})) > 500 || size(object.spec.template.spec.containers) > 8 ||
+          object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('redis|valkey|keydb')) ||
+          (has(object.spec.template.spec.initContainers) && (size(object.spec.template.spec.initContainers) > 8 ||
+          object.spec.template.spec.initContainers.exists(c, has(c.restartPolicy)))) ||
+          object.spec.template.spec.containers.exists(c, c.name.matches('redis|valkey|keydb|sentinel') ||
+          (has(c.image) && (size(c.image) > 256 || c.image.matches('redis|valkey|keydb'))) ||
+          (has(c.ports) && (size(c.ports) > 25 || c.ports.exists(p, p.containerPort in [6379, 26379]))) ||
+          [c.?command.orValue([]) + c.?args.orValue([])].exists(l, size(l) > 75 || l.exists(a, size(a) * size(l) > 16384 ||
+          a.contains('redis') || a.contains('valkey') || a.contains('keydb') || a.contains('sentinel'))) ||
+          (has(c.env) && (size(c.env) > 150 || c.env.exists(e, size(e.name) < 30 &&
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
+          &&
+          (size(object.metadata.?labels.orValue({})) > 500 ||
           size(object.spec.template.spec.containers) + size(object.spec.template.spec.?initContainers.orValue([])) > 64 ||
           [(object.spec.template.spec.containers +
           object.spec.template.spec.?initContainers.orValue([]).filter(c, c.?restartPolicy.orValue('') == 'Always')).filter(c,
@@ -478,24 +536,13 @@ webhooks:
           (!a.matches('(wait|check|ping|ready)[^ /]*[.]sh') || a.matches('(start|run)[-_](redis|valkey|keydb|sentinel)'))))))) ||
           c.?env.orValue([]).exists(e, size(e.name) < 30 &&
           (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) &&
-          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
-      # Argo CD takes a comparison that failed for one without differences. A dry run stores nothing.
-      - &not-argo-diff
-        name: not-argo-diff
-        expression: >-
-          !(request.?dryRun.orValue(false) && request.?options.?fieldManager.orValue('') == 'argocd-controller')
-      # An update of owners, labels or finalizers starts no Pod.
-      - &changes-spec-or-mark
-        name: changes-spec-or-mark
-        expression: >-
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))))
+          &&
           !(oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
           object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
           oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue(''))
-      # A word in a label, or in a name such as redis-sync, is no reason to refuse a workload.
-      - &shows-a-server
-        name: shows-a-server
-        expression: >-
-          (oldObject != null && 'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
+          &&
+          ((oldObject != null && 'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
           [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
           size(object.spec.template.spec.containers) + size(init) > 64 ||
           [object.spec.template.spec.containers + init.filter(c, c.?restartPolicy.orValue('') == 'Always')].exists(running,
@@ -512,7 +559,12 @@ webhooks:
           string(a).matches('^--(maxmemory|appendonly|replicaof)|/(start|run)([.]sh)?$') ||
           (has(c.volumeMounts) && string(a).contains('.sh'))))) ||
           (c.?env.orValue(null) != null && c.env.exists(e, size(e.name) < 30 &&
-          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))))
+      # Argo CD takes a comparison that failed for one without differences. A dry run stores nothing.
+      - &not-argo-diff
+        name: not-argo-diff
+        expression: >-
+          !(request.?dryRun.orValue(false) && request.?options.?fieldManager.orValue('') == 'argocd-controller')
   - name: workloads.validate-open.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
@@ -529,12 +581,51 @@ webhooks:
     matchConditions:
       - name: not-being-deleted
         expression: "!has(object.metadata.deletionTimestamp)"
-      - *may-be-redis
-      - *not-argo-diff
-      - &may-fail-open
-        name: may-fail-open
+      # The same guard and search, and the text of `may-fail-open` below.
+      - &may-be-redis-and-fail-open
+        name: may-be-redis
         expression: >-
-          (oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
+          (size(object.metadata.?labels.orValue({})) > 500 || size(object.spec.template.spec.containers) > 8 ||
+          object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('redis|valkey|keydb')) ||
+          (has(object.spec.template.spec.initContainers) && (size(object.spec.template.spec.initContainers) > 8 ||
+          object.spec.template.spec.initContainers.exists(c, has(c.restartPolicy)))) ||
+          object.spec.template.spec.containers.exists(c, c.name.matches('redis|valkey|keydb|sentinel') ||
+          (has(c.image) && (size(c.image) > 256 || c.image.matches('redis|valkey|keydb'))) ||
+          (has(c.ports) && (size(c.ports) > 25 || c.ports.exists(p, p.containerPort in [6379, 26379]))) ||
+          [c.?command.orValue([]) + c.?args.orValue([])].exists(l, size(l) > 75 || l.exists(a, size(a) * size(l) > 16384 ||
+          a.contains('redis') || a.contains('valkey') || a.contains('keydb') || a.contains('sentinel'))) ||
+          (has(c.env) && (size(c.env) > 150 || c.env.exists(e, size(e.name) < 30 &&
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
+          &&
+          (size(object.metadata.?labels.orValue({})) > 500 ||
+          size(object.spec.template.spec.containers) + size(object.spec.template.spec.?initContainers.orValue([])) > 64 ||
+          [(object.spec.template.spec.containers +
+          object.spec.template.spec.?initContainers.orValue([]).filter(c, c.?restartPolicy.orValue('') == 'Always')).filter(c,
+          !((c.?command.orValue([]) + c.?args.orValue([]) + [''])[0] in
+          ['redis-cli', 'valkey-cli', 'keydb-cli', 'redis-benchmark', 'valkey-benchmark', 'redis_exporter', '/redis_exporter', 'sleep']) &&
+          (size(c.?image.orValue('')) > 256 || !c.?image.orValue('').matches(
+          '(exporter[^/]*|redisinsight[^/]*|(-proxy|(^|/)(redis-(commander|operator|shake)|envoy|haproxy|twemproxy))([:@][^/]*)?)$')))
+          ].exists(others, others != [] && (
+          object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('redis|valkey|keydb') &&
+          !object.metadata.labels[k].matches('exporter|client|commander|insight')) ||
+          others.map(c, size(c.?command.orValue([])) + size(c.?args.orValue([])) +
+          size(c.?ports.orValue([])) + size(c.?env.orValue([]))).sum() > 2000 ||
+          [others.map(c, (c.?command.orValue([]) + c.?args.orValue([])).map(a, size(a)).sum()).sum()].exists(length,
+          length > 2000000 || others.exists(c, size(c.?image.orValue('')) > 256 ||
+          (c.name.matches('redis|valkey|keydb|sentinel') && !c.name.matches('exporter|client|wait')) ||
+          c.?image.orValue('').matches('redis|valkey|keydb') ||
+          c.?ports.orValue([]).exists(p, p.containerPort in [6379, 26379]) ||
+          (c.?command.orValue([]) + c.?args.orValue([])).exists(a,
+          (length > 700000 || a.contains('redis') || a.contains('valkey') || a.contains('keydb') || a.contains('sentinel')) && (
+          (a.contains('-se') && (length > 32768 || a.matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])'))) ||
+          (a.contains('.conf') && (length > 32768 || a.matches('(redis|valkey|keydb|sentinel)[^ ]*[.]conf($|[^a-z])'))) ||
+          (a.contains('.sh') && (length > 32768 || (a.matches('(redis|valkey|keydb|sentinel)[^ ]*[.]sh($|[^a-z])') &&
+          (!a.matches('(wait|check|ping|ready)[^ /]*[.]sh') || a.matches('(start|run)[-_](redis|valkey|keydb|sentinel)'))))))) ||
+          c.?env.orValue([]).exists(e, size(e.name) < 30 &&
+          (e.name.startsWith('REDIS_') || e.name.startsWith('VALKEY_') || e.name.startsWith('KEYDB_')) &&
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))))
+          &&
+          ((oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
           object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
           oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) ||
           !((oldObject != null && 'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
@@ -554,7 +645,8 @@ webhooks:
           string(a).matches('^--(maxmemory|appendonly|replicaof)|/(start|run)([.]sh)?$') ||
           (has(c.volumeMounts) && string(a).contains('.sh'))))) ||
           (c.?env.orValue(null) != null && c.env.exists(e, size(e.name) < 30 &&
-          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))))
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))))
+      - *not-argo-diff
   # Workloads that only some clusters have. Their fields get no defaults and may be null, and a Rollout may have no template.
   - name: custom-workloads.validate.plimsoll.dev
     clientConfig:
@@ -606,8 +698,34 @@ webhooks:
           l.exists(a, a != null && string(a).contains('-se') &&
           ['redis', 'valkey', 'keydb'].exists(n, a.contains(n + '-server') || a.contains(n + '-sentinel')))))
       - *not-argo-diff
-      - *changes-spec-or-mark
-      - *shows-a-server
+      # An update of owners, labels or finalizers starts no Pod.
+      - &changes-spec-or-mark
+        name: changes-spec-or-mark
+        expression: >-
+          !(oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
+          object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue(''))
+      # A word in a label, or in a name such as redis-sync, is no reason to refuse a workload.
+      - name: shows-a-server
+        expression: >-
+          (oldObject != null && 'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
+          [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
+          size(object.spec.template.spec.containers) + size(init) > 64 ||
+          [object.spec.template.spec.containers + init.filter(c, c.?restartPolicy.orValue('') == 'Always')].exists(running,
+          running.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null), c.?env.orValue(null)].map(l,
+          l == null ? 0 : size(l)).sum()).sum() > 2000 ||
+          running.map(c, [c.?command.orValue(null), c.?args.orValue(null)].map(l,
+          l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() > 32768 ||
+          running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb', 'sentinel', 'redis-server', 'redis-master'] ||
+          [c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 || t.matches(
+          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) ||
+          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) ||
+          [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
+          string(a).matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)($|[^a-z])') ||
+          string(a).matches('^--(maxmemory|appendonly|replicaof)|/(start|run)([.]sh)?$') ||
+          (has(c.volumeMounts) && string(a).contains('.sh'))))) ||
+          (c.?env.orValue(null) != null && c.env.exists(e, size(e.name) < 30 &&
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$'))))))
   - name: custom-workloads.validate-open.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
@@ -628,7 +746,29 @@ webhooks:
         expression: "object.?spec.?template.?spec.?containers.orValue(null) != null"
       - *custom-may-be-redis
       - *not-argo-diff
-      - *may-fail-open
+      - name: may-fail-open
+        expression: >-
+          (oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
+          object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
+          oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('')) ||
+          !((oldObject != null && 'plimsoll.dev/applied' in oldObject.metadata.?annotations.orValue({})) ||
+          [object.spec.template.spec.?initContainers.orValue(null)].map(l, l == null ? [] : l).exists(init,
+          size(object.spec.template.spec.containers) + size(init) > 64 ||
+          [object.spec.template.spec.containers + init.filter(c, c.?restartPolicy.orValue('') == 'Always')].exists(running,
+          running.map(c, [c.?command.orValue(null), c.?args.orValue(null), c.?ports.orValue(null), c.?env.orValue(null)].map(l,
+          l == null ? 0 : size(l)).sum()).sum() > 2000 ||
+          running.map(c, [c.?command.orValue(null), c.?args.orValue(null)].map(l,
+          l == null ? 0 : l.map(a, a == null ? 0 : size(string(a))).sum()).sum()).sum() > 32768 ||
+          running.exists(c, c.?name.orValue('') in ['redis', 'valkey', 'keydb', 'sentinel', 'redis-server', 'redis-master'] ||
+          [c.?image.orValue(null)].exists(t, t != null && (size(t) > 256 || t.matches(
+          '(redis|valkey|keydb)($|[^-_]|.([0-9]|server|sentinel|cluster|stack|bundle|extensions|master|replica|cache|alpine|fips))'))) ||
+          (c.?ports.orValue(null) != null && c.ports.exists(p, p.?containerPort.orValue(0) in [6379, 26379])) ||
+          [c.?command.orValue(null), c.?args.orValue(null)].exists(l, l != null && l.exists(a, a != null && (
+          string(a).matches('(redis|valkey|keydb)-(server|sentinel)($|[^:.])|(redis|valkey|keydb|sentinel)[^ ]*[.](conf|sh)($|[^a-z])') ||
+          string(a).matches('^--(maxmemory|appendonly|replicaof)|/(start|run)([.]sh)?$') ||
+          (has(c.volumeMounts) && string(a).contains('.sh'))))) ||
+          (c.?env.orValue(null) != null && c.env.exists(e, size(e.name) < 30 &&
+          e.name.matches('^(REDIS|VALKEY|KEYDB)_(ARGS|EXTRA_FLAGS|AOF_ENABLED|DATA_DIR|CONF_FILE|REPLICATION_MODE)$')))))))
   # A ReplicaSet or ReplicationController that somebody applies starts Pods as a Deployment does.
   - name: controllers.validate.plimsoll.dev
     clientConfig:
@@ -665,8 +805,6 @@ webhooks:
           (o.kind == 'Deployment' || (o.apiVersion.contains('.') && !o.apiVersion.contains('.k8s.io/'))))
       - *may-be-redis
       - *not-argo-diff
-      - *changes-spec-or-mark
-      - *shows-a-server
   - name: controllers.validate-open.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
@@ -684,9 +822,8 @@ webhooks:
       - name: not-being-deleted
         expression: "!has(object.metadata.deletionTimestamp)"
       - *belongs-to-nobody
-      - *may-be-redis
+      - *may-be-redis-and-fail-open
       - *not-argo-diff
-      - *may-fail-open
   # Operators' resources. A rule for a kind that is not installed matches nothing. `/status` carries a blanked spec.
   - name: resources.validate.plimsoll.dev
     clientConfig:

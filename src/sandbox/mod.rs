@@ -3,6 +3,8 @@
 mod applied;
 mod client;
 mod cluster;
+#[cfg(test)]
+mod condition_tests;
 mod conditions;
 mod error;
 pub(crate) mod helm_order;

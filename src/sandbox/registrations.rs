@@ -352,61 +352,6 @@ mod tests {
         assert_eq!(called(Stage::Validate, &set, false, &[]), away);
     }
 
-    /// The API has no variables: what is said of one kind, and each number, is repeated in several conditions.
-    #[test]
-    fn conditions_that_say_the_same_say_it_alike() {
-        let hooks = Hooks::shipped(BTreeMap::new()).unwrap();
-        let has_plan = "'plimsoll.dev/plan' in object.metadata.?annotations.orValue({}) || ";
-        let mut conditions: BTreeMap<(&str, &str), &str> = BTreeMap::new();
-        let mut sizes: BTreeMap<String, String> = BTreeMap::new();
-        let bound = regex::Regex::new(r"(size\([^>]+) > (\d+)").unwrap();
-        for Registration { name, match_conditions, failure_policy, .. } in
-            hooks.mutating.iter().chain(&hooks.validating).map(|hook| &hook.registration)
-        {
-            let kind = match name.split('.').next().unwrap() {
-                "custom-workloads" => "custom-workloads",
-                "resources" => "resources",
-                _ if failure_policy == "Fail" || name.contains("-open.") => "those that fail closed",
-                "resize" => "pods",
-                kind => kind,
-            };
-            for MatchCondition { name, expression } in match_conditions {
-                if ["shows-a-server", "may-fail-open"].contains(&name.as_str()) {
-                    continue; // They have bounds of their own, and the next test compares them.
-                }
-                let expression = expression.trim_start_matches(has_plan);
-                assert_eq!(*conditions.entry((kind, name)).or_insert(expression), expression, "{kind} {name}");
-                for found in bound.captures_iter(expression) {
-                    let (sized, most) = (found[1].replace("spec.template.spec", "spec"), &found[2]);
-                    assert_eq!(sizes.entry(sized).or_insert(most.to_owned()), most, "{expression}");
-                }
-            }
-        }
-        assert_eq!(sizes.len(), 14, "{sizes:#?}");
-    }
-
-    /// Otherwise a request would be judged twice, or not at all.
-    #[test]
-    fn an_open_webhook_gets_exactly_what_the_closed_one_leaves() {
-        let hooks = Hooks::shipped(BTreeMap::new()).unwrap();
-        let all: Vec<_> = hooks.mutating.iter().chain(&hooks.validating).map(|hook| &hook.registration).collect();
-        let mut pairs = 0;
-        for open in all.iter().filter(|webhook| webhook.name.contains("-open.")) {
-            let closed = all.iter().find(|webhook| webhook.name == open.name.replace("-open.", ".")).unwrap();
-            let (rest, shared) = open.match_conditions.split_last().unwrap();
-            for (ours, theirs) in shared.iter().zip(&closed.match_conditions) {
-                assert_eq!(ours.expression, theirs.expression, "{}", open.name);
-            }
-            let mut negated = Vec::new();
-            for MatchCondition { expression, .. } in &closed.match_conditions[shared.len()..] {
-                negated.push(expression.strip_prefix('!').map_or_else(|| format!("!({expression})"), str::to_owned));
-            }
-            assert_eq!(rest.expression, negated.join(" || "), "{}", open.name);
-            pairs += 1;
-        }
-        assert_eq!(pairs, 6);
-    }
-
     #[test]
     fn a_namespace_may_be_left_out() {
         let off = called(Stage::Validate, &object("StatefulSet", "redis"), false, &[("plimsoll.dev/mode", "off")]);

@@ -1,0 +1,164 @@
+//! Laws of the shipped match conditions. The API has no variables, so several conditions repeat the same text.
+
+use std::collections::BTreeMap;
+
+use proptest::collection::vec;
+use proptest::prelude::*;
+use proptest::sample::select;
+use proptest::test_runner::{Config, RngSeed, TestRunner};
+use regex::Regex;
+use serde_json::{Value, json};
+
+use super::conditions::{CompiledCondition, MatchVariables};
+use crate::kubernetes::{list, text};
+
+const MANIFEST: &str = include_str!("../../deploy/manifests/webhooks.yaml");
+const HAS_PLAN: &str = "'plimsoll.dev/plan' in object.metadata.?annotations.orValue({}) || ";
+
+/// Returns the conditions of each webhook as the terms that all have to hold.
+fn terms_by_webhook() -> BTreeMap<String, Vec<String>> {
+    let configurations: Vec<Value> = serde_saphyr::from_multiple(MANIFEST).unwrap();
+    let mut webhooks = BTreeMap::new();
+    for webhook in configurations.iter().flat_map(|configuration| list(configuration, "/webhooks")) {
+        let conditions = list(webhook, "/matchConditions").iter();
+        let terms = conditions.flat_map(|condition| split_terms(text(condition, "/expression")));
+        webhooks.insert(text(webhook, "/name").trim_end_matches(".plimsoll.dev").to_owned(), terms.collect());
+    }
+    webhooks
+}
+
+/// Splits an expression at each `&&` outside of brackets, and takes the brackets off each part.
+fn split_terms(expression: &str) -> Vec<String> {
+    let (mut terms, mut start, mut depth) = (Vec::new(), 0, 0);
+    for (at, character) in expression.char_indices() {
+        depth += i32::from(character == '(') - i32::from(character == ')');
+        if depth == 0 && expression[at..].starts_with(" && ") {
+            terms.push(&expression[start..at]);
+            start = at + " && ".len();
+        }
+    }
+    if terms.is_empty() {
+        return vec![expression.to_owned()];
+    }
+    terms.push(&expression[start..]);
+    let bare = terms.into_iter().map(|term| term.strip_prefix('(').and_then(|it| it.strip_suffix(')')).unwrap_or(term));
+    bare.map(str::to_owned).collect()
+}
+
+/// Otherwise a request would be judged twice, or not at all.
+#[test]
+fn an_open_webhook_gets_exactly_what_the_closed_one_leaves() {
+    let webhooks = terms_by_webhook();
+    let mut pairs = 0;
+    for (name, open) in webhooks.iter().filter(|(name, _)| name.ends_with("-open")) {
+        let closed = &webhooks[name.trim_end_matches("-open")];
+        let rest: Vec<&String> = open.iter().filter(|term| !closed.contains(term)).collect();
+        let mut negated = Vec::new();
+        for term in closed.iter().filter(|term| !open.contains(term)) {
+            negated.push(term.strip_prefix('!').map_or_else(|| format!("!({term})"), str::to_owned));
+        }
+        assert_eq!(rest, [&negated.join(" || ")], "{name}");
+        pairs += 1;
+    }
+    assert_eq!(pairs, 6);
+}
+
+#[test]
+fn webhooks_for_the_same_objects_have_the_same_terms() {
+    let webhooks = terms_by_webhook();
+    for (one, other, own_terms) in [
+        ("workloads.mutate", "workloads.validate", 1),
+        ("workloads.retry", "workloads.validate", 2),
+        ("workloads.validate", "controllers.validate", 0),
+        ("custom-workloads.mutate", "custom-workloads.validate", 0),
+        ("custom-workloads.validate", "workloads.validate", 2),
+        ("resources.mutate", "resources.validate", 0),
+        ("configmaps.mutate", "configmaps.validate", 0),
+        ("pods.mutate", "pods.validate", 1),
+        ("resize.validate", "pods.validate", 0),
+    ] {
+        let terms = webhooks[one].iter().map(|term| term.trim_start_matches(HAS_PLAN));
+        let own: Vec<&str> = terms.filter(|term| webhooks[other].iter().all(|other| other != term)).collect();
+        assert_eq!(own.len(), own_terms, "{one} and {other}: {own:#?}");
+    }
+}
+
+/// Mostly harmless texts. The others are words of the search itself, so a word that it gains has to be in the guard too.
+fn texts(search: &str) -> impl Strategy<Value = String> + Clone + use<> {
+    let words = Regex::new("[a-z]{4,}").unwrap();
+    let mut telling: Vec<String> = Vec::new();
+    for literal in search.split('\'').skip(1).step_by(2) {
+        telling.extend(words.find_iter(literal).map(|word| word.as_str().to_owned()));
+    }
+    let endings = select(vec!["", "-server", ".conf", "/start.sh", "_ARGS"]);
+    let telling = (select(telling), endings).prop_map(|(word, ending)| match ending {
+        "_ARGS" => word.to_uppercase() + ending,
+        _ => word + ending,
+    });
+    prop_oneof![40 => Just("web".to_owned()), 4 => telling, 1 => Just("-se".repeat(90))]
+}
+
+fn containers(search: &str) -> impl Strategy<Value = Value> + Clone + use<> {
+    let (text, port) = (texts(search), prop_oneof![30 => Just(80), 1 => Just(6379), 1 => Just(26379)]);
+    let lists = (vec(text.clone(), 0..2), vec(text.clone(), 0..3), vec(text.clone(), 0..3), vec(port, 0..2));
+    (text.clone(), text, lists, any::<bool>()).prop_map(|(name, image, (command, args, env, ports), is_sidecar)| {
+        let env: Vec<Value> = env.iter().map(|name| json!({"name": name})).collect();
+        let ports: Vec<Value> = ports.iter().map(|port| json!({"containerPort": port})).collect();
+        let mut container = json!({
+            "name": name, "image": image, "command": command, "args": args, "env": env, "ports": ports,
+            "restartPolicy": is_sidecar.then_some("Always"),
+        });
+        container.as_object_mut().unwrap().retain(|_, value| *value != json!([]));
+        container
+    })
+}
+
+fn workload(label: &str, containers: &[Value], init: &[Value]) -> Value {
+    let spec = json!({"containers": containers, "initContainers": (!init.is_empty()).then_some(init)});
+    json!({"metadata": {"labels": {"app": label}}, "spec": {"template": {"spec": spec}}})
+}
+
+/// Returns the guard and the search of the mutating and of the validating webhook.
+fn guarded_searches() -> [[String; 2]; 2] {
+    let webhooks = terms_by_webhook();
+    ["workloads.mutate", "workloads.validate"].map(|name| [webhooks[name][1].clone(), webhooks[name][2].clone()])
+}
+
+fn holds(condition: &CompiledCondition, object: &Value) -> bool {
+    condition.holds(&MatchVariables::new(object, None, &json!({}))).unwrap()
+}
+
+#[test]
+fn the_guard_holds_whenever_the_search_does() {
+    for expressions in guarded_searches() {
+        let text = &expressions[1];
+        let objects = (texts(text), vec(containers(text), 1..3), vec(containers(text), 0..2));
+        let [guard, search] = [0, 1].map(|index| CompiledCondition::parse("term", &expressions[index]).unwrap());
+        let config = Config { cases: 500, rng_seed: RngSeed::Fixed(7), failure_persistence: None, ..Config::default() };
+        let law = TestRunner::new(config).run(&objects, |(label, containers, init)| {
+            let object = workload(&label, &containers, &init);
+            prop_assert!(holds(&guard, &object) || !holds(&search, &object), "{}", object);
+            Ok(())
+        });
+        law.unwrap();
+    }
+}
+
+#[test]
+fn the_largest_objects_that_the_guard_keeps_away_are_within_the_bounds_of_the_search() {
+    let (env, ports) = (vec![json!({"name": "A"}); 150], vec![json!({"containerPort": 80}); 25]);
+    let args = vec![format!("-se{}", "x".repeat(215)); 75];
+    let full = json!({"name": "web", "image": "w".repeat(256), "args": args, "env": env, "ports": ports});
+    let largest = workload("web", &vec![full; 8], &vec![json!({"name": "init"}); 8]);
+    for expressions in guarded_searches() {
+        let [guard, search] = [0, 1].map(|index| CompiledCondition::parse("term", &expressions[index]).unwrap());
+        assert!(!holds(&guard, &largest) && !holds(&search, &largest));
+        for at in ["containers", "initContainers", "containers/0/args", "containers/0/env", "containers/0/ports"] {
+            let mut larger = largest.clone();
+            let items = larger.pointer_mut(&format!("/spec/template/spec/{at}")).unwrap().as_array_mut().unwrap();
+            items.push(items[0].clone());
+            assert!(holds(&guard, &larger), "{at}");
+        }
+        assert!(holds(&guard, &workload("web", &[json!({"name": "web", "args": ["x".repeat(16_385)]})], &[])));
+    }
+}
