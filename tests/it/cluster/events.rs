@@ -1,10 +1,15 @@
 //! The fixes and warnings of a service account's request become Events, on a real API server.
 
+use std::fs;
+use std::path::Path;
+
 use serde_json::{Value, json};
 
 use super::manifests::{Release, list};
 use super::webhook::{Webhook, with_controllers};
+use crate::support::command::plimsoll;
 use crate::support::control_plane::{ControlPlane, PATIENCE, Ran, wait_until};
+use crate::support::releases::documents;
 
 const ARGO: [&str; 2] = ["--as=system:serviceaccount:argocd:controller", "--as-group=system:masters"];
 
@@ -75,14 +80,28 @@ fn each_revision_of_a_service_account_gets_its_events_once() {
     assert_eq!(count(&events_up_to(cluster, &namespace, "third-end"), "StatefulSet/quiet "), 0);
 }
 
+/// Puts another account into a kubeconfig, with the role of `generate manifests --no-events`.
+fn use_role_without_events(cluster: &ControlPlane, namespace: &str, kubeconfig: &Path) {
+    let objects = documents(&plimsoll(&["generate", "manifests", "--mode=enforce", "--no-events"]).out);
+    let mut role = objects.into_iter().find(|object| object["kind"] == "ClusterRole").unwrap();
+    role["metadata"] = json!({"name": "no-events"});
+    cluster.apply(namespace, &role.to_string());
+    cluster.kubectl(&["create", "serviceaccount", "quiet", "-n", namespace], "").done();
+    let account = format!("--serviceaccount={namespace}:quiet");
+    cluster.kubectl(&["create", "clusterrolebinding", "no-events", "--clusterrole=no-events", &account], "").done();
+    let token = cluster.kubectl(&["create", "token", "quiet", "-n", namespace], "").done();
+    let mut config: Value = serde_json::from_str(&fs::read_to_string(kubeconfig).unwrap()).unwrap();
+    config["users"][0]["user"] = json!({"token": token.trim()});
+    fs::write(kubeconfig, config.to_string()).unwrap();
+}
+
 #[test]
 fn forbidden_events_are_logged_once_and_stop_no_request() {
     let Some(cluster) = with_controllers("forbidden_events_are_logged_once_and_stop_no_request") else { return };
-    let webhook = Webhook::start(cluster, "no-events", &["--profile", "baseline"]);
+    let mut webhook = Webhook::start(cluster, "no-events", &["--profile", "baseline"]);
     let namespace = webhook.namespace("no-events");
-    // Other tests share the role. A quota makes the API server answer 403 in this namespace alone.
-    let quota = ["create", "quota", "none", "--hard=count/events.events.k8s.io=0,count/events=0", "-n", &namespace];
-    cluster.kubectl(&quota, "").done();
+    use_role_without_events(cluster, &namespace, &cluster.folder().join("webhook-no-events/kubeconfig"));
+    webhook.restart(&["--profile", "baseline"], &namespace);
     for name in ["one", "two"] {
         sync(cluster, &namespace, &[], &Release::new(name)).done();
     }
