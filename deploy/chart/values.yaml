@@ -11,6 +11,10 @@ ruleset: "0.2"
 # Where the profile writes its fixes: into the workload, or into its pods, which Argo CD does not take for drift (docs/gitops.md).
 # A RedisPolicy has its own writeTo.
 writeTo: workload
+# A MutatingAdmissionPolicy that gives such Pods their maxmemory and request while no webhook answers (docs/reference/plans.md).
+# Needs Kubernetes 1.36, or 1.34 with the feature gate.
+planPolicy:
+  enabled: false
 # Namespaces that the webhook never sees, besides kube-system and the release's own.
 excludedNamespaces: []
 # RedisPolicy objects, as name: spec (docs/policies.md). They are deleted with the release.

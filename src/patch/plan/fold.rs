@@ -8,6 +8,7 @@ use serde_json::{Map, Value};
 use super::apply::{apply, read_limit};
 use super::format::{ContainerPlan, PLAN, Plan, annotations_at};
 use super::guards::{image_name, start_digest};
+use super::memory::{PLAN_MEMORY, describe_memory};
 use crate::kubernetes::{Pointer, json};
 use crate::patch::ownership::mark::{Entry, Mark};
 use crate::patch::ownership::{holds, same_template, still_owned, take_out};
@@ -58,7 +59,9 @@ pub(crate) fn fold(mutated: &Value, sent: &Value) -> Option<Value> {
         return Some(folded);
     }
     let plan = make_plan(&owned, &folded, mutated)?;
-    put_annotations(&mut folded, Map::from_iter([(PLAN.to_owned(), plan.to_annotation())]));
+    let mut annotations = Map::from_iter([(PLAN.to_owned(), plan.to_annotation())]);
+    annotations.extend(describe_memory(&plan, &folded).map(|lines| (PLAN_MEMORY.to_owned(), lines)));
+    put_annotations(&mut folded, annotations);
     let again = unfold(folded.clone());
     owned.entries.keys().all(|key| holds(&again, &owned, key)).then_some(folded)
 }

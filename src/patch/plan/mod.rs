@@ -8,6 +8,7 @@ mod apply;
 mod fold;
 mod format;
 mod guards;
+mod memory;
 mod pod;
 
 pub(crate) use self::fold::{fold, fold_as, has_plan, is_unfolded, unfolded, with_plan_of, without_note, without_plan};

@@ -30,6 +30,7 @@ mod operator_audits;
 mod operators;
 mod orphans;
 mod other_hook;
+mod plan_policy;
 mod plans;
 mod policy_objects;
 mod quotas;

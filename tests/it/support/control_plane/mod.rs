@@ -187,6 +187,7 @@ impl ControlPlane {
         apiserver
             .arg(format!("--audit-policy-file={}", path("audit.json")))
             .arg(format!("--audit-log-path={}", path("audit.log")));
+        apiserver.args(admission_policy_flags()?);
         if place.has_pods {
             apiserver.args([
                 "--bind-address=0.0.0.0",
@@ -325,6 +326,14 @@ impl ControlPlane {
         self.kubectl(&["create", "namespace", name], "").done();
         name.to_owned()
     }
+}
+
+/// Returns the flags that switch `MutatingAdmissionPolicy` on in the versions that have it as a beta.
+fn admission_policy_flags() -> Result<&'static [&'static str], String> {
+    const BETA: [&str; 2] =
+        ["--feature-gates=MutatingAdmissionPolicy=true", "--runtime-config=admissionregistration.k8s.io/v1beta1=true"];
+    let version = run(Command::new(tool("kube-apiserver")?).arg("--version"), "").stdout;
+    Ok(if version.contains("v1.34.") || version.contains("v1.35.") { &BETA } else { &[] })
 }
 
 /// A folder of this run. Folders of runs that are over are removed on the way.

@@ -1,0 +1,131 @@
+//! The maxmemory and the memory request of a plan, in a form that CEL can read. `deploy/plan/policy.yaml` applies them to
+//! Pods without a webhook.
+//!
+//! Each container has one line: `NAME|LIMIT|CHECKSUM|USER'S REQUEST|REQUEST|MAXMEMORY|VIA|PLACE|DETAIL`, such as
+//! `redis|1073741824|52117|256Mi|1Gi|768mb|args||`. Stored workloads keep their lines, so the form can't change.
+
+use serde_json::Value;
+
+use super::format::{ContainerPlan, Plan};
+use crate::kubernetes::{list, text};
+use crate::patch::delivery::path::{DeliveryPath, Via};
+use crate::patch::ownership::REQUEST;
+use crate::patch::ownership::mark::Entry;
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::workload::{InlineScript, overlay_volume_name};
+
+/// The annotation of the Pod template.
+pub(super) const PLAN_MEMORY: &str = "plimsoll.dev/plan-memory";
+
+/// The characters that the checksum counts.
+const COUNTED: &str = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789 ";
+const MODULUS: usize = 1_000_003;
+
+/// The way of a maxmemory into a container. The default is no maxmemory.
+#[derive(Default)]
+struct Route {
+    maxmemory: String,
+    via: &'static str,
+    /// The variable's name, the mount's path, or the script's place as `args/1`.
+    place: String,
+    /// The overlay's key and volume, or the spans of the script between which the option goes.
+    detail: String,
+}
+
+/// Returns the annotation for a workload as its user wrote it; `None` if the policy could apply nothing.
+pub(super) fn describe_memory(plan: &Plan, workload: &Value) -> Option<Value> {
+    let spec = workload.pointer("/spec/template/spec")?;
+    let mut lines = Vec::new();
+    for container in list(spec, "/containers") {
+        let planned = plan.containers.get(text(container, "/name"));
+        lines.extend(planned.and_then(|planned| describe_container(spec, container, planned)));
+    }
+    (!lines.is_empty()).then(|| Value::from(lines.join("\n")))
+}
+
+fn describe_container(spec: &Value, container: &Value, planned: &ContainerPlan) -> Option<String> {
+    let maxmemory = planned.values.get(MAXMEMORY);
+    let limit = planned.limit.or_else(|| maxmemory?.limit_bytes())?;
+    let request = planned.values.get(REQUEST).and_then(|entry| entry.was.as_ref()?.as_str().zip(entry.set.as_str()));
+    let route = maxmemory.and_then(|entry| find_route(spec, container, entry));
+    if request.is_none() && route.is_none() {
+        return None;
+    }
+    let (was, request) = request.unwrap_or_default();
+    let Route { maxmemory, via, place, detail } = route.unwrap_or_default();
+    let (name, sum) = (text(container, "/name"), checksum(&describe_start(spec, container, &planned.image, &place)));
+    Some(format!("{name}|{limit}|{sum}|{was}|{request}|{maxmemory}|{via}|{place}|{detail}"))
+}
+
+/// Returns `None` for the forms that are left to the webhook.
+fn find_route(spec: &Value, container: &Value, entry: &Entry) -> Option<Route> {
+    let (via, place, detail) = match Via::parse(entry.via.as_deref()?)? {
+        // The image's default command would have to be written too.
+        Via::Path(DeliveryPath::Args) if entry.was.is_some() => return None,
+        Via::Path(DeliveryPath::Args) => ("args", String::new(), String::new()),
+        Via::Path(DeliveryPath::Env(name)) => ("env", name, String::new()),
+        Via::Path(DeliveryPath::Overlay { mount_path, key }) => {
+            let mount = named(container, "/volumeMounts", "/mountPath", &mount_path).pop()?;
+            let volume = named(spec, "/volumes", "/name", text(mount, "/name")).pop()?;
+            if !list(volume, "/configMap/items").is_empty() {
+                return None;
+            }
+            ("overlay", mount_path, format!("{key},{}", overlay_volume_name(text(volume, "/name"))))
+        }
+        Via::Script => {
+            let script = InlineScript::of(container)?;
+            ("script", format!("{}/{}", script.field, script.index), describe_spans(&script)?)
+        }
+    };
+    let maxmemory = entry.set.as_str()?.to_owned();
+    (!place.contains(['|', '\n'])).then_some(Route { maxmemory, via, place, detail })
+}
+
+/// Cuts a script at the end of each server command, as `0-120,120-135`. CEL counts characters, not bytes.
+fn describe_spans(script: &InlineScript) -> Option<String> {
+    let (mut spans, mut start) = (Vec::new(), 0);
+    for end in script.commands.iter().map(|command| command.end).chain([script.text.len()]) {
+        let end = script.text.get(..end)?.chars().count();
+        spans.push(format!("{start}-{end}"));
+        start = end;
+    }
+    Some(spans.join(","))
+}
+
+/// Joins the texts that decide how a container starts, as the policy's variable `targets` does.
+fn describe_start(spec: &Value, container: &Value, image: &str, place: &str) -> String {
+    let mut texts = vec![image.to_owned()];
+    for word in list(container, "/command").iter().chain(list(container, "/args")) {
+        texts.push(word.as_str().unwrap_or_default().to_owned());
+    }
+    for source in list(container, "/envFrom") {
+        texts.push([text(source, "/configMapRef/name"), text(source, "/secretRef/name")].concat());
+    }
+    for variable in named(container, "/env", "/name", place) {
+        texts.push(text(variable, "/value").to_owned());
+    }
+    for mount in named(container, "/volumeMounts", "/mountPath", place) {
+        for volume in named(spec, "/volumes", "/name", text(mount, "/name")) {
+            texts.push([text(volume, "/name"), text(volume, "/configMap/name"), text(mount, "/subPath")].concat());
+        }
+    }
+    texts.join(" ")
+}
+
+fn named<'a>(parent: &'a Value, items: &str, field: &str, wanted: &str) -> Vec<&'a Value> {
+    list(parent, items).iter().filter(|item| text(item, field) == wanted).collect()
+}
+
+/// Sums the count, the first and the last position of each character. CEL has no digest, and a loop over all characters
+/// would exceed its cost limit. The text itself may hold a password, so the annotation can't repeat it.
+fn checksum(text: &str) -> usize {
+    let characters: Vec<char> = text.chars().collect();
+    let mut sum = characters.len();
+    for (index, counted) in COUNTED.chars().enumerate() {
+        let pieces = text.split(counted).count();
+        let first = characters.iter().position(|one| *one == counted).map_or(0, |at| at + 1);
+        let last = characters.iter().rposition(|one| *one == counted).map_or(0, |at| at + 1);
+        sum += (pieces * 1009 + first * 31 + last) * (index + 1).pow(2);
+    }
+    sum % MODULUS
+}
