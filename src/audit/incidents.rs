@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::pods::{Exit, PodState, Pods, TroubledContainer};
-use crate::engine::Standing;
+use crate::engine::{MissedPlan, Standing};
 use crate::kubernetes::{ObjectRef, field, referencing_rollout};
 use crate::manifests::ManifestWorkload;
 use crate::report::{Adoption, History, Incident, IncidentKind, counted};
@@ -38,6 +38,7 @@ pub(crate) fn read_histories(workloads: &[ManifestWorkload], pods: &Pods, now: O
         let unreported = own.iter().copied().filter(|pod| pod.name == *name || !shrunk.contains(&pod.name));
         let mut incidents = find_exits(workload, unreported, now);
         own.retain(|pod| pod.is_active);
+        incidents.extend(find_missed_plans(workload, &own));
         incidents.extend(find_older_revision(workload, pods, &own));
         incidents.extend(find_sentinels_on_one_node(workload, &own));
         histories.push(History { incidents, adoption: read_adoption(workload.resource(), &own) });
@@ -195,6 +196,32 @@ fn describe_cases(kind: IncidentKind, cases: &[Case], restarts: u64) -> String {
     }
 }
 
+/// Makes one incident of all Pods that started without their plan for the same reason.
+fn find_missed_plans(workload: &ManifestWorkload, active: &[&PodState]) -> Vec<Incident> {
+    let mut alike: BTreeMap<MissedPlan, Vec<String>> = BTreeMap::new();
+    for pod in active {
+        if let Some(missed) = pod.missed_plan {
+            alike.entry(missed).or_default().push(pod.name.name.clone());
+        }
+    }
+    let mut incidents = Vec::with_capacity(alike.len());
+    for (missed, names) in alike.into_iter().rev() {
+        let first = names.first().map_or("", String::as_str);
+        let started = match names.len() {
+            0 | 1 => format!("Pod {first} started without its plan"),
+            count => format!("Pod {first} and {} more started without their plan", count - 1),
+        };
+        let harm = if missed.lacks_maxmemory() { ", and so without maxmemory" } else { "" };
+        let message = format!("{started}{harm}: {}", missed.advice());
+        let mut incident = new_incident(workload, IncidentKind::WithoutPlan, message);
+        if missed.lacks_maxmemory() {
+            incident.pods = names;
+        }
+        incidents.push(incident);
+    }
+    incidents
+}
+
 /// Finds Pods that a rollout has not replaced. The findings are of the template, so they say nothing of these.
 fn find_older_revision(workload: &ManifestWorkload, pods: &Pods, active: &[&PodState]) -> Option<Incident> {
     // For an operator's resource, the stored workload has the status.
@@ -206,7 +233,7 @@ fn find_older_revision(workload: &ManifestWorkload, pods: &Pods, active: &[&PodS
     let mut unbounded = Vec::new();
     // An operator may set maxmemory at run time.
     if workload.component().is_none() && !workload.workload.servers().any(is_unbounded) {
-        for pod in active {
+        for pod in active.iter().filter(|pod| pod.missed_plan.is_none()) {
             let model = pod.object.as_ref().and_then(|object| Workload::read(object, workload.manifests()));
             if model.is_some_and(|model| model.servers().any(is_unbounded)) {
                 unbounded.push(pod.name.name.clone());

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use crate::cluster::item_of_list;
+use crate::engine::MissedPlan;
 use crate::kubernetes::{
     Kind, ObjectRef, controller, is_being_deleted, json, list, may_concern_server, owning_workloads, text,
 };
@@ -35,6 +36,7 @@ pub(super) struct PodState {
     /// The last start of any of its containers.
     pub(super) started: Option<Timestamp>,
     pub(super) troubled: Vec<TroubledContainer>,
+    pub(super) missed_plan: Option<MissedPlan>,
     /// The whole Pod, where it may differ from its workload's template.
     pub(super) object: Option<Arc<Value>>,
 }
@@ -144,6 +146,7 @@ impl PodState {
             is_active: phase != "Failed",
             started,
             troubled: statuses.iter().chain(initial).filter_map(TroubledContainer::read).collect(),
+            missed_plan: MissedPlan::of(pod),
             object: None,
         })
     }

@@ -26,6 +26,7 @@ mod decide;
 mod findings;
 mod judge;
 mod message;
+mod missed_plan;
 mod mutate;
 mod notices;
 mod operator;
@@ -51,6 +52,7 @@ pub(crate) use self::judge::resource::{ResourcePart, is_of_running_server, judge
 pub use self::judge::workload::judge;
 pub(crate) use self::message::quotes::Quotes;
 pub use self::message::{ReportedFinding, group_findings};
+pub(crate) use self::missed_plan::MissedPlan;
 pub(crate) use self::notices::Notices;
 pub(crate) use self::request::intent::{OPT_OUT, is_opted_out};
 pub(crate) use self::request::maker::as_its_maker_leaves_it;

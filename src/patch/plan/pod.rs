@@ -10,7 +10,7 @@ use crate::patch::edit;
 use crate::patch::ownership::mark::Mark;
 
 /// The annotation of a Pod that got values of its plan. A template may have it too, so nothing here relies on it.
-const PLAN_APPLIED: &str = "plimsoll.dev/plan-applied";
+pub(super) const PLAN_APPLIED: &str = "plimsoll.dev/plan-applied";
 
 /// Returns a Pod with the values of its plan, and with a mark that names them; `None` if it gets none. A bare Pod gets
 /// none: its manifest could not be applied again.

@@ -19,10 +19,11 @@ impl Growth {
             let is_live = rules::entry(&finding.rule).is_some_and(|entry| entry.info.group == "live");
             is_live && finding.severity == Severity::High && harm_of(finding) == Some(Harm::OomKill)
         });
-        let mut incidents = history.incidents.iter();
+        let incidents = &history.incidents;
         let declared = match reported.headroom() {
             _ if workload.servers().any(is_unbounded) => Self::Unbounded,
-            _ if incidents.any(|one| one.kind == IncidentKind::OlderRevision && !one.pods.is_empty()) => Self::OldPods,
+            _ if incidents.iter().any(|one| one.has_unbounded_pods(IncidentKind::WithoutPlan)) => Self::UnplannedPods,
+            _ if incidents.iter().any(|one| one.has_unbounded_pods(IncidentKind::OlderRevision)) => Self::OldPods,
             Some(Headroom::Overfull) => Self::Overfull,
             _ if is_measured => return Self::Measured,
             Some(Headroom::Unbounded) => return Self::Measured,
@@ -62,6 +63,7 @@ impl Growth {
             Self::Unbounded => "no maxmemory and no memory limit".to_owned(),
             Self::Overfull => "maxmemory does not fit the memory limit".to_owned(),
             Self::OldPods => "Pods of an older revision have no maxmemory".to_owned(),
+            Self::UnplannedPods => "Pods started without the maxmemory of their plan".to_owned(),
             Self::Measured if list_asked(workload).any(|it| it.answers.info.number(MAXMEMORY) == Some(0)) => {
                 "a running server has no maxmemory".to_owned()
             }

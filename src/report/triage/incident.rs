@@ -35,7 +35,7 @@ pub(crate) struct Incident {
     pub(crate) kind: IncidentKind,
     pub(crate) message: String,
     pub(crate) container: Option<String>,
-    /// The worst first. Of an older revision, only those that lack the template's maxmemory.
+    /// The worst first. Of an older revision or a missed plan, only those that lack the template's maxmemory.
     pub(crate) pods: Vec<String>,
     /// The sum over the Pods, for any reason: Kubernetes keeps only the last.
     pub(crate) restarts: u64,
@@ -61,6 +61,7 @@ pub(crate) enum IncidentKind {
     CannotStart,
     OlderRevision,
     SentinelsOnOneNode,
+    WithoutPlan,
 }
 
 /// The finding that explains an incident.
@@ -103,6 +104,12 @@ impl Incident {
             IncidentKind::CannotStart => "can't start",
             IncidentKind::OlderRevision => "older revision",
             IncidentKind::SentinelsOnOneNode => "Sentinels on one node",
+            IncidentKind::WithoutPlan => "without its plan",
         }
+    }
+
+    /// Returns true if it is of this kind, and names Pods that lack the template's maxmemory.
+    pub(crate) fn has_unbounded_pods(&self, kind: IncidentKind) -> bool {
+        self.kind == kind && !self.pods.is_empty()
     }
 }

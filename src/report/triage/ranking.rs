@@ -82,6 +82,8 @@ pub(crate) enum Growth {
     Overfull,
     /// The template has a maxmemory that some Pods lack.
     OldPods,
+    /// The plan has a maxmemory that some Pods did not get.
+    UnplannedPods,
     /// A running server is near its limit, or has lost its configured maxmemory.
     Measured,
 }

@@ -145,7 +145,7 @@ fn bound_memory(subjects: &[Subject], commands: &Commands) -> Vec<Step> {
                 continue;
             }
             Growth::Overfull => commands.audit(subject.object()),
-            Growth::OldPods | Growth::Measured => commands.audit_live(subject.object()),
+            Growth::OldPods | Growth::UnplannedPods | Growth::Measured => commands.audit_live(subject.object()),
         };
         let tier = if *fill > Some(NEARLY_FULL) { &mut steps } else { &mut others };
         tier.push(subject.step(Risk::WillDie, memory, command));

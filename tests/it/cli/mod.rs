@@ -16,6 +16,7 @@ mod hostile;
 mod impact;
 mod inspect;
 mod kinds;
+mod missed_plans;
 mod neighbours;
 mod not_judged;
 mod one_engine;

@@ -54,8 +54,9 @@ impl Audited<'_> {
     /// Renders the risk, where the memory of the template does not tell it.
     pub(super) fn render_state(&self) -> Option<Markup> {
         let label = self.incidents.first().map(|incident| incident.label());
-        let has_old_pods =
-            self.incidents.iter().any(|one| one.kind == IncidentKind::OlderRevision && !one.pods.is_empty());
+        let has_old_pods = self.incidents.iter().any(|one| {
+            one.has_unbounded_pods(IncidentKind::OlderRevision) || one.has_unbounded_pods(IncidentKind::WithoutPlan)
+        });
         let (class, state, detail) = match (self.risk.risk, self.risk.outgrows_memory) {
             (Risk::Dying, _) => ("deadly", "Dying now", label.or(Some("refuses commands"))),
             (Risk::Open, _) => ("deadly", "Open to the outside", Some("no password")),
