@@ -35,7 +35,7 @@ image:
 webhook:
   # false removes the webhook and leaves the audit.
   enabled: true
-# Fixes and warnings become Events if a service account, such as Argo CD's, sent the request. false also removes the right.
+# Fixes and warnings become Events if a service account sent the request (docs/reference/events.md). false drops the right too.
 events:
   enabled: true
 replicas: 2
