@@ -27,19 +27,19 @@ pub(super) fn name_ignored_values(origin: &Origin, document: &Document, workload
         let directive = rules::entry(&finding.rule).and_then(|entry| entry.info.adds_directive);
         let misplaced = directive.and_then(|name| release.find_ignored_directive(values, name));
         if let Some(ignored) = &misplaced {
-            finding.message = format!("the chart ignores your value {prefix}{ignored}; {}", finding.message);
+            finding.message = format!("the chart ignores your value `{prefix}{ignored}`; {}", finding.message);
         }
         let Some(ignored) = &resources else { continue };
         if !follows_resources(finding, section.resources) {
             continue;
         }
         if finding.severity == Severity::High {
-            finding.message = format!("the chart ignores your value {prefix}{ignored}; {}", finding.message);
+            finding.message = format!("the chart ignores your value `{prefix}{ignored}`; {}", finding.message);
         }
         if let Some(fix) = &mut finding.fix {
             // Amounts that fit the chart's default would shrink the server.
             fix.description =
-                format!("first move {prefix}{ignored} to {prefix}{} (Helm values of {chart})", section.resources);
+                format!("first move `{prefix}{ignored}` to {prefix}{} (Helm values of {chart})", section.resources);
         }
     }
 }

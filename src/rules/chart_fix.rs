@@ -7,7 +7,7 @@ use super::context::Context;
 use super::finding::{Edit, Finding, Fix};
 use super::info::Door;
 use crate::kubernetes::{Place, plain};
-use crate::workload::{ChartRelease, Container, Directives, Role, Section, Workload, find_preset};
+use crate::workload::{ChartRelease, Container, Directives, Role, Section, Topology, Workload, find_preset};
 
 /// Advice for the user of a chart.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -99,7 +99,7 @@ impl<'a> ChartFix<'a> {
     }
 
     /// Names both request and limit, since a difference between them is a finding.
-    pub(super) fn memory_values(&self, amount: &str) -> String {
+    fn memory_values(&self, amount: &str) -> String {
         let key = self.keys.resources;
         if self.context.door == Door::Admission && self.preset().is_some() {
             // A warning has no room for the whole preset.
@@ -107,6 +107,13 @@ impl<'a> ChartFix<'a> {
         }
         let kept = self.keep_preset(&["requests.memory", "limits.memory"]);
         format!("set {key}.requests.memory and {key}.limits.memory to {amount}{kept}")
+    }
+
+    /// Raises the memory. A replica must hold all that its master does, and may have other keys.
+    pub(super) fn raise_memory(&self, amount: &str) -> String {
+        let is_master = matches!(self.keys.resources, "master.resources" | "primary.resources");
+        let has_replicas = is_master && self.workload.topology == Topology::Replication;
+        self.memory_values(amount) + if has_replicas { " (its replicas need as much)" } else { "" }
     }
 
     /// Returns a clause with the rest of the preset, which the chart drops once these fields of `resources` are set.
@@ -155,7 +162,7 @@ impl<'a> ChartFix<'a> {
         let amount = rest.split([' ', ';', ',']).next()?;
         match change {
             "lower maxmemory" => Some(format!("set {}", self.assignment("maxmemory", amount)?)),
-            "raise the limit" | "raise the memory request and limit" => Some(self.memory_values(amount)),
+            "raise the limit" | "raise the memory request and limit" => Some(self.raise_memory(amount)),
             _ => None,
         }
     }

@@ -28,7 +28,7 @@ PAGE = (HERE.parents[1] / "docs/reference/helm-values.md").read_text()
 KEY = r"[a-z][\w.-]*\w"
 PHRASES = "|".join(map(re.escape, PLAN["phrases"]))
 CLAUSE = re.compile(
-    rf"move (?P<source>{KEY}) to (?P<target>{KEY})"
+    rf"move `(?P<source>{KEY})` to (?P<target>{KEY})"
     rf"|keep the preset's `(?P<kept>[^`]+)` in (?P<kept_in>{KEY})"
     rf"|a preferred `podAntiAffinity` by `(?P<topology>[^`]+)` in (?P<affinity>{KEY})"
     rf"|`(?P<added>[^`]+)` in (?P<added_to>{KEY})(?: \(keep (?P<lines>[^)]+) there\))?"

@@ -94,7 +94,8 @@ impl Keys<'_> {
             Directives::Map(_) => return Some((at, value.into())),
             Directives::Named { .. } if name == "maxmemory" => return Some((at, value.into())),
             Directives::Lines(_) => {
-                let defaults = section.lines_replaced_by(&directives.key(name)).join("\n");
+                let defaults = section.lines_replaced_by(&directives.key(name));
+                let defaults: String = defaults.iter().flat_map(|line| [*line, "\n"]).collect();
                 let text = written.map_or(Some(""), Value::as_str)?;
                 let text = if text.is_empty() { defaults.as_str() } else { text };
                 let old = text.lines().rev().find_map(|own| own.trim().strip_prefix(name)?.strip_prefix(' '));

@@ -67,7 +67,9 @@ impl SceneRule for CpuLimitBelowOneCore {
                 (ONE_CORE - limit.0) / 10,
             );
             let memory = server.memory.limit_bytes().unwrap_or_default() >> 20;
-            if workload.flavour.name().starts_with("bitnami") && PRESETS.contains(&(limit.0, memory)) {
+            // No preset requests its whole limit.
+            let is_own = server.memory.request.as_ref().is_some_and(|request| request.bytes >> 20 == memory);
+            if workload.flavour.name().starts_with("bitnami") && PRESETS.contains(&(limit.0, memory)) && !is_own {
                 let _ = write!(
                     message,
                     "; this and the memory limit {memory}Mi are the chart's resourcesPreset: your own resources are not set"

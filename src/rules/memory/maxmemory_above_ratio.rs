@@ -116,7 +116,7 @@ pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     }
     let (derivation, server) = (chart.context.derivation, chart.container);
     let maxmemory = server.config.as_ref()?.maxmemory.value()?.value;
-    let raise = chart.memory_values(&size::quantity(derivation.limit_for(maxmemory)));
+    let raise = chart.raise_memory(&size::quantity(derivation.limit_for(maxmemory)));
     let Some(lower) = derivation.maxmemory_for(chart.workload, server, server.memory.limit_bytes()?) else {
         return Some(chart.advise(&raise));
     };

@@ -10,7 +10,8 @@ use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, MUTATE_OR_WARN, Profiles, WARN};
 use crate::rules::registry::{Rule, rule};
-use crate::workload::Workload;
+use crate::rules::scene::Scene;
+use crate::workload::{Persistence, Workload};
 
 const DIRECTIVE: &str = "maxmemory-policy";
 
@@ -127,6 +128,9 @@ impl Rule for MaxmemoryPolicyMissing {
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     let (value, choice) = match chart.fix.edits.first() {
         Some(Edit::Directive { value, .. }) => (value.as_str(), ""),
+        _ if Scene::kept_persistence(chart.container).is_some_and(|kept| kept != Persistence::None) => {
+            ("noeviction", " to lose no key, or allkeys-lru for a cache")
+        }
         _ => ("allkeys-lru", " for a cache, or noeviction to lose no key"),
     };
     match chart.assignment(DIRECTIVE, value) {

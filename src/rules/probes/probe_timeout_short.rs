@@ -177,7 +177,10 @@ pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     // The fix gives the kubelet one second more than the command; the value is that of the command.
     let raises_command = chart.fix.edits.len() > 1;
     let seconds = if raises_command { timeout - 1 } else { timeout };
-    Some(chart.advise(&format!("set {prefix}{kind}.timeoutSeconds to {seconds}")))
+    // Bitnami's startup command takes its timeout from the values of the livenessProbe.
+    let shares_timeout = raises_command && kind == "startupProbe" && chart.release.chart.is_bitnamis();
+    let also = if shares_timeout { format!(" and {prefix}livenessProbe.timeoutSeconds") } else { String::new() };
+    Some(chart.advise(&format!("set {prefix}{kind}.timeoutSeconds{also} to {seconds}")))
 }
 
 #[cfg(test)]

@@ -143,6 +143,6 @@ fn a_suggested_command_quotes_its_arguments() {
             "apiVersion": "v1", "kind": "Service", "metadata": {"name": name, "namespace": "shop"},
             "spec": {"selector": {"app": "cart"}, "ports": [{"port": 6379}]},
         });
-        assert_says("try", &format!("{service}\n---\n{set}"), &format!("kubectl delete service {argument}"));
+        assert_says("try", &format!("{service}\n---\n{set}"), &format!("kubectl -n shop delete service {argument}"));
     }
 }

@@ -1,5 +1,6 @@
 //! `plimsoll fix`: the bytes that it writes, the files that it refuses, its laws, and Helm.
 
+mod advice;
 mod command;
 mod files;
 mod helm;

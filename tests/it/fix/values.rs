@@ -4,7 +4,7 @@ use super::fixes_marked;
 use crate::support::repository::Repository;
 
 /// A chart with the labels and keys of Bitnami's `redis`: a preset that `resources` replace, and a random password.
-const TEMPLATE: &str = "\
+pub(super) const TEMPLATE: &str = "\
 apiVersion: v1
 kind: Secret
 metadata: {name: redis}
@@ -38,8 +38,8 @@ spec:
           {{- end }}
       volumes: [{name: conf, configMap: {name: redis-configuration}}]
 ";
-const CHART: &str = "apiVersion: v2\nname: redis\nversion: 20.3.0\n";
-const DEFAULTS: &str = "master: {configuration: '', resources: {}}\n";
+pub(super) const CHART: &str = "apiVersion: v2\nname: redis\nversion: 20.3.0\n";
+pub(super) const DEFAULTS: &str = "master: {configuration: '', resources: {}}\n";
 const STORE: [(&str, &str); 3] = [
     ("store/redis/Chart.yaml", CHART),
     ("store/redis/values.yaml", DEFAULTS),
