@@ -43,12 +43,14 @@ pub(super) struct Merged {
     pub(super) later: Vec<usize>,
     /// The rules whose findings follow from it.
     pub(super) covered: HashMap<usize, BTreeSet<String>>,
-    /// One sentence for each other place with its fault.
+    /// One sentence for each next step, and for each other place with its fault.
     pub(super) others: HashMap<usize, Vec<String>>,
 }
 
 /// The findings of one rule and grade on one server.
 struct Group<'a> {
+    /// The address of the finding under which they are shown.
+    head: usize,
     first: &'a Shown<'a>,
     members: Vec<&'a Member<'a>>,
 }
@@ -112,14 +114,34 @@ impl<'a> Shown<'a> {
         rules::entry(self.rule)?.same_cause
     }
 
-    /// Returns true if it follows from another finding on its workload. One that weighs more is never hidden.
+    /// Returns true if it goes away when another finding on its workload is fixed, or has to wait for that.
     fn follows_from(&self, cause: &Self) -> bool {
-        let is_cause = match self.same_cause() {
-            Some(SameCause::AsInContainer(rule)) => cause.rule == rule && cause.subject == self.subject,
-            Some(SameCause::AsInWorkload(rule)) => cause.rule == rule,
-            Some(SameCause::AmongItself) | None => false,
-        };
-        is_cause && self.severity <= cause.severity && self.action <= cause.action && self.repeats == cause.repeats
+        match self.same_cause() {
+            Some(SameCause::AsInContainer(rule)) => cause.subject == self.subject && self.fits_under(cause, rule),
+            Some(SameCause::AsInWorkload(rule)) => self.fits_under(cause, rule),
+            Some(SameCause::After(_) | SameCause::AmongItself) | None => false,
+        }
+    }
+
+    /// Returns true if it is the next step after another finding on its workload.
+    fn comes_after(&self, earlier: &Self) -> bool {
+        let Some(SameCause::After(rule)) = self.same_cause() else { return false };
+        earlier.subject == self.subject && self.fits_under(earlier, rule)
+    }
+
+    /// A finding is never shown under one that weighs less, or that holds for other overlays.
+    fn fits_under(&self, other: &Self, rule: &str) -> bool {
+        other.rule == rule
+            && self.severity <= other.severity
+            && self.action <= other.action
+            && self.repeats == other.repeats
+    }
+
+    fn with_fix(&self, sentence: String) -> String {
+        match self.fix {
+            Some((applicability, fix)) => format!("{sentence}; {}: {fix}", introduce_fix(applicability, self.action)),
+            None => sentence,
+        }
     }
 }
 
@@ -132,6 +154,9 @@ impl Group<'_> {
     /// Says where else the fault is, with only what differs from the first finding.
     fn describe(&self, member: &Member, finding: &Shown) -> String {
         let mut parts = vec!["also".to_owned()];
+        if self.head != self.first.address {
+            parts.push(finding.rule.to_owned());
+        }
         if !self.members.first().is_some_and(|first| is_same(first, member)) {
             parts.push(format!("in {}", member.title));
         }
@@ -145,12 +170,7 @@ impl Group<'_> {
         if finding.message != self.first.message {
             sentence = format!("{sentence}: {}", without_shared_assumptions(finding.message, self.first.message));
         }
-        match finding.fix {
-            Some((applicability, fix)) if finding.fix != self.first.fix => {
-                format!("{sentence}; {}: {fix}", introduce_fix(applicability, finding.action))
-            }
-            _ => sentence,
-        }
+        if finding.fix == self.first.fix { sentence } else { finding.with_fix(sentence) }
     }
 }
 
@@ -159,37 +179,56 @@ pub(super) fn merge<'a>(members: &'a [Member<'a>]) -> Merged {
     let mut merged = Merged::default();
     let mut groups: HashMap<GroupKey, Group> = HashMap::new();
     for member in members {
+        // Each finding so far, with the address of the one under which it is shown.
+        let mut placed: Vec<(&Shown, usize)> = Vec::new();
         for finding in &member.findings {
             if member.findings.iter().any(|cause| finding.follows_from(cause)) {
                 merged.later.push(finding.address);
                 continue;
             }
-            let key = GroupKey {
-                folder: member.file.rsplit_once('/').map_or("", |(folder, _)| folder),
-                namespace: &member.object.namespace,
-                server: without_role(&member.object.name),
-                rule: finding.rule,
-                severity: finding.severity,
-                action: finding.action.name(),
-            };
-            let shown = match groups.get_mut(&key) {
-                Some(group) if group.takes(member, finding) => {
-                    merged.later.push(finding.address);
-                    merged.others.entry(group.first.address).or_default().push(group.describe(member, finding));
-                    group.members.push(member);
-                    group.first.address
+            let key = GroupKey::new(member, finding);
+            let head = if let Some(group) = groups.get_mut(&key).filter(|group| group.takes(member, finding)) {
+                merged.add(group.head, finding, group.describe(member, finding));
+                group.members.push(member);
+                group.head
+            } else {
+                let mut head = finding.address;
+                if let Some((earlier, its_head)) = placed.iter().find(|(earlier, _)| finding.comes_after(earlier)) {
+                    head = *its_head;
+                    let message = without_shared_assumptions(finding.message, earlier.message);
+                    merged.add(head, finding, finding.with_fix(format!("then {}: {message}", finding.rule)));
                 }
-                _ => {
-                    groups.insert(key, Group { first: finding, members: vec![member] });
-                    finding.address
-                }
+                groups.insert(key, Group { head, first: finding, members: vec![member] });
+                head
             };
+            placed.push((finding, head));
             for follower in member.findings.iter().filter(|follower| follower.follows_from(finding)) {
-                merged.covered.entry(shown).or_default().insert(follower.rule.to_owned());
+                merged.covered.entry(head).or_default().insert(follower.rule.to_owned());
+                placed.push((follower, head));
             }
         }
     }
     merged
+}
+
+impl Merged {
+    fn add(&mut self, head: usize, finding: &Shown, sentence: String) {
+        self.later.push(finding.address);
+        self.others.entry(head).or_default().push(sentence);
+    }
+}
+
+impl<'a> GroupKey<'a> {
+    fn new(member: &Member<'a>, finding: &Shown<'a>) -> Self {
+        Self {
+            folder: member.file.rsplit_once('/').map_or("", |(folder, _)| folder),
+            namespace: &member.object.namespace,
+            server: without_role(&member.object.name),
+            rule: finding.rule,
+            severity: finding.severity,
+            action: finding.action.name(),
+        }
+    }
 }
 
 fn is_same<'a>(one: &Member<'a>, other: &Member<'a>) -> bool {

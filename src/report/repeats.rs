@@ -136,11 +136,12 @@ impl Repeats {
     /// Names the findings that have the same cause as this one, in sentences.
     pub(super) fn list_merged<T>(&self, finding: &T) -> Vec<String> {
         let address = address_of(finding);
-        let mut sentences = self.merged.others.get(&address).cloned().unwrap_or_default();
+        let mut sentences = Vec::new();
         if let Some(rules) = self.merged.covered.get(&address) {
             let rules: Vec<&str> = rules.iter().map(String::as_str).collect();
             sentences.push(format!("same cause: {}", rules.join(", ")));
         }
+        sentences.extend(self.merged.others.get(&address).into_iter().flatten().cloned());
         sentences
     }
 

@@ -7,6 +7,8 @@ pub(crate) enum SameCause {
     AsInContainer(&'static str),
     /// Its finding follows from this rule's finding on the same workload.
     AsInWorkload(&'static str),
+    /// Its finding matters once this rule's finding on the same container is fixed, and needs a fix of its own.
+    After(&'static str),
     /// Its findings on one workload are one fault, in several places.
     AmongItself,
 }

@@ -43,7 +43,9 @@ pub(crate) const RULES: &[Entry] = &[
         .with_cause(NO_LIMIT)
         .leads_to(Harm::OomKill)
         .with_values(maxmemory_missing::in_values),
-    Entry::new::<maxmemory_policy_missing::MaxmemoryPolicyMissing>().with_values(maxmemory_policy_missing::in_values),
+    Entry::new::<maxmemory_policy_missing::MaxmemoryPolicyMissing>()
+        .with_cause(SameCause::After(maxmemory_missing::MaxmemoryMissing::INFO.id))
+        .with_values(maxmemory_policy_missing::in_values),
     Entry::new::<maxmemory_above_ratio::MaxmemoryAboveRatio>()
         .reads(Input::Fact(FactName::MaxmemoryBytes))
         .leads_to(Harm::OomKill)

@@ -208,6 +208,13 @@ mod tests {
     }
 
     #[test]
+    fn a_probe_that_a_master_passes_alone_waits_for_nobody() {
+        let container = cluster("redis-cli -h cache ping", "readinessProbe: {exec: {command: [sh, /conf/ready.sh]}}");
+        let script = "redis-cli info | grep -e role:master -e master_link_status:up";
+        passes::<NotReadyAddressesHidden>(&hidden(&with_file(&container, "ready.sh", script)));
+    }
+
+    #[test]
     fn a_start_that_waits_for_dns_is_found() {
         let waits = "until getent hosts cache-0.cache.shop.svc; do sleep 1; done";
         finds::<NotReadyAddressesHidden>(&hidden(&cluster(waits, PING)), "the start waits");
