@@ -273,6 +273,12 @@ mod tests {
         for kind in Kind::all().iter().filter(|kind| kind.is_operator_resource()) {
             let mut resource = object(kind.name, "a");
             resource["apiVersion"] = kind.api_version.into();
+            if kind.name == "Dragonfly" {
+                resource["spec"] = serde_json::json!({});
+                assert_eq!(called(Stage::Mutate, &resource, false, &[]), Called::Never);
+                assert_eq!(called(Stage::Validate, &resource, false, &[]), yes("dragonfly.validate.plimsoll.dev"));
+                continue;
+            }
             for (is_unchanged, open) in [(false, ""), (true, "-open")] {
                 for (stage, verb) in [(Stage::Mutate, "mutate"), (Stage::Validate, "validate")] {
                     let webhook = format!("resources.{verb}{open}.plimsoll.dev");

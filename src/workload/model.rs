@@ -17,8 +17,8 @@ use super::unknown_fact::UnknownFact;
 use crate::kubernetes::{Lookup, ObjectRef, Place, Pointer};
 use crate::needs::Needs;
 
-/// The reason why a Dragonfly gets no directive. It also marks its container, for which there is no role.
-pub(super) const OF_DRAGONFLY: &str = "Dragonfly derives its own maxmemory";
+/// The reason why a container that is no server gets no directive.
+pub(super) const NO_SERVER: &str = "it runs no Redis server";
 
 /// One workload that runs Redis servers or Sentinels.
 #[derive(Debug, Clone)]
@@ -72,9 +72,9 @@ impl Workload {
         self.containers.iter().filter(|container| container.role.is_redis())
     }
 
-    /// Lists the containers that run Dragonfly.
+    /// Lists the containers that run Dragonfly; none in a Pod that also runs Redis.
     pub(crate) fn dragonflies(&self) -> impl Iterator<Item = &Container> {
-        self.containers.iter().filter(|container| container.is_dragonfly())
+        self.containers.iter().filter(|container| self.is_other_server() && container.is_dragonfly())
     }
 
     /// Returns true if it runs Dragonfly and no Redis. Only Dragonfly's rules judge it, and nothing patches it.
@@ -124,8 +124,9 @@ pub struct Container {
 }
 
 impl Container {
-    pub(crate) fn is_dragonfly(&self) -> bool {
-        matches!(&self.delivery, Delivery::Display(why) if why == OF_DRAGONFLY)
+    /// The public model has no role for Dragonfly. Of the containers with [`Role::Other`], only its has another delivery.
+    fn is_dragonfly(&self) -> bool {
+        self.role == Role::Other && !matches!(&self.delivery, Delivery::Display(why) if why == NO_SERVER)
     }
 
     /// Returns the role that users see: to them a Dragonfly is a server.

@@ -15,7 +15,7 @@ use super::flavours::dragonfly::runs_dragonfly;
 use super::flavours::{Flavour, Flavours};
 use super::long_names::has_long_name;
 use super::mesh::add_mesh_timeouts;
-use super::model::{Container, Delivery, OF_DRAGONFLY, Workload};
+use super::model::{Container, Delivery, NO_SERVER, Workload};
 use super::network::read_governing_service;
 use super::operators::CustomOwner;
 use super::placeholder::is_to_be_filled_in;
@@ -198,9 +198,6 @@ fn add_dragonfly_facts(workload: &mut Workload, pod: &Pod) {
         let flags = DragonflyFlags::of_container(pod, container, &at);
         // A default CPU limit decides its threads.
         let _ = pod.inventory.look(&Lookup::All(&Kind::LIMIT_RANGE, workload.object.namespace.clone()));
-        if !workload.is_other_server() {
-            continue;
-        }
         let is_replicated = workload.operator.is_some() && workload.replicas.value().is_some_and(|count| *count > 1);
         workload.topology = if is_replicated { Topology::Replication } else { flags.topology() };
         if let Fact::Unknown(needs) = flags.get("maxmemory") {
@@ -247,8 +244,10 @@ impl<'a> StartedContainer<'a> {
             None if self.role == Role::Unknown => {
                 Delivery::Unknown(needs_of_role(self.start.container, &self.start.process))
             }
-            None if self.is_dragonfly() => Delivery::Display(OF_DRAGONFLY.to_owned()),
-            None => Delivery::Display("it runs no Redis server".to_owned()),
+            None if servers == 0 && self.is_dragonfly() => {
+                Delivery::Display("Dragonfly derives its own maxmemory".to_owned())
+            }
+            None => Delivery::Display(NO_SERVER.to_owned()),
         };
         let storage = server.map(|read| read_storage(&self.start, read));
         let Startup { container, at, process, mounts, .. } = self.start;

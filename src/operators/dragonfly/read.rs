@@ -86,8 +86,8 @@ fn add_containers(draft: &mut Draft) {
 fn add_service(draft: &mut Draft) {
     let resource = draft.resource;
     let name = resource.text_or("/spec/serviceSpec/name", &resource.name.name);
-    // Admission reads only the governing Service.
-    draft.set("/spec/serviceName", name);
+    draft.facts.lacks_governing_service = name != resource.name.name;
+    draft.set("/spec/serviceName", resource.name.name.as_str());
     let mut service = json!({
         "apiVersion": "v1", "kind": "Service", "metadata": metadata(resource, name),
         "spec": {

@@ -13,6 +13,9 @@ use crate::workload::LONE_SERVER;
 /// The label that names the workload which an operator makes. A report adds it; no object carries it.
 const COMPONENT: &str = "plimsoll.dev/component";
 
+/// The label that names a server which is not Redis. A report adds it too.
+const OTHER_SERVER: &str = "plimsoll.dev/server";
+
 /// A Redis workload.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct SavedWorkload {
@@ -63,6 +66,9 @@ impl SavedWorkload {
         if self.object.kind == LONE_SERVER {
             return Some(Headroom::Unknown); // Only a manifest has the memory limit.
         }
+        if self.labels.contains_key(OTHER_SERVER) && self.replicas != Some(0) {
+            return Some(Headroom::Unknown); // Only Redis' peak is modelled.
+        }
         self.servers.iter().map(SavedServer::headroom).min().filter(|_| self.replicas != Some(0))
     }
 
@@ -70,6 +76,9 @@ impl SavedWorkload {
         let workload = &reported.workload;
         let mut labels = reported.labels.clone();
         labels.extend(workload.component().map(|made| (COMPONENT.to_owned(), made.name.clone())));
+        if workload.is_other_server() {
+            labels.insert(OTHER_SERVER.to_owned(), workload.flavour.name().to_owned());
+        }
         Self {
             object: workload.object.clone(),
             file: reported.spot.as_ref().map(|spot| spot.file.to_string()),

@@ -66,7 +66,7 @@ const USUAL_CORES: u64 = 16;
 /// The first release that exits for `DFLY_PASSWORD`.
 const REFUSES_OLD_PASSWORD: (u16, u16) = (1, 14);
 /// Options of Redis that Dragonfly lacks, besides all with a hyphen in their name.
-const REDIS_OPTIONS: [&str; 5] = ["appendfsync", "appendonly", "databases", "loglevel", "save"];
+const REDIS_OPTIONS: [&str; 6] = ["appendfsync", "appendonly", "databases", "loglevel", "maxmemory_policy", "save"];
 
 impl SceneRule for DragonflyCannotStart {
     fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {

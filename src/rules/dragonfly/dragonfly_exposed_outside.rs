@@ -1,13 +1,11 @@
 //! A Dragonfly that can be reached from outside the cluster, without a password or without TLS.
 
-use serde_json::Value;
-
 use crate::rules::finding::{Finding, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::network::exposed_outside::{DENY_UNLESS_PRIVATE, find_entrances};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::{SceneRule, rule};
-use crate::rules::scene::{Answer, Dragonfly, Scene, is_external};
+use crate::rules::scene::{Answer, Dragonfly, Scene};
 
 rule! {
     /// Dragonfly's port is open outside the cluster without a password or TLS
@@ -75,9 +73,7 @@ fn add_exposures(found: &mut Vec<Finding>, scene: &Scene, server: &Dragonfly, pr
     if !is_open && !is_plain {
         return;
     }
-    let services = scene.services().iter().copied().chain(scene.single_pod_services());
-    let services: Vec<&Value> = services.filter(|service| is_external(service)).collect();
-    for entrance in find_entrances(scene, &services, server.container, port) {
+    for entrance in find_entrances(scene, &scene.external_services(), server.container, port) {
         let in_clear = "without TLS: the password and the data travel in the clear";
         let (severity, lack) = match (is_open, entrance.is_private) {
             (true, _) => (Severity::High, "without a password: anybody who finds it has full access"),

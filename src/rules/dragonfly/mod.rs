@@ -21,5 +21,7 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<dragonfly_probe_unfit::DragonflyProbeUnfit>().leads_to(Harm::ProbeKill),
     Entry::with_scene::<dragonfly_auth_missing::DragonflyAuthMissing>(),
     Entry::with_scene::<dragonfly_password_in_plain_text::DragonflyPasswordInPlainText>(),
-    Entry::with_scene::<dragonfly_exposed_outside::DragonflyExposedOutside>().leads_to(Harm::Intrusion),
+    Entry::with_scene::<dragonfly_exposed_outside::DragonflyExposedOutside>()
+        .listing_services()
+        .leads_to(Harm::Intrusion),
 ];

@@ -3,6 +3,7 @@
 use serde_json::{Map, Value};
 
 use super::answers::Answer;
+use super::dragonfly::Dragonfly;
 use super::lists::Scene;
 use crate::kubernetes::{Kind, Lookup, json, list, text};
 use crate::rules::info::Door;
@@ -45,6 +46,7 @@ impl<'a> Scene<'a> {
     /// Returns true if a server or Sentinel is known to require no password.
     pub(crate) fn has_open_server(&self) -> bool {
         self.workload().redis_containers().any(|redis| self.auth(redis).password == Answer::No)
+            || self.dragonflies().iter().any(Dragonfly::is_open)
     }
 
     /// Returns true if the namespace's Services are at hand, as they are not at admission.
