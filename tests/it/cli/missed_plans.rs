@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use plimsoll::engine::Hook;
+use plimsoll::kubernetes::Inventory as _;
 use serde_json::{Value, json};
 
 use crate::support::command::{conforms, piped};
