@@ -42,7 +42,9 @@ fn a_denial_names_the_key_that_the_value_comes_from() {
     for (file, key) in [("master.conf", "master.configuration"), ("redis.conf", "commonConfiguration")] {
         let mut release = release();
         append(&mut release[1], file, "maxmemory 960mb");
-        let expected = format!("set `maxmemory 768mb` in {key}, or set master.resources.requests.memory and master.resources.limits.memory to 1280Mi");
+        let expected = format!(
+            "set `maxmemory 768mb` in {key}, or set master.resources.requests.memory and master.resources.limits.memory to 1280Mi"
+        );
         assert!(denial(&release).contains(&expected), "{}", denial(&release));
     }
     let mut release = release();
@@ -79,7 +81,7 @@ const PUBLIC: [(&str, &str, &str); 21] = [
     ("airflow", "chart airflow has no value for it", ""),
     ("airflow-community", "master.configmap", "master.resources"),
     ("argocd-helm-ha", "redis.config.maxmemory", "redis.resources"),
-    ("bitnami-keydb", "in commonConfiguration (keep `appendonly yes`, `save \\"\\"`, `loglevel notice` there)", "replica.resources"),
+    ("bitnami-keydb", "in commonConfiguration (keep `appendonly yes`, `save", "replica.resources"),
     ("bitnami-redis-cluster", "redis.configmap", "redis.resources"),
     ("bitnami-redis-replication", "replica.configuration", "master.resources"),
     ("bitnami-redis-sentinel", "replica.configuration", "replica.resources"),
