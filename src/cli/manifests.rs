@@ -69,6 +69,9 @@ pub(crate) struct Installation {
     /// The version whose rules the profile enforces, such as 0.2; without it, rules newer than 0.1 warn at most.
     #[arg(long, value_name = "VERSION")]
     ruleset: Option<Ruleset>,
+    /// Where the profile writes its fixes; without it, into the workload.
+    #[arg(long, value_name = "PLACE", value_parser = ["workload", "pods"])]
+    write_to: Option<String>,
 }
 
 impl ManifestsCommand {
@@ -192,6 +195,9 @@ impl Installation {
     fn configure_deployment(&self, deployment: &mut Value) {
         if let Some(container) = deployment.pointer_mut(CONTAINER) {
             container["image"] = json!(self.image);
+        }
+        if let Some(place) = &self.write_to {
+            insert_option(deployment, &format!("--write-to={place}"));
         }
         if let Some(ruleset) = self.ruleset {
             insert_option(deployment, &format!("--ruleset={ruleset}"));

@@ -5,6 +5,7 @@ use serde_json::Value;
 
 use super::format::{ContainerPlan, Plan};
 use super::guards::{image_name, is_replaceable, start_digest};
+use super::probe_word;
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::text;
 use crate::patch::ownership::mark::{Entry, Key, Mark};
@@ -36,8 +37,10 @@ fn apply_values(object: &mut Value, name: &str, container: &ContainerPlan) -> Ma
     let mut due = Vec::new();
     for (path, entry) in container.values.iter().filter(|(_, entry)| !entry.is_directive()) {
         let key = Key { container: name.to_owned(), path: path.clone() };
-        if is_replaceable(object, &key, entry) {
-            due.push((key, entry));
+        if probe_word::is_path(path) {
+            due.extend(probe_word::reveal(object, &key, entry).map(|entry| (key, entry)));
+        } else if is_replaceable(object, &key, entry) {
+            due.push((key, entry.clone()));
         }
     }
     // By their names, the limit comes before the request.
@@ -47,7 +50,7 @@ fn apply_values(object: &mut Value, name: &str, container: &ContainerPlan) -> Ma
             continue;
         };
         if edit::set(object, &at, set.clone()).is_ok() {
-            applied.entries.insert(key, Entry { set, ..entry.clone() });
+            applied.entries.insert(key, Entry { set, ..entry });
         }
     }
     applied

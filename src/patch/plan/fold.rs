@@ -9,6 +9,7 @@ use super::apply::{apply, read_limit};
 use super::format::{ContainerPlan, PLAN, Plan, annotations_at};
 use super::guards::{image_name, start_digest};
 use super::memory::{PLAN_MEMORY, describe_memory};
+use super::probe_word;
 use crate::kubernetes::{Pointer, json};
 use crate::patch::ownership::mark::{Entry, Mark};
 use crate::patch::ownership::{holds, same_template, still_owned, take_out};
@@ -109,7 +110,7 @@ fn unfold(mut object: Value) -> Value {
 fn make_plan(owned: &Mark, bare: &Value, mutated: &Value) -> Option<Plan> {
     let mut by_container: BTreeMap<&str, BTreeMap<String, Entry>> = BTreeMap::new();
     for (key, entry) in &owned.entries {
-        let mut entry = entry.clone();
+        let mut entry = if probe_word::is_path(&key.path) { probe_word::conceal(entry)? } else { entry.clone() };
         if entry.is_directive() {
             entry.was.take_if(|was| !was.is_array()); // The user's part of a variable.
         }

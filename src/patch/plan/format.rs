@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::guards::probe_default;
+use super::probe_word;
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::{Pointer, parse_object};
 use crate::patch::container_path;
@@ -93,6 +94,7 @@ fn is_allowed(path: &str, entry: &Entry) -> bool {
     match path {
         LIMIT | REQUEST => bytes(&entry.set).is_some_and(|bytes| bytes > 0),
         startup_probe::PATH => entry.set.get("exec").is_some(),
+        _ if probe_word::is_path(path) => entry.set.is_object(),
         _ => probe_default(path).is_some() && entry.set.as_u64().is_some_and(|number| i32::try_from(number).is_ok()),
     }
 }

@@ -11,6 +11,7 @@ mod guards;
 mod memory;
 mod missed;
 mod pod;
+mod probe_word;
 
 pub(crate) use self::fold::{fold, fold_as, has_plan, is_unfolded, unfolded, with_plan_of, without_note, without_plan};
 pub(crate) use self::format::PLAN;

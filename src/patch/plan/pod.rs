@@ -23,7 +23,7 @@ pub(crate) fn unfold_pod(sent: &Value) -> Option<Value> {
         return None;
     }
     // A second call, after an autoscaler's webhook, has to recognise the values that were derived anew.
-    for (key, entry) in &applied.entries {
+    for (key, entry) in applied.entries.iter().filter(|(_, entry)| entry.is_directive()) {
         let planned = plan.containers.get_mut(&key.container)?.values.get_mut(&key.path)?;
         planned.set.clone_from(&entry.set);
     }

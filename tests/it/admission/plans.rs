@@ -24,7 +24,7 @@ fn namespace(profile: &str, place: &str) -> Namespace {
 }
 
 fn cart() -> StatefulSet {
-    let probe = json!({"exec": {"command": ["redis-cli", "ping"]}});
+    let probe = json!({"exec": {"command": ["sh", "-c", "timeout 1 redis-cli -a hunter2 ping"]}});
     let cart = statefulset("cart").namespace("shop").args(&["--requirepass", "hunter2"]).request("256Mi");
     cart.container("readinessProbe", probe)
 }
@@ -110,6 +110,9 @@ fn a_plan_repeats_no_password_and_a_second_call_changes_nothing() {
     gets(&namespace, &child_of(&raised), "--maxmemory 1536mb", "2Gi");
     let old = gets(&namespace, &child_of(&stored), "--maxmemory 768mb", "1Gi");
     assert_eq!(old["metadata"]["annotations"]["plimsoll.dev/plan-applied"], "webhook");
+    let probe = &old["spec"]["containers"][0]["readinessProbe"]["exec"]["command"][2];
+    assert_eq!(probe, "timeout 5 redis-cli -a hunter2 ping");
+    assert!(!old["metadata"].to_string().contains("hunter2"), "{old}");
     assert!(old["metadata"]["annotations"][MARK_ANNOTATION].is_null(), "{old}");
 }
 

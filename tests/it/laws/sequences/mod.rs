@@ -384,6 +384,7 @@ fn no_sequence_restarts_a_redis_or_loses_its_bound_under_resilient() {
 }
 
 #[test]
+#[ignore = "long: `make test-all` runs it"]
 fn no_sequence_restarts_a_redis_or_loses_its_bound_with_plans() {
     walk_all("baseline", &["pods"], seed(0));
 }
