@@ -19,7 +19,7 @@ use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snap
 use crate::patch::ownership::{same_template, still_owned};
 use crate::patch::plan::{self, PLAN, has_plan, is_unfolded, unfolded, without_plan};
 use crate::patch::{self, Mark};
-use crate::policy::Policies;
+use crate::policy::{Mode, Policies};
 
 const UNPLANNED: &str =
     "no plan can hold Plimsoll's values for this workload, so they are written into its Pod template";
@@ -80,7 +80,9 @@ pub(super) fn decide(policies: &Policies, review: Review, sent: &Arc<Value>) -> 
     if !is_pod && (!is_patched || is_exempt(policies, &review)) {
         return review.decide(policies);
     }
-    let is_undecided = review.is_undecided();
+    // Under `enforce` a new workload does not keep a plan that it brings: its annotations may contradict each other.
+    let is_enforced = review.policy(policies).is_some_and(|policy| policies.mode(policy) == Mode::Enforce);
+    let may_stay = review.is_undecided() || (before.is_none() && !(is_enforced && has_plan(sent)));
     let mut verdict = review.decide(policies);
     let mut mutated = Value::clone(&request.object);
     if verdict.unsettled || json_patch::patch(&mut mutated, &verdict.patch).is_err() {
@@ -90,7 +92,7 @@ pub(super) fn decide(policies: &Policies, review: Review, sent: &Arc<Value>) -> 
     let stored = match (kept, before.as_deref()) {
         _ if is_pod => plan::finish_pod(mutated),
         (Some(kept), _) => kept,
-        (None, before) if verdict.patch.is_empty() && (before.is_none() || is_undecided) => return verdict,
+        (None, _) if verdict.patch.is_empty() && may_stay => return verdict,
         (None, before) if goes_into_plan(to_pods, &mutated, before) => fold(mutated, sent, &mut verdict),
         (None, _) => plan::without_note(mutated),
     };

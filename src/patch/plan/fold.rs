@@ -21,7 +21,8 @@ const TEMPLATE: &str = "/spec/template";
 
 /// Returns true if a workload's Pod template has a plan, readable or not.
 pub(crate) fn has_plan(object: &Value) -> bool {
-    json::at(object, "/spec/template/metadata/annotations").is_some_and(|annotations| annotations.get(PLAN).is_some())
+    let annotations = json::at(object, "/spec/template/metadata/annotations");
+    annotations.is_some_and(|annotations| [PLAN, PLAN_MEMORY].iter().any(|key| annotations.get(key).is_some()))
 }
 
 pub(crate) fn is_unfolded(object: &Value) -> bool {

@@ -204,6 +204,9 @@ fn a_tenants_plan_is_judged_as_its_pods_would_run() {
     assert!(verdict.denial.is_some_and(|denial| denial.contains("maxmemory-above-ratio")));
     let stored = create(&mut namespace);
     assert_eq!(namespace.apply(&forged, Some(&stored)).0["spec"], stored["spec"], "an update can't change a plan");
+    let mut copied = Value::clone(&stored);
+    copied["spec"]["template"]["metadata"]["annotations"]["plimsoll.dev/plan-memory"] = json!("redis|1|1|||9gb|args||");
+    assert_eq!(namespace.apply(&copied, None).0["spec"], stored["spec"], "a create gets a plan of its own");
 }
 
 #[test]
