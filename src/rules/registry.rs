@@ -159,19 +159,10 @@ pub struct Entry {
     pub(crate) input: Option<Input>,
     /// The findings with which its own are shown as one.
     pub(crate) same_cause: Option<SameCause>,
-    widening: Option<Widening>,
     /// Tells further findings that ruleset 0.3 added, where no subject does.
     is_added: Option<fn(&Finding) -> bool>,
     /// True if admission lists the namespace's Services for it, where a server has no password.
     pub(crate) lists_services: bool,
-}
-
-/// The findings that a later version added to a rule. They belong to the ruleset of that version.
-#[derive(Debug, Clone, Copy)]
-struct Widening {
-    since: (u16, u16),
-    /// The text that their subjects hold, and those of older findings don't.
-    mark: &'static str,
 }
 
 type Build = fn(Option<&Value>) -> Result<Box<dyn Check>, ParamError>;
@@ -189,7 +180,6 @@ impl Entry {
             harm: None,
             input: None,
             same_cause: None,
-            widening: None,
             is_added: None,
             lists_services: false,
         }
@@ -206,7 +196,6 @@ impl Entry {
             harm: None,
             input: None,
             same_cause: None,
-            widening: None,
             is_added: None,
             lists_services: false,
         }
@@ -237,8 +226,7 @@ impl Entry {
         Self { same_cause: Some(same_cause), ..self }
     }
 
-    /// Names findings that ruleset 0.3 added to the rule for newer facts about images and operators. Those are
-    /// worth a warning under an older ruleset too.
+    /// Names the findings that ruleset 0.3 added to an older rule. Until it is named, they warn at most and fail no run.
     pub(crate) const fn widened_by(self, is_added: fn(&Finding) -> bool) -> Self {
         Self { is_added: Some(is_added), ..self }
     }
@@ -248,23 +236,9 @@ impl Entry {
         Self { lists_services: true, ..self }
     }
 
-    /// Says that the findings with this text in their subject came with a later version than the rule.
-    pub(crate) const fn widened(self, since: (u16, u16), mark: &'static str) -> Self {
-        Self { widening: Some(Widening { since, mark }), ..self }
-    }
-
     /// Returns true if [`Entry::widened_by`] names a finding.
     pub(crate) fn is_added(&self, finding: &Finding) -> bool {
         self.is_added.is_some_and(|is_added| is_added(finding))
-    }
-
-    /// Returns the version that brought a finding, if it is later than that of the rule.
-    pub(crate) fn widened_since(&self, finding: &Finding) -> Option<(u16, u16)> {
-        if self.is_added(finding) {
-            return Some((0, 3));
-        }
-        let widening = self.widening?;
-        finding.subject.contains(widening.mark).then_some(widening.since)
     }
 
     /// Returns the values that fix a finding of this rule.

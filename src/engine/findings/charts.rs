@@ -6,7 +6,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::resource::Resource;
 use crate::rules::maxmemory::size;
-use crate::rules::{self, Advice, Applicability, ChartFix, Context, Door, Finding, Severity};
+use crate::rules::{self, Advice, Applicability, ChartFix, Context, Door, Finding, Harm, Severity};
 use crate::workload::{ChartRelease, FactName, Workload};
 
 /// A workload with the chart that made it.
@@ -64,7 +64,8 @@ impl<'a> ChartWording<'a> {
 
     /// Says first that a server's size is the chart's default, since the advice would fit it to that size.
     fn name_preset(&self, finding: &mut Finding) {
-        let is_about_memory = rules::entry(&finding.rule).is_some_and(|entry| entry.info.group == "memory");
+        let is_about_memory = rules::entry(&finding.rule)
+            .is_some_and(|entry| entry.info.group == "memory" && entry.harm != Some(Harm::FailedStart));
         if is_about_memory
             && finding.severity == Severity::High
             && self.context.door != Door::Admission

@@ -57,7 +57,7 @@ pub(super) fn percentage(resource: &Resource, gate: Option<Gate>, has_limit: boo
 pub(super) fn embedded_tls(resource: &Resource) -> Option<Note> {
     const TLS: &str = "/spec/TLS";
     let why = "has no effect on the Sentinels of spec.sentinel: they call the TLS-only servers in plain text, and never fail over";
-    let advice = "run the Sentinels as a RedisSentinel with TLS and `tls-replication yes`, unless your operator's release has mended this";
+    let advice = "run the Sentinels as a RedisSentinel with TLS and `tls-replication yes`, unless your operator's release gives them TLS";
     resource.has(TLS).then(|| Note::ignored(TLS, why, advice))
 }
 

@@ -109,21 +109,19 @@ impl Policy {
         })
     }
 
-    /// Returns the same for one finding. One that came after its rule is capped as a new rule is, even if the rule is named.
+    /// Returns the same for one finding. One that came after its rule warns at most, even if the rule is named.
     pub(crate) fn action_on(&self, finding: &Finding) -> (Action, Action) {
         let (action, otherwise) = self.action(&finding.rule, finding.severity);
         if self.unnamed_widening(finding).is_none() {
             return (action, otherwise);
         }
-        let warns = rules::entry(&finding.rule).is_some_and(|entry| entry.is_added(finding));
-        let cap = if self.ruleset.is_some() && !warns { Action::Audit } else { Action::Warn };
-        (action.min(cap), otherwise.min(cap))
+        (action.min(Action::Warn), otherwise.min(Action::Warn))
     }
 
     /// Returns the ruleset that added a finding to an older rule, unless this policy names it or a later one.
     fn unnamed_widening(&self, finding: &Finding) -> Option<Ruleset> {
-        let since = Ruleset(rules::entry(&finding.rule)?.widened_since(finding)?);
-        (self.ruleset < Some(since)).then_some(since)
+        const SINCE: Ruleset = Ruleset((0, 3));
+        (self.ruleset < Some(SINCE) && rules::entry(&finding.rule)?.is_added(finding)).then_some(SINCE)
     }
 
     /// Whether a missing directive is written into the mounted ConfigMap.

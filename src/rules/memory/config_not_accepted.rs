@@ -9,8 +9,8 @@ use crate::rules::registry::{Rule, rule};
 use crate::rules::scene::{Scene, Way};
 use crate::workload::{Container, Directives, Workload};
 
-/// The text in the subject of a conflict.
-pub(super) const CONFLICT: &str = "/conflict/";
+/// The part of a subject that marks directives that are fatal together.
+const CONFLICT: &str = "/conflict/";
 
 rule! {
     /// redis-server refuses this configuration
@@ -21,7 +21,8 @@ rule! {
     /// tag say. Where they say none, only what every version refuses.
     ///
     /// From ruleset 0.3, also directives that are fatal together:
-    /// - TLS without a certificate and key; or without a CA, unless clients and peers are not verified;
+    /// - TLS without a certificate and key; or without a CA, unless clients and peers are not verified. Bitnami's
+    ///   variables count too;
     /// - one number for `tls-port` and `port`, which is 6379 by default; `port 0` with nothing else to listen on;
     /// - `user` lines beside `aclfile`;
     /// - in a Cluster `replicaof`, and a port that leaves none for the bus.
@@ -87,9 +88,20 @@ impl Rule for ConfigNotAccepted {
         self.check(scene.context(), findings, scene.workload());
         // An operator adds directives that its resource does not show.
         if scene.operator_kind().is_none() {
-            findings.extend(scene.workload().redis_containers().filter_map(|redis| report_conflict(scene, redis)));
+            for redis in scene.workload().redis_containers() {
+                findings.extend(report_conflict(scene, redis).or_else(|| report_missing_variable(scene, redis)));
+            }
         }
     }
+}
+
+fn report_missing_variable(scene: &Scene, redis: &Container) -> Option<Finding> {
+    let (workload, name) = (scene.workload(), scene.missing_tls_variable(redis)?);
+    let message =
+        format!("container {}: Bitnami's entrypoint exits: TLS is enabled, but *_{name} is not set", redis.name);
+    let subject = format!("{}{CONFLICT}tls-port", redis.name);
+    let finding = ConfigNotAccepted::finding(workload, &subject, workload.place(redis.at.join("env")), message);
+    Some(finding.fix(Fix::display("set the variable to the path of the mounted file")))
 }
 
 /// Reports a conflict if each way to start has one, and no script may mend it or start another server.
@@ -117,6 +129,11 @@ pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
         keys => keys.key(chart.finding.subject.rsplit('/').next()?),
     };
     Some(chart.point_to(&key))
+}
+
+/// Returns true for the findings that ruleset 0.2 does not have.
+pub(super) fn is_added(finding: &Finding) -> bool {
+    finding.subject.contains(CONFLICT)
 }
 
 #[cfg(test)]

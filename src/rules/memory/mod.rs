@@ -55,7 +55,7 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<memory_limit_below_data::MemoryLimitBelowData>(),
     Entry::new::<config_not_accepted::ConfigNotAccepted>()
         .reads(Input::Configuration)
-        .widened((0, 3), config_not_accepted::CONFLICT)
+        .widened_by(config_not_accepted::is_added)
         .leads_to(Harm::FailedStart)
         .with_values(config_not_accepted::in_values),
     Entry::with_scene::<maxmemory_far_below_limit::MaxmemoryFarBelowLimit>(),

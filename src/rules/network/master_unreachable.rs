@@ -87,12 +87,15 @@ fn check_container<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Findin
     let links = scene.links(redis);
     let (link, obstacle) = links.iter().find_map(|link| Some((link, scene.obstacle(link)?)))?;
     let (why, fix, at) = match obstacle {
-        Obstacle::Egress { policy } => (
+        Obstacle::Egress { policy, port } => (
             format!(
                 "NetworkPolicy {} restricts its egress, and none allows the master",
                 text(policy, "/metadata/name")
             ),
-            "add an egress rule for the port of the master and of each replica".to_owned(),
+            format!(
+                "add an egress rule to the Pods of the master and its replicas{}",
+                port.map_or_else(String::new, |port| format!(", for port {port}"))
+            ),
             place_in(policy, "egress"),
         ),
         Obstacle::Dns { policy } => (

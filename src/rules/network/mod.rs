@@ -24,8 +24,7 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<governing_service_selects_others::GoverningServiceSelectsOthers>(),
     Entry::with_scene::<not_ready_addresses_hidden::NotReadyAddressesHidden>()
         .with_values(not_ready_addresses_hidden::in_values),
-    Entry::with_scene::<unreachable_by_clients::UnreachableByClients>()
-        .widened((0, 3), unreachable_by_clients::IP_FAMILY),
+    Entry::with_scene::<unreachable_by_clients::UnreachableByClients>().widened_by(unreachable_by_clients::is_added),
     Entry::with_scene::<service_mixes_roles::ServiceMixesRoles>(),
     Entry::with_scene::<cluster_not_reachable_by_pod::ClusterNotReachableByPod>(),
     Entry::with_scene::<cluster_bus_port_blocked::ClusterBusPortBlocked>(),

@@ -56,8 +56,8 @@ rule! {
     }
 }
 
-/// The text in the subject of a finding on the IP family.
-pub(super) const IP_FAMILY: &str = "/ipFamilies";
+/// The part of a subject that marks a finding on the IP family.
+const IP_FAMILY: &str = "/ipFamilies";
 
 impl SceneRule for UnreachableByClients {
     fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
@@ -180,6 +180,11 @@ fn is_named_elsewhere(scene: &Scene, name: &str) -> bool {
     let others = scene.workloads_at_hand().iter().filter(|other| ObjectRef::of(other) != scene.workload().object);
     let containers = others.flat_map(|other| list(other, "/spec/template/spec/containers"));
     containers.flat_map(|container| list(container, "/ports")).any(|port| text(port, "/name") == name)
+}
+
+/// Returns true for the findings that ruleset 0.2 does not have.
+pub(super) fn is_added(finding: &Finding) -> bool {
+    finding.subject.ends_with(IP_FAMILY)
 }
 
 #[cfg(test)]

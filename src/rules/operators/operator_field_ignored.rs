@@ -72,7 +72,7 @@ rule! {
 }
 
 /// The subject of the finding on TLS.
-pub(super) const TLS: &str = "spec.TLS";
+const TLS: &str = "spec.TLS";
 
 impl SceneRule for OperatorFieldIgnored {
     fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
@@ -82,9 +82,9 @@ impl SceneRule for OperatorFieldIgnored {
     }
 }
 
-/// Returns true for the directive that ruleset 0.2 does not know to be overridden.
+/// Returns true for the fields that ruleset 0.2 does not know to be ignored.
 pub(super) fn is_added(finding: &Finding) -> bool {
-    finding.subject.ends_with("shutdown-on-sigterm")
+    finding.subject.ends_with("shutdown-on-sigterm") || finding.subject == TLS
 }
 
 #[cfg(test)]

@@ -24,7 +24,7 @@ pub(crate) const RULES: &[Entry] = &[
         .with_values(probe_delay_short::in_values),
     Entry::with_scene::<probe_missing::ProbeMissing>().with_values(probe_missing::in_values),
     Entry::with_scene::<probe_cannot_pass::ProbeCannotPass>()
-        .widened((0, 3), probe_cannot_pass::LOGIN)
+        .widened_by(probe_cannot_pass::is_added)
         .leads_to(Harm::ProbeKill),
     Entry::with_scene::<liveness_fails_while_loading::LivenessFailsWhileLoading>()
         .leads_to(Harm::ProbeKill)

@@ -78,8 +78,8 @@ impl Fault {
     }
 }
 
-/// The text in the subject of a fault of the certificate or the user.
-pub(super) const LOGIN: &str = "/login";
+/// The part of a subject that marks a fault of the certificate or the user.
+const LOGIN: &str = "/login";
 
 impl SceneRule for ProbeCannotPass {
     fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
@@ -253,6 +253,11 @@ fn describe(scene: &Scene, redis: &Container, fault: Fault) -> (String, String) 
             "give redis-cli --user and the password of a user that has `on +ping`".to_owned(),
         ),
     }
+}
+
+/// Returns true for the findings that ruleset 0.2 does not have.
+pub(super) fn is_added(finding: &Finding) -> bool {
+    finding.subject.ends_with(LOGIN)
 }
 
 #[cfg(test)]

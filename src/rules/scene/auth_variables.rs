@@ -11,6 +11,25 @@ use super::ways::{Way, Written};
 use crate::kubernetes::{list, text};
 use crate::workload::{Container, Role};
 
+impl Scene<'_> {
+    /// Names the variable for TLS without which Bitnami's entrypoint exits, after the prefix of its product.
+    pub(crate) fn missing_tls_variable(&self, redis: &Container) -> Option<String> {
+        let container = self.container(redis);
+        let variables = ImageVariables::of(self, redis, Way::all(redis).next()?);
+        let runs_entrypoint = ["/command", "/args"].iter().all(|field| list(container, field).is_empty());
+        let own = if variables.is_sentinel { "SENTINEL_" } else { "" };
+        let is_on = matches!(variables.get(&format!("{own}TLS_ENABLED")), Variable::Text(value) if is_yes(value));
+        if !runs_entrypoint || !variables.is_bitnami() || !is_on {
+            return None;
+        }
+        let needs_ca = self.auth(redis).client_certificates == Answer::Yes
+            && variables.is_given(&format!("{own}TLS_CA_DIR")) == Answer::No;
+        let needed: &[&str] = if needs_ca { &["CERT", "KEY", "CA"] } else { &["CERT", "KEY"] };
+        let mut names = needed.iter().map(|file| format!("{own}TLS_{file}_FILE"));
+        names.find(|name| variables.is_given(name) == Answer::No)
+    }
+}
+
 /// The variables of a container whose image makes the command line.
 pub(super) struct ImageVariables<'s, 'a> {
     scene: &'s Scene<'a>,
@@ -57,6 +76,7 @@ impl<'s, 'a> ImageVariables<'s, 'a> {
         }
         let own = if self.is_sentinel { "SENTINEL_" } else { "" };
         match self.get(&format!("{own}TLS_ENABLED")) {
+            // A server gets `tls-replication` only with a replication mode.
             Variable::Text(value)
                 if is_yes(value) && self.get("REPLICATION_MODE") == Variable::Unset && !self.is_sentinel =>
             {

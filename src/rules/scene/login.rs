@@ -8,7 +8,7 @@ use super::lists::Scene;
 use super::scripts::Commands;
 use super::ways::{Way, Written};
 use crate::redis::{Applied, Denial, Job, Product, find_denial, release_of};
-use crate::workload::{Config, Container, Role};
+use crate::workload::{Config, Container, Role, is_known_image};
 
 /// The user of a client that names none.
 pub(super) const DEFAULT_USER: &[u8] = b"default";
@@ -86,10 +86,10 @@ impl<'a> Scene<'a> {
 
     /// Returns true if the Pod has a container that may accept connections for Redis.
     pub(super) fn has_sidecar(&self) -> bool {
-        self.workload()
-            .containers
-            .iter()
-            .any(|container| !container.role.is_redis() && container.role != Role::Exporter)
+        let workload = self.workload();
+        let mut others = workload.containers.iter().filter(|it| !it.role.is_redis() && it.role != Role::Exporter);
+        // Redis' own images hold no proxy, and charts run their scripts in them.
+        others.any(|other| !is_known_image(&other.image))
     }
 
     /// Returns the `user` lines of a way, from its ACL file or its configuration.

@@ -20,8 +20,10 @@ const DNS_PORTS: [u64; 2] = [53, 5353];
 /// The reason why a connection does not arrive. A policy is one of those that isolate the Pods.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Obstacle<'a> {
+    /// `port` is the master's, if it is known.
     Egress {
         policy: &'a Value,
+        port: Option<u16>,
     },
     Dns {
         policy: &'a Value,
@@ -66,7 +68,10 @@ impl<'a> Scene<'a> {
         if let Some(policy) = policies.first().copied() {
             let rules: Vec<&Value> = policies.iter().flat_map(|policy| Direction::Egress.rules(policy)).collect();
             if !rules.iter().any(|rule| may_lead_to_master(rule, master.as_ref(), port)) {
-                return Some(Obstacle::Egress { policy });
+                return Some(Obstacle::Egress {
+                    policy,
+                    port: port.or_else(|| master?.server_ports().first().copied()),
+                });
             }
             if link.host.is_some_and(|host| self.needs_dns(host)) && !rules.iter().any(|rule| self.may_reach_dns(rule))
             {
@@ -99,8 +104,12 @@ impl<'a> Scene<'a> {
         if let Some(port) = port {
             return self.covers_port(rule, port);
         }
-        let ports: Vec<u16> = self.workload().servers().flat_map(|server| self.auth(server).ports()).collect();
+        let ports = self.server_ports();
         (ports.is_empty() && !is_only_for_dns(rule)) || ports.iter().any(|port| self.covers_port(rule, *port))
+    }
+
+    fn server_ports(&self) -> Vec<u16> {
+        self.workload().servers().flat_map(|server| self.auth(server).ports()).collect()
     }
 
     /// Returns a port that the servers listen on, if nothing in their Pod can be listening on this one.
@@ -117,7 +126,7 @@ impl<'a> Scene<'a> {
                 return None;
             }
         }
-        self.auth(self.workload().servers().next()?).ports().next()
+        self.server_ports().first().copied()
     }
 
     fn names_other_namespace(&self, host: &str) -> bool {
@@ -134,9 +143,8 @@ impl<'a> Scene<'a> {
             return false;
         }
         let Some(namesake) = self.inventory().service(own, service).found() else { return false };
-        // Replicas of a master elsewhere may have a Service of the same name; a set with its own master has no reason to.
-        let has_master = service_selects(namesake, self.pod_labels()) || self.master_at(service).is_some();
-        has_master && self.inventory().service(namespace, service) == Seen::Absent
+        let is_of_redis = service_selects(namesake, self.pod_labels()) || self.master_at(service).is_some();
+        is_of_redis && self.inventory().service(namespace, service) == Seen::Absent
     }
 
     fn needs_dns(&self, host: &str) -> bool {

@@ -52,7 +52,7 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<parallel_start::ParallelStart>().with_values(parallel_start::in_values),
     Entry::with_scene::<ordered_start_deadlocks::OrderedStartDeadlocks>(),
     Entry::with_scene::<replication_cannot_authenticate::ReplicationCannotAuthenticate>()
-        .widened((0, 3), replication_cannot_authenticate::LOGIN),
+        .widened_by(replication_cannot_authenticate::is_added),
     Entry::with_scene::<cluster_loses_peers::ClusterLosesPeers>()
         .widened_by(cluster_loses_peers::is_added)
         .fixed_by(Feature::NodesFileClaim),

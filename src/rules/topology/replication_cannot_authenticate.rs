@@ -66,8 +66,8 @@ rule! {
 
 const ADD_MASTERAUTH: &str =
     "set masterauth to the master's password on every server (with masteruser for an ACL user)";
-/// The text in the subject of a refusal for the transport or the user.
-pub(super) const LOGIN: &str = "/login";
+/// The part of a subject that marks a refusal of the transport or the user.
+const LOGIN: &str = "/login";
 
 /// The fault of one container.
 struct Fault {
@@ -249,6 +249,11 @@ fn may_be_set_later(scene: &Scene, redis: &Container) -> bool {
         _ => &["auth-pass"],
     };
     !scene.scripts(Commands::All).lack(words)
+}
+
+/// Returns true for the findings that ruleset 0.2 does not have.
+pub(super) fn is_added(finding: &Finding) -> bool {
+    finding.subject.ends_with(LOGIN)
 }
 
 #[cfg(test)]

@@ -77,11 +77,11 @@ fn each_outage_is_found_and_fails_a_run_only_under_its_ruleset() {
         ("user-and-aclfile", "config-not-accepted", "high"),
     ] {
         let manifests = outage(name, &[]);
-        assert!(findings(rule, &manifests).iter().any(|finding| finding["severity"] == severity), "{name}");
-        for (ruleset, code) in [("", 0), ("0.2", 0), ("0.3", 1)] {
+        for (ruleset, fails) in [("", false), ("0.3", true)] {
             let answer =
                 piped(&["check", "--policy", &policy(rule, ruleset), "--threshold", severity, "-"], &*manifests);
-            assert_eq!(answer.code, code, "{name} under {ruleset:?}: {}{}", answer.out, answer.err);
+            assert!(answer.out.contains(rule), "{name}: {}{}", answer.out, answer.err);
+            assert_eq!(answer.code != 0, fails, "{name} under {ruleset:?}: {}{}", answer.out, answer.err);
         }
     }
 }
@@ -92,7 +92,7 @@ fn a_later_finding_of_an_old_rule_is_denied_only_under_its_ruleset() {
     let named = policy_file("outage-named", &format!("{}    {RULE}: deny\n", only("production", &[RULE], "")));
     let older = set("jobs", 1, json!({"args": ["--maxmemory", "1Gi"]}));
     for (policy, action) in
-        [(policy(RULE, ""), "warn"), (named, "warn"), (policy(RULE, "0.2"), "audit"), (policy(RULE, "0.3"), "deny")]
+        [(policy(RULE, ""), "warn"), (named, "warn"), (policy(RULE, "0.2"), "warn"), (policy(RULE, "0.3"), "deny")]
     {
         for (manifests, action) in [(outage("tls-without-ca", &[]), action), (older.clone(), "deny")] {
             let report = piped(&["check", "--policy", &policy, "-o", "json", "-"], manifests).json();
@@ -126,6 +126,9 @@ fn bitnamis_variables_count() {
         json!({"image": format!("bitnami/{name}:7.4.1"), "env": env})
     }
     let master = set("main", 1, image("redis", "REPLICATION_MODE=master TLS_ENABLED=yes"));
+    reports("config-not-accepted", &master, &["main"], "TLS_CERT_FILE is not set");
+    let whole = "TLS_ENABLED=yes TLS_CERT_FILE=/c TLS_KEY_FILE=/k TLS_CA_DIR=/ca";
+    passes("config-not-accepted", &set("main", 1, image("redis", whole)));
     let replica = "REPLICATION_MODE=replica MASTER_HOST=main-0.main";
     reports(LOGIN, &(master.clone() + &set("copy", 2, image("redis", replica))), &["copy"], "takes only TLS");
     passes(LOGIN, &(master.clone() + &set("copy", 2, image("redis", &format!("{replica} TLS_ENABLED=yes")))));
