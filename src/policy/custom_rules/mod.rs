@@ -4,6 +4,7 @@
 //! finding. It is type-checked when it is loaded, bounded in size and time, and never guesses: what it can't tell, since
 //! the model could not see it or the expression fails, is an unknown fact. `docs/custom-rules.md` is the page for authors.
 
+mod on_demand;
 mod samples;
 mod words;
 mod workload;
@@ -234,15 +235,17 @@ impl Facts {
         }
     }
 
-    /// Adds the labels of the workload's object, and the directives that these rules read.
+    /// Adds the fields that `inspect` does not print, and of the maps the keys that these rules read.
     pub(crate) fn with_maps(mut self, workload: &Workload, object: &Value, rules: &[CustomRule]) -> Self {
-        let mut keys = rules.iter().flat_map(|rule| &rule.expression.keys).peekable();
-        let reads_maps = keys.peek().is_some() || rules.iter().any(|rule| rule.message_expression.is_some());
-        let Some(model) = self.model.as_object_mut().filter(|_| reads_maps) else { return self };
-        for (name, at) in [("labels", Pointer::root()), ("pod_labels", workload.template.clone())] {
-            model.insert(name.to_owned(), at.join("metadata/labels").find(object).cloned().unwrap_or_default());
+        let Some(model) = self.model.as_object_mut() else { return self };
+        on_demand::add_pod_fields(model, workload, object);
+        let expressions = rules.iter().flat_map(|rule| rule.message_expression.iter().chain([&rule.expression]));
+        let keys: Vec<&String> = expressions.flat_map(|expression| &expression.keys).collect();
+        if !keys.is_empty() {
+            on_demand::add_metadata(model, workload, object, &keys);
+            let directives = keys.iter().map(|key| ((*key).clone(), read_directive(workload, key)));
+            model.insert("directives".to_owned(), directives.collect());
         }
-        model.insert("directives".to_owned(), keys.map(|key| (key.clone(), read_directive(workload, key))).collect());
         self
     }
 

@@ -36,6 +36,11 @@ pub(crate) fn full() -> Value {
     });
     let probes = json!({"liveness": probe, "readiness": probe, "startup": probe});
     let memory = json!({"request_bytes": 1_073_741_824, "limit_bytes": 2_147_483_648_u64});
+    let security_context = json!({
+        "runAsNonRoot": true, "runAsUser": 999, "runAsGroup": 999, "fsGroup": 999, "privileged": false,
+        "readOnlyRootFilesystem": true, "allowPrivilegeEscalation": false, "seccomp_profile": "RuntimeDefault",
+        "dropped_capabilities": ["ALL"],
+    });
     let container = |name: &str, role: &str| json!({"name": name, "image": "redis:7.4.6", "role": role, "memory": memory, "probes": probes});
     json!({
         "apiVersion": "apps/v1", "kind": "StatefulSet", "namespace": "shop", "name": "cache",
@@ -54,6 +59,8 @@ pub(crate) fn full() -> Value {
         "probes": probes, "unknown": [{"fact": "role", "needs": "to know"}],
         "assumed": [{"fact": "quorum", "assumption": "an address is one word"}],
         "labels": {"team": "shop"}, "pod_labels": {"app.kubernetes.io/name": "redis"}, "directives": {"appendfsync": "always"},
+        "annotations": {"example.com/owner": "shop"}, "pod_annotations": {"a": "b"}, "priority_class": "critical",
+        "security_context": security_context, "version": {"major": 7, "minor": 4, "patch": 6},
     })
 }
 
@@ -62,7 +69,7 @@ pub(crate) fn empty() -> Value {
     json!({
         "apiVersion": "apps/v1", "kind": "DaemonSet", "namespace": "", "name": "cache",
         "flavour": "plain", "topology": "unknown", "containers": [], "persistence": "unknown", "unknown": [],
-        "assumed": [],
+        "assumed": [], "security_context": {"dropped_capabilities": []}, "version": {},
     })
 }
 

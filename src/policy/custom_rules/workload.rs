@@ -4,6 +4,7 @@
 
 use std::sync::LazyLock;
 
+use super::on_demand::{SECURITY_CONTEXT, VERSION};
 use super::{samples, words};
 use crate::cel::{Amounts, Field, FieldType, Language, NAME, Schema, field, nullable, one_of, unseen_as, unseen_with};
 use crate::kubernetes::{self, Quantity};
@@ -26,7 +27,7 @@ pub(crate) fn can_read(kind: &kubernetes::Kind) -> bool {
 }
 
 /// For an unknown field, at most as many names are listed as a `workload` has.
-const MAX_NAMES: usize = 30;
+const MAX_NAMES: usize = 35;
 const LONG: u64 = 1024;
 const COMMAND_WORD: u64 = 4096;
 const COMMAND_WORDS: u64 = 64;
@@ -48,7 +49,7 @@ impl Amounts for Quantities {
     }
 }
 
-/// All fields of `workload`.
+/// All fields of `workload`. `inspect` prints those before `labels`.
 pub(crate) const WORKLOAD: &[Field] = &[
     field("apiVersion", FieldType::Text(NAME), "workload.apiVersion == 'apps/v1'"),
     one_of(words::KINDS, field("kind", FieldType::Text(NAME), "workload.kind == 'StatefulSet'")),
@@ -101,6 +102,11 @@ pub(crate) const WORKLOAD: &[Field] = &[
     field("labels", FieldType::Map(NAME), "workload.labels['team'] != null"),
     field("pod_labels", FieldType::Map(NAME), "'app.kubernetes.io/name' in workload.pod_labels"),
     Field { secret: true, ..field("directives", FieldType::Map(LONG), "workload.directives['appendfsync'] != 'no'") },
+    Field { secret: true, ..field("annotations", FieldType::Map(LONG), "'example.com/owner' in workload.annotations") },
+    Field { secret: true, ..field("pod_annotations", FieldType::Map(LONG), "workload.pod_annotations['a'] != 'b'") },
+    nullable("priority_class", FieldType::Text(NAME), "workload.priority_class == 'critical'"),
+    field("security_context", FieldType::Object(SECURITY_CONTEXT), "workload.security_context.runAsNonRoot == true"),
+    field("version", FieldType::Object(VERSION), "has(workload.version.major) && workload.version.major >= 7"),
 ];
 
 const CONTAINER: &[Field] = &[

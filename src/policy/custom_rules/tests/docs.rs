@@ -66,7 +66,7 @@ fn tables() -> String {
         }
         seen.push(fields);
         write!(text, "\n## `{way}`\n\n| field | type | meaning | example |\n|---|---|---|---|\n").unwrap();
-        for field in fields.iter().filter(|field| !matches!(field.kind, FieldType::Map(_))) {
+        for field in fields.iter().take_while(|field| field.name != "labels") {
             let null = if field.nullable { " or null" } else { "" };
             let example = field.example.replace('|', "\\|");
             let described = schema::property(object, field.name);
@@ -96,8 +96,8 @@ fn the_samples_are_of_the_shape_that_inspect_prints() {
     });
     let workload = crate::workload::Workload::read(&object, &crate::kubernetes::Snapshot::new()).unwrap();
     let mut model = workload.to_json();
-    for map in ["labels", "pod_labels", "directives"] {
-        model[map] = Value::Null;
+    for field in WORKLOAD.iter().skip_while(|field| field.name != "labels") {
+        model[field.name] = Value::Null;
     }
     let keys = |value: &Value| value.as_object().unwrap().keys().cloned().collect::<Vec<_>>();
     let sample = samples::full();

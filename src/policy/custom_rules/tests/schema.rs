@@ -49,9 +49,8 @@ fn type_name(schema: &Value) -> Option<&str> {
 
 #[test]
 fn the_table_has_the_fields_that_are_described() {
-    // Maps are read on demand, and `inspect` does not print them.
-    let printed: Vec<Field> =
-        WORKLOAD.iter().copied().filter(|field| !matches!(field.kind, FieldType::Map(_))).collect();
+    // The others are read on demand, and `inspect` does not print them.
+    let printed: Vec<Field> = WORKLOAD.iter().copied().take_while(|field| field.name != "labels").collect();
     let mut described = workload();
     // A custom rule reads a component under its own kind and name, so only `inspect` has this field.
     described["properties"].as_object_mut().unwrap().shift_remove("component").unwrap();
