@@ -8,6 +8,7 @@ mod claims;
 mod config_maps;
 mod dry_runs;
 mod exceptions;
+mod exposure;
 mod fairness;
 mod hostile;
 mod kinds;

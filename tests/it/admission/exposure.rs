@@ -1,0 +1,115 @@
+//! A Service that opens a Redis outside the cluster, at admission and in the exit code.
+
+use std::sync::Arc;
+
+use plimsoll::engine::{Hook, Verdict};
+use plimsoll::kubernetes::{Inventory as _, Lookup, Snapshot};
+use serde_json::{Value, json};
+
+use crate::support::command::piped;
+use crate::support::namespace::{Namespace, resolve, warns_of};
+use crate::support::policy::policies_with_only;
+
+const RULE: &str = "exposed-outside";
+const OPSTREE: &str = "{apiVersion: redis.redis.opstreelabs.in/v1beta2, kind: KIND, metadata: {name: cache, namespace: shop}, \
+                       spec: {kubernetesConfig: {image: 'opstree/redis:v7.2.16', FIELDS}}}";
+
+fn server(args: &[&str]) -> Value {
+    json!({
+        "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "tokens", "namespace": "shop"},
+        "spec": {"selector": {"matchLabels": {"app": "tokens"}}, "template": {
+            "metadata": {"labels": {"app": "tokens"}},
+            "spec": {"containers": [{"name": "redis", "image": "redis:7.4.11", "args": args}]},
+        }},
+    })
+}
+
+fn service(kind: &str, selector: &Value) -> Value {
+    json!({
+        "apiVersion": "v1", "kind": "Service", "metadata": {"name": "front", "namespace": "shop"},
+        "spec": {"type": kind, "selector": selector, "ports": [{"port": 80, "targetPort": 6379}]},
+    })
+}
+
+fn opstree(kind: &str, fields: &str) -> Value {
+    serde_saphyr::from_str(&OPSTREE.replace("KIND", kind).replace("FIELDS", fields)).unwrap()
+}
+
+/// Validates an object beside stored ones, and tells whether the Services were listed.
+fn validate(ruleset: &str, object: &Value, old: Option<&Value>, stored: &[&Value]) -> (Verdict, bool) {
+    let policies = policies_with_only("production", &[RULE], &format!("ruleset: '{ruleset}'"));
+    let stored: Vec<Arc<Value>> = stored.iter().map(|object| Arc::new((*object).clone())).collect();
+    let (snapshot, mut lists_services) = (Snapshot::complete(&stored), false);
+    let request = Namespace::request(&Arc::new(object.clone()), old.cloned().map(Arc::new).as_ref());
+    let verdict = resolve(&policies, Hook::Validate, request, &mut |lookup| {
+        lists_services |= matches!(lookup, Lookup::All(kind, _) if kind.name == "Service");
+        snapshot.answer(lookup)
+    });
+    (verdict, lists_services)
+}
+
+#[test]
+fn an_open_server_behind_a_balancer_is_warned_of_whichever_comes_second() {
+    let (open, selector) = (server(&[]), json!({"app": "tokens"}));
+    for kind in ["LoadBalancer", "NodePort"] {
+        let front = service(kind, &selector);
+        for (second, first) in [(&open, &front), (&front, &open)] {
+            let (verdict, _) = validate("0.3", second, None, &[first]);
+            assert!(warns_of(&verdict, RULE) && verdict.denial.is_none(), "{kind}: {verdict:?}");
+        }
+    }
+    let (inside, outside) = (service("ClusterIP", &selector), service("LoadBalancer", &selector));
+    assert!(warns_of(&validate("0.2", &outside, Some(&inside), &[&open, &inside]).0, RULE));
+    for quiet in [inside, service("LoadBalancer", &json!({"app": "web"}))] {
+        assert_eq!(validate("0.3", &quiet, None, &[&open]).0.warnings, [""; 0]);
+        assert_eq!(validate("0.3", &open, None, &[&quiet]).0.warnings, [""; 0]);
+    }
+}
+
+#[test]
+fn services_are_listed_only_for_a_server_without_a_password() {
+    assert!(validate("0.3", &server(&[]), None, &[]).1);
+    assert!(!validate("0.3", &server(&["--requirepass", "x"]), None, &[]).1);
+}
+
+#[test]
+fn a_field_of_an_operator_is_denied_once_ruleset_0_3_is_named() {
+    for kind in ["Redis", "RedisReplication", "RedisCluster", "RedisSentinel"] {
+        let open = opstree(kind, "service: {serviceType: LoadBalancer}");
+        let (before, _) = validate("0.2", &open, None, &[]);
+        assert!(warns_of(&before, RULE) && before.denial.is_none(), "{kind}: {before:?}");
+        assert!(validate("0.3", &open, None, &[]).0.denial.is_some_and(|denial| denial.contains("serviceType")));
+        let locked = opstree(kind, "service: {serviceType: LoadBalancer}, redisSecret: {name: a, key: b}");
+        assert_eq!(validate("0.3", &locked, None, &[]).0.denial, None, "{kind}");
+    }
+    let without = opstree("Redis", "service: {serviceType: NodePort, additional: {enabled: false}}");
+    assert_eq!(validate("0.3", &without, None, &[]).0.denial, None);
+}
+
+#[test]
+fn a_resource_behind_its_users_balancer_is_warned_of() {
+    let metadata = json!({"name": "cart", "namespace": "shop"});
+    for (version, kind, selector) in [
+        ("databases.spotahome.com/v1", "RedisFailover", json!({"app.kubernetes.io/name": "cart"})),
+        ("valkey.io/v1alpha1", "ValkeyCluster", json!({"valkey.io/cluster": "cart"})),
+    ] {
+        let resource = json!({"apiVersion": version, "kind": kind, "metadata": metadata, "spec": {}});
+        let (verdict, _) = validate("0.3", &resource, None, &[&service("LoadBalancer", &selector)]);
+        assert!(warns_of(&verdict, RULE) && verdict.denial.is_none(), "{kind}: {verdict:?}");
+    }
+}
+
+#[test]
+fn from_ruleset_0_3_on_the_gate_counts_what_the_policy_denies() {
+    let front = service("LoadBalancer", &json!({"app": "tokens"}));
+    for (args, code) in [(&[][..], 14), (&["--requirepass", "x"], 13)] {
+        let mut server = server(args);
+        server["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({"limits": {"memory": "1Gi"}});
+        for (ruleset, code) in [("0.2", 0), ("0.3", code)] {
+            let arguments = ["check", "-", "--profile", "cache", "--ruleset", ruleset, "--fail-on", "deny"];
+            let answer = piped(&arguments, format!("{server}\n---\n{front}"));
+            assert_eq!(answer.code, code, "{ruleset}: {}{}", answer.out, answer.err);
+            assert_eq!(answer.err.contains("the policy denies exposed-outside"), code != 0, "{}", answer.err);
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! Findings that come from facts about images and operators, and their weight under older rulesets.
+
+use std::fs;
+
+use serde_json::Value;
+
+use crate::support::command::{Answer, piped};
+
+const VALKEY: &str = "{apiVersion: valkey.io/v1alpha1, kind: ValkeyCluster, metadata: {name: cart}, spec: {FIELDS}}";
+const FAILOVER: &str =
+    "{apiVersion: databases.spotahome.com/v1, kind: RedisFailover, metadata: {name: cart}, spec: {FIELDS}}";
+const CLUSTER: &str = "{apiVersion: redis.redis.opstreelabs.in/v1beta2, kind: RedisCluster, metadata: {name: cart}, \
+                       spec: {kubernetesConfig: {image: 'opstree/redis:v7.2.16'}, FIELDS}}";
+
+fn pod(image: &str) -> String {
+    format!(
+        "{{apiVersion: v1, kind: Pod, metadata: {{name: a}}, spec: {{containers: [{{name: redis, image: '{image}'}}]}}}}"
+    )
+}
+
+/// Checks a manifest under a policy that denies one rule, and has all others off.
+fn check(manifest: &str, rule: &str, ruleset: &str) -> Answer {
+    let others = plimsoll::rules::all().into_iter().filter(|info| info.id != rule);
+    let off: Vec<String> = others.map(|info| format!("{}: 'off'", info.id)).collect();
+    let policy = format!(
+        "{{apiVersion: plimsoll.dev/v1alpha1, kind: RedisPolicy, metadata: {{name: p}}, \
+         spec: {{ruleset: '{ruleset}', rules: {{{}, {rule}: deny}}}}}}",
+        off.join(", ")
+    );
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("policy.yaml");
+    fs::write(&file, policy).unwrap();
+    piped(&["check", "-", "-o", "json", "--policy", file.to_str().unwrap()], manifest.to_owned())
+}
+
+fn find(answer: &Answer, rule: &str) -> Option<Value> {
+    answer.json()["findings"].as_array().unwrap().iter().find(|finding| finding["rule"] == rule).cloned()
+}
+
+#[test]
+fn a_newer_fact_warns_and_fails_no_run_until_its_ruleset_is_named() {
+    for (manifest, rule) in [
+        (pod("redis:7.4.9"), "image-known-rce"),
+        (pod("redis:7.0"), "image-known-rce"),
+        (pod("bitnamilegacy/redis:latest"), "image-known-rce"),
+        (pod("public.ecr.aws/bitnami/redis:7.4.2"), "image-gone"),
+        (CLUSTER.replace("FIELDS", "clusterSize: 3"), "cluster-loses-peers"),
+        (VALKEY.replace("FIELDS", "shards: 3, replicas: 1"), "spread-missing"),
+        (VALKEY.replace("FIELDS", "users: [{name: app}]"), "auth-missing"),
+        (VALKEY.replace("FIELDS", "config: {shutdown-on-sigterm: save}"), "operator-field-ignored"),
+    ] {
+        let before = check(&manifest, rule, "0.2");
+        assert_eq!(before.code, 0, "{manifest}: {}{}", before.out, before.err);
+        assert_eq!(find(&before, rule).unwrap()["action"], "warn", "{manifest}");
+        assert!(check(&manifest, rule, "0.3").code >= 13, "{manifest}");
+    }
+}
+
+#[test]
+fn an_older_flaw_counts_as_before_beside_a_newer_one() {
+    let answer = check(&pod("redis:7.4.8"), "image-known-rce", "0.2");
+    assert_eq!((answer.code, &find(&answer, "image-known-rce").unwrap()["action"]), (13, &Value::from("deny")));
+}
+
+#[test]
+fn the_advised_field_of_an_operator_ends_the_finding() {
+    for (resource, fields, rule) in [
+        (CLUSTER, "storage: {nodeConfVolume: true}", "cluster-loses-peers"),
+        (VALKEY, "replicas: 1, scheduling: {node: {spread: {shard: {mode: Preferred}}}}", "spread-missing"),
+        (VALKEY, "users: [{name: default, passwordSecret: {name: a}}]", "auth-missing"),
+    ] {
+        assert_eq!(find(&check(&resource.replace("FIELDS", fields), rule, "0.3"), rule), None, "{fields}");
+    }
+}
+
+#[test]
+fn a_line_of_redis_7_is_refused_only_where_the_image_is_known_to_be_older() {
+    let rule = "operator-refuses-resource";
+    for (fields, is_refused) in [
+        ("engine: Redis, redis: {customConfig: ['maxmemory-clients 5%']}", false),
+        ("redis: {customConfig: ['maxmemory-clients 5%']}", false),
+        ("redis: {image: 'redis:6.2.24', customConfig: ['maxmemory-clients 5%']}", true),
+    ] {
+        assert_eq!(
+            find(&check(&FAILOVER.replace("FIELDS", fields), rule, "0.3"), rule).is_some(),
+            is_refused,
+            "{fields}"
+        );
+    }
+}
+
+#[test]
+fn clients_of_a_cluster_are_told_its_port() {
+    let answer = piped(&["inspect", "-"], CLUSTER.replace("FIELDS", "port: 6380"));
+    assert!(answer.out.contains("cart-leader-headless:6380") && !answer.out.contains(":6379"), "{}", answer.out);
+}
+
+#[test]
+fn of_several_default_classes_the_newest_counts() {
+    let set = "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: a}, spec: {template: {spec: {containers: [{name: redis, \
+               image: 'redis:7.4.11', volumeMounts: [{name: data, mountPath: /data}]}]}}, volumeClaimTemplates: [{metadata: \
+               {name: data}, spec: {}}]}}";
+    for (hdd_year, is_reported) in [(2020, false), (2026, true)] {
+        let mut objects = vec![set.to_owned()];
+        for (disk, year) in [("pd-standard", hdd_year), ("pd-ssd", 2023)] {
+            objects.push(format!(
+                "{{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {{name: {disk}, creationTimestamp: \
+                 '{year}-01-01T00:00:00Z', annotations: {{storageclass.kubernetes.io/is-default-class: 'true'}}}}, \
+                 provisioner: pd.csi.storage.gke.io, parameters: {{type: {disk}}}}}"
+            ));
+        }
+        let answer = check(&objects.join("\n---\n"), "volume-not-ssd", "0.3");
+        assert_eq!(find(&answer, "volume-not-ssd").is_some(), is_reported, "{hdd_year}");
+    }
+}
