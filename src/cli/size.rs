@@ -131,6 +131,7 @@ impl Size {
         let (source, answers) = match (&self.info, &self.live_address) {
             (Some(path), _) => {
                 let (name, text) = text_file::read(path, "the output of `redis-cli info`")?;
+                sizing::check_one_server(&text).map_err(|error| Failure::Usage(format!("{name}: {error}")))?;
                 (name, sizing::parse_info(&text))
             }
             (None, Some(address)) => (address.clone(), self.access.ask_one(address, &["save"])?),

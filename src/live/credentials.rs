@@ -45,6 +45,8 @@ pub(crate) enum CredentialsError {
     Encoding,
     #[error("invalid YAML{}; put passwords in single quotes, and give each field once", describe_line(*.0))]
     Syntax(Option<u64>),
+    #[error("line {0} has {1} where YAML takes only spaces")]
+    Blank(usize, &'static str),
     #[error("expected one field, `servers`, with a list of entries")]
     Shape,
     #[error("entry {0} of `servers`: {1}")]
@@ -82,6 +84,21 @@ fn describe_line(line: Option<u64>) -> String {
     line.map_or_else(String::new, |line| format!(" at line {line}"))
 }
 
+/// Finds a tab in a line's indentation, or a no-break space there or after the first colon.
+fn find_odd_blank(text: &str) -> Option<CredentialsError> {
+    for (index, line) in text.lines().enumerate() {
+        let start = line.trim_start_matches([' ', '-']);
+        let value = start.split_once(':').map_or("", |(_, value)| value);
+        if start.starts_with('\t') && !start.trim().is_empty() {
+            return Some(CredentialsError::Blank(index + 1, "a tab"));
+        }
+        if start.starts_with('\u{a0}') || value.starts_with('\u{a0}') {
+            return Some(CredentialsError::Blank(index + 1, "a no-break space"));
+        }
+    }
+    None
+}
+
 impl Credentials {
     /// Gives all servers the same login.
     pub(crate) fn shared(default: Login) -> Self {
@@ -94,6 +111,11 @@ impl Credentials {
     /// When the file is malformed, or a password file can't be read.
     pub(crate) fn parse(bytes: &[u8], default: Login, read_file: ReadFile) -> Result<Self, CredentialsError> {
         let text = str::from_utf8(bytes).map_err(|_| CredentialsError::Encoding)?;
+        // Such a character may also be part of a password, so it only explains a file that is refused.
+        Self::parse_text(text, default, read_file).map_err(|error| find_odd_blank(text).unwrap_or(error))
+    }
+
+    fn parse_text(text: &str, default: Login, read_file: ReadFile) -> Result<Self, CredentialsError> {
         let file = serde_saphyr::from_str::<Value>(text);
         let file = file.map_err(|error| CredentialsError::Syntax(error.location().map(|at| at.line())))?;
         let servers = file.as_object().filter(|file| file.len() == 1).and_then(|file| file.get("servers")?.as_array());

@@ -113,11 +113,12 @@ fn list_settings(sizes: &Sizes) -> Vec<(&'static str, String, String)> {
         "the peak"
     };
     let cores = if sizes.beside.fork > 0 { "a core for commands and one for snapshots" } else { "a core for commands" };
+    let commands = if load.commands_per_second == 1 { "command" } else { "commands" };
     let mut settings = vec![
         ("memory", quantity(sizes.limit), format!("request and limit: {basis}, rounded up")),
         ("maxmemory", sizes.maxmemory_directive(), String::new()),
         ("maxmemory-policy", load.policy.clone(), String::new()),
-        ("CPU request", sizes.cpu_request.to_owned(), format!("for {} commands/s", load.commands_per_second)),
+        ("CPU request", sizes.cpu_request.to_owned(), format!("for {} {commands}/s", load.commands_per_second)),
         ("CPU limit", sizes.cpu_limit.to_owned(), cores.to_owned()),
     ];
     if let Some(claim) = sizes.claim {

@@ -15,6 +15,14 @@ pub(crate) enum InfoError {
     NoMemory,
     #[error("the server is still loading its data set; ask again when it is done")]
     Loading,
+    #[error("it holds the answers of more than one server; give those of one, the master with the most data")]
+    Several,
+}
+
+/// Refuses the output of several calls of `redis-cli info`, of which only the last would count.
+pub(crate) fn check_one_server(text: &str) -> Result<(), InfoError> {
+    let servers = text.lines().filter(|line| line.trim().starts_with("used_memory:")).count();
+    if servers > 1 { Err(InfoError::Several) } else { Ok(()) }
 }
 
 /// Reads the output of `redis-cli info`.

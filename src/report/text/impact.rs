@@ -26,7 +26,7 @@ impl ToText for Impact {
                 unchanged += 1;
                 continue;
             }
-            writeln!(page.out, "\n{} (policy {})", workload.object, workload.policy.new)?;
+            writeln!(page.out, "\n{} (policy {})", printable(&workload.object.to_string()), workload.policy.new)?;
             lines.write(page)?;
         }
         if unchanged > 0 {
@@ -67,7 +67,7 @@ impl WorkloadLines {
         let parts = [("created anew", &self.create), ("next rollout", &self.rollout), ("Pods change", &self.changes)];
         for (head, lines) in parts {
             for (index, line) in lines.iter().enumerate() {
-                writeln!(page.out, "  {:<12}  {line}", if index == 0 { head } else { "" })?;
+                writeln!(page.out, "  {:<12}  {}", if index == 0 { head } else { "" }, printable(line))?;
             }
         }
         Ok(())

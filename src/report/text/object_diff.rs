@@ -53,7 +53,7 @@ fn changed_lines<'a>(group: &[DiffOp], before: &'a [Line], after: &'a [Line]) ->
 
 fn write_hunk(page: &mut Page<'_>, lines: &[(ChangeTag, &Line)]) -> io::Result<()> {
     let changed = lines.iter().find(|(tag, _)| *tag != ChangeTag::Equal);
-    let place = changed.map_or("", |(_, line)| line.place.as_str());
+    let place = printable(changed.map_or("", |(_, line)| line.place.as_str()));
     writeln!(page.out, "{:INDENT$}{PLACE}@@ {place} @@{PLACE:#}", "")?;
     let common = lines.iter().map(|(_, line)| measure_indent(&line.text)).min().unwrap_or(0);
     for (tag, line) in lines {

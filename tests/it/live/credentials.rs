@@ -66,6 +66,8 @@ fn a_mistake_in_the_file_is_located_and_never_quoted() {
         ("servers:\n- namespace: shop\n  password: \"hush\\q\"\n", "invalid YAML at line 3"),
         ("servers:\n- namespace: shop\n  password: *hush\n", "invalid YAML"),
         ("servers:\n- {namespace: shop, password: hush, password: hush2}", "invalid YAML"),
+        ("servers:\n- namespace: shop\n\tpassword: hush\n", "line 3 has a tab"),
+        ("servers:\n- namespace: shop\n  password:\u{a0}hush\n", "line 3 has a no-break space"),
         ("hush", "expected one field, `servers`"),
         ("", "servers"),
         ("servers: [hush]", "entry 1 of `servers`: expected a mapping"),

@@ -1,0 +1,20 @@
+//! Input that must not be misread, or be printed as it is.
+
+use crate::support::command::piped;
+
+#[test]
+fn no_name_begins_a_line() {
+    let manifest = r#"{apiVersion: apps/v1, kind: Deployment, metadata: {name: "a\n::error::b"}, spec: {template: {spec: {
+        containers: [{name: "c\n::error::d", image: "redis:7.4.11", resources: {limits: {memory: 1Gi}}}]}}}}"#;
+    for command in [&["try", "-"][..], &["policy", "impact", "production", "-"]] {
+        let answer = piped(command, manifest);
+        assert!(answer.out.contains("a ::error::b"), "{}{}", answer.out, answer.err);
+        assert!(!answer.out.contains("\n::") && !answer.err.contains("\n::"), "{}{}", answer.out, answer.err);
+    }
+}
+
+#[test]
+fn the_info_of_two_servers_is_refused() {
+    let answer = piped(&["size", "--info", "-"], "# Memory\nused_memory:5000000000\n# Memory\nused_memory:120000000\n");
+    assert!(answer.code == 2 && answer.err.contains("more than one server"), "{}{}", answer.out, answer.err);
+}
