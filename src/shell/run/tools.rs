@@ -311,16 +311,16 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Returns the output of `grep -E PATTERN` over one unknown line: that line, or nothing. The pattern, which for an address
-    /// is very long, need not be compiled for that.
+    /// Returns the output of `grep -E PATTERN` or `grep .` over one unknown line: that line, or nothing. The pattern, which for an
+    /// address is very long, need not be compiled for that.
     fn select_unknown_line(&self, name: &str, call: &Call, input: &Text) -> Option<Text> {
-        let ([Piece::Unknown(unknown)], "grep", Some(["-E", _])) =
-            (input.pieces(), name, call.known_arguments().as_deref())
-        else {
+        let words = call.known_arguments()?;
+        let ([Piece::Unknown(unknown)], "grep", ["-E", _] | ["."]) = (input.pieces(), name, words.as_slice()) else {
             return None;
         };
         let is_answer = unknown.needs == Needs::thing("the output of {}").with(Needs::thing("{}").with("redis-cli"));
-        let is_one_line = unknown.shape <= Shape::Ended || (is_answer && self.world.assumes_one_address());
+        let is_one_line =
+            unknown.shape <= Shape::Ended || (is_answer && words != ["."] && self.world.assumes_one_address());
         is_one_line.then(|| Unknown::new(Shape::Ended, unknown.needs.clone()).into())
     }
 
