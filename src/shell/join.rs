@@ -22,6 +22,13 @@ fn is_word_byte(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || b"._:/-".contains(&byte)
 }
 
+/// A line with unknown pieces, between the known words before and after them.
+struct SplitLine<'a> {
+    start: &'a str,
+    value: Text,
+    end: &'a str,
+}
+
 impl Text {
     /// What is certain of all its characters together.
     pub(crate) fn shape(&self) -> Shape {
@@ -66,6 +73,34 @@ impl Text {
             }
         }
         Some(joined)
+    }
+
+    /// Joins two lines that differ only from their first unknown piece to their last, as in `monitor m $HOST.svc 6379` and
+    /// `monitor m $MASTER 6379`. `None` if they differ elsewhere, or begin with no whole word.
+    pub(crate) fn join_values(&self, other: &Self) -> Option<Self> {
+        let (one, two) = (self.split_value()?, other.split_value()?);
+        let shape = one.value.shape().max(two.value.shape());
+        if one.start != two.start || one.end != two.end || shape.may_break() {
+            return None;
+        }
+        let mut joined = Self::from(one.start);
+        joined.push(&Unknown::new(shape, one.value.needs()).into());
+        joined.push_str(one.end);
+        Some(joined)
+    }
+
+    fn split_value(&self) -> Option<SplitLine<'_>> {
+        let [Piece::Known(start), between @ .., Piece::Known(last)] = self.pieces() else { return None };
+        if !start.ends_with(' ') || start.trim().is_empty() {
+            return None;
+        }
+        let (rest, end) = last.split_at(last.find(' ').unwrap_or(last.len()));
+        let mut value = Self::default();
+        for piece in between {
+            value.push_piece(piece);
+        }
+        value.push_str(rest);
+        Some(SplitLine { start, value, end })
     }
 
     /// A text that is one of two: what they begin and end with alike stays, what is between is unknown.

@@ -197,7 +197,7 @@ fn join_lines(((one, is_certain), (two, is_certain_too)): (&(Text, bool), &(Text
     if is_certain != is_certain_too {
         return None;
     }
-    Some((one.join_unknown(two)?, *is_certain))
+    Some((one.join_unknown(two).or_else(|| one.join_values(two))?, *is_certain))
 }
 
 /// The lines of a file, each behind the first with the line break before it, and whether it is certain. Nothing where an

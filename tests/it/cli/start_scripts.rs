@@ -109,6 +109,17 @@ fn a_file_that_is_appended_after_a_branch_is_read() {
 }
 
 #[test]
+fn a_quorum_is_known_if_branches_differ_only_in_the_masters_address() {
+    let script = "F=/data/sentinel.conf; echo 'sentinel resolve-hostnames yes' >$F; M=$(redis-cli -h s get master)
+        if [ -z \"$M\" ]; then echo \"sentinel monitor m $HOSTNAME.cache 6379 2\" >>$F
+        else echo \"sentinel monitor m $M 6379 2\" >>$F; fi
+        for N in 1 2 3 4; do [ -f /data/$N ] && echo \"sentinel known-replica m $M $N\" >>$F; done";
+    let containers = vec![container("sentinel", "exec redis-sentinel /data/sentinel.conf")];
+    let model = Release { containers, ..Release::prepared_by(script) }.model();
+    assert_eq!(model["quorum"], 2, "{}", model["unknown"]);
+}
+
+#[test]
 fn a_file_that_is_copied_once_is_proved_on_an_empty_dir_and_assumed_on_a_claim() {
     for copy in COPY_ONCE {
         let release = Release::starting(&format!("{copy}\n{START}"));
