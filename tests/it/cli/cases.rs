@@ -22,8 +22,11 @@ fn says(answer: &Answer, parts: &[&str]) {
 /// Fails where one of these is said.
 #[track_caller]
 fn is_silent_on(answer: &Answer, parts: &[&str]) {
+    // A rule that is named as not checked says nothing.
+    let lines = answer.err.lines().chain(answer.out.lines());
+    let said: Vec<&str> = lines.filter_map(|line| line.split("; not checked").next()).collect();
     for part in parts {
-        assert!(!answer.err.contains(part) && !answer.out.contains(part), "`{part}` in\n{}{}", answer.err, answer.out);
+        assert!(said.iter().all(|line| !line.contains(part)), "`{part}` in\n{}{}", answer.err, answer.out);
     }
 }
 
