@@ -49,6 +49,11 @@ pub(crate) fn is_being_deleted(object: &Value) -> bool {
     at(object, "/metadata/deletionTimestamp").is_some_and(|value| !value.is_null())
 }
 
+/// Returns true if a Service has an address outside the cluster.
+pub(crate) fn is_external(service: &Value) -> bool {
+    matches!(text(service, "/spec/type"), "LoadBalancer" | "NodePort") || !list(service, "/spec/externalIPs").is_empty()
+}
+
 /// A field whose name is not a pointer, such as an annotation.
 pub(crate) fn field<'a>(value: &'a Value, pointer: &str, key: &str) -> Option<&'a str> {
     member(at(value, pointer)?, key)?.as_str()

@@ -32,7 +32,7 @@ pub(crate) use self::clients::{
     Client, ClientIndex, Mention, NamedClient, Purpose, find_purpose, index_clients, service_key,
 };
 pub(crate) use self::custom_workloads::{is_updated_in_place, referenced_deployment, referencing_rollout};
-pub(crate) use self::fields::{field, is_being_deleted, list, member, plain, said, text, words};
+pub(crate) use self::fields::{field, is_being_deleted, is_external, list, member, plain, said, text, words};
 pub use self::inventory::{Inventory, Seen};
 pub use self::kinds::{Kind, KindRole};
 pub use self::layered::Layered;

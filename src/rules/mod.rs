@@ -74,7 +74,7 @@ pub use self::registry::{Check, Described, Entry, ParamError, Rule};
 pub(crate) use self::resource_fix::ResourceFix;
 pub use self::rule_id::RuleId;
 pub(crate) use self::same_cause::SameCause;
-pub(crate) use self::scene::{Endpoint, MemoryScaler, Scene, exposes, is_external};
+pub(crate) use self::scene::{Endpoint, MemoryScaler, Scene, exposes};
 pub use self::withheld::{ADOPT, Withheld};
 
 /// The rules of each group. The order is that of every table we print.

@@ -1,4 +1,4 @@
-//! The keys under which a workload is indexed, and those that a review asks for. Only their hashes are kept: a hit is
+//! The keys under which a workload or an external Service is indexed, and those that a review asks for. Only their hashes are kept: a hit is
 //! fetched and read anyway, so a false one costs a request and nothing else.
 
 use std::hash::{DefaultHasher, Hash, Hasher as _};
@@ -6,7 +6,7 @@ use std::hash::{DefaultHasher, Hash, Hasher as _};
 use serde_json::Value;
 
 use crate::kubernetes::capacity::{Pods, count_updated};
-use crate::kubernetes::{Snapshot, json, list, referenced_deployment, text};
+use crate::kubernetes::{Snapshot, is_external, json, list, referenced_deployment, text};
 
 /// The most keys of one workload. One with more is a hit for every review of its namespace.
 const MAX_KEYS: usize = 128;
@@ -20,11 +20,17 @@ enum Key<'a> {
     Claims(&'a str),
     /// A label of its Pods.
     Label(&'a str, &'a str),
+    /// Its own name, with which the names of its Pods begin.
+    Name(&'a str),
     Sentinels,
     /// Some of its Pods are yet to be made, so a quota has not counted them.
     Waiting,
     /// It is a Rollout that runs the template of a Deployment.
     Reference,
+    /// It is a Service with an address outside the cluster.
+    External,
+    /// It is such a Service, and its selector asks for this key of a workload.
+    Selects(u64),
 }
 
 impl Key<'_> {
@@ -35,12 +41,12 @@ impl Key<'_> {
     }
 }
 
-/// The keys of one workload.
+/// The keys of one object.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Keys {
     /// Sorted.
     Listed(Box<[u64]>),
-    /// The workload is too large to index.
+    /// The object is too large to index.
     All,
 }
 
@@ -55,8 +61,21 @@ impl Keys {
         Self::read(object, true)
     }
 
+    /// Reads the keys of a Service; `None` if it has no address outside the cluster.
+    pub(super) fn of_service(service: &Value) -> Option<Self> {
+        let selects = selector_keys(service).into_iter().map(|key| Key::Selects(key).digest());
+        is_external(service).then(|| Self::new(selects.chain([Key::External.digest()]).collect()))
+    }
+
+    fn new(mut keys: Vec<u64>) -> Self {
+        keys.sort_unstable();
+        keys.dedup();
+        if keys.len() > MAX_KEYS { Self::All } else { Self::Listed(keys.into()) }
+    }
+
     fn read(object: &Value, is_waiting: bool) -> Self {
-        let mut keys = vec![Key::Service(text(object, "/spec/serviceName")).digest()];
+        let mut keys = pod_keys(object);
+        keys.push(Key::Service(text(object, "/spec/serviceName")).digest());
         for template in list(object, "/spec/volumeClaimTemplates") {
             let claims = format!("{}-{}", text(template, "/metadata/name"), text(object, "/metadata/name"));
             keys.push(Key::Claims(&claims).digest());
@@ -64,7 +83,6 @@ impl Keys {
         if let Some(spec) = json::at(object, "/spec/template/spec") {
             add_named_objects(spec, &mut keys);
         }
-        keys.extend(label_keys(object, "/spec/template/metadata/labels"));
         if mentions_sentinels(object) {
             keys.push(Key::Sentinels.digest());
         }
@@ -74,9 +92,7 @@ impl Keys {
         if referenced_deployment(object).is_some() {
             keys.push(Key::Reference.digest());
         }
-        keys.sort_unstable();
-        keys.dedup();
-        if keys.len() > MAX_KEYS { Self::All } else { Self::Listed(keys.into()) }
+        Self::new(keys)
     }
 
     pub(super) fn matches(&self, query: &Query) -> bool {
@@ -104,9 +120,31 @@ fn add_named_objects(spec: &Value, keys: &mut Vec<u64>) {
     }
 }
 
-fn label_keys(object: &Value, at: &str) -> Vec<u64> {
-    let labels = json::at(object, at).and_then(Value::as_object).into_iter().flatten();
-    labels.map(|(key, value)| Key::Label(key, value.as_str().unwrap_or_default()).digest()).collect()
+/// Returns the keys by which a Service can select the Pods of a workload.
+fn pod_keys(workload: &Value) -> Vec<u64> {
+    let mut keys = vec![Key::Name(text(workload, "/metadata/name")).digest()];
+    for (key, value) in
+        json::at(workload, "/spec/template/metadata/labels").and_then(Value::as_object).into_iter().flatten()
+    {
+        keys.push(Key::Label(key, value.as_str().unwrap_or_default()).digest());
+    }
+    keys
+}
+
+/// Returns the keys that a workload has if a Service selects its Pods.
+fn selector_keys(service: &Value) -> Vec<u64> {
+    let mut keys = Vec::new();
+    for (key, value) in json::at(service, "/spec/selector").and_then(Value::as_object).into_iter().flatten() {
+        let value = value.as_str().unwrap_or_default();
+        match key.as_str() {
+            "statefulset.kubernetes.io/pod-name" => {
+                keys.push(Key::Name(value.rsplit_once('-').unwrap_or_default().0).digest());
+            }
+            "apps.kubernetes.io/pod-index" => {}
+            _ => keys.push(Key::Label(key, value).digest()),
+        }
+    }
+    keys
 }
 
 /// Misses Sentinels that only a script in a ConfigMap tells of.
@@ -115,12 +153,12 @@ fn mentions_sentinels(object: &Value) -> bool {
     spec.contains("sentinel") || spec.contains("26379") || text(object, "/metadata/name").contains("sentinel")
 }
 
-/// The workloads that one review has to read.
+/// The objects that one review has to read.
 #[derive(Debug, Default)]
 pub(super) struct Query {
-    /// A workload with one of these keys is a hit.
+    /// An object with one of these keys is a hit.
     any: Vec<u64>,
-    /// So is one whose Pods have all of these labels, if there are any.
+    /// So is one with all of these, if there are any.
     selector: Vec<u64>,
 }
 
@@ -133,7 +171,9 @@ impl Query {
             "ConfigMap" => query.any.push(Key::ConfigMap(name).digest()),
             "Service" => {
                 query.any.push(Key::Service(name).digest());
-                query.selector = label_keys(object, "/spec/selector");
+                if is_external(object) {
+                    query.selector = selector_keys(object);
+                }
             }
             "PersistentVolumeClaim" => {
                 query.any.push(Key::Claim(name).digest());
@@ -147,6 +187,11 @@ impl Query {
     /// Returns the query for a workload, or for an operator's resource.
     pub(super) fn of_workload(object: &Value, has_quota: bool) -> Self {
         let mut query = Self::default();
+        if json::at(object, "/spec/template").is_some() {
+            query.any.extend(pod_keys(object).into_iter().map(|key| Key::Selects(key).digest()));
+        } else {
+            query.any.push(Key::External.digest());
+        }
         if mentions_sentinels(object) {
             query.any.push(Key::Sentinels.digest());
         }
@@ -199,9 +244,22 @@ mod tests {
                 assert_eq!(keys.matches(&query), named.contains(name), "{kind} {name}");
             }
         }
-        for (selector, is_hit) in [(json!({"app": "cart"}), true), (json!({"app": "cart", "tier": "web"}), false)] {
-            let service = json!({"kind": "Service", "metadata": {"name": "a"}, "spec": {"selector": selector}});
-            assert_eq!(keys.matches(&Query::of_neighbour(&service).unwrap()), is_hit, "{selector}");
+    }
+
+    #[test]
+    fn a_workload_and_an_external_service_find_each_other() {
+        let set = set(&json!({}));
+        for (selector, is_hit) in [
+            (json!({"app": "cart"}), true),
+            (json!({"statefulset.kubernetes.io/pod-name": "cart-1"}), true),
+            (json!({"app": "web"}), false),
+        ] {
+            let mut service = json!({"kind": "Service", "spec": {"selector": selector}});
+            assert_eq!(Keys::of_service(&service), None);
+            service["spec"]["type"] = json!("NodePort");
+            assert_eq!(Keys::of_stored(&set).matches(&Query::of_neighbour(&service).unwrap()), is_hit, "{selector}");
+            let keys = Keys::of_service(&service).unwrap();
+            assert_eq!(keys.matches(&Query::of_workload(&set, false)), is_hit, "{selector}");
         }
     }
 

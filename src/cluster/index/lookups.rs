@@ -19,7 +19,7 @@ const AT_ONCE: usize = 4;
 /// Bytes that the hits of one kind may take, as those of a list may.
 const MAX_BYTES: usize = 16 << 20;
 
-/// Answers a list of workloads with those that matter to one object. It may lack one that was stored a moment ago.
+/// Answers a list of workloads or Services with those that matter to one object. It may lack one that was stored a moment ago.
 pub(crate) struct IndexedLookups {
     index: Arc<WorkloadIndex>,
     cluster: Arc<dyn Lookups>,

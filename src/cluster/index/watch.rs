@@ -1,4 +1,4 @@
-//! The watch of one kind of workload. Most workloads of a cluster are no Redis, and are passed over as text.
+//! The watch of one kind. Most objects of a cluster are neither Redis nor external, and are passed over as text.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -22,17 +22,17 @@ use crate::cluster::lists::{item_of_list, may_run_redis};
 use crate::cluster::observed::{Observed, watch_until_failure};
 use crate::cluster::paths::collection;
 use crate::cluster::resources::{SMALL_PAGE, resource_in_table};
-use crate::kubernetes::{Kind, tree_bytes};
+use crate::kubernetes::{Kind, may_be_external, tree_bytes};
 
 /// The pause after a failure. Each new watch lists the whole cluster.
 const AFTER_FAILURE: Duration = Duration::from_secs(5);
 /// The pause before it is checked again whether a kind is installed, and may be watched.
 const RECHECK: Duration = Duration::from_mins(1);
-/// The largest tree that is built for the keys of a workload, in bytes.
+/// The largest tree that is built for the keys of an object, in bytes.
 const MAX_TREE_BYTES: usize = 2 << 20;
 
 /// Keeps `observed` up to date for ever. `admitted` tells that an object of the kind was reviewed, so that it is installed.
-pub(super) async fn watch_workloads(
+pub(super) async fn watch_keys(
     client: Client,
     kind: &'static Kind,
     observed: Sender<Observed<Keys>>,
@@ -50,7 +50,7 @@ pub(super) async fn watch_workloads(
         let earlier = observed.send_replace(Observed { objects: None, trouble: None, refusal: None });
         if is_forbidden(&client, kind).await {
             if !earlier.is_forbidden() {
-                tracing::warn!(kind = kind.plural, "reviews list these workloads, for want of the right to watch them");
+                tracing::warn!(kind = kind.plural, "reviews list these objects, for want of the right to watch them");
             }
             observed.send_replace(Observed { objects: None, trouble: None, refusal: Some(403) });
             sleep(RECHECK).await;
@@ -63,13 +63,19 @@ pub(super) async fn watch_workloads(
 }
 
 fn read_keys(kind: &Kind, text: &str) -> Option<Keys> {
-    if !may_run_redis(text) {
+    let is_service = *kind == Kind::SERVICE;
+    let may_matter = if is_service { may_be_external(text) } else { may_run_redis(text) };
+    if !may_matter {
         return None;
     }
     if tree_bytes(text) > MAX_TREE_BYTES {
         return Some(Keys::All);
     }
-    Some(item_of_list(kind, text).map_or(Keys::All, |object| Keys::of_stored(&object)))
+    match item_of_list(kind, text) {
+        Some(service) if is_service => Keys::of_service(&service),
+        Some(workload) => Some(Keys::of_stored(&workload)),
+        None => Some(Keys::All),
+    }
 }
 
 /// Returns false only if the API server says that it lacks the kind's group and version.

@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::keys::{Keys, Query};
-use super::watch::watch_workloads;
+use super::watch::watch_keys;
 use crate::cluster::observed::{Observed, observed_channel};
 use crate::kubernetes::{Kind, ObjectRef};
 
@@ -20,7 +20,8 @@ use crate::kubernetes::{Kind, ObjectRef};
 const RECENT_AGE: Duration = Duration::from_secs(10);
 const MAX_RECENT: usize = 256;
 
-/// Knows which Redis workloads of a cluster name a ConfigMap, Service or claim, run Sentinels, or wait for Pods.
+/// Knows which Redis workloads of a cluster name a ConfigMap, Service or claim, run Sentinels, or wait for Pods; and which
+/// Services may expose one.
 pub(crate) struct WorkloadIndex {
     kinds: Vec<WatchedKind>,
     /// A set and its Service are sent milliseconds apart, which a watch may not keep up with.
@@ -45,22 +46,25 @@ impl WorkloadIndex {
     /// Starts to watch the workloads of all namespaces, and waits for nothing. To be called on a tokio runtime.
     pub(crate) fn start(client: &Client) -> Self {
         let (mut kinds, mut tasks) = (Vec::new(), JoinSet::new());
-        for kind in Kind::with_template() {
+        for kind in Kind::with_template().chain([&Kind::SERVICE]) {
             let (sender, observed) = observed_channel();
             let admitted = Arc::new(Notify::new());
-            tasks.spawn(watch_workloads(client.clone(), kind, sender, Arc::clone(&admitted)));
+            tasks.spawn(watch_keys(client.clone(), kind, sender, Arc::clone(&admitted)));
             kinds.push(WatchedKind { kind, observed, admitted });
         }
         tasks.spawn(log_when_ready(kinds.iter().map(|watched| watched.observed.clone()).collect()));
         Self { kinds, recent: Mutex::default(), _tasks: tasks }
     }
 
-    /// Remembers a workload that is about to be stored. Other objects are passed over.
+    /// Remembers a workload or an external Service that is about to be stored. Other objects are passed over.
     pub(crate) fn note_admitted(&self, object: &Value) {
         let name = ObjectRef::of(object);
         let Some(watched) = self.kinds.iter().find(|watched| Kind::of(&name) == Some(watched.kind)) else { return };
+        let keys =
+            if *watched.kind == Kind::SERVICE { Keys::of_service(object) } else { Some(Keys::of_admitted(object)) };
+        let Some(keys) = keys else { return };
         watched.admitted.notify_one();
-        let admitted = Admitted { name, keys: Keys::of_admitted(object), at: Instant::now() };
+        let admitted = Admitted { name, keys, at: Instant::now() };
         let mut recent = self.recent.lock().unwrap_or_else(PoisonError::into_inner);
         if recent.len() >= MAX_RECENT {
             recent.pop_front();
@@ -98,10 +102,10 @@ impl WorkloadIndex {
 }
 
 async fn log_when_ready(kinds: Vec<Receiver<Observed<Keys>>>) {
-    let mut workloads = 0;
+    let mut objects = 0;
     for mut kind in kinds {
         let Ok(observed) = kind.wait_for(|observed| observed.objects.is_some()).await else { return };
-        workloads += observed.objects.as_ref().map_or(0, |objects| objects.len());
+        objects += observed.objects.as_ref().map_or(0, |indexed| indexed.len());
     }
-    tracing::info!(workloads, "indexed");
+    tracing::info!(objects, "indexed");
 }

@@ -226,9 +226,6 @@ struct Sought {
 impl Sought {
     /// Whether an item of a list is asked for.
     fn wants(&self, kind: &Kind, item: &str) -> bool {
-        if *kind == Kind::SERVICE {
-            return kubernetes::may_be_external(item); // Admission lists no others.
-        }
         let is_any_workload = matches!(self.lookup, Lookup::All(..)) && kind.template.is_some();
         !is_any_workload || may_run_redis(item) && item.contains(&self.name)
     }

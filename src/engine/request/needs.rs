@@ -192,7 +192,7 @@ mod tests {
             let is_listed =
                 is_listed_at_admission(kind) || [Kind::VERTICAL_POD_AUTOSCALER, Kind::SERVICE].contains(kind);
             assert_eq!(is_granted("list"), is_listed || is_revision || is_followed, "list {}", kind.plural);
-            let is_indexed = Kind::with_template().any(|indexed| indexed == kind);
+            let is_indexed = Kind::with_template().any(|indexed| indexed == kind) || *kind == Kind::SERVICE;
             assert_eq!(is_granted("watch"), is_followed || is_indexed, "watch {}", kind.plural);
             assert_eq!(is_granted("get"), is_looked_up_by_name(kind), "get {}", kind.plural);
         }

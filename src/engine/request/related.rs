@@ -8,9 +8,10 @@ use serde_json::Value;
 use super::kind::RequestKind;
 use crate::engine::verdict::Request;
 use crate::kubernetes::{
-    Inventory, Kind, Layered, Lookup, ObjectRef, Seen, controller, json, list, member, referenced_deployment,
+    Inventory, Kind, Layered, Lookup, ObjectRef, Seen, controller, is_external, json, list, member,
+    referenced_deployment,
 };
-use crate::rules::{Finding, exposes, is_external};
+use crate::rules::{Finding, exposes};
 use crate::workload::{Needs, Role, Surroundings, Workload};
 
 /// The memory of the workloads that one review judges, in bytes: a hundred usual ones.

@@ -4,12 +4,12 @@ use std::borrow::Cow;
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, Place, Pointer, json, said, text};
+use crate::kubernetes::{ObjectRef, Place, Pointer, is_external, json, said, text};
 use crate::rules::finding::{Finding, Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::{SceneRule, rule};
-use crate::rules::scene::{MountedFile, Scene, Variable, Way, Written, is_external, is_internal_balancer};
+use crate::rules::scene::{MountedFile, Scene, Variable, Way, Written, is_internal_balancer};
 use crate::workload::{Container, Topology};
 
 rule! {

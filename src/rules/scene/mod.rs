@@ -56,7 +56,7 @@ pub(crate) use self::reach::{IpFamily, LocalOnly};
 pub(crate) use self::replication::{StartsAs, keeps_nothing};
 pub(crate) use self::routes::Obstacle;
 pub(crate) use self::scripts::{Commands, Scripts};
-pub(crate) use self::services::{exposes, is_external, is_headless, is_internal_balancer, service_selects};
+pub(crate) use self::services::{exposes, is_headless, is_internal_balancer, service_selects};
 pub(crate) use self::threads::Threads;
 pub(crate) use self::variables::Variable;
 pub(crate) use self::ways::{Way, Written};

@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 use super::answers::Answer;
 use super::dragonfly::Dragonfly;
 use super::lists::Scene;
-use crate::kubernetes::{Kind, Lookup, json, list, text};
+use crate::kubernetes::{Kind, Lookup, is_external, json, list, text};
 use crate::rules::info::Door;
 
 /// The labels by which a Service selects one Pod of a StatefulSet. Its controller adds them.
@@ -124,11 +124,6 @@ pub(crate) fn exposes(service: &Value, workload: &Value) -> bool {
 
 pub(crate) fn is_headless(service: &Value) -> bool {
     text(service, "/spec/clusterIP") == "None"
-}
-
-/// Returns true if a Service has an address outside the cluster.
-pub(crate) fn is_external(service: &Value) -> bool {
-    matches!(text(service, "/spec/type"), "LoadBalancer" | "NodePort") || !list(service, "/spec/externalIPs").is_empty()
 }
 
 /// Returns true if an annotation asks the cloud for a load balancer in the private network.

@@ -4,11 +4,11 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use super::manifests::{list, sentinels};
+use super::manifests::{Release, list, sentinels};
 use crate::support::control_plane::{PATIENCE, wait_until};
-use crate::support::webhook::{Webhook, production};
+use crate::support::webhook::{Webhook, production, with_controllers};
 
-/// Counts the lists of workloads that a webhook has made in a namespace.
+/// Counts the lists of sets and Services that a webhook has made in a namespace.
 fn count_lists(webhook: &Webhook, namespace: &str) -> usize {
     let log = fs::read_to_string(webhook.cluster.folder().join("audit.log")).unwrap();
     let events = log.lines().filter(|line| line.contains(namespace));
@@ -62,6 +62,22 @@ fn neighbours_find_their_workload_without_a_list() {
     webhook.cluster.apply(&namespace, &service.to_string());
     assert_eq!(webhook.cluster.get("service", &namespace, "votes")["spec"]["clusterIP"], "None");
     assert_eq!(count_lists(webhook, &namespace), 0);
+}
+
+#[test]
+fn an_open_server_finds_its_load_balancer_without_a_list() {
+    let Some(cluster) = with_controllers("an_open_server_finds_its_load_balancer_without_a_list") else { return };
+    let webhook = Webhook::start(cluster, "indexed-services", &["--mode=enforce"]);
+    let balancer = json!({
+        "apiVersion": "v1", "kind": "Service", "metadata": {"name": "public"},
+        "spec": {"type": "LoadBalancer", "selector": {"app": "cart"}, "ports": [{"port": 6379}]},
+    });
+    let namespace = store_unseen(&webhook, "indexed-services", &[balancer]);
+    wait_until("the watch", PATIENCE, || {
+        let told = create_dry(&webhook, &namespace, &Release::new("cart").set());
+        if told.contains("exposed-outside") { Ok(()) } else { Err(told) }
+    });
+    assert_eq!(count_lists(&webhook, &namespace), 0);
 }
 
 #[test]

@@ -42,7 +42,7 @@ rules:
   # written after its workload is warned of.
   - apiGroups: [""]
     resources: [services]
-    verbs: [list]
+    verbs: [list, watch]
   # Whether Pods of a new workload already run: that of a StatefulSet by its name. And what is free on a node.
   - apiGroups: [""]
     resources: [pods]

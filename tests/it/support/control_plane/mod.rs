@@ -353,9 +353,10 @@ pub(crate) fn run_folder(name: &str) -> PathBuf {
     folder
 }
 
-/// What users do to sets is written to `audit.log`, with what webhooks say of it. So are the webhook's lists of sets.
+/// What users do to sets is written to `audit.log`, with what webhooks say of it. So are the webhook's lists of sets and Services.
 fn audit_policy() -> Value {
     let sets = serde_json::json!([{"group": "apps", "resources": ["statefulsets"]}]);
+    let services = serde_json::json!({"group": "", "resources": ["services"]});
     let webhook = "system:serviceaccount:plimsoll-system:plimsoll";
     serde_json::json!({
         "apiVersion": "audit.k8s.io/v1",
@@ -363,7 +364,7 @@ fn audit_policy() -> Value {
         "omitStages": ["RequestReceived"],
         "rules": [
             {"level": "Metadata", "users": ["admin"], "verbs": ["create", "update", "patch"], "resources": sets},
-            {"level": "Metadata", "users": [webhook], "verbs": ["list"], "resources": sets},
+            {"level": "Metadata", "users": [webhook], "verbs": ["list"], "resources": [sets[0], services]},
             {"level": "None"},
         ],
     })
