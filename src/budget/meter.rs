@@ -194,7 +194,8 @@ impl Meter {
     }
 
     /// Runs a sidecar's script at no cost to the rest of the reading; its review pays all the same. `None` if it does not fit.
-    pub(crate) fn run_apart<T>(&self, run: impl FnOnce() -> T) -> Option<T> {
+    /// Of its memory only the `size` of the result stays taken.
+    pub(crate) fn run_apart<T>(&self, run: impl FnOnce() -> T, size: impl FnOnce(&T) -> usize) -> Option<T> {
         if self.is_spent() {
             return None;
         }
@@ -210,7 +211,7 @@ impl Meter {
             return None;
         }
         self.work_apart.update(|left| left + work_left);
-        self.memory_apart.set(memory_left);
+        self.memory_apart.update(|before| before.saturating_sub(size(&done)).max(memory_left));
         (!self.is_spent()).then_some(done)
     }
 
@@ -268,10 +269,10 @@ mod tests {
     fn scripts_that_run_apart_have_a_bound_of_their_own() {
         let budget = Budget::default();
         let meter = Meter::new(Some(&budget));
-        assert_eq!(meter.run_apart(|| meter.work(MAX_WORK + 1)), None);
-        assert_eq!(meter.run_apart(|| meter.work(MAX_WORK)), Some(true));
-        assert_eq!(meter.run_apart(|| meter.work(MAX_WORK)), Some(true));
-        assert_eq!(meter.run_apart(|| meter.work(1)), None);
+        assert_eq!(meter.run_apart(|| meter.work(MAX_WORK + 1), |_| 0), None);
+        assert_eq!(meter.run_apart(|| meter.work(MAX_WORK), |_| 0), Some(true));
+        assert_eq!(meter.run_apart(|| meter.work(MAX_WORK), |_| 0), Some(true));
+        assert_eq!(meter.run_apart(|| meter.work(1), |_| 0), None);
         assert!(meter.work(MAX_WORK), "the server has all of its part");
         let others = (0..100).take_while(|_| Meter::new(Some(&budget)).work(MAX_WORK)).count();
         assert_eq!(others, 59, "the review has paid for all");

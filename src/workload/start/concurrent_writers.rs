@@ -13,6 +13,7 @@ use super::images::directory_of;
 use super::pod::{Pod, WORK_OF_FIELD, WORK_OF_LOOKUP};
 use super::pod_scripts::{SEARCHED, mentions_name, said_by, says_config_set, scripts_behind, scripts_of, take_words};
 use super::reinitializer::is_reinitializer;
+use crate::budget::estimate_bytes;
 use crate::kubernetes::{list, plain, said, text};
 use crate::needs::Needs;
 use crate::shell::{Effects, Invocation, RunMode, Text, base_name};
@@ -123,9 +124,10 @@ fn run_sidecar(world: &ContainerWorld, mounts: &Mounts, environment: &Environmen
     let directory = directory_of(mounts.container, world.images);
     let sidecar =
         ContainerWorld { mounts, environment, directory, keeps_files: false, is_init: false, images: world.images };
-    let effects = pod.meter.run_apart(|| {
-        Rc::new(sidecar.run(&Invocation::new(RunMode::Sidecar, CommandLine::read(&sidecar).words, directory)))
-    });
+    let effects = pod.run_apart(
+        || Rc::new(sidecar.run(&Invocation::new(RunMode::Sidecar, CommandLine::read(&sidecar).words, directory))),
+        estimate_bytes,
+    );
     pod.effects.borrow_mut().insert(address, effects.clone());
     effects
 }

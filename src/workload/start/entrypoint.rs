@@ -9,6 +9,7 @@ use super::container::ContainerWorld;
 use super::environment::{MAX_WORDS_BYTES, too_long};
 use super::first_start::{Volumes, follow_first_start};
 use super::way::{Way, WayFiles};
+use crate::budget::estimate_bytes;
 use crate::kubernetes::{ObjectRef, Place, Pointer, json, list, text};
 use crate::needs::Needs;
 use crate::shell::{ANY_FILE, Invocation, Outcome, RunMode, Shared, Start, Text, World, base_name, is_server};
@@ -50,6 +51,12 @@ pub(crate) struct Process {
 }
 
 impl Process {
+    /// Estimates the memory that it takes, in bytes.
+    pub(super) fn size(&self) -> usize {
+        let ways = self.ways.iter().map(|way| estimate_bytes(&(&way.argv, &way.files, &way.input)));
+        estimate_bytes(&(&self.argv, &self.runs, &self.searched)) + ways.sum::<usize>()
+    }
+
     /// Whether every way to start that was found starts a Sentinel.
     pub(crate) fn starts_sentinel(&self) -> bool {
         self.scripted && !self.ways.is_empty() && self.ways.iter().all(Way::is_sentinel)

@@ -78,7 +78,7 @@ impl<'a> Startup<'a> {
         let mut process = if prepared.main.as_ref() == Some(&at) {
             follow_process(&world, prepared, &at)
         } else {
-            let process = pod.meter.run_apart(|| follow_process(&world, prepared, &at));
+            let process = pod.run_apart(|| follow_process(&world, prepared, &at), Process::size);
             process.unwrap_or_else(|| entrypoint::read_too_large(&world, &prepared.volumes, &at))
         };
         concurrent_writers::follow_beside(&world, &mut process);

@@ -95,6 +95,14 @@ impl<'a> Pod<'a> {
         }
     }
 
+    /// Runs a sidecar's script by [`Meter::run_apart`]. The texts that it reads are dropped with it.
+    pub(super) fn run_apart<T>(&self, run: impl FnOnce() -> T, size: impl FnOnce(&T) -> usize) -> Option<T> {
+        let texts = self.texts.take();
+        let done = self.meter.run_apart(run, size);
+        self.texts.replace(texts);
+        done
+    }
+
     pub(crate) fn without_cache(self) -> Self {
         Self { scripts: None, ..self }
     }
