@@ -167,6 +167,12 @@ impl<'a> ChartFix<'a> {
         }
     }
 
+    /// Returns the values that give the server a claim. Two Pods of a Deployment must not overlap on it.
+    pub(super) fn claim_values(&self) -> Option<String> {
+        let claim = self.keys.persistence?;
+        Some(self.keys.strategy.map_or_else(|| claim.to_owned(), |key| format!("{claim}, and {key} to Recreate")))
+    }
+
     /// Sets save points, and a claim where the data directory has none. `appendonly yes` is a boolean in some values.
     pub(super) fn turn_on_snapshots(&self) -> Option<Advice> {
         if self.keys.fixed_directives.contains(&"save") {
@@ -174,9 +180,9 @@ impl<'a> ChartFix<'a> {
         }
         let save = self.assignment("save", "900 1")?;
         let has_claim = self.container.storage.as_ref().is_some_and(|storage| storage.claimed().is_some());
-        Some(match self.keys.persistence.filter(|_| !has_claim) {
-            Some(claim) => self.advise(&format!("set {save}, and {claim}")),
-            None => self.advise(&format!("set {save}")),
+        Some(match self.claim_values() {
+            Some(claim) if !has_claim => self.advise(&format!("set {save}, and {claim}")),
+            _ => self.advise(&format!("set {save}")),
         })
     }
 

@@ -141,7 +141,7 @@ def list_losses(before: Release, after: Release, rule: str, advice: str) -> list
         has_grown = any(set(re.findall(r"\w+", line)) <= set(re.findall(r"\w+", other)) for other in new)
         # A field or a directive has the advised value in place of its old one.
         is_changed = any(
-            other in words or (other.split()[0] == line.split()[0] and other.split()[0].lstrip("-") in advice) for other in new
+            other in words or (other.split()[0] == line.split()[0] and other.split()[0].lstrip("-") in advice.lower()) for other in new
         )
         if not has_grown and not is_changed and not allowed.search(f"{place}: {line}"):
             losses.append(f"loses {place}: {line}")
@@ -160,11 +160,11 @@ def list_faults(before: Release, after: Release, finding: tuple[str, str, str], 
     return faults + list_losses(before, after, "move" if advice.startswith("first move") else rule, advice)
 
 
-def prove(plimsoll: str, chart: Path, releases: list[Object], tried: set[tuple[str, ...]]) -> tuple[set[str], list[str]]:
+def prove(plimsoll: str, chart: Path, excused: set[str], tried: set[tuple[str, ...]]) -> tuple[set[str], list[str]]:
     """Returns the keys that were proved for a chart, and the faults of its advice."""
     proved: set[str] = set()
     faults: list[str] = []
-    for release in releases:
+    for release in PLAN["releases"][chart.name]:
         values: Object = {}
         for key, value in release.items():
             put(values, key, copy.deepcopy(value))
@@ -190,8 +190,10 @@ def prove(plimsoll: str, chart: Path, releases: list[Object], tried: set[tuple[s
                 except RuntimeError as error:
                     found = [f"does not render: {error}"]
                 found = found if keys else ["names no value"]
-                faults += [f"{chart.name}, {identity[1]}, {identity[0]}: {advice}\n    " + "\n    ".join(found)] if found else []
-                proved.update([] if found else keys)
+                if not found:
+                    proved.update(keys)
+                elif not excused & set(keys):
+                    faults.append("\n    ".join([f"{chart.name}, {identity[1]}, {identity[0]}: {advice}", *found]))
     return proved, faults
 
 
@@ -211,12 +213,12 @@ def main(plimsoll: str, charts: Path, selected: list[str]) -> int:
             continue
         proved: set[str] = set()
         faults: list[str] = []
+        excused = set(PLAN["without proof"].get(title, {}))
         for folder in [folder for folder in folders if folder in PLAN["releases"]]:
-            new_keys, new_faults = prove(plimsoll, charts / folder, PLAN["releases"][folder], tried)
+            new_keys, new_faults = prove(plimsoll, charts / folder, excused, tried)
             proved |= new_keys
             faults += new_faults
         missing = {key for key in keys if not any(f"{it}.".startswith(f"{key}.") for it in proved)}
-        excused = set(PLAN["without proof"].get(title, {}))
         faults += [f"{title}: no proof for {key}" for key in sorted(missing - excused)]
         faults += [f"{title}: {key} needs no excuse" for key in sorted(excused - missing)]
         print("\n".join([*faults, f"{title}: {len(keys - missing)} of {len(keys)} keys proved"]), flush=True)

@@ -24,16 +24,31 @@ next findings:
 losses:
   any: [/annotations/checksum, "^Secret/[^/]+/data/"]
   move: [/resources/]
-  auth-missing: [protected-mode, ALLOW_EMPTY_PASSWORD]
+  auth-missing: [protected-mode, ALLOW_EMPTY_PASSWORD, CONFIG_FILE=]
+  pdb-allows-quorum-loss: [/minAvailable]
+  persistence-off: &no-snapshots [/volumes/, 'save ""']
+  empty-master-wipes-replicas: *no-snapshots
   image-gone: ["/image: docker.io/bitnami/"]
   liveness-depends-on-others: [ping_liveness_local_and_]
   probe-timeout-short: ["Probe/timeoutSeconds: ", 'Probe/exec/command/-: .* 1$']
-  quorum-not-majority: [sentinel monitor, seq 0]
+  quorum-not-majority: [sentinel monitor, seq 0, QUORUM=]
   storage-ephemeral: [/volumes/]
   too-few-sentinels: [seq 0]
 
 # Keys of docs/reference/helm-values.md, with the reason.
-without proof: {}
+without proof:
+  Bitnami redis, 14 to 16.2:
+    pdb.create: &old-api 14.0.2 writes policy/v1beta1, which is no longer served
+    pdb.minAvailable: *old-api
+    pdb.maxUnavailable: *old-api
+  groundhog2k redis:
+    extraSecretRedisConfigs: &unread the Secret's lines come last, so the configuration becomes unknown
+  groundhog2k valkey:
+    extraSecretValkeyConfigs: *unread
+  Enapter keydb:
+    configExtraArgs: &hidden its configuration is in a Secret, so no finding rests on it
+    persistentVolume.enabled: *hidden
+    persistentVolume.size: *hidden
 
 shared:
   - &gib {requests: {memory: 1Gi, cpu: 250m}, limits: {memory: 1Gi}}

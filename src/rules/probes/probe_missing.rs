@@ -92,7 +92,9 @@ fn binds_pod_address(redis: &Container) -> bool {
 #[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     Some(match chart.keys.probes {
-        Some(prefix) => chart.advise(&format!("set {prefix}readinessProbe.enabled to true")),
+        Some(prefix) => chart.advise(&format!(
+            "set {prefix}readinessProbe.enabled to true and {prefix}readinessProbe.timeoutSeconds to 5"
+        )),
         None => chart.no_value(),
     })
 }

@@ -172,15 +172,23 @@ fn set_timeout(fix: Fix, probe: &Probe, seconds: i64) -> Fix {
 /// Names the value of a chart that fixes it. Charts derive both limits of a probe from that one value.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     let Some(prefix) = chart.keys.probes else { return Some(chart.no_value()) };
-    let (kind, _) = chart.container.probes.declared().find(|(_, probe)| chart.finding.at.at.is_within(&probe.at))?;
+    let (kind, probe) =
+        chart.container.probes.declared().find(|(_, probe)| chart.finding.at.at.is_within(&probe.at))?;
     let timeout = chart.edited("/timeoutSeconds")?.as_i64()?;
     // The fix gives the kubelet one second more than the command; the value is that of the command.
     let raises_command = chart.fix.edits.len() > 1;
     let seconds = if raises_command { timeout - 1 } else { timeout };
-    // Bitnami's startup command takes its timeout from the values of the livenessProbe.
-    let shares_timeout = raises_command && kind == "startupProbe" && chart.release.chart.is_bitnamis();
+    // Bitnami's charts give some other commands the timeout of the livenessProbe.
+    let liveness = chart.container.probes.liveness.as_ref();
+    let is_like_liveness = liveness.is_some_and(|liveness| last_word(liveness) == last_word(probe));
+    let may_share = kind == "startupProbe" || (kind == "readinessProbe" && is_like_liveness);
+    let shares_timeout = raises_command && may_share && chart.release.chart.is_bitnamis();
     let also = if shares_timeout { format!(" and {prefix}livenessProbe.timeoutSeconds") } else { String::new() };
     Some(chart.advise(&format!("set {prefix}{kind}.timeoutSeconds{also} to {seconds}")))
+}
+
+fn last_word(probe: &Probe) -> Option<&str> {
+    probe.declared.pointer("/exec/command")?.as_array()?.last()?.as_str()?.rsplit(' ').next()
 }
 
 #[cfg(test)]

@@ -178,7 +178,7 @@ fn find_data_loss(storage: &Storage) -> Option<(Option<&Pointer>, &'static str)>
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     let remark = "or turn persistence off (save \"\", appendonly no)";
-    Some(chart.advise_with(&format!("set {}", chart.keys.persistence?), remark))
+    Some(chart.advise_with(&format!("set {}", chart.claim_values()?), remark))
 }
 
 #[cfg(test)]

@@ -29,7 +29,8 @@ const CLOUDPIRATES: Section = Section {
     probes: Some(""),
     persistence: Some("persistence.enabled to true"),
     claim_size: Some("persistence.size"),
-    disruption_budget: Some("pdb.enabled to true, pdb.minAvailable to 0 and pdb.maxUnavailable to 1"),
+    // The schema of `valkey` takes only a string.
+    disruption_budget: Some("pdb.enabled to true, pdb.minAvailable to 0 and pdb.maxUnavailable to `\"1\"`"),
     ..SECTION
 };
 
