@@ -93,7 +93,10 @@ fn check_threads(scene: &Scene, server: &Dragonfly) -> Option<Finding> {
     };
     let by_flag = format!("set `--proactor_threads={fitting}` in {}", server.keys.args);
     let by_limit = format!("set {}.limits.cpu to {fitting}", server.keys.resources);
-    let (count, at, source, fewer) = match scene.dragonfly_threads(server) {
+    let threads = scene.dragonfly_threads(server);
+    let is_proven = fitting == 0 || !matches!(threads, Threads::FlagUnlessDefault(..));
+    let (count, at, source, fewer) = match threads {
+        Threads::FlagUnlessDefault(count, at) => (count, at, " (unless a LimitRange gives a CPU limit)", by_flag),
         Threads::Flag(count, at) => (count, at, "", by_flag),
         Threads::CpuLimit(count) => (count, resources, " (by the CPU limit)", by_limit),
         Threads::CpuLimitOverFlag(count) => {
@@ -126,7 +129,8 @@ fn check_threads(scene: &Scene, server: &Dragonfly) -> Option<Finding> {
         _ => format!("{fewer}; or {more}"),
     };
     let finding = new_finding(scene, server, "threads", at, &why).fix(server.advise(&advice));
-    Some(finding.gap(share(needed - maxmemory.bytes, needed)))
+    let severity = if is_proven { Severity::High } else { Severity::Medium };
+    Some(finding.severity(severity).gap(share(needed - maxmemory.bytes, needed)))
 }
 
 /// Words the way to a maxmemory of `needed` bytes that the limit holds.

@@ -84,9 +84,10 @@ impl SceneRule for DragonflyMaxmemoryNearLimit {
 
 fn advise(scene: &Scene, server: &Dragonfly, maxmemory: u64, limit: u64) -> String {
     let least = match scene.dragonfly_threads(server) {
-        Threads::Flag(count, _) | Threads::CpuLimit(count) | Threads::CpuLimitOverFlag(count) => {
-            Some(count.saturating_mul(Dragonfly::THREAD_BYTES))
-        }
+        Threads::Flag(count, _)
+        | Threads::FlagUnlessDefault(count, _)
+        | Threads::CpuLimit(count)
+        | Threads::CpuLimitOverFlag(count) => Some(count.saturating_mul(Dragonfly::THREAD_BYTES)),
         Threads::Node | Threads::Unknown => None,
     };
     // Without the flag, it derives the same maxmemory from that limit.

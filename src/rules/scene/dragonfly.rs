@@ -43,6 +43,8 @@ pub(crate) struct Maxmemory {
 /// The number of threads, by what decides it.
 pub(crate) enum Threads {
     Flag(u64, Place),
+    /// The flag, unless a LimitRange that can't be seen gives a CPU limit.
+    FlagUnlessDefault(u64, Place),
     CpuLimit(u64),
     /// The CPU limit, although a flag says otherwise.
     CpuLimitOverFlag(u64),
@@ -80,8 +82,10 @@ impl<'a> Scene<'a> {
         }
         let Some(cpu) = self.cpu(server.container) else { return Threads::Unknown };
         let ranges = Lookup::All(&Kind::LIMIT_RANGE, self.workload().object.namespace.clone());
+        let may_get_default = matches!(self.inventory().look(&ranges), Seen::Unknown(_));
         match (flag, cpu.limit.map(|limit| limit.0.div_ceil(1000))) {
-            (_, None) if matches!(self.inventory().look(&ranges), Seen::Unknown(_)) => Threads::Unknown,
+            (Some((count, at)), None) if may_get_default => Threads::FlagUnlessDefault(count, at),
+            (None, None) if may_get_default => Threads::Unknown,
             (None, None) => Threads::Node,
             (None, Some(cores)) => Threads::CpuLimit(cores),
             (Some((count, at)), Some(cores)) if release.is_none() && count <= cores => Threads::Flag(count, at),

@@ -43,8 +43,16 @@ pub(in crate::workload) fn runs_dragonfly(container: &Value, process: &Process) 
     if find_first_flag(container).is_some() {
         return has_image(container) || gives_any(container, &OWN_FLAGS);
     }
-    let is_started = process.runs.iter().any(|program| [NAME, ENTRYPOINT].contains(&base_name(program)));
+    let is_started = said(container, "/command").chain(said(container, "/args")).any(|script| starts_server(&script));
     process.scripted && has_image(container) && (is_started || (process.unseen.is_some() && declares_port(container)))
+}
+
+/// Returns true if a command of a script begins with the server or with the image's entrypoint.
+fn starts_server(script: &str) -> bool {
+    script.split(['\n', ';', '|', '&']).any(|command| {
+        let program = command.split_whitespace().find(|word| !["exec", "then", "else"].contains(word));
+        program.is_some_and(|program| [NAME, ENTRYPOINT].contains(&base_name(program)))
+    })
 }
 
 /// Returns the index of the first flag in `command` followed by `args`; `None` if they start a shell or another program.

@@ -15,6 +15,7 @@ const STRICTEST: [&str; 4] = ["--profile", "production", "--ruleset", "0.3"];
 /// Parses the fields of a flow mapping, and lays them over a Dragonfly without faults.
 fn over_sound(fields: &str) -> Value {
     let mut sound = json!({
+        "readinessProbe": {"tcpSocket": {"port": 6379}},
         "image": IMAGE, "args": ["--proactor_threads=2"], "resources": {"limits": {"memory": "1Gi"}},
         "env": [{"name": "DFLY_requirepass", "valueFrom": {"secretKeyRef": {"name": "cache", "key": "password"}}}],
     });
@@ -24,14 +25,14 @@ fn over_sound(fields: &str) -> Value {
 
 fn resource(fields: &str) -> Value {
     let mut spec = over_sound(fields);
-    spec["replicas"] = json!(2);
+    json_patch::merge(&mut spec, &json!({"replicas": 2, "readinessProbe": null}));
     let metadata = json!({"name": "cache", "namespace": "shop"});
     json!({"apiVersion": "dragonflydb.io/v1alpha1", "kind": "Dragonfly", "metadata": metadata, "spec": spec})
 }
 
 fn set(fields: &str) -> Value {
-    let mut container = json!({"name": "app", "readinessProbe": {"tcpSocket": {"port": 6379}}});
-    json_patch::merge(&mut container, &over_sound(fields));
+    let mut container = over_sound(fields);
+    container["name"] = json!("app");
     let volumes = json!([{"name": "flags", "configMap": {"name": "flags"}}]);
     json!({
         "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "cache", "namespace": "shop"},
@@ -171,7 +172,7 @@ fn no_run_fails_before_ruleset_0_3() {
     let enterprise =
         json!({"apiVersion": "app.redislabs.com/v1", "kind": "RedisEnterpriseCluster", "metadata": {"name": "rec"}});
     for (object, named, code) in [
-        (resource("env: null, resources: {limits: {memory: 64Mi}}"), "dragonfly-cannot-start", 14),
+        (resource("env: null, image: null, resources: {limits: {memory: 512Mi}}"), "dragonfly-cannot-start", 14),
         (set("resources: {limits: {memory: '${MEMORY}'}}"), "unknown", 1),
         (enterprise, "RedisEnterpriseCluster", 1),
     ] {
@@ -184,6 +185,17 @@ fn no_run_fails_before_ruleset_0_3() {
             }
         }
     }
+}
+
+#[test]
+fn an_audit_shows_the_resource_in_place_of_its_statefulset() {
+    let mut child = set("env: null");
+    let owner = json!({"apiVersion": "dragonflydb.io/v1alpha1", "kind": "Dragonfly", "name": "cache"});
+    child["metadata"]["ownerReferences"] = json!([owner]);
+    let dump = json!({"apiVersion": "v1", "kind": "List", "items": [resource("env: null"), child]});
+    let report = piped(&["audit", "--from-dump", "-", "-o", "json"], dump.to_string()).json();
+    let [finding] = report["findings"].as_array().unwrap().as_slice() else { panic!("{report:#}") };
+    assert_eq!(finding["workload"]["kind"], "Dragonfly", "{finding:#}");
 }
 
 #[test]

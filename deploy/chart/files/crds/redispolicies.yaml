@@ -152,9 +152,10 @@ spec:
                     description: "Who made the manifest; empty: all."
                     type: array
                     items:
-                      description: "Who made a manifest. bitnami: The chart bitnami/redis or bitnami/valkey. bitnami-cluster: The chart bitnami/redis-cluster or bitnami/valkey-cluster. official: An official image, with or without arguments. script: A shell command or start script of somebody's own. plain: Anything else that runs a Redis server."
+                      description: "Who made a manifest. dragonfly: Dragonfly, which only the rules of the group `dragonfly` judge. bitnami: The chart bitnami/redis or bitnami/valkey. bitnami-cluster: The chart bitnami/redis-cluster or bitnami/valkey-cluster. official: An official image, with or without arguments. script: A shell command or start script of somebody's own. plain: Anything else that runs a Redis server."
                       type: string
                       enum:
+                      - dragonfly
                       - bitnami
                       - bitnami-cluster
                       - official
@@ -373,6 +374,9 @@ spec:
                   cluster-bus-port-blocked:
                     description: NetworkPolicies block the port on which peers talk
                     x-kubernetes-preserve-unknown-fields: true
+                  master-unreachable:
+                    description: A replica or Sentinel can't reach the master
+                    x-kubernetes-preserve-unknown-fields: true
                   mesh-breaks-sentinel:
                     description: A mesh's proxy hides the Pods' addresses from Sentinel
                     x-kubernetes-preserve-unknown-fields: true
@@ -420,6 +424,9 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   parallel-start:
                     description: Pods that elect their master by script start in parallel
+                    x-kubernetes-preserve-unknown-fields: true
+                  ordered-start-deadlocks:
+                    description: The first Pod waits for Pods that start only after it
                     x-kubernetes-preserve-unknown-fields: true
                   replication-cannot-authenticate:
                     description: A replica or Sentinel can't log in to the master
@@ -487,6 +494,15 @@ spec:
                   sentinel-config-read-only:
                     description: A Sentinel's configuration file is read-only
                     x-kubernetes-preserve-unknown-fields: true
+                  root-cannot-start:
+                    description: The image starts as root, and the security context stops it
+                    x-kubernetes-preserve-unknown-fields: true
+                  stop-signal-lost:
+                    description: The stop signal does not reach the server
+                    x-kubernetes-preserve-unknown-fields: true
+                  modules-not-loaded:
+                    description: The command skips the modules that the image was chosen for
+                    x-kubernetes-preserve-unknown-fields: true
                   config-file-not-read:
                     description: A mounted redis.conf is never read
                     x-kubernetes-preserve-unknown-fields: true
@@ -534,6 +550,30 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   operator-field-ignored:
                     description: A field of an operator's resource has no effect
+                    x-kubernetes-preserve-unknown-fields: true
+                  dragonfly-cannot-start:
+                    description: Dragonfly exits at its start
+                    x-kubernetes-preserve-unknown-fields: true
+                  dragonfly-limit-missing:
+                    description: Dragonfly has no memory limit
+                    x-kubernetes-preserve-unknown-fields: true
+                  dragonfly-request-below-limit:
+                    description: Dragonfly's memory request is below its limit
+                    x-kubernetes-preserve-unknown-fields: true
+                  dragonfly-maxmemory-near-limit:
+                    description: Dragonfly's maxmemory leaves no room below the memory limit
+                    x-kubernetes-preserve-unknown-fields: true
+                  dragonfly-probe-unfit:
+                    description: Dragonfly's probes are missing, or restart a healthy server
+                    x-kubernetes-preserve-unknown-fields: true
+                  dragonfly-auth-missing:
+                    description: Dragonfly requires no password
+                    x-kubernetes-preserve-unknown-fields: true
+                  dragonfly-password-in-plain-text:
+                    description: Dragonfly's password is written in plain text
+                    x-kubernetes-preserve-unknown-fields: true
+                  dragonfly-exposed-outside:
+                    description: Dragonfly's port is open outside the cluster without a password or TLS
                     x-kubernetes-preserve-unknown-fields: true
                   live-maxmemory-differs:
                     description: A running server has another maxmemory than it ought to

@@ -881,6 +881,39 @@ webhooks:
           (oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
           object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
           oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue(''))
+  # Nothing patches a Dragonfly, so nothing is lost while Plimsoll is down. `workloads.validate` gets one that declares Redis' port.
+  - name: dragonfly.validate.plimsoll.dev
+    clientConfig:
+      service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
+    rules:
+      - apiGroups: [dragonflydb.io]
+        apiVersions: [v1alpha1]
+        resources: [dragonflies]
+        operations: [CREATE, UPDATE]
+        scope: Namespaced
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        resources: [statefulsets, deployments]
+        operations: [CREATE, UPDATE]
+        scope: Namespaced
+    failurePolicy: Ignore
+    timeoutSeconds: 3
+    sideEffects: NoneOnDryRun
+    admissionReviewVersions: [v1]
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, plimsoll-system]}
+        - {key: plimsoll.dev/mode, operator: NotIn, values: ["off"]}
+    matchConditions:
+      - name: not-being-deleted
+        expression: "!has(object.metadata.deletionTimestamp)"
+      - name: may-be-redis
+        expression: >-
+          !has(object.spec) || !has(object.spec.template) ||
+          object.spec.template.spec.containers.exists(c, has(c.image) && c.image.contains('dragonflydb/dragonfly') &&
+          !c.name.contains('redis') && !c.?ports.orValue([]).exists(p, p.containerPort == 6379))
+      - *not-argo-diff
   - name: scale.validate.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
