@@ -26,7 +26,7 @@ pub struct WorkloadView<'a> {
     /// For an operator's resource, the name of the workload that the operator makes; absent otherwise.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) component: Option<&'a str>,
-    /// Who made the manifest: `bitnami`, `bitnami-cluster`, `official`, `script` or `plain`.
+    /// Who made the manifest: `bitnami`, `bitnami-cluster`, `dragonfly`, `official`, `script` or `plain`.
     pub(crate) flavour: &'static str,
     /// `standalone`, `replication`, `sentinel` or `cluster`.
     #[schemars(extend("enum" = ["standalone", "replication", "sentinel", "cluster", "unknown"]))]

@@ -57,7 +57,7 @@ fn all_diagnostics_are_reported_in_one_pass() {
         &[
             "mine.yaml:5: spec.priority: must be a whole number, found the text `high`",
             "mine.yaml:7: spec.match.namespaces[0]: `team-*` is not a valid name of a namespace; for a pattern, use labels and namespaceSelector",
-            "mine.yaml:8: spec.match.flavours[0]: `bitnamy` is not allowed; did you mean `bitnami`? (one of bitnami, bitnami-cluster, official, script, plain)",
+            "mine.yaml:8: spec.match.flavours[0]: `bitnamy` is not allowed; did you mean `bitnami`? (one of dragonfly, bitnami, bitnami-cluster, official, script, plain)",
             "mine.yaml:9: spec.maxmemory.derive: `headrom` is not allowed; did you mean `headroom`? (one of ratio, headroom, resilient)",
             "mine.yaml:10: spec.ruleset: write a version as 0.1",
             "mine.yaml:11: spec.exemptUsers[0]: `*` would exempt everybody; use mode: observe for that",
