@@ -151,8 +151,9 @@ releases:
     - {<<: *harbor, redis.internal.livenessProbe: *hasty, persistence.persistentVolumeClaim.redis.size: 100Mi}
     - {<<: *harbor, persistence.enabled: false}
   apache-airflow-1.15.1:
-    - {redis: {resources: *small, persistence.size: 100Mi}}
-    - {redis: {resources: *gib, persistence.enabled: false}}
+    # The copy that was at hand, from lislema/ecdp-helm-charts, writes the requests as limits too.
+    - {redis: {resources: *small, persistence.size: 100Mi}, only: [cpu-request-low, volume-too-small]}
+    - {redis: {resources: *gib, persistence.enabled: false}, only: [storage-ephemeral]}
   falcosidekick-0.14.0:
     - {webui: {enabled: true, redis: {resources: *small, storageSize: 100Mi}}}
     - {webui: {enabled: true, redis: {resources: *gib, storageEnabled: false}}}
