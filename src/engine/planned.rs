@@ -66,6 +66,15 @@ pub(super) fn read_intent(sent: &Request, request: &Request, sender: Option<&Sen
     Intent::read_planned(request, is_users.then(|| without_plan(&sent.object)))
 }
 
+/// Answers a Pod that gets its plan as it is. Its webhook fails open, so no look-up may hold that answer up.
+pub(super) fn decide_unread(sent: &Request, request: &Request) -> Option<Verdict> {
+    let pod = &*request.object;
+    if request.target.kind != "Pod" || !is_unfolded(pod) || plan::is_resized(pod) {
+        return None;
+    }
+    Some(Verdict { patch: patch::diff(&sent.object, &plan::finish_pod(pod.clone())), ..Verdict::default() })
+}
+
 /// Decides a review, and returns a patch that applies to the object as it was `sent`.
 pub(super) fn decide(policies: &Policies, review: Review, sent: &Arc<Value>) -> Verdict {
     let (request, before) = (review.request, review.past.object.clone());

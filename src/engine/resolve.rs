@@ -146,6 +146,9 @@ impl Resolution {
         }
         self.seek_candidates();
         let sent = self.sent.as_ref().unwrap_or(&self.request);
+        if let Some(verdict) = planned::decide_unread(sent, &self.request) {
+            return Step::Done(Box::new(verdict));
+        }
         let surroundings = Surroundings::new(&self.seen, &self.cache.0).with_aliases(self.policies.image_aliases());
         let (candidates, update) = (self.candidates.as_deref(), self.update.take());
         let intent = self

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::apply::apply;
+use super::apply::{apply, read_limit};
 use super::fold::{NOTE, without_note};
 use super::format::{PLAN, Plan, annotations_at};
 use crate::kubernetes::{Pointer, controller};
@@ -33,6 +33,13 @@ pub(crate) fn unfold_pod(sent: &Value) -> Option<Value> {
     edit::set(&mut pod, &Pointer::new(NOTE), Value::from(true)).ok()?;
     applied.write(&mut pod);
     Some(pod)
+}
+
+/// Returns true if a value of an unfolded Pod was derived from another limit than its container has.
+pub(crate) fn is_resized(unfolded: &Value) -> bool {
+    Mark::of(unfolded).entries.iter().any(|(key, entry)| {
+        entry.limit_bytes().zip(read_limit(unfolded, &key.container)).is_some_and(|(planned, limit)| planned != limit)
+    })
 }
 
 /// Returns an unfolded Pod as it is stored. A controller's Pods have no mark.

@@ -3,15 +3,16 @@
 use std::sync::Arc;
 
 use plimsoll::engine::Hook;
+use plimsoll::kubernetes::Snapshot;
 use plimsoll::patch::{MARK_ANNOTATION, Mark};
 use plimsoll::policy::{Mode, Policies};
 use serde_json::{Value, json};
 
 use crate::support::command::piped;
-use crate::support::namespace::{Namespace, warns_of};
-use crate::support::plans::{PLAN, admit, as_run, bare_template, child_of, plan_of, with_plan_of, writing_to};
+use crate::support::namespace::{Namespace, first_lookups, warns_of};
+use crate::support::plans::{PLAN, admit, as_run, bare_template, child_of, plan_of, policies_of, with_plan_of};
 use crate::support::policy::{RULES_IN_CLUSTER_TESTS, only, policies_with_only};
-use crate::support::releases::{chart_cases, own_releases};
+use crate::support::releases::{Release, chart_cases, own_releases, rendered_charts};
 use crate::support::statefulset::{StatefulSet, headless_service, in_namespace, statefulset};
 
 const CONTAINER: &str = "/spec/template/spec/containers/0";
@@ -72,11 +73,20 @@ fn with_values(values: &Value) -> Value {
     forged
 }
 
-#[test]
-fn pods_get_what_the_workload_would_have_got() {
+/// Returns the words of a Pod template, sorted: a plan adds its directives by name, and the rules by stage.
+fn words_of(workload: &Value) -> Vec<String> {
+    let text = bare_template(workload).to_string().replace("\\n", " ");
+    let mut words: Vec<String> = text.split([' ', '"', ',']).map(str::to_owned).collect();
+    words.sort_unstable();
+    words
+}
+
+/// Creates each workload both ways and compares them. Returns the deliveries that were used.
+fn compare_ways(profile: &str, releases: &[Release]) -> Vec<String> {
     let mut deliveries = Vec::new();
-    let [direct, planned] = ["workload", "pods"].map(|place| writing_to("cache", place));
-    for release in own_releases().into_iter().chain(chart_cases()) {
+    let [direct, planned] =
+        ["workload", "pods"].map(|place| policies_of(&json!({"extends": profile, "writeTo": place, "ruleset": "0.3"})));
+    for release in releases {
         let objects = release.objects();
         let mut namespace = Namespace::with_all_rules("cache");
         for object in objects.iter().filter(|object| object.pointer(CONTAINER).is_none()) {
@@ -90,10 +100,25 @@ fn pods_get_what_the_workload_would_have_got() {
             assert_eq!(bare_template(&stored), bare_template(manifest), "{}", release.name);
             assert_eq!((verdict.denial, verdict.warnings), (expected.denial, expected.warnings), "{}", release.name);
             assert_eq!(Mark::of(&stored), Mark::of(&patched), "{}", release.name);
-            assert_eq!(bare_template(&as_run(&namespace, &stored)), bare_template(&patched), "{}", release.name);
+            assert_eq!(words_of(&as_run(&namespace, &stored)), words_of(&patched), "{}", release.name);
             deliveries.extend(Mark::of(&stored).entries.into_values().filter_map(|entry| entry.via));
         }
     }
+    deliveries
+}
+
+#[test]
+#[ignore = "long: `make test-all` runs it"]
+fn every_fix_of_the_public_charts_fits_a_plan() {
+    let charts = rendered_charts("every_fix_of_the_public_charts_fits_a_plan");
+    for profile in ["baseline", "production", "cache", "resilient"] {
+        assert_eq!(compare_ways(profile, &charts).is_empty(), charts.is_empty(), "{profile}");
+    }
+}
+
+#[test]
+fn pods_get_what_the_workload_would_have_got() {
+    let deliveries = compare_ways("cache", &Vec::from_iter(own_releases().into_iter().chain(chart_cases())));
     for delivery in ["args", "env:", "overlay:", "script"] {
         assert!(deliveries.iter().any(|via| via.starts_with(delivery)), "{delivery} is not among {deliveries:?}");
     }
@@ -127,6 +152,14 @@ fn a_plan_reaches_pods_in_every_mode_and_either_way_but_no_bare_pod() {
     let (bare, _) = namespace("baseline", "pods").apply(&cart().build_pod(), None);
     assert_eq!(values(&bare), ("--maxmemory 768mb".to_owned(), "1Gi"));
     assert!(bare["metadata"]["annotations"][PLAN].is_null());
+}
+
+#[test]
+fn a_pod_gets_its_plan_without_a_look_up() {
+    let mut namespace = namespace("baseline", "pods");
+    let request = Namespace::request(&Arc::new(child_of(&create(&mut namespace))), None);
+    let lookups = first_lookups(&namespace.policies, Hook::Mutate, request, Snapshot::new());
+    assert!(lookups.is_empty(), "{lookups:?}");
 }
 
 #[test]

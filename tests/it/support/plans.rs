@@ -13,7 +13,10 @@ pub(crate) const PLAN: &str = "plimsoll.dev/plan";
 
 /// Returns a whole profile with this `writeTo`.
 pub(crate) fn writing_to(profile: &str, place: &str) -> Policies {
-    let spec = json!({"extends": profile, "writeTo": place});
+    policies_of(&json!({"extends": profile, "writeTo": place}))
+}
+
+pub(crate) fn policies_of(spec: &Value) -> Policies {
     let policy =
         json!({"apiVersion": "plimsoll.dev/v1alpha1", "kind": "RedisPolicy", "metadata": {"name": "p"}, "spec": spec});
     Policies::parse(&[("p.yaml".to_owned(), policy.to_string())]).unwrap()
