@@ -198,6 +198,7 @@ mod tests {
         }
         assert!(granted.remove(&(Kind::RUNTIME_CLASS.group(), Kind::RUNTIME_CLASS.plural, "get")));
         assert!(["list", "watch"].iter().all(|verb| granted.remove(&("", Kind::NODE.plural, verb))));
+        assert!(granted.remove(&("events.k8s.io", "events", "create")));
         for (group, resource, verb) in granted {
             let plural = resource.strip_suffix("/status").unwrap_or(resource);
             let mut kinds = Kind::all().iter();
