@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use crate::support::command::{conforms, piped};
 use crate::support::namespace::{Namespace, resolve};
 use crate::support::plans::{admit, child_of, writing_to};
+use crate::support::policy::file_with_only;
 use crate::support::statefulset::statefulset;
 
 /// Audits a planned StatefulSet with one Pod, which `start` makes of the controller's.
@@ -23,7 +24,9 @@ fn audit(start: impl FnOnce(&Namespace, Value) -> Value) -> Value {
     pod["metadata"]["ownerReferences"][0]["name"] = json!("cart");
     pod["metadata"]["name"] = json!("cart-0");
     let pod = start(&namespace, pod);
-    let answer = piped(&["audit", "-o", "json", "--from-dump", "-"], json!([set, pod]).to_string());
+    let policy = file_with_only("baseline", &["maxmemory-missing"]);
+    let answer =
+        piped(&["audit", "--policy", &policy, "-o", "json", "--from-dump", "-"], json!([set, pod]).to_string());
     assert_eq!(answer.code, 0, "{}{}", answer.out, answer.err);
     let mut report = answer.json();
     conforms(&report, "check.schema.json");
