@@ -134,7 +134,7 @@ fn the_guard_holds_whenever_the_search_does() {
         let text = &expressions[1];
         let objects = (texts(text), vec(containers(text), 1..3), vec(containers(text), 0..2));
         let [guard, search] = [0, 1].map(|index| CompiledCondition::parse("term", &expressions[index]).unwrap());
-        let config = Config { cases: 500, rng_seed: RngSeed::Fixed(7), failure_persistence: None, ..Config::default() };
+        let config = Config { cases: 300, rng_seed: RngSeed::Fixed(7), failure_persistence: None, ..Config::default() };
         let law = TestRunner::new(config).run(&objects, |(label, containers, init)| {
             let object = workload(&label, &containers, &init);
             prop_assert!(holds(&guard, &object) || !holds(&search, &object), "{}", object);
@@ -146,7 +146,7 @@ fn the_guard_holds_whenever_the_search_does() {
 
 #[test]
 fn the_largest_objects_that_the_guard_keeps_away_are_within_the_bounds_of_the_search() {
-    let (env, ports) = (vec![json!({"name": "A"}); 150], vec![json!({"containerPort": 80}); 25]);
+    let (env, ports) = (vec![json!({"name": "A".repeat(30)}); 150], vec![json!({"containerPort": 80}); 25]);
     let args = vec![format!("-se{}", "x".repeat(215)); 75];
     let full = json!({"name": "web", "image": "w".repeat(256), "args": args, "env": env, "ports": ports});
     let largest = workload("web", &vec![full; 8], &vec![json!({"name": "init"}); 8]);

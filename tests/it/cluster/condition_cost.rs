@@ -38,6 +38,10 @@ fn no_stranger_is_refused_for_the_cost_of_a_condition() {
         let ran = create(&object);
         assert!(ran.stderr.contains("failed calling webhook"), "{}", ran.stderr);
     }
+    // The search succeeds only at the last container, and the signs of a server are then looked for in the same expression.
+    let last = format!("c{:062}", 63);
+    let ran = create(&stranger(64, (16, NEAR_MISS, 32), 15).replace(&last, "redis-sync"));
+    assert!(ran.stderr.contains("failed calling webhook"), "{}", ran.stderr);
     // The most expensive objects within the bounds pass without Plimsoll.
     for object in [
         stranger(6, (100, "--url=redis://", 1000), 0),
