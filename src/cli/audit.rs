@@ -236,7 +236,9 @@ impl Audit {
             all_namespaces: self.all_namespaces,
             selector: self.selector.clone(),
         };
-        LiveObjects::read(&self.cluster, scope)
+        let objects = LiveObjects::read(&self.cluster, scope)?;
+        print_diagnostics(&name_unjudged(&objects.set.unjudged));
+        Ok(objects)
     }
 
     fn read_dump(&self) -> LiveObjects {

@@ -19,7 +19,7 @@ const COMPANIONS: [&str; 8] = ["exporter", "metrics", "client", "cli", "proxy", 
 #[derive(Debug, Clone)]
 pub(crate) struct Unjudged {
     pub(super) file: Arc<str>,
-    /// The line on which its document starts, from 1.
+    /// The line on which its document starts, from 1; 0 for an object of a cluster.
     pub(super) line: usize,
     /// Its name, as it is written.
     pub(super) name: ObjectRef,
@@ -142,7 +142,7 @@ pub(super) fn find_unjudged_owners(file: &Arc<str>, objects: &[Arc<Value>]) -> V
     }
     owners
         .into_iter()
-        .map(|name| Unjudged { file: Arc::clone(file), line: 1, name, reason: Reason::NewOperator })
+        .map(|name| Unjudged { file: Arc::clone(file), line: 0, name, reason: Reason::NewOperator })
         .collect()
 }
 
@@ -175,7 +175,12 @@ pub(crate) fn name_unjudged(unjudged: &[Unjudged]) -> Vec<Diagnostic> {
             Reason::Former(now) => format!("{name}{more}: no API server serves {version} any more; judged as {now}"),
         };
         let start = Position { line: first.line, ..Position::START };
-        diagnostics.push(Diagnostic { message, ..Diagnostic::default() }.with_location(&first.file, Span::at(start)));
+        let diagnostic = Diagnostic { message, ..Diagnostic::default() };
+        diagnostics.push(if first.line == 0 {
+            diagnostic
+        } else {
+            diagnostic.with_location(&first.file, Span::at(start))
+        });
     }
     diagnostics
 }
