@@ -66,6 +66,7 @@ SETUPS = [
 KNOWN = {
     "bitnami-* diagnosticMode.enabled=true": "the containers only sleep",
     "bitnami-*-cluster-* cluster.externalAccess.enabled=true": "no StatefulSet is rendered until the addresses are given",
+    "bitnami-redis-23* sentinel.externalAccess.enabled=true": "no master is monitored until the addresses are given",
     "pascaliske-* controller.enabled=false": "no workload is rendered",
     "argo-cd-* redis.enabled=false": "no Redis is rendered",
     "valkey-helm-* extraSecretValkeyConfigs=true": "a part of the configuration is in a Secret",

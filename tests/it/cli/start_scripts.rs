@@ -5,7 +5,9 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use crate::support::command::piped;
+use crate::support::command::{piped, root};
+use crate::support::left_out::left_out;
+use crate::support::repository::{Repository, answer};
 
 const CONF: &str = "maxmemory 4gb\n";
 const START: &str = "exec redis-server /data/redis.conf";
@@ -216,4 +218,18 @@ fn an_unknown_configuration_names_the_rules_that_could_not_run() {
     assert_eq!(rules, "auth-missing, config-not-accepted, maxmemory-above-ratio, maxmemory-missing, storage-ephemeral");
     let message = Release::starting(&format!("{START} --maxmemory 100mb")).finding("unknown-fact")["message"].take();
     assert!(message.as_str().unwrap().ends_with("auth-missing, config-not-accepted, storage-ephemeral"), "{message}");
+}
+
+#[test]
+#[ignore = "long: renders the public charts a thousand times"]
+fn no_boolean_value_of_a_known_chart_hides_a_fact() {
+    const TEST: &str = "cli::no_boolean_value_of_a_known_chart_hides_a_fact";
+    let Some(charts) = std::env::var_os("PLIMSOLL_CHARTS") else {
+        return left_out(TEST, "PLIMSOLL_CHARTS names no folder of unpacked charts");
+    };
+    let Some(tools) = Repository::with_tools(TEST, &[]) else { return };
+    let mut command = Command::new(root().join("tests/charts/sweep.py"));
+    command.env("PATH", format!("{}:{}", tools.path, std::env::var("PATH").unwrap()));
+    let sweep = answer(command.arg(env!("CARGO_BIN_EXE_plimsoll")).arg(charts));
+    assert_eq!(sweep.code, 0, "{}{}", sweep.out, sweep.err);
 }
