@@ -17,8 +17,8 @@ rule! {
     /// ## What it checks
     /// The governing Service of a Sentinel or Cluster set has `publishNotReadyAddresses: true` where getting ready takes a peer's
     /// name: the Pods use that Service's names, and either a readiness or startup probe demands a peer (a replication link,
-    /// `cluster_state:ok`), or the start waits for DNS. Pods that get ready on their own pass, and so does a set whose probe
-    /// lets a master pass without a peer, as redis-ha's does: the others follow that master.
+    /// `cluster_state:ok`), or the start waits for DNS. Pods that get ready on their own pass, and so does a set like redis-ha's:
+    /// its probe lets a master pass alone, and its replicas reach that master through a Service for each Pod.
     ///
     /// ## Why it matters
     /// DNS answers only for ready Pods. After all Pods have restarted together, each waits for a name that exists only once
@@ -74,6 +74,8 @@ const NEEDS_PEER: [&str; 3] = ["cluster_state", "ckquorum", "num-other-sentinels
 const NEEDS_LINK: [&str; 2] = ["master_link_status", "\"connected\""];
 /// Words of a probe that tells a master from a replica.
 const ASKS_ROLE: [&str; 6] = ["role:master", "role:slave", "= \"master\"", "= master", "= \"slave\"", "= slave"];
+/// Parts of the names of the Services that redis-ha and its forks give each Pod. They publish Pods that are not ready.
+const POD_SERVICES: [&str; 2] = ["-announce-$", "-announce-0"];
 const RESOLVES: [&str; 3] = ["getent ", "nslookup ", "dig "];
 /// The variables with the names that Bitnami's cluster images wait for.
 const NODE_LISTS: [&str; 2] = ["REDIS_NODES=", "VALKEY_NODES="];
@@ -111,12 +113,14 @@ fn find_reason(scene: &Scene, service: &ObjectRef) -> Option<&'static str> {
     if starts.is_empty() && !is_in_configuration {
         return None;
     }
+    let has_pod_services = starts.iter().any(|start| has_any(start, &POD_SERVICES));
     let mut is_gated = !list(scene.pod_spec(), "/initContainers").is_empty();
     for redis in scene.workload().redis_containers() {
         for probe in [&redis.probes.readiness, &redis.probes.startup].into_iter().flatten() {
             is_gated = true;
             let script = with_scripts(scene, scene.container(redis), join(&probe.declared, "/exec/command"));
-            if has_any(&script, &NEEDS_PEER) || (has_any(&script, &NEEDS_LINK) && !has_any(&script, &ASKS_ROLE)) {
+            let is_linked_anyway = has_pod_services && has_any(&script, &ASKS_ROLE);
+            if has_any(&script, &NEEDS_PEER) || (has_any(&script, &NEEDS_LINK) && !is_linked_anyway) {
                 return Some("a probe waits for a peer");
             }
         }
@@ -208,10 +212,13 @@ mod tests {
     }
 
     #[test]
-    fn a_probe_that_a_master_passes_alone_waits_for_nobody() {
-        let container = cluster("redis-cli -h cache ping", "readinessProbe: {exec: {command: [sh, /conf/ready.sh]}}");
+    fn a_master_that_passes_alone_is_reached_through_the_service_of_its_pod() {
         let script = "redis-cli info | grep -e role:master -e master_link_status:up";
-        passes::<NotReadyAddressesHidden>(&hidden(&with_file(&container, "ready.sh", script)));
+        let probe = "readinessProbe: {exec: {command: [sh, /conf/ready.sh]}}";
+        let announced = cluster("redis-cli -h cache ping; echo cache-announce-0", probe);
+        passes::<NotReadyAddressesHidden>(&hidden(&with_file(&announced, "ready.sh", script)));
+        let unannounced = cluster("redis-cli -h cache ping", probe);
+        finds::<NotReadyAddressesHidden>(&hidden(&with_file(&unannounced, "ready.sh", script)), "waits for a peer");
     }
 
     #[test]

@@ -145,9 +145,9 @@ fn exit_codes_follow_the_highest_finding_and_the_threshold() {
     exits(&check(from_ref(&good), &[]), 12); // It may be in another file.
     exits(&check(from_ref(&good), &["--no-exit-codes", "--strict", "--require-workloads"]), 0);
     exits(&check(&[unbounded("a").build(), service], &[]), 14);
-    let low = [good, service_with_address("a")];
-    exits(&check(&low, &[]), 12);
-    exits(&check(&low, &["--mode", "observe"]), 12);
+    let info = [good, service_with_address("a")];
+    exits(&check(&info, &[]), 0);
+    exits(&check(&info, &["--threshold", "info", "--mode", "observe"]), 11);
 }
 
 #[test]

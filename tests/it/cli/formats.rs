@@ -17,7 +17,7 @@ const LEDGER: &str = "tests/fixtures/check/ledger.yaml";
 /// What tries to be a formula, markup, a workflow command, another cell, another line.
 const HOSTILE: &str = "=x|</td><script>a()</script>\n::error::b]]>\u{0}\u{1b}[31m\u{9b}\u{202e},\"@all";
 
-/// The release with a finding of each severity, under these rules alone.
+/// The release with three findings, under these rules alone.
 fn ledger(arguments: &[&str]) -> Answer {
     let rules = ["maxmemory-above-ratio", "probe-timeout-short", "governing-service-not-headless"];
     plimsoll(&[&["check", LEDGER, "--policy", &file_with_only("baseline", &rules)], arguments].concat())
@@ -199,8 +199,8 @@ fn junit_fails_what_fails_the_run() {
         assert_eq!(elements[0].1["failures"], count.to_string());
         (count, answer.code)
     };
-    assert_eq!(failures(&[]), (3, 14));
-    assert_eq!(failures(&["--threshold", "high"]), (1, 14));
+    assert_eq!(failures(&["--threshold", "info"]), (3, 14));
+    assert_eq!(failures(&[]), (1, 14));
     assert_eq!(failures(&["--fail-on", "deny"]), (0, 0));
     let hostile = hostile("junit");
     assert!(!hostile.out.contains(|letter: char| letter.is_control() && letter != '\n'));
