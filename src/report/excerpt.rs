@@ -84,7 +84,7 @@ impl Excerpt {
                 marked = shown.len() - rest.len()..shown.len();
             }
         }
-        (shown.trim() != ELLIPSIS).then_some(Self { text: shown, marked })
+        (!shown.replace(ELLIPSIS, "").trim().is_empty()).then_some(Self { text: shown, marked })
     }
 }
 

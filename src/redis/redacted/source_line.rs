@@ -27,7 +27,7 @@ const FIELD_ENDS: &str =
 const PROGRAMS: &str = "redis-server redis-sentinel redis-cli valkey-server valkey-sentinel valkey-cli keydb-server exec sh \
     bash -c -ec echo ping";
 /// Words of YAML and shells that hold no data.
-const SIGNS: &str = "- --- | |- |+ > >- >> && ; \\";
+const SIGNS: &str = ": - --- | |- |+ > >- >> && ; \\";
 /// Directives that the table of versions does not list.
 const STATEMENTS: &str = "include loadmodule rename-command sentinel user";
 
@@ -240,6 +240,8 @@ fn read_key<'a>(text: &'a str, word: &Range<usize>) -> Option<(&'a str, usize)> 
     let (key, end) = if text[..word.start].ends_with(['"', '\'']) {
         let rest = text[word.end..].strip_prefix(['"', '\''])?.trim_start_matches(' ').strip_prefix(':')?;
         (written, text.len() - rest.len())
+    } else if text[word.end..].starts_with(" : ") {
+        (written, word.end + 2)
     } else {
         (written.strip_suffix(':')?, word.end)
     };
@@ -287,6 +289,7 @@ mod tests {
             "  resources: {requests: {memory: 256Mi}, limits: {memory: \"1Gi\"}}",
             "  - name: redis",
             "limit: 1Gi",
+            "image : redis:8.4.0",
             r#"{"image":"redis:7.4@sha256:ab","timeoutSeconds":2}"#,
             "    MAXMEMORY 9GB",
             "    save 900 1",
@@ -326,6 +329,7 @@ mod tests {
             ("", "args: [--requirepass=123]", "args: …"),
             ("", "args: [--requirepass, $SECRET]", "args: [--requirepass (redacted)"),
             ("", "args: [--requirepass, $(A)hunter2]", "args: [--requirepass (redacted)"),
+            ("", "password : 123", "password : (redacted)"),
             ("", "pin: 123456", "pin: …"),
             ("", "adminPassword: true", "adminPassword: (redacted)"),
             ("- --requirepass\n", "- yes", "- (redacted)"),
