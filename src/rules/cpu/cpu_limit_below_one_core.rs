@@ -23,11 +23,12 @@ rule! {
     ///
     /// ## Why it matters
     /// A limit is a quota for each 100 ms. With 150m, Redis runs for 15 ms and is then stopped for 85 ms, even on an idle
-    /// node, and all clients wait. The process that writes a snapshot draws on the same quota.
+    /// node, and all clients wait. The process that writes a snapshot draws on the same quota. From 500m on it is low:
+    /// only a busy server uses that up.
     ///
     /// ## Fails
     /// ```yaml
-    /// resources: {requests: {cpu: 250m}, limits: {cpu: 500m}}
+    /// resources: {requests: {cpu: 250m}, limits: {cpu: 250m}}
     /// ```
     ///
     /// ## Fixed
@@ -82,7 +83,8 @@ impl SceneRule for CpuLimitBelowOneCore {
                     (server.at.clone(), "give the container a CPU limit of 1; this one is a LimitRange's or the Pod's")
                 }
             };
-            let finding = Self::finding(workload, &server.name, workload.place(at), message);
+            let severity = if limit.0 >= ONE_CORE / 2 { Severity::Low } else { Severity::Medium };
+            let finding = Self::finding(workload, &server.name, workload.place(at), message).severity(severity);
             findings.push(finding.gap(share(ONE_CORE - limit.0, ONE_CORE)).fix(Fix::display(fix)));
         }
     }

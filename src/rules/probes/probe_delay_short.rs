@@ -33,7 +33,8 @@ rule! {
     /// it back.
     ///
     /// ## Why it matters
-    /// A server reads its data set before it answers. A liveness probe that starts at once counts that as failing.
+    /// A server reads its data set before it answers. A liveness probe that starts at once counts that as failing. Low if
+    /// its last try comes after the minimum anyway, as with the defaults of three tries in 20 s.
     ///
     /// ## Fails
     /// ```yaml
@@ -87,7 +88,10 @@ impl Rule for ProbeDelayShort {
             let fix = if declared { fix.replace(at.clone(), minimum) } else { fix.add(at.clone(), minimum) };
             #[expect(clippy::cast_precision_loss, reason = "delays are small")]
             let gap = (minimum - delay) as f64 / minimum.max(1) as f64;
-            findings.push(Self::finding(workload, &redis.name, workload.place(at), message).fix(fix).gap(gap));
+            let retries = probe.period_seconds.saturating_mul(probe.failure_threshold.saturating_sub(1));
+            let severity = if delay.saturating_add(retries) >= minimum { Severity::Low } else { Severity::Medium };
+            let finding = Self::finding(workload, &redis.name, workload.place(at), message).severity(severity);
+            findings.push(finding.fix(fix).gap(gap));
         }
     }
 }

@@ -130,6 +130,18 @@ fn requests_of_sentinels_and_small_cpu_requests_weigh_less() {
 }
 
 #[test]
+fn a_fault_that_is_seldom_felt_is_low() {
+    for (rule, fields, severity) in [
+        ("cpu-limit-below-one-core", "resources: {limits: {cpu: 499m}}", "medium"),
+        ("cpu-limit-below-one-core", "resources: {limits: {cpu: 500m}}", "low"),
+        ("probe-delay-short", "livenessProbe: {tcpSocket: {port: 6379}, periodSeconds: 2}", "medium"),
+        ("probe-delay-short", "livenessProbe: {tcpSocket: {port: 6379}}", "low"),
+    ] {
+        assert_eq!(severities(&set("cart", 1, fields), rule), [severity], "{fields}");
+    }
+}
+
+#[test]
 fn a_cache_is_not_blamed_unless_the_profile_says_that_data_must_last() {
     let kept = set("cart", 1, "args: [--appendonly, 'yes']");
     let cache = kept.replace("args: [", "args: [--maxmemory-policy, allkeys-lru, ");
