@@ -11,7 +11,7 @@ use crate::engine::capacity::lookups::{capacity_lookups, scheduling_lookups, sho
 use crate::engine::capacity::namespace::namespace_lookups;
 use crate::engine::mutate::pod::resize_lookup;
 use crate::engine::operator::carry::Carried;
-use crate::engine::resource::{Part, find_part};
+use crate::engine::resource::{Part, expand_parts, find_part};
 use crate::engine::verdict::Hook;
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen};
 use crate::patch::ownership::Update;
@@ -144,6 +144,17 @@ impl Review<'_> {
             let policy = policies.of(&Target::workload(workload, object));
             let needs = LookupNeeds::of_hook(self.hook, policies, policy, self.request);
             wanted.extend(workload.references.iter().filter(|lookup| needs.include(lookup)).cloned());
+        }
+        if self.hook == Hook::Mutate {
+            return;
+        }
+        let inventory = self.surroundings.inventory;
+        for name in related::exposed_resources(self.request, &self.related) {
+            for part in inventory.object(&name).found().map_or_else(Vec::new, |it| expand_parts(it, self.surroundings))
+            {
+                wanted.extend(part.lookups(inventory, is_configuration));
+            }
+            wanted.insert(Lookup::Object(name));
         }
     }
 }

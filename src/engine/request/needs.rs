@@ -156,7 +156,7 @@ mod tests {
     /// Whether admission asks for a kind by name: for all that a workload names, belongs to, or makes.
     fn is_looked_up_by_name(kind: &Kind) -> bool {
         match kind.role {
-            KindRole::Workload | KindRole::Controller => kind.template.is_some(),
+            KindRole::Workload | KindRole::Controller => kind.template.is_some() || kind.is_operator_resource(),
             KindRole::Revision => true,
             KindRole::Configuration | KindRole::Neighbour => !kind.listed,
             KindRole::Surroundings | KindRole::Policy => false,

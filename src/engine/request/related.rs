@@ -1,6 +1,7 @@
 //! The workloads that an object under review belongs to: those that read a ConfigMap, are governed or exposed by a Service or
 //! mount a claim, and the controllers of a Pod.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -11,6 +12,7 @@ use crate::kubernetes::{
     Inventory, Kind, Layered, Lookup, ObjectRef, Seen, controller, is_external, json, list, member,
     referenced_deployment,
 };
+use crate::operators::resource_of;
 use crate::rules::{Finding, exposes};
 use crate::workload::{Needs, Role, Surroundings, Workload};
 
@@ -104,6 +106,15 @@ pub(crate) fn related(
 /// Returns true for a Service with an address outside the cluster. It concerns the workloads that it selects.
 pub(crate) fn is_external_service(request: &Request) -> bool {
     request.target.kind == "Service" && is_external(&request.object)
+}
+
+/// Names the operators' resources whose Pods a Service under review exposes. Only a resource tells its password.
+pub(crate) fn exposed_resources(request: &Request, related: &[RelatedWorkload]) -> BTreeSet<ObjectRef> {
+    if request.target.kind != "Service" {
+        return BTreeSet::new();
+    }
+    let exposed = related.iter().filter(|related| exposes(&request.object, &related.object));
+    exposed.filter_map(|related| resource_of(&related.object)).collect()
 }
 
 /// Returns true if a finding is in a Service that only selects the workload's Pods. Admission sees that by a list alone.

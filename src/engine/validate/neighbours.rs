@@ -9,9 +9,9 @@ use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::charts::ChartWording;
 use crate::engine::findings::evaluate::unnamed_findings;
 use crate::engine::request::kind::RequestKind;
-use crate::engine::request::related::RelatedWorkload;
+use crate::engine::request::related::{RelatedWorkload, exposed_resources};
 use crate::engine::request::review::Review;
-use crate::engine::resource::{Part, Resource};
+use crate::engine::resource::{Part, Resource, expand_parts};
 use crate::engine::verdict::Operation;
 use crate::kubernetes::{Kind, Layered, Lookup, ObjectRef};
 use crate::patch::ownership;
@@ -50,6 +50,16 @@ pub(super) fn neighbour_findings<'a>(policies: &'a Policies, review: &Review) ->
         findings.now.extend(seen);
         let earlier = Vec::from_iter(before.read_workload(object).map(Part::plain));
         let found = Assessor { surroundings: before, ..assessor }.assess(Resource { object, parts: &earlier });
+        findings.before.found.extend(found.into_iter().map(Assessment::into_finding));
+    }
+    for name in exposed_resources(review.request, &review.related) {
+        let Some(object) = review.surroundings.inventory.object(&name).found() else { continue };
+        let parts = expand_parts(object, review.surroundings);
+        let resource = Resource { object, parts: &parts };
+        let assessor =
+            Assessor { lifecycle: Lifecycle::MayHoldData, ..Assessor::new(policies, review.surroundings.with(&after)) };
+        findings.now.extend(assessor.assess(resource).into_iter().filter(|one| one.finding.needs.is_none()));
+        let found = Assessor { surroundings: before, ..assessor }.assess(resource);
         findings.before.found.extend(found.into_iter().map(Assessment::into_finding));
     }
     findings

@@ -100,6 +100,23 @@ fn a_resource_behind_its_users_balancer_is_warned_of() {
 }
 
 #[test]
+fn a_balancer_in_front_of_an_operators_pods_is_judged_by_the_resource() {
+    let owner = json!({"apiVersion": "databases.spotahome.com/v1", "kind": "RedisFailover", "name": "cart", "controller": true});
+    let labels = json!({"app.kubernetes.io/name": "cart", "app.kubernetes.io/component": "redis"});
+    let mut child = server(&["/redis/redis.conf"]);
+    child["kind"] = json!("StatefulSet");
+    child["metadata"] = json!({"name": "rfr-cart", "namespace": "shop", "ownerReferences": [owner]});
+    child["spec"]["template"]["metadata"]["labels"] = labels.clone();
+    for (spec, is_open) in [(json!({}), true), (json!({"auth": {"secretPath": "cart"}}), false)] {
+        let metadata = json!({"name": "cart", "namespace": "shop"});
+        let resource =
+            json!({"apiVersion": owner["apiVersion"], "kind": owner["kind"], "metadata": metadata, "spec": spec});
+        let (verdict, _) = validate("0.3", &service("LoadBalancer", &labels), None, &[&resource, &child]);
+        assert_eq!((warns_of(&verdict, RULE), verdict.denial.is_some()), (is_open, false), "{verdict:?}");
+    }
+}
+
+#[test]
 fn from_ruleset_0_3_on_the_gate_counts_what_the_policy_denies() {
     let front = service("LoadBalancer", &json!({"app": "tokens"}));
     for (args, code) in [(&[][..], 14), (&["--requirepass", "x"], 13)] {
