@@ -1,7 +1,7 @@
 //! Scripts that make a configuration file unless it exists: `test -f /data/redis.conf || cp …`, `cp -n`, a marker file.
 //!
-//! Such a script is run again without the files that it makes. That is how every Pod starts if the volume is an emptyDir of this
-//! container alone. Any other volume may hold an older file, so there it is an assumption.
+//! Such a script is run again without the files that it makes. That is an assumption, since the volume may hold older ones. Init
+//! containers and Sentinels need none for an emptyDir: their [`ContainerWorld`] knows that it is empty.
 
 use super::container::ContainerWorld;
 use crate::kubernetes::text;
@@ -17,13 +17,16 @@ pub(crate) struct Volumes {
 }
 
 /// Replaces an invocation and its outcome with those of the first start, if only that shows a configuration file. Returns true
-/// if this rests on an assumption.
+/// if it did.
 pub(super) fn follow_first_start(
     world: &ContainerWorld,
     volumes: &Volumes,
     invocation: &mut Invocation,
     outcome: &mut Outcome,
 ) -> bool {
+    if !world.mounts.pod.assumptions.are_allowed() {
+        return false;
+    }
     let wanted: Vec<&String> = list_made_configuration(outcome)
         .filter(|path| !is_read(world, outcome, path) && may_lack(world, volumes, path))
         .collect();
@@ -31,20 +34,15 @@ pub(super) fn follow_first_start(
         return false;
     }
     let mut first = invocation.clone();
-    let mut is_proved = true;
     for path in outcome.made.iter().filter(|path| may_lack(world, volumes, path)) {
         first.files.lack(path, world);
-        is_proved &= world.mounts.is_private_volume(path);
-    }
-    if !is_proved && !world.mounts.pod.assumptions.are_allowed() {
-        return false;
     }
     let Some(found) = world.meter().run_within_part(|| world.run(&first).outcome) else { return false };
     if found.hidden.len() > outcome.hidden.len() || !wanted.iter().any(|path| is_read(world, &found, path)) {
         return false;
     }
     (*invocation, *outcome) = (first, found);
-    !is_proved && world.assume(Assumption::FirstStart)
+    world.assume(Assumption::FirstStart)
 }
 
 /// Lists the configuration files that a script makes. A Cluster node's own file holds no directives.
@@ -64,7 +62,9 @@ fn is_read(world: &ContainerWorld, outcome: &Outcome, path: &str) -> bool {
 /// Returns true if a path is on a volume, and only an earlier start may have put something there.
 fn may_lack(world: &ContainerWorld, volumes: &Volumes, path: &str) -> bool {
     let Some((_, mount, _)) = world.mounts.mount(path) else { return false };
+    // A server that looks for a file in its own emptyDir expects it from elsewhere, such as an injected container.
     !world.is_given(path)
+        && !world.mounts.is_private_volume(path)
         && !volumes.unseen.iter().any(|volume| volume == text(mount, "/name"))
         && volumes.files.is_untouched(path, world)
         && matches!(world.look(path), AtPath::Unknown(_))

@@ -112,7 +112,8 @@ fn a_file_that_is_appended_after_a_branch_is_read() {
 
 #[test]
 fn a_quorum_is_known_if_branches_differ_only_in_the_masters_address() {
-    let script = "F=/data/sentinel.conf; echo 'sentinel resolve-hostnames yes' >$F; M=$(redis-cli -h s get master)
+    let script =
+        "F=/data/sentinel.conf; echo 'sentinel resolve-hostnames yes' >$F; M=$(redis-cli -h s get master | head -n 1)
         if [ -z \"$M\" ]; then echo \"sentinel monitor m $HOSTNAME.cache 6379 2\" >>$F
         else echo \"sentinel monitor m $M 6379 2\" >>$F; fi
         for N in 1 2 3 4; do [ -f /data/$N ] && echo \"sentinel known-replica m $M $N\" >>$F; done";
@@ -124,10 +125,10 @@ fn a_quorum_is_known_if_branches_differ_only_in_the_masters_address() {
 #[test]
 fn a_file_that_is_copied_once_is_proved_on_an_empty_dir_and_assumed_on_a_claim() {
     for copy in COPY_ONCE {
-        let release = Release::starting(&format!("{copy}\n{START}"));
+        Release::starting(&format!("{copy}\n{START}")).has_maxmemory(Some(KEPT));
+        let release = Release::prepared_by(&format!("{copy}\ntrue"));
         release.has_maxmemory(Some(KEPT));
         Release { has_claim: false, ..release }.has_maxmemory(None);
-        Release::prepared_by(&format!("{copy}\ntrue")).has_maxmemory(Some(KEPT));
     }
 }
 
@@ -150,8 +151,8 @@ fn a_fatal_line_that_is_copied_once_is_denied_only_where_no_volume_is_kept() {
     for (conf, program) in
         [("maxmemory 512Mi\n", "redis-server"), ("sentinel monitor m a.b 6379 2\n", "redis-sentinel")]
     {
-        let script = format!("cp -n /given/redis.conf /data/; exec {program} /data/redis.conf");
-        let release = Release { conf, ..Release::starting(&script) };
+        let containers = vec![container("main", &format!("exec {program} /data/redis.conf"))];
+        let release = Release { conf, containers, ..Release::prepared_by("cp -n /given/redis.conf /data/") };
         let kept = release.finding("config-not-accepted");
         assert!(kept["action"] == "warn" && kept["message"].as_str().unwrap().contains(KEPT), "{kept}");
         let fresh = Release { has_claim: false, ..release }.finding("config-not-accepted");
