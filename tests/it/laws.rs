@@ -312,9 +312,11 @@ const READ_MORE_IN_FILES: &[&str] = &[
     "exposed-outside",
     "image-known-rce",
     "min-replicas-unreachable",
+    "modules-not-loaded",
     "no-failover",
     "no-promotable-replica",
     "not-ready-addresses-hidden",
+    "ordered-start-deadlocks",
     "password-in-plain-text",
     "renamed-command-breaks-failover",
     "replication-cannot-authenticate",
@@ -323,6 +325,7 @@ const READ_MORE_IN_FILES: &[&str] = &[
     "servers-split-data",
     "service-mixes-roles",
     "spread-missing",
+    "stop-signal-lost",
     "unreachable-by-clients",
 ];
 

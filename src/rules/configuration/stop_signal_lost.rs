@@ -9,7 +9,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::{SceneRule, rule};
 use crate::rules::scene::{Commands, Scene, Way, Written};
-use crate::shell::{base_name, mentions_server, outline};
+use crate::shell::{Link, base_name, mentions_server, outline};
 use crate::workload::{Container, Persistence, split_image};
 
 rule! {
@@ -101,7 +101,15 @@ fn keeps_shell(scene: &Scene, server: &Container) -> bool {
     // The other shells run a last command in their own place. Bash does not if it is inside a compound command.
     let ends_in_compound = shell == "bash" && matches!(script.split_whitespace().last(), Some("fi" | "esac"));
     let is_in_file = !mentions_server(script) && runs_mounted_script(scene, container, script);
-    lacks_exec && (ends_in_compound || is_in_file || Way::all(server).all(|way| !way.is_awaited()))
+    lacks_exec
+        && (ends_in_compound || is_in_file || pipes_server(script) || Way::all(server).all(|way| !way.is_awaited()))
+}
+
+/// Returns true if a script ends by piping the server's output to another program, such as `tee`.
+fn pipes_server(script: &str) -> bool {
+    let steps = outline(script).unwrap_or_default();
+    let [.., server, reader] = steps.as_slice() else { return false };
+    reader.link == Link::Pipe && server.words.iter().any(|word| mentions_server(word))
 }
 
 /// Returns true if an inline script has `exec`, or runs a text that may have it.
