@@ -69,7 +69,7 @@ fn a_file_that_moves_changes_nothing() {
 #[test]
 fn further_from_the_allowed_value_is_worse() {
     let probe = |seconds: u32| {
-        cache("512mb").container("livenessProbe", json!({"tcpSocket": {"port": 6379}, "timeoutSeconds": seconds}))
+        cache("512mb").container("livenessProbe", json!({"exec": {"command": ["true"]}, "timeoutSeconds": seconds}))
     };
     for (bad, worse) in [
         (cache("2gb"), cache("70gb")),
