@@ -79,7 +79,7 @@ fn a_line_of_redis_7_is_refused_only_where_the_image_is_known_to_be_older() {
     for (fields, is_refused) in [
         ("engine: Redis, redis: {customConfig: ['maxmemory-clients 5%']}", false),
         ("redis: {customConfig: ['maxmemory-clients 5%']}", false),
-        ("redis: {image: 'redis:6.2.24', customConfig: ['maxmemory-clients 5%']}", true),
+        ("redis: {image: 'redis:6.2.6', customConfig: ['maxmemory-clients 5%']}", true),
     ] {
         assert_eq!(
             find(&check(&FAILOVER.replace("FIELDS", fields), rule, "0.3"), rule).is_some(),
