@@ -25,7 +25,7 @@ next findings:
 losses:
   any: [/annotations/checksum, "^Secret/[^/]+/data/"]
   move: [/resources/]
-  auth-missing: [protected-mode, ALLOW_EMPTY_PASSWORD, CONFIG_FILE=]
+  auth-missing: [protected-mode, ALLOW_EMPTY_PASSWORD, CONFIG_FILE=, export REDISCLI_AUTH]
   pdb-allows-quorum-loss: [/minAvailable]
   persistence-off: &no-snapshots [/volumes/, 'save ""']
   empty-master-wipes-replicas: *no-snapshots
