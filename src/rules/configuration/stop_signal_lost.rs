@@ -21,7 +21,8 @@ rule! {
     /// | shell | `-c` with the server last | script file, or a command after the server |
     /// |---|---|---|
     /// | `sh` of Debian's images (dash) | signal lost | signal lost |
-    /// | bash; `sh` of Alpine's images (busybox) | arrives | signal lost |
+    /// | `sh` of Alpine's images (busybox) | lost if a line break follows | signal lost |
+    /// | bash | arrives, unless inside `if` or `case` | signal lost |
     ///
     /// A script with a `trap` passes, and so does a preStop hook that saves or stops the server. Low with an append-only file.
     ///
@@ -95,7 +96,10 @@ fn keeps_shell(scene: &Scene, server: &Container) -> bool {
     };
     let is_inline = arguments.iter().take(operand).any(|option| !option.starts_with("--") && option.contains('c'));
     let (Some(script), true) = (arguments.get(operand), is_inline) else { return lacks_exec };
-    if shell == "dash" || (shell == "sh" && has_dash(text(container, "/image"))) {
+    let image = text(container, "/image");
+    // Busybox takes a command for the last one only if no line break follows, and a YAML block ends with one.
+    let is_busybox = shell == "ash" || (shell == "sh" && image.contains("alpine"));
+    if shell == "dash" || (shell == "sh" && has_dash(image)) || (is_busybox && script.ends_with('\n')) {
         return lacks_exec || !may_exec(script);
     }
     // The other shells run a last command in their own place. Bash does not if it is inside a compound command.
