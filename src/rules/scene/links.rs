@@ -17,6 +17,9 @@ use crate::workload::{Config, Container, Role, Topology};
 /// The most nodes that a Cluster without replicas is taken to have.
 const ONLY_MASTERS: u64 = 3;
 
+/// The host that the model gives a line that may be absent.
+pub(super) const UNKNOWN_HOST: &str = "${unknown}";
+
 /// A connection to the master, in one way to start.
 pub(crate) struct Link<'a> {
     /// `None` for a server that is given its master later, by Sentinels or by its Cluster.
@@ -181,7 +184,7 @@ fn port_in(line: &Applied, index: usize) -> Option<u16> {
     word(line, index)?.parse().ok()
 }
 
-/// Returns the port of a `replicaof` line. The model gives a line that may be absent an unknown host and the usual port.
+/// Returns the port of a `replicaof` line. The model gives a line that may be absent the usual port, whichever it names.
 fn master_port(line: &Applied) -> Option<u16> {
-    if word(line, 0)? == "${unknown}" { None } else { port_in(line, 1) }
+    if word(line, 0)? == UNKNOWN_HOST { None } else { port_in(line, 1) }
 }

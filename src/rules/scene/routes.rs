@@ -5,10 +5,11 @@ use std::net::IpAddr;
 use serde_json::Value;
 
 use super::answers::Port;
-use super::links::{Link, Master};
+use super::links::{Link, Master, UNKNOWN_HOST};
 use super::lists::Scene;
 use super::network_policies::Direction;
 use super::probes::Host;
+use super::scripts::Commands;
 use super::services::service_selects;
 use crate::kubernetes::{Seen, field, json, list, text};
 use crate::redis::has_placeholder;
@@ -43,7 +44,8 @@ pub(crate) enum Obstacle<'a> {
 impl<'a> Scene<'a> {
     /// Returns the first obstacle on the way of a link.
     pub(crate) fn obstacle(&self, link: &Link) -> Option<Obstacle<'a>> {
-        if link.host.is_some_and(|host| self.names_other_namespace(host)) {
+        let name = self.master_name(link);
+        if name.as_deref().is_some_and(|name| self.names_other_namespace(name)) {
             return Some(Obstacle::OtherNamespace);
         }
         let master = self.master_of(link);
@@ -73,8 +75,7 @@ impl<'a> Scene<'a> {
                     port: port.or_else(|| master?.server_ports().first().copied()),
                 });
             }
-            if link.host.is_some_and(|host| self.needs_dns(host)) && !rules.iter().any(|rule| self.may_reach_dns(rule))
-            {
+            if name.is_some_and(|name| self.needs_dns(&name)) && !rules.iter().any(|rule| self.may_reach_dns(rule)) {
                 return Some(Obstacle::Dns { policy });
             }
         }
@@ -83,6 +84,19 @@ impl<'a> Scene<'a> {
             return None;
         }
         self.find_closed_ingress(master.as_ref()?, port)
+    }
+
+    /// Returns the host of a link. A line that a script writes for some Pods only has its host in that script.
+    fn master_name(&self, link: &Link) -> Option<String> {
+        let host = link.host?;
+        if host != UNKNOWN_HOST {
+            return Some(host.to_owned());
+        }
+        let scripts = self.scripts(Commands::Start);
+        let line =
+            scripts.lines().find_map(|line| line.split_once("replicaof ").or_else(|| line.split_once("slaveof ")));
+        let name = line?.1.split(' ').next()?;
+        (name.contains('.') && !name.contains('$')).then(|| name.to_owned())
     }
 
     /// Finds a policy that opens the master's port to some Pods, while none opens it to these.

@@ -205,6 +205,12 @@ fn a_master_in_another_namespace_passes_if_its_service_is_there() {
         &format!("{renamed}---\n{{apiVersion: v1, kind: Service, metadata: {{name: main, namespace: old}}}}"),
     );
     passes(UNREACHABLE, &renamed.replace("cluster.local", "clusterset.local"));
+    let script = "echo > /tmp/r.conf; [ -f /data/first ] || echo replicaof cart-0.cart.old.svc 6379 >> /tmp/r.conf\n\
+                  exec redis-server /tmp/r.conf";
+    let service =
+        "---\n{apiVersion: v1, kind: Service, metadata: {name: cart, namespace: shop}, spec: {selector: {app: cart}}}";
+    let scripted = set("cart", 3, json!({"command": ["sh", "-c", script]})) + service;
+    reports(UNREACHABLE, &scripted, &["cart"], "in another namespace");
 }
 
 #[test]
