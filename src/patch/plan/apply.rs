@@ -128,13 +128,12 @@ fn derive(key: &Key, entry: &Entry, limit: u64) -> Option<String> {
         return Some(buffer.value(limit));
     }
     let planned = entry.maxmemory_bytes()?;
-    let derived = match entry.derive.as_deref().and_then(Derivation::parse) {
-        Some(derivation) => derivation.maxmemory_if(Forks::Maybe, limit)?,
+    let derived = if let Some(derivation) = entry.derive.as_deref().and_then(Derivation::parse) {
+        derivation.maxmemory_if(Forks::Maybe, limit)?
+    } else {
         // `derive: headroom` needs the model, so the share of the limit stays.
-        None => {
-            let scaled = u128::from(planned) * u128::from(limit) / u128::from(entry.limit_bytes()?.max(planned).max(1));
-            u64::try_from(scaled).ok()? >> 20 << 20
-        }
+        let scaled = u128::from(planned) * u128::from(limit) / u128::from(entry.limit_bytes()?.max(planned).max(1));
+        u64::try_from(scaled).ok()? >> 20 << 20
     };
     (derived > 0).then(|| size::directive(derived.min(planned)))
 }

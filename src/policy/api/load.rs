@@ -293,12 +293,7 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
             }
         },
     };
-    spec.matches.check(&at.key("match"), diagnostics);
-    let homes = at.key("exceptions").key("namespaces");
-    check_namespaces(&spec.exceptions.namespaces, "name each: there is no pattern", &homes, diagnostics);
-    check_images(&spec.images, &at.key("images"), diagnostics);
-    check_users(&spec.exempt_users, &at.key("exemptUsers"), diagnostics);
-    diagnostics.extend(check_write_to(spec.write_to, spec.delivery));
+    check_spec(&spec, &at, diagnostics);
     let writes = build_writes(&spec.maxmemory, base.writes.unwrap_or(Writes::ASSUMED));
     let derivation = build_derivation(&spec.maxmemory, base.derivation, writes);
     let mut policy = Policy {
@@ -340,6 +335,15 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
         Err(error) => diagnostics.push(Diagnostic::new(at.key("ruleset"), format!("{error}"))),
     }
     Some(policy)
+}
+
+fn check_spec(spec: &RawSpec, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
+    spec.matches.check(&at.key("match"), diagnostics);
+    let homes = at.key("exceptions").key("namespaces");
+    check_namespaces(&spec.exceptions.namespaces, "name each: there is no pattern", &homes, diagnostics);
+    check_images(&spec.images, &at.key("images"), diagnostics);
+    check_users(&spec.exempt_users, &at.key("exemptUsers"), diagnostics);
+    diagnostics.extend(check_write_to(spec.write_to, spec.delivery));
 }
 
 fn check_write_to(write_to: Option<WriteTo>, delivery: Option<DeliveryMode>) -> Option<Diagnostic> {

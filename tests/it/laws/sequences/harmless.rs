@@ -40,7 +40,7 @@ impl Walk<'_> {
     pub(super) fn check_way(&self, sent: &Value, stored: &Value) -> Result<(), String> {
         let (before, has_plan) = (&self.running.stored, plan_of(stored).is_some());
         let is_rollout = stored["spec"]["template"] != before["spec"]["template"];
-        let is_planned = if is_rollout { self.writes_to_pods } else { plan_of(before).is_some() };
+        let is_planned = if is_rollout { self.write_to == "pods" } else { plan_of(before).is_some() };
         if has_plan && !is_planned && plan_of(before).is_none() {
             return Err("it got a plan that no policy asks for".to_owned());
         }

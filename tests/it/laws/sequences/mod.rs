@@ -101,7 +101,7 @@ struct Revision {
 /// A profile with one value of `writeTo`.
 struct Way {
     policies: Policies,
-    writes_to_pods: bool,
+    write_to: &'static str,
 }
 
 /// One workload on its way through a sequence.
@@ -109,7 +109,7 @@ struct Walk<'a> {
     subject: &'a Subject,
     namespace: Namespace,
     enforced: Policies,
-    writes_to_pods: bool,
+    write_to: &'static str,
     mode: Mode,
     ran_without_us: bool,
     is_adopted: bool,
@@ -137,7 +137,7 @@ impl<'a> Walk<'a> {
             subject,
             namespace,
             enforced,
-            writes_to_pods: way.writes_to_pods,
+            write_to: way.write_to,
             mode,
             ran_without_us,
             is_adopted: false,
@@ -150,7 +150,7 @@ impl<'a> Walk<'a> {
     }
 
     fn change_way(&mut self, way: &Way) {
-        (self.enforced, self.writes_to_pods) = (way.policies.clone(), way.writes_to_pods);
+        (self.enforced, self.write_to) = (way.policies.clone(), way.write_to);
         self.namespace.policies = self.enforced.clone().capped(self.mode);
     }
 
@@ -177,11 +177,10 @@ impl<'a> Walk<'a> {
             object["spec"]["template"] = undone.stored["spec"]["template"].clone();
             object["metadata"]["annotations"][LAST_APPLIED] = json!("{}");
         }
-        if undone.is_none() && !route.replaces {
-            object = with_plan_of(&object, &self.running.stored);
-        }
-        if undone.is_some() || !route.replaces {
+        if undone.is_some() {
             object = with_mark_of(&object, &self.running.stored);
+        } else if !route.replaces {
+            object = with_plan_of(&with_mark_of(&object, &self.running.stored), &self.running.stored);
         }
         // Only `enforce` refuses anything, so only there a skipped mutation can be made up for.
         let Some((stored, is_mutated)) = self.send(&object, route.skips_mutation && self.mode == Mode::Enforce)? else {
@@ -326,11 +325,9 @@ fn surround(profile: &str, objects: &[Value]) -> Namespace {
 }
 
 /// Walks the sequences under a profile, and fails with every one that breaks the law. The values of `writeTo` take turns.
-fn walk_all(profile: &str, places: &[&str], mut random: Random) {
-    let ways: Vec<Way> = places
-        .iter()
-        .map(|place| Way { policies: writing_to(profile, place), writes_to_pods: *place == "pods" })
-        .collect();
+fn walk_all(profile: &str, places: &[&'static str], mut random: Random) {
+    let ways: Vec<Way> =
+        places.iter().map(|place| Way { policies: writing_to(profile, place), write_to: place }).collect();
     let (mut broken, mut deliveries) = (Vec::new(), Vec::new());
     for release in own_releases() {
         let objects = release.objects();
