@@ -26,6 +26,12 @@ fn what_is_not_redis_is_left_alone() {
     assert_eq!(texts.len(), 28);
     let mut objects: Vec<_> = texts.iter().flat_map(|text| without_namespace(text)).collect();
     objects.retain(|object| object["kind"] != "RedisEnterpriseCluster");
+    // Dragonfly has rules of its own. One that keeps them is left alone too.
+    for object in objects.iter_mut().filter(|it| it["kind"] == "StatefulSet" && it["metadata"]["name"] == "dragonfly") {
+        let container = &mut object["spec"]["template"]["spec"]["containers"][0];
+        container["args"] = serde_json::json!(["--maxmemory=3gb", "--proactor_threads=2", "--aclfile=/etc/users.acl"]);
+        container["readinessProbe"] = serde_json::json!({"tcpSocket": {"port": 6379}});
+    }
     let mut kinds = BTreeMap::new();
     for object in &objects {
         *kinds.entry(object["kind"].as_str().unwrap()).or_insert(0_u64) += 1;
