@@ -20,6 +20,8 @@ next findings:
   # A larger data set takes longer to save.
   burst-exceeds-headroom: [replica-smaller-than-master, termination-grace-short]
   fork-headroom-thin: [replica-smaller-than-master]
+  # The copy in bitnamilegacy is the same image, and the advice says that it gets no updates.
+  image-gone: [image-known-rce]
 
 # The parts of a rendering that the advice for a rule is meant to remove.
 losses:
