@@ -2,13 +2,14 @@
 //! only those matter that a workload names.
 
 use std::borrow::Cow;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use serde_json::{Map, Value};
 
 use super::read_bounded::read_file;
-use crate::kubernetes::{Kind, ObjectRef};
+use crate::kubernetes::{Kind, ObjectRef, json};
 use crate::patch::plan;
 use crate::yaml::{Diagnostic, Part, Path, Position, Span, decode, read_part};
 
@@ -127,6 +128,13 @@ impl Document {
         let start = Position { line: self.line, column: 1, byte: self.part.start };
         Diagnostic { message, ..Diagnostic::default() }.with_location(&self.file, Span::at(start))
     }
+}
+
+/// Returns a hash of each label at a pointer.
+pub(super) fn hash_labels(object: &Value, at: &str) -> Box<[u64]> {
+    let labels = json::at(object, at).and_then(Value::as_object).into_iter().flatten();
+    let hasher = BuildHasherDefault::<DefaultHasher>::default();
+    labels.map(|(key, value)| hasher.hash_one((key, value.as_str()))).collect()
 }
 
 /// Makes an object of a version that is no longer served one of the version that took its place.

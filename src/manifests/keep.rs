@@ -1,11 +1,10 @@
 //! The choice of the objects that `check` holds in memory. Of the others it keeps the name, and reads them again on demand.
 
 use std::collections::HashSet;
-use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 
 use serde_json::Value;
 
-use super::document::Document;
+use super::document::{Document, hash_labels};
 use super::read::Keep;
 use super::render::describes_release;
 use crate::kubernetes::{Kind, KindRole, ObjectRef, Snapshot, json, text};
@@ -45,13 +44,6 @@ fn is_found_by_labels(service: &Value) -> bool {
     let selector = json::at(service, "/spec/selector").and_then(Value::as_object);
     matches!(text(service, "/spec/clusterIP"), "" | "None")
         && selector.is_some_and(|selector| !selector.is_empty() && !selector.keys().any(|key| key.contains("/pod-")))
-}
-
-/// Returns a hash of each label at a pointer.
-pub(super) fn hash_labels(object: &Value, at: &str) -> Box<[u64]> {
-    let labels = json::at(object, at).and_then(Value::as_object).into_iter().flatten();
-    let hasher = BuildHasherDefault::<DefaultHasher>::default();
-    labels.map(|(key, value)| hasher.hash_one((key, value.as_str()))).collect()
 }
 
 /// The Pods that may run Redis, as far as selectors can tell them from others.

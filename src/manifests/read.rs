@@ -7,9 +7,8 @@ use std::sync::{Arc, OnceLock};
 
 use serde_json::Value;
 
-use super::document::{Document, Source, upgrade_version};
+use super::document::{Document, Source, hash_labels, upgrade_version};
 use super::files;
-use super::keep::hash_labels;
 use super::namespaces::infer_namespaces;
 use super::parallel::{map_in_parallel, run_on_large_stack};
 use super::read_bounded;
