@@ -112,7 +112,7 @@ fn tls_is_compared_with_the_port_that_is_called() {
     let moved = outage(NAME, &[mended, ("tls-port 6379", "tls-port 6380")]);
     reports(UNREACHABLE, &moved, &["copy", "watch"], "calls port 6379, but the master listens on 6380");
     let cluster = "--cluster-enabled yes --port 0 --tls-port 6379 --tls-cluster yes";
-    let nodes = set("grid", 6, json!({"args": Vec::from_iter(cluster.split(' '))}));
+    let nodes = set("grid", 6, json!({"args": cluster.split(' ').collect::<Vec<_>>()}));
     reports(LOGIN, &nodes, &["grid"], "once it becomes a replica");
     passes(LOGIN, &nodes.replace("\"--tls-cluster\"", "\"--tls-replication\",\"yes\",\"--tls-cluster\""));
 }

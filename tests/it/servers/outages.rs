@@ -35,13 +35,14 @@ fn write_files() -> String {
 fn lines(directives: &str, files: &str) -> String {
     let mut text = String::new();
     for directive in directives.split("; ") {
-        text += &match directive {
+        let line = match directive {
             "CERT" => format!("tls-cert-file {files}/crt\n"),
             "KEY" => format!("tls-key-file {files}/key\n"),
             "CA" => format!("tls-ca-cert-file {files}/ca\n"),
             "ACL" => format!("aclfile {files}/acl\n"),
             line => format!("{line}\n"),
         };
+        text.push_str(&line);
     }
     text
 }
