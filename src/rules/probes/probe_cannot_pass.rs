@@ -306,7 +306,8 @@ mod tests {
         let tls = "args: [--port, '0', --tls-port, '6379']";
         finds::<Rule>(&ready(tls, PONG), "port 6379 takes only TLS");
         finds::<Rule>(&ready("args: []", "redis-cli --tls ping"), "does not take TLS");
-        passes::<Rule>(&ready(tls, "redis-cli --tls --cacert /tls/ca.crt ping"));
+        finds::<Rule>(&ready(tls, "redis-cli --tls --cacert /tls/ca.crt ping"), "demands a client certificate");
+        passes::<Rule>(&ready(tls, "redis-cli --tls --cacert /tls/ca.crt --cert /tls/crt --key /tls/key ping"));
         passes::<Rule>(&ready(tls, "redis-cli $TLS_OPTIONS ping"));
         passes::<Rule>(&format!("{{{tls}, readinessProbe: {{tcpSocket: {{port: 6379}}}}}}"));
     }
