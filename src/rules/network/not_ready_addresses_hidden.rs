@@ -125,7 +125,8 @@ fn find_reason(scene: &Scene, service: &ObjectRef) -> Option<&'static str> {
             }
         }
     }
-    (is_gated && starts.iter().any(|start| waits_for_dns(start))).then_some("the start waits for their names")
+    (is_gated && !has_pod_services && starts.iter().any(|start| waits_for_dns(start)))
+        .then_some("the start waits for their names")
 }
 
 fn has_any(script: &str, words: &[&str]) -> bool {
@@ -215,7 +216,8 @@ mod tests {
     fn a_master_that_passes_alone_is_reached_through_the_service_of_its_pod() {
         let script = "redis-cli info | grep -e role:master -e master_link_status:up";
         let probe = "readinessProbe: {exec: {command: [sh, /conf/ready.sh]}}";
-        let announced = cluster("redis-cli -h cache ping; echo cache-announce-0", probe);
+        let announced =
+            cluster("redis-cli -h cache ping; until getent hosts cache-announce-0; do sleep 1; done", probe);
         passes::<NotReadyAddressesHidden>(&hidden(&with_file(&announced, "ready.sh", script)));
         let unannounced = cluster("redis-cli -h cache ping", probe);
         finds::<NotReadyAddressesHidden>(&hidden(&with_file(&unannounced, "ready.sh", script)), "waits for a peer");
