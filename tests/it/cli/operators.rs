@@ -169,7 +169,7 @@ fn two_roles_that_share_a_field_have_a_finding_each() {
     assert_ne!(leader["fingerprint"], follower["fingerprint"]);
     let markdown = piped(&["check", "-", "-o", "markdown"], cluster.to_string()).out;
     assert!(markdown.contains("leader)") || markdown.contains("leader\\)"), "{markdown}");
-    assert_eq!(markdown.matches("\n### ").count(), 2, "{markdown}");
+    assert!(markdown.matches("\n### ").count() == 1 && markdown.contains("also in RedisCluster"), "{markdown}");
 }
 
 #[test]
