@@ -31,6 +31,20 @@ struct Models<'a> {
     #[schemars(extend("const" = VERSION))]
     version: u32,
     workloads: Vec<ModelView<'a>>,
+    /// The workloads that run Dragonfly, of which Redis' settings say nothing. Absent if there are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    dragonflies: Vec<ModelView<'a>>,
+}
+
+impl<'a> Models<'a> {
+    fn new(models: impl Iterator<Item = (&'a Model, Option<&'a Endpoint>)>) -> Self {
+        let mut all = Self { version: VERSION, workloads: Vec::new(), dragonflies: Vec::new() };
+        for (model, endpoint) in models {
+            let list = if model.workload.is_other_server() { &mut all.dragonflies } else { &mut all.workloads };
+            list.push(ModelView::new(model, endpoint));
+        }
+        all
+    }
 }
 
 /// One Redis workload. A field is null where it is unset; an unknown one is null too, and is named under `unknown`.
@@ -55,14 +69,13 @@ impl<'a> ModelView<'a> {
 /// What `inspect -o json` prints: `docs/schemas/inspect.schema.json`.
 impl ToJson for [Model] {
     fn to_json(&self) -> Value {
-        json!(Models { version: VERSION, workloads: self.iter().map(|model| ModelView::new(model, None)).collect() })
+        json!(Models::new(self.iter().map(|model| (model, None))))
     }
 }
 
 impl ToJson for Inspection {
     fn to_json(&self) -> Value {
-        let views = self.0.iter().map(|(model, endpoint)| ModelView::new(model, endpoint.as_ref()));
-        json!(Models { version: VERSION, workloads: views.collect() })
+        json!(Models::new(self.0.iter().map(|(model, endpoint)| (model, endpoint.as_ref()))))
     }
 }
 

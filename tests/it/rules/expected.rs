@@ -103,12 +103,12 @@ fn nothing_of_others_is_taken_for_redis() {
     assert_eq!(files.len(), 28);
     for file in files {
         let path = corpus.join("not-redis").join(file.unwrap().file_name()).display().to_string();
-        let workloads = plimsoll(&["inspect", "-o", "json", &path]).json()["workloads"].take();
+        let models = plimsoll(&["inspect", "-o", "json", &path]).json();
+        assert_eq!(models["workloads"], json!([]), "{path}");
         if path.contains("dragonfly") {
-            assert_eq!(workloads[0]["flavour"], "dragonfly");
+            assert_eq!(models["dragonflies"][0]["flavour"], "dragonfly");
             continue;
         }
-        assert_eq!(workloads, json!([]), "{path}");
         let answer = plimsoll(&["check", "--threshold", "info", "--profile", "production", "-o", "json", &path]);
         assert_eq!((answer.code, &answer.json()["findings"]), (0, &json!([])), "{path}");
         assert_eq!(answer.err.is_empty(), !path.contains("redis-enterprise-cluster"), "{path}: {}", answer.err);
