@@ -175,7 +175,7 @@ impl ManifestSet {
         let (file, source) = (Arc::from("the cluster"), Arc::new(Source::Held(Arc::default())));
         let unjudged = find_unjudged_owners(&file, &kept);
         let documents = kept.into_iter().map(|object| Document::of_cluster(&file, &source, object)).collect();
-        let set = Self::index(Manifests { documents, objects, unjudged, ..Manifests::default() });
+        let set = Self::index(Manifests { documents, unjudged, objects, ..Manifests::default() });
         Self { unseen: Some(unseen), ..set }
     }
 
