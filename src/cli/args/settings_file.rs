@@ -51,7 +51,7 @@ pub(crate) enum Level {
 #[derive(Debug, Clone, Copy, ValueEnum, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum FailOn {
-    /// Findings that the webhook denies.
+    /// Findings that the webhook denies; under ruleset 0.3, all that the policy denies.
     Deny,
     /// Everything that is refused, patched or warned about.
     Warn,

@@ -22,6 +22,7 @@ pub(crate) fn is_opted_out(object: &Value) -> bool {
 
 /// The meaning of an update for the owned values.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent wishes")]
 pub(crate) struct Intent {
     /// True if a person changes the stored object.
     pub(crate) is_edit: bool,
@@ -56,7 +57,7 @@ impl Intent {
             return Self::default();
         }
         let is_edit = sender.is_some_and(|sender| sender.edits(request));
-        let mut manifests = Vec::from_iter(read_last_applied(received).into_iter().chain(manifest));
+        let mut manifests: Vec<Value> = read_last_applied(received).into_iter().chain(manifest).collect();
         if !is_resource {
             manifests.extend(sender.and_then(|sender| sender.manifest(request)));
         }

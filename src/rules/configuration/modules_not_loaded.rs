@@ -37,7 +37,7 @@ rule! {
     /// Manual fix: move the options, or name the modules that you use.
     ///
     /// ## Sources
-    /// The start scripts of redis-stack/redis-stack and valkey-io/valkey-bundle; RedisLabsModules/redismod#50. The images
+    /// The start scripts of redis-stack/redis-stack and valkey-io/valkey-bundle. The images
     /// were not run.
     pub(crate) struct ModulesNotLoaded = RuleInfo {
         id: "modules-not-loaded",

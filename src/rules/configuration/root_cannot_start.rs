@@ -42,7 +42,7 @@ rule! {
     /// where its annotations are on the Namespace or the Pods. Turn it off for other files that are meant for OpenShift.
     ///
     /// ## Sources
-    /// The entrypoints of redis/docker-library-redis and valkey-io/valkey-container; ansible/awx-operator#560. The images
+    /// The entrypoints of redis/docker-library-redis and valkey-io/valkey-container. The images
     /// were not run.
     pub(crate) struct RootCannotStart = RuleInfo {
         id: "root-cannot-start",

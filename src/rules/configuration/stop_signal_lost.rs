@@ -47,7 +47,7 @@ rule! {
     /// Manual fix: nothing of the script runs after `exec`.
     ///
     /// ## Sources
-    /// Redis, "Signal handling"; bitnami/charts#3711, apache/airflow#58432. Tried with dash, bash and busybox.
+    /// Redis, "Signal handling". Tried with dash, bash and busybox.
     pub(crate) struct StopSignalLost = RuleInfo {
         id: "stop-signal-lost",
         group: "configuration",

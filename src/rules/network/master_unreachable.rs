@@ -60,7 +60,7 @@ rule! {
     /// plugin's own kind, may allow the traffic.
     ///
     /// ## Sources
-    /// Kubernetes, "Network Policies"; helm/charts#16830 and #11082. No network plugin was run.
+    /// Kubernetes, "Network Policies". No network plugin was run.
     pub(crate) struct MasterUnreachable = RuleInfo {
         id: "master-unreachable",
         group: "network",
@@ -119,7 +119,8 @@ fn check_container<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Findin
         Obstacle::OtherNamespace => return Some(report_namespace(scene, redis, link.at.clone())),
     };
     let harm = link.harm(redis.role);
-    let message = format!("container {}: {why}: {harm}", redis.name);
+    let unless = if at.object.kind == "NetworkPolicy" { ", unless a Cilium or Calico policy allows it" } else { "" };
+    let message = format!("container {}: {why}: {harm}{unless}", redis.name);
     Some(MasterUnreachable::finding(scene.workload(), "master", at, message).fix(Fix::display(&fix)))
 }
 

@@ -44,7 +44,7 @@ rule! {
     /// --cascade=orphan` keeps its Pods). No profile denies it, since other nodes may be deployed by other means.
     ///
     /// ## Sources
-    /// Kubernetes, "StatefulSets", Pod management policies; OT-CONTAINER-KIT/redis-operator#1016.
+    /// Kubernetes, "StatefulSets", Pod management policies.
     pub(crate) struct OrderedStartDeadlocks = RuleInfo {
         id: "ordered-start-deadlocks",
         group: "topology",
