@@ -100,16 +100,15 @@ impl SceneRule for ExposedOutside {
                         "{} opens port {port} of container {} outside the cluster, {lack}",
                         entrance.name, redis.name
                     );
-                    let fix = Fix::display(
-                        "keep the port inside (a ClusterIP Service), or require a password and serve only TLS",
-                    );
+                    let password = if severity == Severity::High { "require a password and " } else { "" };
+                    let fix = format!("keep the port inside (a ClusterIP Service), or {password}serve only TLS");
                     // The gap lets the ratchet tell an update that drops the password from one that changes nothing.
                     let gap = if severity == Severity::High { 1.0 } else { 0.0 };
                     worst = Some(
                         Self::finding(workload, "exposure", entrance.place, message)
                             .severity(severity)
                             .gap(gap)
-                            .fix(fix),
+                            .fix(Fix::display(&fix)),
                     );
                 }
             }

@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 use super::answers::Answer;
 use super::dragonfly::Dragonfly;
 use super::lists::Scene;
-use crate::kubernetes::{Kind, Lookup, is_external, json, list, text};
+use crate::kubernetes::{Kind, Lookup, ObjectRef, is_external, json, list, text};
 use crate::rules::info::Door;
 
 /// The labels by which a Service selects one Pod of a StatefulSet. Its controller adds them.
@@ -38,9 +38,17 @@ impl<'a> Scene<'a> {
         }
         services.retain(|service| {
             let selects_one = self.workload().governing.is_some() && self.selects_single_pod(service);
-            is_external(service) && (selects_one || service_selects(service, self.pod_labels()))
+            is_external(service)
+                && (selects_one || service_selects(service, self.pod_labels()))
+                && !self.has_inner_variant(service)
         });
         services
+    }
+
+    /// Returns true if files define a Service twice, and the definition nearest to the workload stays inside the cluster.
+    fn has_inner_variant(&self, service: &Value) -> bool {
+        self.context().door == Door::Files
+            && self.inventory().object(&ObjectRef::of(service)).found().is_some_and(|nearest| !is_external(nearest))
     }
 
     /// Returns true if a server or Sentinel is known to require no password.

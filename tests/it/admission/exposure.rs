@@ -6,7 +6,7 @@ use plimsoll::engine::{Hook, Verdict};
 use plimsoll::kubernetes::{Inventory as _, Lookup, Snapshot};
 use serde_json::{Value, json};
 
-use crate::support::command::piped;
+use crate::support::command::{piped, plimsoll};
 use crate::support::namespace::{Namespace, resolve, warns_of};
 use crate::support::policy::policies_with_only;
 
@@ -129,4 +129,17 @@ fn from_ruleset_0_3_on_the_gate_counts_what_the_policy_denies() {
             assert_eq!(answer.err.contains("the policy denies exposed-outside"), code != 0, "{}", answer.err);
         }
     }
+}
+
+#[test]
+fn of_two_definitions_of_a_service_the_nearest_counts() {
+    let folder = tempfile::tempdir().unwrap();
+    for (file, kind) in [("inside.yaml", "ClusterIP"), ("outside.yaml", "LoadBalancer")] {
+        let text = format!("{}\n---\n{}\n", server(&[]), service(kind, &json!({"app": "tokens"})));
+        std::fs::write(folder.path().join(file), text).unwrap();
+    }
+    let report = plimsoll(&["check", "-o", "json", folder.path().to_str().unwrap()]).json();
+    let exposed: Vec<&Value> = report["findings"].as_array().unwrap().iter().filter(|one| one["rule"] == RULE).collect();
+    assert_eq!(exposed.len(), 1, "{report:#}");
+    assert!(exposed[0]["workloadFile"].as_str().unwrap().ends_with("outside.yaml"), "{report:#}");
 }
