@@ -92,12 +92,14 @@ pub(crate) fn ask_with_lookups(
     inventory: &dyn Inventory,
     references: &[Lookup],
 ) -> Outcome {
+    // No request brings planned values in its template, and a policy may refuse to plan them again.
+    let object = &plan::folded(object);
     let mut request = Request {
         operation: if old.is_some() { Operation::Update } else { Operation::Create },
         subresource: None,
         target: ObjectRef::of(object),
         object: Arc::clone(object),
-        old: old.cloned(),
+        old: old.map(plan::folded),
         user: usual_user(object).unwrap_or_else(|| "kubernetes-admin".to_owned()),
     };
     let mut fetch = |lookup: &Lookup| inventory.answer(lookup);

@@ -34,6 +34,11 @@ pub(crate) fn unfolded(object: &Arc<Value>) -> Arc<Value> {
     if has_plan(object) { Arc::new(unfold(Value::clone(object))) } else { Arc::clone(object) }
 }
 
+/// Returns an unfolded workload as it is stored, and any other as it is.
+pub(crate) fn folded(object: &Arc<Value>) -> Arc<Value> {
+    fold_as(object, object, object).map_or_else(|| Arc::clone(object), Arc::new)
+}
+
 /// Returns a workload with the annotations of another's plan.
 pub(crate) fn with_plan_of(mut object: Value, other: &Value) -> Value {
     put_annotations(&mut object, read_annotations(other));

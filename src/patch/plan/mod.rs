@@ -13,7 +13,9 @@ mod missed;
 mod pod;
 mod probe_word;
 
-pub(crate) use self::fold::{fold, fold_as, has_plan, is_unfolded, unfolded, with_plan_of, without_note, without_plan};
+pub(crate) use self::fold::{
+    fold, fold_as, folded, has_plan, is_unfolded, unfolded, with_plan_of, without_note, without_plan,
+};
 pub(crate) use self::format::PLAN;
 pub(crate) use self::missed::{Missed, find_missed};
 pub(crate) use self::pod::{finish_pod, is_resized, unfold_pod};

@@ -139,7 +139,8 @@ fn of_two_definitions_of_a_service_the_nearest_counts() {
         std::fs::write(folder.path().join(file), text).unwrap();
     }
     let report = plimsoll(&["check", "-o", "json", folder.path().to_str().unwrap()]).json();
-    let exposed: Vec<&Value> = report["findings"].as_array().unwrap().iter().filter(|one| one["rule"] == RULE).collect();
+    let exposed: Vec<&Value> =
+        report["findings"].as_array().unwrap().iter().filter(|one| one["rule"] == RULE).collect();
     assert_eq!(exposed.len(), 1, "{report:#}");
     assert!(exposed[0]["workloadFile"].as_str().unwrap().ends_with("outside.yaml"), "{report:#}");
 }

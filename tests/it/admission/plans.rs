@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::support::command::piped;
 use crate::support::namespace::{Namespace, first_lookups, warns_of};
 use crate::support::plans::{PLAN, admit, as_run, bare_template, child_of, plan_of, policies_of, with_plan_of};
-use crate::support::policy::{RULES_IN_CLUSTER_TESTS, only, policies_with_only};
+use crate::support::policy::{RULES_IN_CLUSTER_TESTS, only, policies_with_only, policy_file};
 use crate::support::releases::{Release, chart_cases, own_releases, rendered_charts};
 use crate::support::statefulset::{StatefulSet, headless_service, in_namespace, statefulset};
 
@@ -269,6 +269,19 @@ fn the_commands_see_no_difference() {
         assert!(!direct.out.is_empty(), "{command:?}: {}", direct.err);
         assert_eq!((planned.code, planned.out), (direct.code, direct.out), "{command:?}");
     }
+}
+
+#[test]
+fn an_impact_foretells_the_denial_of_a_planned_workload() {
+    let mut stored = Value::clone(&create(&mut namespace("baseline", "pods")));
+    stored["metadata"]["uid"] = json!("u-1");
+    let rules = &RULES_IN_CLUSTER_TESTS[..9];
+    let [old, new] = [("planning", "writeTo: pods"), ("refusing", "replaces: deny")]
+        .map(|(name, spec)| policy_file(name, &only("baseline", rules, spec)));
+    let impact = piped(&["policy", "impact", &new, "-", "--old", &old, "-o", "json"], stored.to_string()).json();
+    let create = &impact["workloads"][0]["create"];
+    assert_eq!(create["old"]["denied"], json!([]), "{impact:#}");
+    assert!(create["new"]["denied"].to_string().contains("memory-request-below-limit"), "{impact:#}");
 }
 
 #[test]

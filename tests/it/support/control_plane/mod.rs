@@ -353,7 +353,7 @@ pub(crate) fn run_folder(name: &str) -> PathBuf {
     folder
 }
 
-/// What users do to sets is written to `audit.log`, with what webhooks say of it. So are the webhook's lists of sets and Services.
+/// Logs users' writes of sets with the webhooks' annotations, and the webhook's lists of sets and Services, to `audit.log`.
 fn audit_policy() -> Value {
     let sets = serde_json::json!([{"group": "apps", "resources": ["statefulsets"]}]);
     let services = serde_json::json!({"group": "", "resources": ["services"]});
