@@ -205,7 +205,7 @@ mod tests {
         let wrong = |arguments: &str| create(arguments).unwrap_err();
         let rest = "--for 14d --reason x";
         assert!(wrong(&format!("sts/x --rule maxmemory-mising {rest}")).contains("did you mean `maxmemory-missing`?"));
-        assert!(wrong(&format!("Dragonfly/x --rule maxmemory-missing {rest}")).contains("--api-version"));
+        assert!(wrong(&format!("Garnet/x --rule maxmemory-missing {rest}")).contains("--api-version"));
         assert!(wrong(&format!("x --rule maxmemory-missing {rest}")).contains("sts/NAME"));
         assert!(wrong("sts/x --rule maxmemory-missing --for 0d --reason x").contains("a day at least"));
         assert!(wrong("sts/x --rule maxmemory-missing --for ü --reason x").contains("14d or 2w"));

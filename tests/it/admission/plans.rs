@@ -118,7 +118,7 @@ fn every_fix_of_the_public_charts_fits_a_plan() {
 
 #[test]
 fn pods_get_what_the_workload_would_have_got() {
-    let deliveries = compare_ways("cache", &Vec::from_iter(own_releases().into_iter().chain(chart_cases())));
+    let deliveries = compare_ways("cache", &own_releases().into_iter().chain(chart_cases()).collect::<Vec<_>>());
     for delivery in ["args", "env:", "overlay:", "script"] {
         assert!(deliveries.iter().any(|via| via.starts_with(delivery)), "{delivery} is not among {deliveries:?}");
     }

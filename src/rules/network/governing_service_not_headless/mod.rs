@@ -269,7 +269,7 @@ mod tests {
     #[test]
     fn replicas_that_use_no_pod_name_need_no_headless_service() {
         for host in ["master", "master.cache.svc.cluster.local", "10.0.0.7", "master-0.masters"] {
-            assert_eq!(severity(&format!("--replicaof, {host}, '6379'")), Severity::Low, "{host}");
+            assert_eq!(severity(&format!("--replicaof, {host}, '6379'")), Severity::Info, "{host}");
         }
         for host in ["cache-0.cache", "master-0.cache.shop.svc", "'${MASTER}'"] {
             assert_eq!(severity(&format!("--replicaof, {host}, '6379'")), Severity::High, "{host}");
