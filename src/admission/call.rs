@@ -21,9 +21,10 @@ use super::policy_review::{
     decide_unparsed, is_policy_object, policy_review_verdict, read_changed_policy, refuse_large_exception,
 };
 use super::preview::{Decision, Preview};
+use super::related_workloads::{forget_workloads, name_in_workloads};
 use super::request::{Scale, has_long_name, may_concern_redis, read_request};
 use crate::cluster::{IndexedLookups, WorkloadIndex};
-use crate::engine::{Hook, Request, Resolution, Sender, Step, Verdict, WorkloadCache, is_external_service};
+use crate::engine::{Hook, Request, Resolution, Sender, Step, Verdict, WorkloadCache};
 use crate::kubernetes::{Kind, KindRole, Lookup, Lookups, Seen, Snapshot, json};
 use crate::policy::Policies;
 
@@ -336,27 +337,6 @@ impl Call<'_> {
         }
         answers
     }
-}
-
-/// Forgets the lists of workloads, and returns true if there were any. A ConfigMap or claim keeps them: it is denied only for
-/// a workload that was read.
-fn forget_workloads(seen: &mut Snapshot, request: &Request) -> bool {
-    if matches!(request.target.kind.as_str(), "ConfigMap" | "PersistentVolumeClaim") {
-        return false;
-    }
-    let mut had_any = false;
-    for kind in Kind::with_template() {
-        let list = Lookup::All(kind, request.target.namespace.clone());
-        had_any |= seen.holds(&list);
-        seen.forget(&list);
-    }
-    had_any
-}
-
-/// The name that a workload holds which has to do with the object under review; empty where it need not hold one.
-fn name_in_workloads(request: &Request) -> &str {
-    let is_named = matches!(request.target.kind.as_str(), "ConfigMap" | "Service");
-    if is_named && !is_external_service(request) { &request.target.name } else { "" }
 }
 
 #[cfg(test)]

@@ -27,6 +27,7 @@ mod policy_review;
 mod preview;
 mod readiness;
 mod refusal;
+mod related_workloads;
 mod request;
 mod review;
 mod router;

@@ -1,0 +1,25 @@
+//! The lists of workloads that a review looks up: which of their items it needs, and when it must list them anew.
+
+use crate::engine::{Request, is_external_service};
+use crate::kubernetes::{Kind, Lookup, Snapshot};
+
+/// Forgets the lists of workloads, and returns true if there were any. A ConfigMap or claim keeps them: it is denied only for
+/// a workload that was read.
+pub(super) fn forget_workloads(seen: &mut Snapshot, request: &Request) -> bool {
+    if matches!(request.target.kind.as_str(), "ConfigMap" | "PersistentVolumeClaim") {
+        return false;
+    }
+    let mut had_any = false;
+    for kind in Kind::with_template() {
+        let list = Lookup::All(kind, request.target.namespace.clone());
+        had_any |= seen.holds(&list);
+        seen.forget(&list);
+    }
+    had_any
+}
+
+/// The name that a workload holds which has to do with the object under review; empty where it need not hold one.
+pub(super) fn name_in_workloads(request: &Request) -> &str {
+    let is_named = matches!(request.target.kind.as_str(), "ConfigMap" | "Service");
+    if is_named && !is_external_service(request) { &request.target.name } else { "" }
+}
