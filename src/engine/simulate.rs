@@ -93,7 +93,7 @@ pub(crate) fn ask_with_lookups(
     references: &[Lookup],
 ) -> Outcome {
     // No request brings planned values in its template, and a policy may refuse to plan them again.
-    let object = &plan::folded(object);
+    let object = &if old.is_some() { plan::folded(object) } else { plan::as_written(object) };
     let mut request = Request {
         operation: if old.is_some() { Operation::Update } else { Operation::Create },
         subresource: None,

@@ -39,6 +39,16 @@ pub(crate) fn folded(object: &Arc<Value>) -> Arc<Value> {
     fold_as(object, object, object).map_or_else(|| Arc::clone(object), Arc::new)
 }
 
+/// Returns an unfolded workload as its user wrote it, and any other as it is.
+pub(crate) fn as_written(object: &Arc<Value>) -> Arc<Value> {
+    if !is_unfolded(object) {
+        return Arc::clone(object);
+    }
+    let mut written = without_owned(object, object);
+    Mark::remove(&mut written);
+    Arc::new(written)
+}
+
 /// Returns a workload with the annotations of another's plan.
 pub(crate) fn with_plan_of(mut object: Value, other: &Value) -> Value {
     put_annotations(&mut object, read_annotations(other));

@@ -14,7 +14,7 @@ mod pod;
 mod probe_word;
 
 pub(crate) use self::fold::{
-    fold, fold_as, folded, has_plan, is_unfolded, unfolded, with_plan_of, without_note, without_plan,
+    as_written, fold, fold_as, folded, has_plan, is_unfolded, unfolded, with_plan_of, without_note, without_plan,
 };
 pub(crate) use self::format::PLAN;
 pub(crate) use self::missed::{Missed, find_missed};
