@@ -156,6 +156,6 @@ fn a_single_pod_keeps_its_ordinary_service() {
         namespace.snapshot.insert_object(Arc::new(service("cart")));
         let set = in_namespace(statefulset("cart").replicas(replicas).build(), "shop");
         let told = namespace.apply(&set, None).1.warnings;
-        assert!(told.len() == 1 && told[0].contains("kubectl delete") == is_told_to_delete, "{told:?}");
+        assert!(told.len() == 1 && told[0].contains("kubectl -n shop delete") == is_told_to_delete, "{told:?}");
     }
 }

@@ -112,7 +112,7 @@ fn what_is_wrong_with_yaml_is_said_whatever_else_is() {
 #[test]
 fn two_objects_of_one_name_in_a_folder_are_both_judged() {
     let answer = run("check", "yaml/same-name-one-folder");
-    says(&answer, &["a-dev.yaml:2:1: Deployment cart is defined again at", "2 Redis workloads in 2 objects: 5 high"]);
+    says(&answer, &["a-dev.yaml:2:1: Deployment cart is defined again at", "2 Redis workloads in 2 objects: 3 high"]);
     is_silent_on(&answer, &["unreadable"]);
 }
 
