@@ -20,6 +20,8 @@ next findings:
   # A larger data set takes longer to save.
   burst-exceeds-headroom: [replica-smaller-than-master, termination-grace-short]
   fork-headroom-thin: [replica-smaller-than-master]
+  # The final save matters only once it is kept.
+  storage-ephemeral: [stop-signal-lost, termination-grace-short]
   # The copy in bitnamilegacy is the same image, and the advice says that it gets no updates.
   image-gone: [image-known-rce]
 
@@ -44,7 +46,6 @@ without proof:
     pdb.create: &old-api 14.0.2 writes policy/v1beta1, which is no longer served
     pdb.minAvailable: *old-api
     pdb.maxUnavailable: *old-api
-  Bitnami redis, 16.3 to 19.4:
     sentinel.quorum: &no-quorum the quorum is unknown in this version, so no finding rests on it
   Bitnami redis, 10 to 13:
     usePassword: a missing password is not seen in this version
@@ -186,9 +187,9 @@ releases:
     - {<<: *harbor, redis.internal.livenessProbe: *hasty, persistence.persistentVolumeClaim.redis.size: 100Mi}
     - {<<: *harbor, persistence.enabled: false}
   apache-airflow-1.15.1:
-    # The copy that was at hand, from lislema/ecdp-helm-charts, writes the requests as limits too.
-    - {redis: {resources: *small, persistence.size: 100Mi}, only: [cpu-request-low, volume-too-small]}
-    - {redis: {resources: *gib, persistence.enabled: false}, only: [storage-ephemeral]}
+    # The copy in lislema/ecdp-helm-charts has an image of its own, and writes the requests as limits too.
+    - {images.redis: &official {repository: redis, tag: 7.2-bookworm}, redis: {resources: *small, persistence.size: 100Mi}, only: [cpu-request-low, volume-too-small]}
+    - {images.redis: *official, redis: {resources: *gib, persistence.enabled: false}, only: [storage-ephemeral]}
   falcosidekick-0.14.0:
     - {webui: {enabled: true, redis: {resources: *small, storageSize: 100Mi}}}
     - {webui: {enabled: true, redis: {resources: *gib, storageEnabled: false, storageSize: 4Gi}}}
