@@ -27,9 +27,11 @@ fn a_new_rule_denies_only_under_its_ruleset() {
 #[test]
 fn minor_audit_findings_are_counted_until_asked_for() {
     let policy = file_with_only("baseline", &["cpu-request-low"]);
-    let folded = piped(&["check", "-", "--policy", &policy], OPEN).out;
+    let folded = piped(&["check", "-", "--policy", &policy, "--threshold", "medium"], OPEN).out;
     assert!(folded.contains("cpu-request-low (1)") && !folded.contains("has no CPU request"), "{folded}");
-    assert!(piped(&["check", "-", "--policy", &policy, "--all"], OPEN).out.contains("has no CPU request"));
+    let all = piped(&["check", "-", "--policy", &policy, "--threshold", "medium", "--all"], OPEN).out;
+    let failing = piped(&["check", "-", "--policy", &policy], OPEN).out;
+    assert!(all.contains("has no CPU request") && failing.contains("has no CPU request"), "{all}{failing}");
 }
 
 #[test]
