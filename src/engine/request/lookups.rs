@@ -50,8 +50,8 @@ impl Review<'_> {
         if self.kind != RequestKind::Workload || self.request.old.is_some() || self.operator.is_some() {
             return None;
         }
-        let name = &self.new.first()?.model.governing.as_ref()?.name;
-        let lookup = Lookup::Object(ObjectRef::new("v1", "Service", &self.request.target.namespace, name));
+        let mut references = self.new.first()?.model.references.iter();
+        let lookup = references.find(|lookup| lookup.kind() == Some(&Kind::SERVICE))?.clone();
         let needs = LookupNeeds::of_hook(Hook::Validate, policies, self.policy(policies)?, self.request);
         (needs.include(&lookup) && matches!(self.surroundings.look(&lookup), Seen::Unknown(_))).then_some(lookup)
     }
