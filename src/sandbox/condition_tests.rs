@@ -14,6 +14,8 @@ use crate::kubernetes::{list, text};
 
 const MANIFEST: &str = include_str!("../../deploy/manifests/webhooks.yaml");
 const HAS_PLAN: &str = "'plimsoll.dev/plan' in object.metadata.?annotations.orValue({}) || ";
+/// The end of the test for a Dragonfly, with which an open webhook's expression begins.
+const AFTER_DRAGONFLY: &str = "p.containerPort == 6379)) || ";
 
 /// Returns the conditions of each webhook as the terms that all have to hold.
 fn terms_by_webhook() -> BTreeMap<String, Vec<String>> {
@@ -21,7 +23,10 @@ fn terms_by_webhook() -> BTreeMap<String, Vec<String>> {
     let mut webhooks = BTreeMap::new();
     for webhook in configurations.iter().flat_map(|configuration| list(configuration, "/webhooks")) {
         let conditions = list(webhook, "/matchConditions").iter();
-        let terms = conditions.flat_map(|condition| split_terms(text(condition, "/expression")));
+        let terms = conditions.flat_map(|condition| {
+            let expression = text(condition, "/expression");
+            split_terms(expression.split_once(AFTER_DRAGONFLY).map_or(expression, |(_, rest)| rest))
+        });
         webhooks.insert(text(webhook, "/name").trim_end_matches(".plimsoll.dev").to_owned(), terms.collect());
     }
     webhooks

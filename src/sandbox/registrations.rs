@@ -289,6 +289,15 @@ mod tests {
     }
 
     #[test]
+    fn a_dragonfly_without_the_port_of_redis_goes_to_the_open_webhook() {
+        let mut workload = object("Deployment", "cache");
+        workload["apiVersion"] = "apps/v1".into();
+        workload["spec"]["template"]["spec"]["containers"][0]["image"] = "ghcr.io/dragonflydb/dragonfly:v1.40.1".into();
+        assert!(matches!(called(Stage::Mutate, &workload, false, &[]), Called::KeptAway(_)));
+        assert_eq!(called(Stage::Validate, &workload, false, &[]), yes("workloads.validate-open.plimsoll.dev"));
+    }
+
+    #[test]
     fn what_cannot_be_redis_is_kept_away() {
         let away = Called::KeptAway("the match condition may-be-redis does not hold".to_owned());
         for kind in ["StatefulSet", "ConfigMap", "Service", "Pod"] {

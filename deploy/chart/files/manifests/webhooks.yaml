@@ -581,10 +581,13 @@ webhooks:
     matchConditions:
       - name: not-being-deleted
         expression: "!has(object.metadata.deletionTimestamp)"
-      # The same guard and search, and the text of `may-fail-open` below.
+      # A Dragonfly that the other does not get; or the same guard and search, and the text of `may-fail-open` below.
+      # Each further webhook with conditions would make the API server convert every workload once more.
       - &may-be-redis-and-fail-open
         name: may-be-redis
         expression: >-
+          object.spec.template.spec.containers.exists(c, has(c.image) && c.image.contains('dragonflydb/dragonfly') &&
+          !c.name.contains('redis') && !c.?ports.orValue([]).exists(p, p.containerPort == 6379)) ||
           (size(object.metadata.?labels.orValue({})) > 500 || size(object.spec.template.spec.containers) > 8 ||
           object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('redis|valkey|keydb')) ||
           (has(object.spec.template.spec.initContainers) && (size(object.spec.template.spec.initContainers) > 8 ||
@@ -881,7 +884,7 @@ webhooks:
           (oldObject != null && object.?spec.orValue(null) == oldObject.?spec.orValue(null) &&
           object.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue('') ==
           oldObject.metadata.?annotations.orValue({})[?'plimsoll.dev/applied'].orValue(''))
-  # Nothing patches a Dragonfly, so nothing is lost while Plimsoll is down. `workloads.validate` gets one that declares Redis' port.
+  # Nothing patches a Dragonfly, so nothing is lost while Plimsoll is down.
   - name: dragonfly.validate.plimsoll.dev
     clientConfig:
       service: {namespace: plimsoll-system, name: plimsoll, path: /validate, port: 443}
@@ -889,11 +892,6 @@ webhooks:
       - apiGroups: [dragonflydb.io]
         apiVersions: [v1alpha1]
         resources: [dragonflies]
-        operations: [CREATE, UPDATE]
-        scope: Namespaced
-      - apiGroups: [apps]
-        apiVersions: [v1]
-        resources: [statefulsets, deployments]
         operations: [CREATE, UPDATE]
         scope: Namespaced
     failurePolicy: Ignore
@@ -908,11 +906,6 @@ webhooks:
     matchConditions:
       - name: not-being-deleted
         expression: "!has(object.metadata.deletionTimestamp)"
-      - name: may-be-redis
-        expression: >-
-          !has(object.spec) || !has(object.spec.template) ||
-          object.spec.template.spec.containers.exists(c, has(c.image) && c.image.contains('dragonflydb/dragonfly') &&
-          !c.name.contains('redis') && !c.?ports.orValue([]).exists(p, p.containerPort == 6379))
       - *not-argo-diff
   - name: scale.validate.plimsoll.dev
     clientConfig:
