@@ -54,7 +54,7 @@ impl Serving {
         command.args(["serve", "--listen", "127.0.0.1:0", "--metrics-listen", "127.0.0.1:0", "--log-format", "json"]);
         command.args(["--shutdown-delay", "0", "--tls-cert"]).arg(folder.join("tls.crt")).args(options);
         command.arg("--tls-key").arg(folder.join("tls.key")).arg("--kubeconfig").arg(kubeconfig);
-        command.env("MIMALLOC_PURGE_DELAY", "0"); // As the shipped Deployment does.
+        command.env("MIMALLOC_PURGE_DELAY", "0").env("MIMALLOC_ALLOW_THP", "0"); // As the shipped Deployment does.
         let mut process = command.stderr(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
         let mut log = BufReader::new(process.stderr.take().unwrap()).lines();
         let first = log.next().unwrap().unwrap();
