@@ -185,7 +185,7 @@ fn measure_memory(output: &mut impl Write, plimsoll: &mut Webhook, load: &Load, 
     for team in 0..10 {
         let namespace = plimsoll.cluster.namespace(&format!("team-{team}"));
         load.store(&namespace, &objects.scripted, 200);
-        load.store(&namespace, &stranger(&objects.scripted), 700);
+        load.store(&namespace, &stranger(&objects.scripted), 704);
     }
     let followed = Process::await_child("plimsoll").peak_memory() >> 20;
     let began = Instant::now();

@@ -167,7 +167,9 @@ async fn write_steadily(client: &Client) {
     for number in 0..u32::MAX {
         ticks.tick().await;
         let spec = json!({"holderIdentity": number.to_string()});
-        let lease = json!({"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "spec": spec});
+        let metadata = json!({"name": "steady"});
+        let lease =
+            json!({"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": metadata, "spec": spec});
         let request = Request::patch(path).header("content-type", "application/apply-patch+yaml");
         client.request_text(request.body(lease.to_string().into_bytes()).unwrap()).await.unwrap();
     }
