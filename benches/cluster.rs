@@ -2,7 +2,7 @@
 //!
 //! All are measured in turn on one API server, each in a namespace of its own: registrations select namespaces by
 //! label, so nothing has to be registered anew between two rounds. The empty hook is registered for the same calls as
-//! Plimsoll, with the same TLS stack and certificate, and allows at once: no webhook can do less. Without etcd,
+//! Plimsoll, with the same match conditions, TLS stack and certificate, and allows at once. Without etcd,
 //! kube-apiserver and kubectl (`make control-plane`) nothing is measured, and the output says so.
 //! `cargo bench --bench cluster -- crowds` leaves the first part out.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a benchmark may end at an error")]
