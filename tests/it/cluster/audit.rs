@@ -15,6 +15,9 @@ use crate::support::releases::{self, corpus_releases, own_releases};
 
 /// Kinds of other people's that the control plane does not serve.
 const NOT_SERVED: [&str; 2] = ["ServiceMonitor", "PrometheusRule"];
+/// Rules that may say more of files. One judges a new server by the maxmemory that it will get, and a running one by what it has.
+/// The other sees that a release was rendered for another namespace, which an audit of one namespace does not read.
+const ONLY_IN_FILES: [&str; 2] = ["burst-exceeds-headroom", "master-unreachable"];
 
 /// What is found: rule, severity, workload and subject.
 type Findings = BTreeSet<[String; 4]>;
@@ -41,8 +44,8 @@ fn judge(cluster: &ControlPlane, arguments: &[&str]) -> Answer {
     plimsoll(cluster, &[arguments, &["-o", "json", "--policy", policy.to_str().unwrap()]].concat())
 }
 
-/// Applies a release to a namespace of its own, and compares.
-fn finds_the_same(cluster: &ControlPlane, release: &releases::Release) {
+/// Applies a release to a namespace of its own, and describes what only one of the commands finds.
+fn differences(cluster: &ControlPlane, release: &releases::Release) -> Option<String> {
     let mut objects = without_namespace(&fs::read_to_string(root().join(&release.path)).unwrap());
     objects.retain(|object| !NOT_SERVED.contains(&object["kind"].as_str().unwrap()));
     let namespace = cluster.namespace(&format!("audit-{}", release.name));
@@ -54,14 +57,11 @@ fn finds_the_same(cluster: &ControlPlane, release: &releases::Release) {
     let audited = judge(cluster, &["audit", "-n", &namespace]);
     assert_eq!(audited.err, "", "{}", release.name);
     let (in_files, in_cluster) = (findings(&checked), findings(&audited));
-    let only_files: Vec<_> = in_files.difference(&in_cluster).collect();
+    let only_files: Vec<_> = in_files.difference(&in_cluster).filter(|it| !ONLY_IN_FILES.contains(&&*it[0])).collect();
     let only_cluster: Vec<_> = in_cluster.difference(&in_files).collect();
-    assert!(
-        only_files.is_empty() && only_cluster.is_empty(),
-        "{}: only in files {only_files:#?}\nonly in the cluster {only_cluster:#?}",
-        release.name
-    );
     assert_eq!(audited.code, checked.code, "{}", release.name);
+    (!only_files.is_empty() || !only_cluster.is_empty())
+        .then(|| format!("{}: only in files {only_files:?}, only in the cluster {only_cluster:?}", release.name))
 }
 
 #[test]
@@ -69,9 +69,8 @@ fn an_audit_finds_what_check_finds_in_the_files() {
     const TEST: &str = "an_audit_finds_what_check_finds_in_the_files";
     let Some(cluster) = shared(TEST) else { return };
     let corpus = if is_test_all() { corpus_releases(TEST) } else { Vec::new() };
-    for release in own_releases().iter().chain(&corpus) {
-        finds_the_same(cluster, release);
-    }
+    let found: Vec<String> = own_releases().iter().chain(&corpus).filter_map(|it| differences(cluster, it)).collect();
+    assert!(found.is_empty(), "{}", found.join("\n"));
 }
 
 /// A namespace with a Redis whose maxmemory no rollout will pass under production, and one that is only mended.
