@@ -37,7 +37,8 @@ fn fix_copy(original: &Path, options: &[&str]) -> Result<bool, String> {
     let name = copy.to_str().unwrap();
     let answer = plimsoll(&[&["fix", name], options].concat());
     let after = fs::read(&copy).unwrap();
-    if answer.err.contains("is shared through a YAML anchor") && after == before {
+    let refusals = ["is shared through a YAML anchor", "SOPS has encrypted it"];
+    if refusals.iter().any(|refusal| answer.err.contains(refusal)) && after == before {
         return Ok(false);
     }
     if answer.err.contains("not fixed") {
