@@ -15,7 +15,7 @@ use crate::support::releases::{self, corpus_releases, own_releases};
 
 /// Kinds of other people's that the control plane does not serve.
 const NOT_SERVED: [&str; 2] = ["ServiceMonitor", "PrometheusRule"];
-/// Rules that may say more of files. One judges a new server by the maxmemory that it will get, and a running one by what it has.
+/// Rules that may say more of a public chart's files. One judges a new server by the maxmemory that it will get.
 /// The other sees that a release was rendered for another namespace, which an audit of one namespace does not read.
 const ONLY_IN_FILES: [&str; 2] = ["burst-exceeds-headroom", "master-unreachable"];
 
@@ -45,7 +45,7 @@ fn judge(cluster: &ControlPlane, arguments: &[&str]) -> Answer {
 }
 
 /// Applies a release to a namespace of its own, and describes what only one of the commands finds.
-fn differences(cluster: &ControlPlane, release: &releases::Release) -> Option<String> {
+fn differences(cluster: &ControlPlane, release: &releases::Release, excused: &[&str]) -> Option<String> {
     let mut objects = without_namespace(&fs::read_to_string(root().join(&release.path)).unwrap());
     objects.retain(|object| !NOT_SERVED.contains(&object["kind"].as_str().unwrap()));
     let namespace = cluster.namespace(&format!("audit-{}", release.name));
@@ -57,7 +57,7 @@ fn differences(cluster: &ControlPlane, release: &releases::Release) -> Option<St
     let audited = judge(cluster, &["audit", "-n", &namespace]);
     assert_eq!(audited.err, "", "{}", release.name);
     let (in_files, in_cluster) = (findings(&checked), findings(&audited));
-    let only_files: Vec<_> = in_files.difference(&in_cluster).filter(|it| !ONLY_IN_FILES.contains(&&*it[0])).collect();
+    let only_files: Vec<_> = in_files.difference(&in_cluster).filter(|it| !excused.contains(&&*it[0])).collect();
     let only_cluster: Vec<_> = in_cluster.difference(&in_files).collect();
     assert_eq!(audited.code, checked.code, "{}", release.name);
     (!only_files.is_empty() || !only_cluster.is_empty())
@@ -69,7 +69,8 @@ fn an_audit_finds_what_check_finds_in_the_files() {
     const TEST: &str = "an_audit_finds_what_check_finds_in_the_files";
     let Some(cluster) = shared(TEST) else { return };
     let corpus = if is_test_all() { corpus_releases(TEST) } else { Vec::new() };
-    let found: Vec<String> = own_releases().iter().chain(&corpus).filter_map(|it| differences(cluster, it)).collect();
+    let mut found: Vec<String> = own_releases().iter().filter_map(|it| differences(cluster, it, &[])).collect();
+    found.extend(corpus.iter().filter_map(|it| differences(cluster, it, &ONLY_IN_FILES)));
     assert!(found.is_empty(), "{}", found.join("\n"));
 }
 
