@@ -29,6 +29,8 @@ pub(crate) struct Assessment<'p> {
     pub(crate) is_opted_out: bool,
     /// False if the policy's `delivery` keeps the directive of its fix out of the object.
     pub(crate) is_delivered: bool,
+    /// True for a master whose replicas are in another workload. Admission does not see them.
+    pub(crate) has_followers: bool,
     /// A remark that follows the description of its fix.
     pub(crate) caveat: Option<&'static str>,
     /// The fields of an operator's resource that its fix sets; empty if that is advice, and for a plain workload.
@@ -76,6 +78,7 @@ impl<'p> Assessment<'p> {
             is_withheld: false,
             is_opted_out: false,
             is_delivered: true,
+            has_followers: false,
             caveat: None,
             writes: Vec::new(),
             obstacle: None,

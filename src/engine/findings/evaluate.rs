@@ -35,6 +35,7 @@ pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> V
         findings
     });
     for one in &mut found {
+        one.has_followers = followed.is_some();
         distrust_read_request(one, workload);
         // Admission has no answers of servers, so its simulation must not use them.
         if door == Door::Cluster {

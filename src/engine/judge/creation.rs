@@ -17,6 +17,8 @@ use crate::policy::{Action, Policies, Ruleset};
 use crate::rules::{self, Finding, Lifecycle, RuleInfo, Strongest};
 use crate::workload::{Surroundings, Workload};
 
+const FORK_HEADROOM_THIN: &str = "fork-headroom-thin";
+
 /// The verdicts of both hooks.
 #[derive(Default)]
 pub(crate) struct Creation {
@@ -75,13 +77,14 @@ impl Creation {
         let is_checked = rules::entry(&finding.rule).is_none_or(|entry| is_gone_only_if_fixed(entry.info));
         // What is gone was fixed, if only by what fixed something else: a limit that is derived gives a maxmemory.
         let is_fixed = is_checked && action > Action::Off && finding.needs.is_none() && !self.mutated.patch.is_empty();
-        if !is_fixed {
+        let is_unpatched = self.mutated.judged.iter().all(|fixed| fixed.finding.rule != finding.rule);
+        // Without the replicas the peak is lower, so the finding may be gone though nothing was done about it.
+        let is_unseen = one.has_followers && finding.rule == FORK_HEADROOM_THIN && is_unpatched;
+        if !is_fixed || is_unseen {
             return action.min(Action::Audit);
         }
         // A new limit may only make the directive unknown: an operator may derive it, by settings that no resource shows.
-        let is_hidden = part.expanded.is_some()
-            && one.added_directive().is_some()
-            && self.mutated.judged.iter().all(|fixed| fixed.finding.rule != finding.rule);
+        let is_hidden = part.expanded.is_some() && one.added_directive().is_some() && is_unpatched;
         if is_hidden { Action::Warn } else { Action::Mutate }
     }
 }

@@ -108,6 +108,15 @@ fn the_new_finding_fails_a_run_only_under_its_ruleset() {
 }
 
 #[test]
+fn a_peak_that_admission_does_not_see_is_not_called_fixed() {
+    let bounded = read("master-seen-as-standalone").replace(r#"--save, """#, r#"--save, "", --maxmemory, 768mb"#);
+    let report = check(&bounded, &[]);
+    for name in ["store", "store-replica"] {
+        assert_eq!(found(&report, name, &["fork-headroom-thin"])[0]["action"], "audit", "{name}");
+    }
+}
+
+#[test]
 fn a_master_counts_its_replicas_in_another_workload() {
     let report = check(&read("master-seen-as-standalone"), &["--policy", &path("headroom-policy")]);
     for name in ["store", "store-replica"] {
