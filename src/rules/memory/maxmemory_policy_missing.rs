@@ -129,7 +129,8 @@ pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     let (value, choice) = match chart.fix.edits.first() {
         Some(Edit::Directive { value, .. }) => (value.as_str(), ""),
         _ if Scene::kept_persistence(chart.container).is_some_and(|kept| kept != Persistence::None) => {
-            ("noeviction", " to lose no key, or allkeys-lru for a cache")
+            // Short: a list of default lines may come before it, and a long warning is cut.
+            ("noeviction", ", or allkeys-lru for a cache")
         }
         _ => ("allkeys-lru", " for a cache, or noeviction to lose no key"),
     };
