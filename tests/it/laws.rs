@@ -347,6 +347,10 @@ fn the_same_inventory_gives_the_same_findings_at_admission_and_in_files() {
                     severity.clear();
                     message.clear();
                 }
+                // Only files name a chart's preset first: a warning has no room for it.
+                if message.starts_with("the chart's resourcesPreset ") {
+                    message = message.split_once(" applies: ").unwrap().1.to_owned();
+                }
                 if has_hidden_name(finding) {
                     message.clear();
                 }

@@ -82,7 +82,10 @@ pub(crate) fn install_before_the_chart(cluster: &ControlPlane) {
     let made = tempfile::tempdir().unwrap();
     run(Command::new(root().join("certs/self-signed.sh")).arg("--out").arg(made.path()), "").done();
     let bundle = STANDARD.encode(fs::read(made.path().join("trusted.crt")).unwrap());
-    let manifests = include_str!("../../fixtures/installation/before-the-chart.yaml").replace("CA_BUNDLE", &bundle);
+    // The node has only the image of this version.
+    let manifests = include_str!("../../fixtures/installation/before-the-chart.yaml")
+        .replace("CA_BUNDLE", &bundle)
+        .replace("image: plimsoll:0.2.0", concat!("image: plimsoll:", env!("CARGO_PKG_VERSION")));
     cluster.kubectl(&["apply", "--server-side", "-f", root().join("deploy/crds").to_str().unwrap()], "").done();
     cluster.kubectl(&["apply", "-f", "-"], &manifests).done();
     cluster.kubectl(&["apply", "-f", made.path().join("secret.yaml").to_str().unwrap()], "").done();
