@@ -65,6 +65,7 @@ pub use self::maxmemory::headroom::{Demand, Peak, Writes};
 pub use self::maxmemory::ratio::Ratio;
 pub(crate) use self::maxmemory::resilient::Buffer;
 pub(crate) use self::measurement::{MEASURED, Measurement, SetMaxmemory};
+pub(crate) use self::memory::fork_headroom_thin::counts_replicas;
 pub(crate) use self::memory::memory_limit_missing::give_first_limit;
 pub use self::notice::{
     EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, IGNORE_UNUSED, NOTICES, Notice, UNKNOWN_FACT, notice,

@@ -11,7 +11,7 @@ use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::headroom::{Demand, Writes};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, ProfileAction, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::{Described, SceneRule, rule};
 use crate::rules::scene::Scene;
 use crate::rules::weak_points::FullServer;
 use crate::workload::Container;
@@ -104,6 +104,11 @@ impl SceneRule for ForkHeadroomThin {
             findings.push(finding.gap(share(demand.peak(maxmemory).saturating_sub(limit), limit)));
         }
     }
+}
+
+/// Returns true for a finding about a peak that is higher with replicas.
+pub(crate) fn counts_replicas(finding: &Finding) -> bool {
+    finding.rule == ForkHeadroomThin::INFO.id
 }
 
 fn describe_sum(server: &Container, full: &FullServer, writes: Option<Writes>) -> String {

@@ -3,7 +3,7 @@
 mod autoscaler_fights_memory;
 mod burst_exceeds_headroom;
 pub(crate) mod config_not_accepted;
-mod fork_headroom_thin;
+pub(crate) mod fork_headroom_thin;
 pub(crate) mod maxmemory_above_ratio;
 mod maxmemory_far_below_limit;
 pub(crate) mod maxmemory_fixed_while_limit_changes;
