@@ -103,10 +103,13 @@ fn describe_line(finding: &Finding, target: &ObjectRef) -> String {
     let place = &finding.at;
     let Some(line) = place.line else { return String::new() };
     let column = place.column.map_or(String::new(), |column| format!(", column {column}"));
-    if place.object == *target {
-        format!("{}, line {line}{column}: ", place.at)
-    } else {
-        format!("{} {}, line {line}{column}: ", place.object.kind, place.object.name)
+    if place.object != *target {
+        return format!("{} {}, line {line}{column}: ", place.object.kind, place.object.name);
+    }
+    match place.at.segments().last() {
+        // The pointer `/data/redis.conf` would read as a path in the container.
+        Some(key) if target.kind == "ConfigMap" => format!("key {key}, line {line}{column}: "),
+        _ => format!("{}, line {line}{column}: ", place.at),
     }
 }
 

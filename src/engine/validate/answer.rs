@@ -47,12 +47,30 @@ fn is_repeated(one: &Finding, other: &Finding) -> bool {
 }
 
 fn write_denial(denied: &[&Finding], target: &ObjectRef) -> Option<String> {
-    let listed = denied.iter().take(MAX_DENIAL_LINES);
-    let mut lines: Vec<String> = listed.map(|finding| message::denial_line(finding, target)).collect();
-    if denied.len() > lines.len() {
-        lines.push(format!("and {} more", denied.len() - lines.len()));
+    let mut lines = Vec::new();
+    let mut rest = denied.to_vec();
+    while let Some(&first) = rest.first()
+        && lines.len() < MAX_DENIAL_LINES
+    {
+        rest.remove(0);
+        let before = rest.len();
+        rest.retain(|other| !is_same_in_another_workload(first, other));
+        let line = message::denial_line(first, target);
+        lines.push(match before - rest.len() {
+            0 => line,
+            1 => format!("{line}; the same for 1 more workload"),
+            others => format!("{line}; the same for {others} more workloads"),
+        });
+    }
+    if !rest.is_empty() {
+        lines.push(format!("and {} more", rest.len()));
     }
     (!lines.is_empty()).then(|| lines.join("\n"))
+}
+
+/// Workloads that share a ConfigMap each have a finding for its wrong line.
+fn is_same_in_another_workload(one: &Finding, other: &Finding) -> bool {
+    one.workload != other.workload && one.message == other.message && is_repeated(one, other)
 }
 
 /// `findings` lists each rule with its action, `excepted` with its exception.

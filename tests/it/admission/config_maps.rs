@@ -150,3 +150,14 @@ fn a_workload_itself_then_follows_otherwise() {
         assert!(verdict.denial.is_some_and(|text| text.starts_with("maxmemory-missing: ")), "{delivery}");
     }
 }
+
+#[test]
+fn a_wrong_line_is_denied_once_for_all_workloads_that_read_it() {
+    let mut namespace = Namespace::with_all_rules("production");
+    let sets: Vec<Value> = (0..52).map(|number| set(&format!("cache-{number}"), "1Gi")).collect();
+    stands(&mut namespace, &sets);
+    let stored = Arc::new(conf("maxmemory 512mb"));
+    let denial = namespace.apply(&conf("maxmemory 512Mi"), Some(&stored)).1.denial.unwrap();
+    assert!(denial.starts_with("config-not-accepted: StatefulSet cache-0: key redis.conf, line 1, "), "{denial}");
+    assert!(denial.ends_with("; the same for 51 more workloads") && denial.lines().count() == 1, "{denial}");
+}
