@@ -17,8 +17,14 @@ on_kubernetes() {
     KUBEBUILDER_ASSETS=$folder cargo test --test it -- --include-ignored cluster:: node::proof::through_plimsoll_a_full_redis
 }
 
+# Runs the tests that the other arguments select in their long form, with the Kubernetes in the folder $1.
+long_tests() {
+    KUBEBUILDER_ASSETS=${1:-${KUBEBUILDER_ASSETS:-}} PLIMSOLL_TEST_ALL=1 \
+        cargo test --no-fail-fast -- --include-ignored "${@:2}"
+}
+
 stage() {
-    local folder
+    local folder code=0
     case $1 in
         newest)
             # Without Go, this stage runs on the Kubernetes of `make test`.
@@ -28,8 +34,10 @@ stage() {
                 PLIMSOLL_TEST_IMAGE=$(realpath "${CARGO_TARGET_DIR:-target}/dist/plimsoll-image.tar")
                 export PLIMSOLL_TEST_IMAGE
             fi
-            KUBEBUILDER_ASSETS=${folder:-${KUBEBUILDER_ASSETS:-}} PLIMSOLL_TEST_ALL=1 \
-                cargo test --no-fail-fast -- --include-ignored
+            # Shared servers run until their process ends, so the node gets a process of its own.
+            long_tests "$folder" --skip node:: || code=1
+            long_tests "$folder" node:: || code=1
+            return $code
             ;;
         pinned) on_kubernetes kubernetes ;;
         oldest) on_kubernetes kubernetes-oldest ;;

@@ -1,10 +1,10 @@
 //! `plimsoll audit` of thirty workloads on a real node, where the kernel and the kubelet kill some of them.
 
-use std::sync::{OnceLock, PoisonError};
+use std::sync::PoisonError;
 
 use serde_json::{Value, json};
 
-use super::{BUSY, Node, PATIENCE, start_once};
+use super::{BUSY, Node, PATIENCE, start_own};
 use crate::support::command::conforms;
 use crate::support::control_plane::{run, wait_until};
 use crate::support::statefulset::{StatefulSet, headless_service, statefulset};
@@ -71,12 +71,12 @@ fn start_fleet(node: &Node) {
 #[test]
 #[ignore = "long: `make test-all` runs it"]
 fn the_audit_of_a_fleet_begins_with_its_dying_servers() {
-    static OWN: OnceLock<Result<Node, String>> = OnceLock::new();
-    let _busy = BUSY.read().unwrap_or_else(PoisonError::into_inner);
-    let Some(node) = start_once(&OWN, "incidents", "the_audit_of_a_fleet_begins_with_its_dying_servers") else {
+    // Thirty Pods that start beside the lives starve the API server.
+    let _alone = BUSY.write().unwrap_or_else(PoisonError::into_inner);
+    let Some(node) = start_own("incidents", "the_audit_of_a_fleet_begins_with_its_dying_servers") else {
         return;
     };
-    start_fleet(node);
+    start_fleet(&node);
     let expected = [
         "locks older-revision null",
         "probed probe-killed probe-cannot-pass",
@@ -85,7 +85,7 @@ fn the_audit_of_a_fleet_begins_with_its_dying_servers() {
         "wiki oom-killed maxmemory-missing",
     ];
     let report = wait_until("the incidents", PATIENCE, || {
-        let report: Value = serde_json::from_str(&plimsoll(node, &["audit", "-A", "-o", "json"])).unwrap();
+        let report: Value = serde_json::from_str(&plimsoll(&node, &["audit", "-A", "-o", "json"])).unwrap();
         let describe =
             |one: &Value| format!("{} {} {}", one["workload"]["name"], one["kind"], one["likelyCause"]["rule"]);
         let incidents = report["audit"]["incidents"].as_array().unwrap();
@@ -95,7 +95,7 @@ fn the_audit_of_a_fleet_begins_with_its_dying_servers() {
     });
     conforms(&report, "check.schema.json");
 
-    let text = plimsoll(node, &["audit", "-A", "--live"]);
+    let text = plimsoll(&node, &["audit", "-A", "--live"]);
     let first_screen = text.lines().take(24).collect::<Vec<_>>().join("\n");
     assert!(first_screen.contains("shop/wiki\n    container redis was OOMKilled"), "{text}");
     assert!(text.lines().count() < 80, "{text}");
@@ -104,12 +104,12 @@ fn the_audit_of_a_fleet_begins_with_its_dying_servers() {
     for command in ["plimsoll adopt sts/wiki -n shop", "kubectl edit service/public -n shop", "plimsoll adopt -A"] {
         assert!(text.rsplit_once("Next steps").unwrap().1.contains(command), "{text}");
     }
-    let probed = plimsoll(node, &["audit", "sts/probed", "-n", "shop", "--rule", "probe-cannot-pass"]);
+    let probed = plimsoll(&node, &["audit", "sts/probed", "-n", "shop", "--rule", "probe-cannot-pass"]);
     assert!(probed.contains("port 6380"), "{probed}");
     let events =
         node.cluster.kubectl(&["get", "events", "-n", "shop", "--field-selector", "reason=Killing"], "").done();
     assert!(events.contains("failed liveness probe"), "{events}");
-    let orders = plimsoll(node, &["audit", "orders", "-n", "shop", "--live"]);
+    let orders = plimsoll(&node, &["audit", "orders", "-n", "shop", "--live"]);
     assert!(orders.contains("and the request to 256Mi (orders-0 holds about 144Mi)"), "{orders}");
     println!("{text}\n{orders}");
 }

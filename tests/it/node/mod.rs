@@ -42,6 +42,13 @@ pub(crate) fn shared(test: &str) -> Option<&'static Node> {
     start_once(&SHARED, "shared", test)
 }
 
+/// Starts a node that ends with the test, so that its Pods take no processor time from later tests.
+fn start_own(name: &str, test: &str) -> Option<Node> {
+    let Some(why) = missing() else { return Some(Node::start(name)) };
+    left_out(test, &format!("no node ({why})"));
+    None
+}
+
 /// Starts the node of this name, unless `cell` has it already.
 fn start_once(cell: &'static OnceLock<Result<Node, String>>, name: &str, test: &str) -> Option<&'static Node> {
     match cell.get_or_init(|| missing().map_or_else(|| Ok(Node::start(name)), Err)) {
