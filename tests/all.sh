@@ -45,7 +45,7 @@ stage() {
             PROPTEST_CASES=1000 ORACLE_CASES=480 cargo test --lib shell::
             ;;
         survival)
-            cargo build && benches/survival/table.py --short "${CARGO_TARGET_DIR:-target}/debug/plimsoll"
+            cargo build --bins --examples && benches/survival/table.py --short "${CARGO_TARGET_DIR:-target}/debug/plimsoll"
             ;;
         fuzz)
             if command -v c++ >/dev/null; then
