@@ -5,6 +5,7 @@
 
 Needs Linux and the right to make a memory cgroup. Each server gets a new one without swap, which is removed afterwards.
 A kill of the fork child counts, since on cgroup v2 the kubelet has the whole container killed with it.
+So does thrashing at the limit: the kernel may drop and reload a server's code for minutes before it kills it.
 The peak is anonymous memory, sampled: a killed server can show less than its limit.
 Give no password, port or folder among the server's arguments. Cgroup v1 leaves socket buffers uncounted.
 Exit code: 0 survived, 1 killed, 2 no verdict.
@@ -33,6 +34,8 @@ from pathlib import Path
 
 MIB = 1 << 20
 BATCH_BYTES = 128 << 10
+# Reading all of a server's code from disk takes far fewer major page faults.
+THRASHING_FAULTS = 5_000
 SMALL = (100, 400)
 LARGE = (10_000, 100_000)
 Word = bytes | str | int
@@ -79,8 +82,9 @@ class Cgroup:
     def anonymous(self) -> int:
         return self.counter("memory.stat", "anon" if self.v2 else "rss")
 
-    def kills(self) -> int:
-        return self.counter("memory.events" if self.v2 else "memory.oom_control", "oom_kill")
+    def is_dead(self) -> bool:
+        kills = self.counter("memory.events" if self.v2 else "memory.oom_control", "oom_kill")
+        return kills > 0 or self.counter("memory.stat", "pgmajfault") > THRASHING_FAULTS
 
     def pids(self) -> list[int]:
         return [int(pid) for pid in (self.path / "cgroup.procs").read_text().split()]
@@ -111,7 +115,7 @@ class Server:
 
     def sample(self) -> None:
         """Follows the peak, and ends the whole cgroup with its first process, as for a container."""
-        while self.process.poll() is None and not self.cgroup.kills():
+        while self.process.poll() is None and not self.cgroup.is_dead():
             self.peak = max(self.peak, self.cgroup.anonymous())
             time.sleep(0.05)
         send_signal(self.cgroup.pids(), signal.SIGKILL)
@@ -133,7 +137,7 @@ class Server:
                 raise ConnectionError("the server closed the connection")
             replies += chunk
         self.peak = max(self.peak, self.cgroup.anonymous())
-        if self.cgroup.kills():
+        if self.cgroup.is_dead():
             raise ConnectionError("a process was killed")
         self.refused += replies.count(b"-OOM ")
         return bytes(replies)
@@ -421,7 +425,7 @@ def judge(run: Run, load: Load) -> dict[str, int | str]:
         verdict, run.facts["error"] = "no-verdict", str(error)
     signal.alarm(0)
     for role, server in zip(("server", "replica"), run.servers, strict=False):
-        if server.cgroup.kills():
+        if server.cgroup.is_dead():
             run.facts.pop("error", None)
             verdict, run.facts["victim"] = "killed", role
     if run.servers and run.servers[0].refused:
