@@ -206,11 +206,15 @@ def list_rows() -> Iterator[tuple[str, list[str], set[str]]]:
 
 
 def main(plimsoll: str, charts: Path, selected: list[str]) -> int:
+    rows = [(title, folders, keys) for title, folders, keys in list_rows() if not selected or set(selected) & set(folders)]
+    needed = {folder for _, folders, _ in rows for folder in folders if folder in PLAN["releases"]}
+    absent = sorted(folder for folder in needed if not (charts / folder).is_dir())
+    if absent:
+        print(f"advice.py: {charts} lacks these charts: {', '.join(absent)}", file=sys.stderr)
+        return 2
     count, failures = 0, 0
     tried: set[tuple[str, ...]] = set()
-    for title, folders, keys in list_rows():
-        if selected and not set(selected) & set(folders):
-            continue
+    for title, folders, keys in rows:
         proved: set[str] = set()
         faults: list[str] = []
         excused = set(PLAN["without proof"].get(title, {}))
