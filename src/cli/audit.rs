@@ -17,7 +17,6 @@ use super::args::policies::PolicyArgs;
 use super::args::running::RunningArgs;
 use super::args::threshold::ThresholdArgs;
 use super::args::workload::WorkloadName;
-use super::check::FAILS_UNJUDGED;
 use super::failure::Failure;
 use super::judged::{Detail, places, report_server, report_workloads};
 use super::progress::{self, Progress};
@@ -31,6 +30,7 @@ use crate::manifests::{ManifestSet, ManifestWorkload, Unseen, find_labels_to_giv
 use crate::policy::{Mode, Policies, Reach};
 use crate::report::{Commands, LocatedFinding, NextRollout, Report};
 use crate::rules;
+use crate::rules::ruleset::fails_on_unjudged;
 use crate::yaml::Diagnostic;
 
 /// The arguments.
@@ -113,7 +113,8 @@ impl Audit {
         drop(stored);
         let mut report = report_workloads(set.objects, workloads, &policies, Detail::Places);
         report.add_not_judged(&set.list_passed_over());
-        report.unjudged.suspected = if policies.names_ruleset(FAILS_UNJUDGED) { 0 } else { set.count_suspected() };
+        report.unjudged.suspected =
+            if fails_on_unjudged(policies.newest_ruleset()) { 0 } else { set.count_suspected() };
         let unread_redis = set.unread_redis;
         drop(set); // A report says all, and there may be thousands of workloads.
         report.objects += alone.len();

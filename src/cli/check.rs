@@ -19,12 +19,10 @@ use crate::manifests::{
     ManifestSet, ManifestWorkload, Manifests, Project, RenderOptions, find_labels_to_give, find_misplaced,
     find_wrong_types, locate_places,
 };
-use crate::policy::{Policies, Reach, Ruleset};
+use crate::policy::{Policies, Reach};
 use crate::report::{self, Report};
+use crate::rules::ruleset::fails_on_unjudged;
 use crate::yaml::{Diagnostic, Location};
-
-/// The first ruleset under which a Redis that is not judged fails the run.
-pub(super) const FAILS_UNJUDGED: Ruleset = Ruleset((0, 3));
 
 #[derive(Debug, Args)]
 pub(crate) struct Check {
@@ -76,7 +74,7 @@ impl Check {
         let mut report = report_workloads(project.objects(), workloads, &policies, outputs.detail());
         report.find_excluded(&policies, &Reach::default());
         add_gaps(&mut report, &project);
-        report.unjudged.fails = policies.names_ruleset(FAILS_UNJUDGED);
+        report.unjudged.fails = fails_on_unjudged(policies.newest_ruleset());
         report.add_unread(&refused, 0);
         let mut threshold = self.threshold.with_settings(&settings);
         threshold.may_be_empty = self.changed || project.has_sources;

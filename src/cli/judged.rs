@@ -85,6 +85,7 @@ pub(crate) fn report_workloads(
         let workload = model_among_others(workload);
         reported.push(ReportedWorkload { workload, labels, spot, findings });
     }
+    weights.advisory.retain(|fingerprint, _| !weights.counted.contains(fingerprint));
     Report {
         objects,
         workloads: reported,
@@ -93,7 +94,7 @@ pub(crate) fn report_workloads(
         excerpts,
         rendered,
         newer,
-        advisory: &weights.advisory - &weights.counted,
+        advisory: weights.advisory,
         gate_actions: weights.actions,
         ..Report::default()
     }

@@ -13,7 +13,8 @@ use super::args::policies::Mode;
 use super::args::text_file;
 use super::failure::Failure;
 use crate::kubernetes::is_label;
-use crate::policy::{ALL_PROFILE_NAMES, Policies, Ruleset};
+use crate::policy::{ALL_PROFILE_NAMES, Policies};
+use crate::rules::Ruleset;
 
 const NAMESPACE: &str = include_str!("../../deploy/manifests/namespace.yaml");
 const RBAC: &str = include_str!("../../deploy/manifests/rbac.yaml");

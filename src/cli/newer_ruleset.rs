@@ -2,8 +2,9 @@
 
 use crate::engine::Judged;
 use crate::manifests::ManifestWorkload;
-use crate::policy::{Policies, Ruleset, Target};
+use crate::policy::{Policies, Target};
 use crate::report::{NewerAction, NewerActions};
+use crate::rules::Ruleset;
 
 /// Collects the findings whose action the ruleset of their rule would raise. `judged` holds the findings of each workload.
 ///
@@ -14,7 +15,7 @@ pub(crate) fn find_newer_actions(
     judged: &[Vec<Judged>],
 ) -> NewerActions {
     let mut actions = NewerActions::default();
-    for ruleset in Ruleset::after_first() {
+    for ruleset in Ruleset::AFTER_FIRST {
         let raised = policies.with_ruleset(ruleset);
         for (workload, judged) in workloads.iter().zip(judged) {
             let policy = policies.of(&Target::workload(&workload.workload, workload.object()));

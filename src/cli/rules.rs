@@ -7,9 +7,10 @@ use clap::builder::PossibleValuesParser;
 
 use super::failure::Failure;
 use super::output::print_report;
-use crate::policy::{PROFILE_NAMES, Policies, Ruleset};
+use crate::policy::{PROFILE_NAMES, Policies};
 use crate::report::{Format, RuleTable};
 use crate::rules;
+use crate::rules::Ruleset;
 
 #[derive(Debug, Args)]
 pub(crate) struct Rules {

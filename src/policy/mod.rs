@@ -10,7 +10,7 @@ mod exception_warnings;
 mod ignored;
 mod profiles;
 mod reach;
-mod ruleset;
+mod ruleset_source;
 mod set;
 
 pub use self::action::{Action, Mode};
@@ -28,5 +28,5 @@ pub(crate) use self::ignored::Ignored;
 pub(crate) use self::profiles::ALL_PROFILE_NAMES;
 pub use self::profiles::PROFILE_NAMES;
 pub(crate) use self::reach::Reach;
-pub(crate) use self::ruleset::{Ruleset, RulesetSource};
+pub(crate) use self::ruleset_source::RulesetSource;
 pub use self::set::{InactiveError, Policies, Refused, Reviewed};

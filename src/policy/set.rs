@@ -13,9 +13,9 @@ use super::api::matching::{Labels, Target, labels_of};
 use super::api::schema::{EXCEPTION, OnBudget, OnError, POLICY, WriteTo};
 use super::exception::Exception;
 use super::ignored::Ignored;
-use super::ruleset::{Ruleset, RulesetSource};
+use super::ruleset_source::RulesetSource;
 use crate::kubernetes::{Inventory, ObjectRef, text};
-use crate::rules::{self, Finding};
+use crate::rules::{self, Finding, Ruleset};
 use crate::workload::{ImageAliases, Surroundings, Workload};
 use crate::yaml::{Diagnostic, Diagnostics, hint};
 
@@ -178,9 +178,9 @@ impl Policies {
         }
     }
 
-    /// Returns true if the profile or any policy names this ruleset or a later one.
-    pub(crate) fn names_ruleset(&self, ruleset: Ruleset) -> bool {
-        self.ranked.iter().chain([&*self.fallback]).any(|policy| policy.ruleset >= Some(ruleset))
+    /// Returns the newest ruleset that the profile or any policy names.
+    pub(crate) fn newest_ruleset(&self) -> Option<Ruleset> {
+        self.ranked.iter().chain([&*self.fallback]).filter_map(|policy| policy.ruleset).max()
     }
 
     /// Says where the ruleset is named for a policy that [`Self::of`] returned.

@@ -73,7 +73,7 @@ use crate::impact::NamespaceMemory;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::kubernetes::{ObjectRef, Place};
 use crate::policy::{Action, Policies, Reach};
-use crate::rules::{UNKNOWN_FACT, Writes};
+use crate::rules::{Ruleset, UNKNOWN_FACT, Writes};
 use crate::workload::Workload;
 use crate::yaml::{Diagnostic, Location};
 
@@ -124,8 +124,8 @@ pub struct Report {
     pub(crate) rendered: BTreeSet<Location>,
     /// The stronger actions that findings would get under a newer ruleset.
     pub(crate) newer: NewerActions,
-    /// The fingerprints of the findings that fail no run, since nobody has named their rule or its ruleset.
-    pub(crate) advisory: BTreeSet<String>,
+    /// By fingerprint, the ruleset that has to be named before a finding fails a run.
+    pub(crate) advisory: BTreeMap<String, Ruleset>,
     /// By fingerprint, the actions that `--fail-on` counts in place of the webhook's.
     pub(crate) gate_actions: BTreeMap<String, Action>,
 }
@@ -222,7 +222,7 @@ impl Report {
 
     /// Returns true if a finding fails no run until its rule or ruleset is named.
     pub(crate) fn is_advisory(&self, found: &LocatedFinding) -> bool {
-        !self.advisory.is_empty() && self.advisory.contains(&found.judged.finding.fingerprint())
+        !self.advisory.is_empty() && self.advisory.contains_key(&found.judged.finding.fingerprint())
     }
 
     /// Returns what a newer ruleset would do about a finding, if that is more than is done now.

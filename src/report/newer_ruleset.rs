@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::policy::{Action, Ruleset, RulesetSource};
-use crate::rules::Finding;
+use crate::policy::{Action, RulesetSource};
+use crate::rules::{Finding, Ruleset};
 
 /// The action on a finding under the ruleset of its rule.
 #[derive(Debug, Clone, Copy)]

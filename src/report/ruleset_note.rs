@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Report;
 use super::gate::Gate;
 use super::page::counted;
-use crate::policy::{Action, Ruleset, RulesetSource};
-use crate::rules::Finding;
+use crate::policy::{Action, RulesetSource};
+use crate::rules::{Finding, Ruleset};
 
 impl Report {
     /// Explains the findings that pass only because no ruleset is named; under `--fail-on deny`, one note for each ruleset.
@@ -40,14 +40,12 @@ impl Report {
     /// Names the rules whose findings alone would have failed the run.
     fn explain_advisory(&self, gate: Gate) -> Option<String> {
         let mut rules = BTreeSet::new();
+        let mut ruleset = Ruleset::FIRST;
         for found in self.counted().filter(|found| gate.fails(found.judged.finding.severity, self.gate_action(found))) {
-            if !self.is_advisory(found) {
-                return None;
-            }
+            ruleset = ruleset.max(*self.advisory.get(&found.judged.finding.fingerprint())?);
             rules.insert(found.judged.finding.rule.as_str());
         }
         let rules = Vec::from_iter(rules).join(", ");
-        let ruleset = Ruleset::CURRENT;
         (!rules.is_empty())
             .then(|| format!("findings of {rules} fail no run until you name ruleset {ruleset} (docs/rulesets.md)"))
     }

@@ -11,7 +11,8 @@ use super::settings::Settings;
 use super::text_file::{self, POLICIES};
 use crate::cli::failure::Failure;
 use crate::kubernetes::shell_word;
-use crate::policy::{self, Policies, Ruleset};
+use crate::policy::{self, Policies};
+use crate::rules::Ruleset;
 
 /// Which policies hold. The flag wins over its environment variable.
 #[derive(Debug, Clone, Args, Serialize)]

@@ -13,8 +13,9 @@ use super::text_file;
 use crate::cli::failure::Failure;
 use crate::engine;
 use crate::manifests::{BaseCheckout, Boundary, Capabilities, ChartValues, Excludes, normalize};
-use crate::policy::{Ignored, Policies, Ruleset};
+use crate::policy::{Ignored, Policies};
 use crate::rules;
+use crate::rules::Ruleset;
 use crate::yaml::Position;
 
 /// The checked contents. Paths are relative to the working directory.

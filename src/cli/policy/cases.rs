@@ -19,8 +19,9 @@ use crate::cli::failure::Failure;
 use crate::engine::{Outcome, ask};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, Snapshot};
 use crate::manifests::{self, Document, Manifests};
-use crate::policy::{Labels, Policies, Ruleset, Typed};
+use crate::policy::{Labels, Policies, Typed};
 use crate::report::CaseResult;
+use crate::rules::Ruleset;
 use crate::workload::Workload;
 use crate::yaml::{Diagnostic, Path as YamlPath};
 

@@ -9,8 +9,9 @@ use super::tally::Tally;
 use super::verdict;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::Manifests;
-use crate::policy::{Policies, Ruleset};
+use crate::policy::Policies;
 use crate::report::{ApplyResult, ObjectChange, Trial, TrialEvent, TrialInput, TrialStage, TriedObject};
+use crate::rules::Ruleset;
 use crate::sandbox::{AppliedObject, Cluster, SandboxError, helm_order};
 
 const RELEASE: &str = include_str!("release.yaml");

@@ -13,8 +13,8 @@ use crate::engine::resource::Part;
 use crate::engine::validate::validate;
 use crate::engine::verdict::{Hook, Judged, Operation, Request, Verdict};
 use crate::kubernetes::json;
-use crate::policy::{Action, Policies, Ruleset};
-use crate::rules::{self, Finding, Lifecycle, RuleInfo, Strongest};
+use crate::policy::{Action, Policies};
+use crate::rules::{self, Finding, Lifecycle, RuleInfo, Ruleset, Strongest};
 use crate::workload::{Surroundings, Workload};
 
 /// The verdicts of both hooks.

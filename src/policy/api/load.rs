@@ -17,8 +17,7 @@ use crate::kubernetes::ObjectRef;
 use crate::policy::action::{Action, Mode};
 use crate::policy::custom_rules::{self, CustomRule};
 use crate::policy::profiles::{ALL_PROFILE_NAMES, PROFILES};
-use crate::policy::ruleset::Ruleset;
-use crate::rules::{self, Buffer, Check, Derivation, Door, Finding, RuleInfo, Severity, Writes};
+use crate::rules::{self, Buffer, Check, Derivation, Door, Finding, RuleInfo, Ruleset, Severity, Writes};
 use crate::yaml::{self, Diagnostic, Diagnostics, Path, hint};
 
 /// One policy, ready to judge.
@@ -120,7 +119,7 @@ impl Policy {
 
     /// Returns the ruleset that added a finding to an older rule, unless this policy names it or a later one.
     fn unnamed_widening(&self, finding: &Finding) -> Option<Ruleset> {
-        const SINCE: Ruleset = Ruleset((0, 3));
+        const SINCE: Ruleset = Ruleset::V0_3;
         (self.ruleset < Some(SINCE) && rules::entry(&finding.rule)?.is_added(finding)).then_some(SINCE)
     }
 
@@ -174,14 +173,10 @@ impl Policy {
         is_capped.then_some(Ruleset(full.info.since))
     }
 
-    /// Returns true if a finding must not change an exit code: it is too new, and the user has not asked for it.
-    pub(crate) fn is_advisory(&self, finding: &Finding) -> bool {
+    /// Returns the ruleset that the user has to name before a finding changes an exit code; `None` if it counts already.
+    pub(crate) fn ruleset_to_count(&self, finding: &Finding) -> Option<Ruleset> {
         let of_rule = self.uncapped.get(finding.rule.as_str()).map(|full| Ruleset(full.info.since));
-        self.unnamed_widening(finding).or(of_rule) > Some(Ruleset::LAST_COUNTED)
-    }
-
-    pub(crate) fn names_current_ruleset(&self) -> bool {
-        self.ruleset >= Some(Ruleset::CURRENT)
+        self.unnamed_widening(finding).or(of_rule).filter(|ruleset| *ruleset > Ruleset::LAST_COUNTED)
     }
 
     /// Returns this policy with the full actions of the rules up to a ruleset.

@@ -194,7 +194,7 @@ impl SavedReport {
             lowered_requests: report.lowered.iter().cloned().collect(),
             excluded_namespaces: report.excluded.iter().map(|(name, why)| SavedExclusion::new(name, why)).collect(),
             gaps: Some(list_gaps(report)),
-            advisory: report.advisory.clone(),
+            advisory: report.advisory.keys().cloned().collect(),
             gate_actions: report.gate_actions.clone(),
         }
     }

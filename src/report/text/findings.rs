@@ -15,7 +15,8 @@ use crate::report::page::{BOLD, DIM, Page, counted, fill};
 use crate::report::repeats::Repeats;
 use crate::report::saved::{describe_unread_redis, introduce_fix};
 use crate::report::{Gate, LocatedFinding, NewerAction, Report, ReportedWorkload, UnjudgedCounts};
-use crate::rules::{Applicability, Finding, Severity};
+use crate::rules::ruleset::fails_on_unjudged;
+use crate::rules::{Applicability, Finding, Ruleset, Severity};
 
 /// The indentation of what belongs to a finding: that of its rule id.
 const INDENT: usize = 10;
@@ -261,7 +262,8 @@ impl Page<'_> {
         if counts.fails {
             writeln!(self.out, "{0}Failed: {what}.{0:#}", color(Severity::High))
         } else {
-            writeln!(self.out, "{0}{what}; that fails with --ruleset 0.3.{0:#}", color(Severity::Medium))
+            let ruleset = Ruleset::first_with(fails_on_unjudged);
+            writeln!(self.out, "{0}{what}; that fails with --ruleset {ruleset}.{0:#}", color(Severity::Medium))
         }
     }
 

@@ -6,11 +6,11 @@ use anstyle::{AnsiColor, Style};
 
 use super::examples::expand_examples;
 use super::rules::describe_action;
-use crate::policy::{Action, Policies, Ruleset, Target};
+use crate::policy::{Action, Policies, Target};
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page};
 use crate::report::rule_table::RulePage;
-use crate::rules::{Doors, FixSafety, Notice, RuleInfo, Severity, Strongest};
+use crate::rules::{Doors, FixSafety, Notice, RuleInfo, Ruleset, Severity, Strongest};
 
 const HEADING: Style = Style::new().bold().underline();
 const CODE: Style = AnsiColor::Cyan.on_default();

@@ -2,11 +2,11 @@
 
 use std::io;
 
-use crate::policy::{Action, Policies, Ruleset, Target};
+use crate::policy::{Action, Policies, Target};
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page};
 use crate::report::rule_table::RuleTable;
-use crate::rules::{FixSafety, RuleInfo};
+use crate::rules::{FixSafety, RuleInfo, Ruleset};
 
 const INDENT: usize = 4;
 const FOOTER: &str = "A rule that came after 0.1 warns at most until you name its ruleset, or a policy names the rule \

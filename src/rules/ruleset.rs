@@ -1,0 +1,85 @@
+//! Rulesets, and the behaviour that each turns on.
+//!
+//! A rule states its own ruleset, and so does a finding that is newer than its rule. Every other behaviour has a gate here: a
+//! function of the ruleset that the user has named.
+
+use std::fmt;
+use std::str::FromStr;
+
+/// A function that tells whether the named ruleset turns a behaviour on.
+pub(crate) type RulesetGate = fn(Option<Ruleset>) -> bool;
+
+/// Major and minor of a version.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Ruleset(pub(crate) (u16, u16));
+
+impl Ruleset {
+    /// The rules of the first release, which a policy without a ruleset enforces.
+    pub(crate) const FIRST: Self = Self((0, 1));
+    pub(crate) const V0_2: Self = Self((0, 2));
+    pub(crate) const V0_3: Self = Self((0, 3));
+    /// The rules of this version. No behaviour may depend on it, or a release would change what an older ruleset does.
+    pub(crate) const CURRENT: Self = Self::V0_3;
+    /// The default of the Helm chart.
+    pub(crate) const CHART: Self = Self::V0_2;
+    /// The newest ruleset whose findings count for the exit code although nobody named it.
+    pub(crate) const LAST_COUNTED: Self = Self::V0_2;
+
+    /// The rulesets that have to be named before their rules deny or patch, oldest first.
+    pub(crate) const AFTER_FIRST: [Self; 2] = [Self::V0_2, Self::V0_3];
+
+    /// Returns the oldest ruleset that opens a gate.
+    pub(crate) fn first_with(gate: RulesetGate) -> Self {
+        Self::AFTER_FIRST.into_iter().find(|ruleset| gate(Some(*ruleset))).unwrap_or(Self::CURRENT)
+    }
+}
+
+/// Returns true if `check` and `audit` fail for a Redis that they could not judge.
+pub(crate) fn fails_on_unjudged(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_3)
+}
+
+/// Returns true if `--fail-on deny` counts all that the policy denies, also where only files show it.
+pub(crate) fn counts_denials_in_files(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_3)
+}
+
+/// Returns true if `--fail-on` counts the webhook's warnings about Services that a workload does not name.
+pub(crate) fn counts_unnamed_services(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_3)
+}
+
+/// Returns true if the unknown facts of a Dragonfly count for the exit code.
+pub(crate) fn counts_unknown_facts_of_other_servers(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_3)
+}
+
+/// A ruleset that is not written as a version.
+#[derive(Debug, thiserror::Error)]
+#[error("write a version as 0.1")]
+pub(crate) struct BadRuleset;
+
+impl FromStr for Ruleset {
+    type Err = BadRuleset;
+
+    fn from_str(text: &str) -> Result<Self, BadRuleset> {
+        let (major, minor) = text.split_once('.').ok_or(BadRuleset)?;
+        Ok(Self((parse_number(major).ok_or(BadRuleset)?, parse_number(minor).ok_or(BadRuleset)?)))
+    }
+}
+
+fn parse_number(text: &str) -> Option<u16> {
+    text.parse().ok().filter(|_| text.len() <= 4 && text.bytes().all(|byte| byte.is_ascii_digit()))
+}
+
+impl fmt::Display for Ruleset {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}.{}", self.0.0, self.0.1)
+    }
+}
+
+impl serde::Serialize for Ruleset {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
