@@ -18,15 +18,16 @@ impl Ruleset {
     pub(crate) const FIRST: Self = Self((0, 1));
     pub(crate) const V0_2: Self = Self((0, 2));
     pub(crate) const V0_3: Self = Self((0, 3));
+    pub(crate) const V0_4: Self = Self((0, 4));
     /// The rules of this version. No behaviour may depend on it, or a release would change what an older ruleset does.
-    pub(crate) const CURRENT: Self = Self::V0_3;
+    pub(crate) const CURRENT: Self = Self::V0_4;
     /// The default of the Helm chart.
     pub(crate) const CHART: Self = Self::V0_2;
     /// The newest ruleset whose findings count for the exit code although nobody named it.
     pub(crate) const LAST_COUNTED: Self = Self::V0_2;
 
     /// The rulesets that have to be named before their rules deny or patch, oldest first.
-    pub(crate) const AFTER_FIRST: [Self; 2] = [Self::V0_2, Self::V0_3];
+    pub(crate) const AFTER_FIRST: [Self; 3] = [Self::V0_2, Self::V0_3, Self::V0_4];
 
     /// Returns the oldest ruleset that opens a gate.
     pub(crate) fn first_with(gate: RulesetGate) -> Self {
