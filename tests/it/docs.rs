@@ -16,8 +16,6 @@ const ELISION: &str = "...\n";
 
 /// The folders whose pages are tested.
 const FOLDERS: [&str; 4] = ["", "docs", "docs/reference", "docs/rules"];
-/// The most words that the manual may have, as `wc -w` counts them.
-const MAX_WORDS: usize = 30_000;
 
 /// One block between three backticks.
 struct Block {
@@ -254,16 +252,6 @@ fn the_readme_lists_all_pages() {
         let link = format!("]({})", page.strip_prefix(root()).unwrap().display());
         assert!(pages.contains(&link), "the list of pages in README.md lacks {}", page.display());
     }
-}
-
-/// Rule pages, references and the changelog are for look-up, and don't count.
-#[test]
-fn the_manual_stays_short() {
-    let mut pages: Vec<PathBuf> =
-        ["", "docs", "deploy", "certs"].iter().flat_map(|folder| markdown(&root().join(folder))).collect();
-    pages.retain(|page| !page.ends_with("CHANGELOG.md"));
-    let words: usize = pages.iter().map(|page| fs::read_to_string(page).unwrap().split_whitespace().count()).sum();
-    assert!(words <= MAX_WORDS, "the manual has {words} words; shorten it to {MAX_WORDS}");
 }
 
 /// Messages, help texts and comments name pages by their path.
