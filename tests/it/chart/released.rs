@@ -6,22 +6,30 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::released::{RELEASE_0_2, file_of, read, read_json};
+use crate::released::{RELEASE_0_2, RELEASE_0_3, file_of, read, read_json};
 use crate::support::chart::{CHART, helms};
 use crate::support::control_plane::{run, tool};
 use crate::support::releases::documents;
 
 /// The files in `chart/values/`. Together they set every key of the released schema.
-const VALUES: [&str; 4] = ["everything", "cert-manager", "secret", "audit-alone"];
+const VALUES: [(&str, &str); 5] = [
+    (RELEASE_0_2, "everything"),
+    (RELEASE_0_2, "cert-manager"),
+    (RELEASE_0_2, "secret"),
+    (RELEASE_0_2, "audit-alone"),
+    (RELEASE_0_3, "added"),
+];
 
-fn read_values(name: &str) -> Value {
-    documents(&read(file_of(RELEASE_0_2, &format!("chart/{name}.yaml")))).remove(0)
+fn read_values(release: &str, name: &str) -> Value {
+    documents(&read(file_of(release, &format!("chart/{name}.yaml")))).remove(0)
 }
 
 /// Renders a chart; the error is Helm's.
 fn render(helm: &str, chart: &str, values: &Value) -> Result<String, String> {
     let mut command = Command::new(tool(helm).unwrap());
     command.args(["template", "plimsoll", chart, "--kube-version=1.30.0", "-n", "guard", "--values", "-"]);
+    command.arg("--api-versions=admissionregistration.k8s.io/v1/MutatingAdmissionPolicy");
+    command.arg("--api-versions=plimsoll.dev/v1alpha1/RedisPolicy");
     let ran = run(command.env("KUBECONFIG", "/dev/null"), &values.to_string());
     if ran.ok { Ok(ran.stdout) } else { Err(ran.stderr) }
 }
@@ -59,12 +67,12 @@ fn list_keys(found: &mut BTreeSet<String>, schema: &Value, part: &Value, at: &st
 
 #[test]
 fn the_recorded_values_set_every_key_of_the_schema() {
-    let schema = read_json(file_of(RELEASE_0_2, "chart/values.schema.json"));
+    let schema = read_json(file_of(RELEASE_0_3, "chart/values.schema.json"));
     let mut unset = BTreeSet::new();
     list_keys(&mut unset, &schema, &schema, "");
     assert!(unset.contains("/audit/resources/limits/memory"), "{unset:?}");
-    for name in VALUES {
-        for pointer in pointers(&read_values(&format!("values/{name}"))) {
+    for (release, name) in VALUES {
+        for pointer in pointers(&read_values(release, &format!("values/{name}"))) {
             let keys: Vec<&str> = pointer.split('/').filter(|part| part.parse::<usize>().is_err()).collect();
             unset.remove(&keys.join("/"));
         }
@@ -75,8 +83,8 @@ fn the_recorded_values_set_every_key_of_the_schema() {
 #[test]
 fn every_text_and_number_reaches_an_object() {
     for helm in helms("every_text_and_number_reaches_an_object") {
-        for name in VALUES {
-            let values = read_values(&format!("values/{name}"));
+        for (release, name) in VALUES {
+            let values = read_values(release, &format!("values/{name}"));
             let rendered = render(helm, CHART, &values).unwrap();
             let mut objects = documents(&rendered);
             objects.retain(|object| object["kind"] != "CustomResourceDefinition");
@@ -104,8 +112,8 @@ fn every_text_and_number_reaches_an_object() {
 #[test]
 fn every_switch_changes_the_objects() {
     let Some(helm) = helms("every_switch_changes_the_objects").pop() else { return };
-    for name in VALUES {
-        let values = read_values(&format!("values/{name}"));
+    for (release, name) in VALUES {
+        let values = read_values(release, &format!("values/{name}"));
         let rendered = render(helm, CHART, &values).unwrap();
         // The key `enabled` is for the condition of a parent chart.
         for pointer in pointers(&values).into_iter().filter(|pointer| pointer != "/enabled") {
@@ -123,13 +131,15 @@ fn the_templates_render_with_the_released_defaults() {
     let folder = tempfile::tempdir().unwrap();
     let chart = folder.path().join("chart");
     run(Command::new("cp").args(["-RL", CHART]).arg(&chart), "").done();
-    fs::write(chart.join("values.yaml"), read(file_of(RELEASE_0_2, "chart/values.yaml"))).unwrap();
     for helm in helms("the_templates_render_with_the_released_defaults") {
-        let rendered = render(helm, CHART, &read_values("values")).unwrap();
-        assert!(rendered.contains("--ruleset=0.2"), "{helm}: {rendered}");
-        for name in VALUES {
-            let rendered = render(helm, chart.to_str().unwrap(), &read_values(&format!("values/{name}")));
-            assert!(rendered.unwrap().contains("kind: Deployment"), "{helm}: {name}.yaml");
+        for installed in [RELEASE_0_2, RELEASE_0_3] {
+            fs::write(chart.join("values.yaml"), read(file_of(installed, "chart/values.yaml"))).unwrap();
+            let rendered = render(helm, CHART, &read_values(installed, "values")).unwrap();
+            assert!(rendered.contains("--ruleset=0.2"), "{helm}: {rendered}");
+            for (release, name) in VALUES {
+                let rendered = render(helm, chart.to_str().unwrap(), &read_values(release, &format!("values/{name}")));
+                assert!(rendered.unwrap().contains("kind: Deployment"), "{helm}: {name}.yaml over {installed}");
+            }
         }
     }
 }

@@ -45,7 +45,7 @@ fn assert_contains(shown: &Value, saved: &Value, at: &str) {
 
 #[test]
 fn saved_findings_of_different_releases_are_compared() {
-    let [old, new, newest] = RELEASES.map(|release| file_of(release, "findings.json"));
+    let [old, new, newer, newest] = RELEASES.map(|release| file_of(release, "findings.json"));
     let counts = |one: &str, other: &str| {
         let summary = plimsoll(&["report", "diff", one, other, "-o", "json"]).json()["summary"].take();
         ["new", "fixed", "gone", "unchanged"].map(|status| summary[status].as_u64().unwrap())
@@ -55,7 +55,8 @@ fn saved_findings_of_different_releases_are_compared() {
     assert_eq!(counts(&new, &old), [0, 1, 0, 7]);
     assert_eq!(counts(&old, &old), [0, 0, 0, 7]);
     assert_eq!(counts(&new, &new), [0, 0, 0, 8]);
-    assert_eq!(counts(&new, &newest), [4, 0, 0, 8]);
+    assert_eq!(counts(&new, &newer), [4, 0, 0, 8]);
+    assert_eq!(counts(&newer, &newest), [0, 0, 0, 12]);
     let trend = plimsoll(&["report", &new, &old]).out;
     let rows: Vec<&str> = trend.lines().skip_while(|line| !line.contains("over time")).skip(1).collect();
     assert!(rows[0].contains("undated") && rows[1].contains("2026-12-25"), "{trend}");

@@ -3,22 +3,28 @@
 //! runs them all. `tests/api/check.py` does the same for the public Rust API.
 
 mod findings;
+mod post_renderer;
+mod rollouts;
+mod rulesets;
 mod settings;
 pub(crate) mod stored;
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
 use crate::support::command::{plimsoll, root};
 
 /// The released commits, the oldest first.
-const RELEASES: [&str; 3] = ["df15a4f", "6d993d8", "544fe8d"];
+const RELEASES: [&str; 4] = ["df15a4f", "6d993d8", "544fe8d", "8f4318ca"];
 
 /// The release 0.2.0: the first with a chart, a managed certificate, `plimsoll.toml` and baselines.
 pub(crate) const RELEASE_0_2: &str = RELEASES[2];
+
+/// The release 0.3.0: the first with plans and adoptions.
+pub(crate) const RELEASE_0_3: &str = RELEASES[3];
 
 /// Returns the path of a release's file, from the folder of the project.
 pub(crate) fn file_of(release: &str, name: &str) -> String {
@@ -32,6 +38,16 @@ pub(crate) fn read(path: impl AsRef<Path>) -> String {
 
 pub(crate) fn read_json(path: impl AsRef<Path>) -> Value {
     serde_json::from_str(&read(path)).unwrap()
+}
+
+fn files_in(folder: &str) -> Vec<PathBuf> {
+    let mut files: Vec<PathBuf> = fs::read_dir(root().join(folder)).unwrap().map(|file| file.unwrap().path()).collect();
+    files.sort();
+    files
+}
+
+fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
 }
 
 /// Whether `--help` declares a flag or a variable. A mention in a description does not count.

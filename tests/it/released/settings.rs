@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use super::{RELEASE_0_2, file_of, read_json};
+use super::{RELEASE_0_2, file_of, items, read_json};
 use crate::support::command::root;
 use crate::support::control_plane::run;
 use crate::support::repository::Repository;
@@ -19,10 +19,6 @@ fn describe(finding: &Value) -> String {
     let [rule, action] = ["rule", "action"].map(|field| finding[field].as_str().unwrap());
     let suppressed = if finding["suppressedBy"].is_null() { "" } else { " suppressed" };
     format!("{} {rule} {action}{suppressed}", name_of(&finding["workload"]))
-}
-
-fn items(list: &Value) -> &[Value] {
-    list.as_array().map_or(&[], Vec::as_slice)
 }
 
 fn copy_folder(from: &Path, to: &Path) {

@@ -1,6 +1,6 @@
 //! Stored workloads and operators' resources keep their marks, and an upgrade restarts none of them.
 
-use std::fs;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 
@@ -10,10 +10,11 @@ use plimsoll::patch::{MARK_ANNOTATION, Mark};
 use plimsoll::policy::{PROFILE_NAMES, Policies};
 use serde_json::{Value, json};
 
-use super::{RELEASES, file_of, read, read_json};
+use super::{RELEASE_0_3, RELEASES, file_of, files_in, read, read_json};
 use crate::support::command::{piped, root};
 use crate::support::left_out::left_out;
 use crate::support::namespace::Namespace;
+use crate::support::plans::plan_of;
 use crate::support::releases::documents;
 
 const SHARED: &str = "../shared";
@@ -71,12 +72,6 @@ fn find_manifests(release: &str, case: &str) -> PathBuf {
     })
 }
 
-fn files_in(folder: &str) -> Vec<PathBuf> {
-    let mut files: Vec<PathBuf> = fs::read_dir(root().join(folder)).unwrap().map(|file| file.unwrap().path()).collect();
-    files.sort();
-    files
-}
-
 /// Lists the stored objects that are in the project.
 pub(crate) fn own_objects() -> Vec<Stored> {
     let mut all = Vec::new();
@@ -85,7 +80,7 @@ pub(crate) fn own_objects() -> Vec<Stored> {
             all.push(Stored::read(release, &path));
         }
     }
-    assert_eq!(all.len(), 59);
+    assert_eq!(all.len(), 111);
     all
 }
 
@@ -104,7 +99,10 @@ fn shared_objects(test: &str) -> Option<Vec<Stored>> {
             }
         }
     }
-    assert!(all.len() >= 78, "only {} objects", all.len());
+    assert!(all.len() >= 140, "only {} objects", all.len());
+    // Most releases store a chart as the one before did.
+    let mut seen = BTreeSet::new();
+    all.retain(|stored| seen.insert((stored.manifests.clone(), stored.object.to_string())));
     Some(all)
 }
 
@@ -170,7 +168,7 @@ fn assert_mark_opens_whole(Stored { title, object, .. }: &Stored) {
     }
     assert_eq!(mark_of(&copy), written, "{title}");
 
-    if object["spec"]["template"].is_null() {
+    if object["spec"]["template"].is_null() || plan_of(object).is_some() {
         let why = piped(&["why", "-", "-o", "json"], object.to_string());
         let owned = why.json()["workloads"][0]["owned"].take();
         let held = owned.as_array().into_iter().flatten().filter(|value| value["holds"] == true);
@@ -216,6 +214,15 @@ fn a_stored_object_applied_alone_restarts_nothing() {
 #[test]
 fn the_users_manifest_applied_again_restarts_nothing() {
     own_objects().iter().filter(|stored| stored.has_own_manifest()).for_each(assert_manifest_restarts_nothing);
+}
+
+#[test]
+fn an_adopted_workload_applied_again_restarts_nothing() {
+    assert_alone_restarts_nothing(&Stored {
+        title: "adopted.json".to_owned(),
+        manifests: find_manifests(RELEASE_0_3, "running"),
+        object: Arc::new(read_json(file_of(RELEASE_0_3, "adopted.json"))),
+    });
 }
 
 #[test]

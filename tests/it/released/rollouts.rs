@@ -1,0 +1,44 @@
+//! A stored plan gives new Pods the same values, and a stored adoption still decides the next rollout.
+
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+
+use super::stored::own_objects;
+use super::{RELEASE_0_3, file_of, read_json};
+use crate::support::namespace::Namespace;
+use crate::support::plans::{admit, child_of, plan_of};
+
+#[test]
+fn a_stored_plan_gives_a_pod_the_same_values() {
+    let mut planned = own_objects();
+    planned.retain(|stored| plan_of(&stored.object).is_some());
+    assert_eq!(planned.len(), 7);
+    for stored in planned {
+        let mut namespace = Namespace::with_all_rules("baseline");
+        for neighbour in stored.read_manifests().neighbours {
+            namespace.snapshot.insert_object(Arc::new(neighbour));
+        }
+        let (release, name) = stored.title.split_once('/').unwrap();
+        let recorded = read_json(file_of(release, &format!("pods/{name}")));
+        assert_ne!(recorded["spec"], stored.object["spec"]["template"]["spec"], "{name}");
+        assert_eq!(admit(&namespace, &child_of(&stored.object)), recorded, "{name}");
+    }
+}
+
+/// Rolls the adopted workload out with this limit, and returns the arguments of its server.
+fn roll_out_adopted(limit: &str) -> Value {
+    let stored = Arc::new(read_json(file_of(RELEASE_0_3, "adopted.json")));
+    let mut rolled = Value::clone(&stored);
+    rolled["spec"]["template"]["metadata"]["annotations"] = json!({"restarted": "now"});
+    rolled["spec"]["template"]["spec"]["containers"][0]["resources"]["limits"]["memory"] = json!(limit);
+    let (after, verdict) = Namespace::with_only("baseline", &["maxmemory-missing"]).apply(&rolled, Some(&stored));
+    assert_eq!(verdict.denial, None);
+    after["spec"]["template"]["spec"]["containers"][0]["args"].clone()
+}
+
+#[test]
+fn an_adopted_workload_gets_a_maxmemory_that_holds_its_measured_data() {
+    assert_eq!(roll_out_adopted("128Mi"), json!(["redis-server", "--maxmemory", "96mb"]));
+    assert_eq!(roll_out_adopted("64Mi"), json!(["redis-server"]));
+}
