@@ -2,7 +2,8 @@
 
 use std::fs;
 
-use super::file::{EditedFile, refuse};
+use super::cause::Cause;
+use super::file::EditedFile;
 use super::run::Outcome;
 use crate::yaml::{self, split_parts};
 
@@ -18,7 +19,7 @@ impl Outcome {
                 continue;
             };
             if combine(same, &file).is_none() {
-                self.refused.push(refuse(&file.name, "two fixes change one document of it; run `plimsoll fix` again"));
+                self.refused.push(Cause::TwoFixes.refuse(&file.name));
             }
         }
         self

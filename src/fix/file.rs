@@ -6,11 +6,10 @@ use std::sync::Arc;
 use serde::de::IgnoredAny;
 use serde_json::Value;
 
+use super::cause::Cause;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::Document;
 use crate::yaml::{self, Change, Diagnostic, EditError, Part, Position, Span, read_part, split_parts};
-
-pub(super) const CHANGED_MEANWHILE: &str = "it changed after it was read; run `plimsoll fix` again";
 
 /// An object as it was read, and its document, which holds it as it is to be.
 pub(super) struct Changed<'a> {
@@ -27,14 +26,9 @@ pub(crate) struct EditedFile {
     pub(crate) new_text: String,
 }
 
-/// Says why a file is left as it is.
-pub(super) fn refuse(file: &str, why: &str) -> Diagnostic {
-    Diagnostic::of_file(file, format!("not fixed: {why}"))
-}
-
 /// Edits the documents of a file that hold changed objects. All other bytes are copied.
 pub(super) fn edit_file(name: &Arc<str>, bytes: Vec<u8>, changed: &[Changed]) -> Result<EditedFile, Box<Diagnostic>> {
-    let (text, encoding) = yaml::decode(bytes.clone()).map_err(|_| refuse(name, CHANGED_MEANWHILE))?;
+    let (text, encoding) = yaml::decode(bytes.clone()).map_err(|_| Cause::ChangedMeanwhile.refuse(name))?;
     let mut pending: Pending = BTreeMap::new();
     for one in changed {
         let (line, path) = one.document.address();
@@ -51,10 +45,10 @@ pub(super) fn edit_file(name: &Arc<str>, bytes: Vec<u8>, changed: &[Changed]) ->
     }
     edited.push_str(text.get(copied..).unwrap_or_default());
     if pending.values().flat_map(BTreeMap::values).any(|left| !left.is_empty()) {
-        return Err(refuse(name, CHANGED_MEANWHILE).into());
+        return Err(Cause::ChangedMeanwhile.refuse(name).into());
     }
     let new_bytes = yaml::encode(&edited, encoding);
-    let new_bytes = new_bytes.ok_or_else(|| refuse(name, "its encoding can't be kept; save it as UTF-8"))?;
+    let new_bytes = new_bytes.ok_or_else(|| Cause::Encoding.refuse(name))?;
     Ok(EditedFile { name: Arc::clone(name), old_bytes: bytes, new_bytes, old_text: text, new_text: edited })
 }
 
@@ -107,11 +101,11 @@ fn edit_part(name: &Arc<str>, text: &str, part: Part, objects: &mut Objects) -> 
     if changes.is_empty() {
         return Ok(written.to_owned());
     }
-    let edited = yaml::edit_document(written, &changes).map_err(|error| explain(name, text, part, &error))?;
+    let edited = yaml::edit_document(written, &changes).map_err(|error| explain(name, text, part, error))?;
     let parts = split_parts(edited.as_bytes()).into_iter();
     let read: Vec<_> = parts.flat_map(|part| read_part(name, edited.as_bytes(), part).items).collect();
     if read != items {
-        return Err(explain(name, text, part, &EditError::Layout).into());
+        return Err(explain(name, text, part, EditError::Layout).into());
     }
     Ok(edited)
 }
@@ -131,17 +125,13 @@ fn as_written(object: &Value, written: &Value) -> Value {
     object
 }
 
-fn explain(name: &Arc<str>, text: &str, part: Part, error: &EditError) -> Diagnostic {
+fn explain(name: &Arc<str>, text: &str, part: Part, error: EditError) -> Diagnostic {
     let has_merge = text.get(part.start..part.end).is_some_and(|written| written.contains("<<:"));
-    let (byte, why, help) = match error {
-        EditError::Shared { byte, .. } => (*byte, error.to_string(), "write it out there, or make the change by hand"),
-        EditError::Layout if has_merge => (
-            0,
-            "a merge key (`<<`) may override the fix".to_owned(),
-            "put it first in its mapping, or write its values out",
-        ),
-        EditError::Layout => (0, error.to_string(), "make the changes that `plimsoll check` names by hand"),
+    let (byte, cause) = match error {
+        EditError::Shared { byte, .. } => (byte, Cause::Edit(error)),
+        EditError::Layout if has_merge => (0, Cause::MergeKey),
+        EditError::Layout => (0, Cause::Edit(error)),
     };
     let position = Position::START.after(text.get(..part.start + byte).unwrap_or_default());
-    refuse(name, &why).with_location(name, Span::at(position)).with_help(help)
+    cause.refuse(name).with_location(name, Span::at(position))
 }

@@ -5,6 +5,7 @@
 //! | `plan`, `round` | applies fixes to the objects in memory, stage by stage, until none is left |
 //! | `directive`, `words` | chooses where a directive is written, and finds its present value in a text |
 //! | `file` | writes the changed objects into the text of their file, and parses the result again |
+//! | `cause` | the reasons that a file is refused |
 //! | `sealed` | refuses the files that another tool seals or generates |
 //! | `run` | plans again without the files that are refused |
 //! | `helm/`, `unwritten`, `combine` | edits the values and templates of Helm releases |
@@ -15,6 +16,7 @@
 //! | `replace` | replaces a file on disk |
 //! | `diff`, `summary` | the output |
 
+mod cause;
 mod combine;
 mod diff;
 mod directive;

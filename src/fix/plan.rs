@@ -49,6 +49,8 @@ pub(crate) struct Applied {
     pub(crate) file: Arc<str>,
     /// The file that was changed.
     pub(crate) changed_file: Arc<str>,
+    /// The object that was changed: the workload, or another such as its ConfigMap.
+    pub(super) changed_object: ObjectRef,
     pub(crate) fixable: Fixable,
     pub(crate) description: String,
     /// A warning for whoever applies the manifest to a cluster.
@@ -118,7 +120,15 @@ impl Plan {
             let (owner, file, description) = (key.0, Arc::clone(&document.file), fix.description.clone());
             needed.insert(
                 key,
-                Applied { owner, changed_file: Arc::clone(&file), file, fixable, description, note: None },
+                Applied {
+                    owner,
+                    changed_object: document.name.clone(),
+                    changed_file: Arc::clone(&file),
+                    file,
+                    fixable,
+                    description,
+                    note: None,
+                },
             );
         }
         needed.into_values().collect()
@@ -246,6 +256,7 @@ impl Plan {
             owner: key.0,
             file: Arc::clone(&owner.file),
             changed_file: Arc::clone(&changed.file),
+            changed_object: changed.name.clone(),
             fixable: fixable.clone(),
             note: warn_of_immutable(&changed.name, changed.value(), &edited.object),
             description: edited.description.or(described).unwrap_or_default(),

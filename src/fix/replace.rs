@@ -1,14 +1,15 @@
 //! Replaces a file in one step, so that no reader and no crash finds half of it.
 
 use std::fs;
-use std::io::{self, Write as _};
+use std::io::Write as _;
 
-use super::file::{CHANGED_MEANWHILE, EditedFile};
+use super::cause::Cause;
+use super::file::EditedFile;
 
 /// Writes the new bytes beside the file that the name leads to, and renames them over it. A symbolic link stays one.
-pub(super) fn replace_file(file: &EditedFile) -> io::Result<()> {
+pub(super) fn replace_file(file: &EditedFile) -> Result<(), Cause> {
     if file.old_bytes.is_empty() && fs::symlink_metadata(&*file.name).is_err() {
-        return fs::File::create_new(&*file.name)?.write_all(&file.new_bytes);
+        return Ok(fs::File::create_new(&*file.name)?.write_all(&file.new_bytes)?);
     }
     let real = fs::canonicalize(&*file.name)?;
     let metadata = fs::metadata(&real)?;
@@ -24,7 +25,7 @@ pub(super) fn replace_file(file: &EditedFile) -> io::Result<()> {
     new.as_file().set_permissions(metadata.permissions())?;
     new.as_file().sync_all()?;
     if fs::read(&real)? != file.old_bytes {
-        return Err(io::Error::other(CHANGED_MEANWHILE));
+        return Err(Cause::ChangedMeanwhile);
     }
-    new.persist(&real).map(drop).map_err(|error| error.error)
+    new.persist(&real).map(drop).map_err(|error| Cause::Io(error.error))
 }

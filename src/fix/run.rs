@@ -8,7 +8,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::file::{Changed, EditedFile, edit_file, refuse};
+use super::cause::Cause;
+use super::file::{Changed, EditedFile, edit_file};
 use super::plan::{Applied, Plan, Selection};
 use super::replace::replace_file;
 use super::sealed::find_owner;
@@ -68,8 +69,8 @@ impl Outcome {
         for (file, result) in std::mem::take(&mut self.files).into_iter().zip(results) {
             match result {
                 Ok(()) => self.files.push(file),
-                Err(error) => {
-                    self.refused.push(refuse(&file.name, &error.to_string()));
+                Err(cause) => {
+                    self.refused.push(cause.refuse(&file.name));
                     self.applied.retain(|applied| applied.changed_file != file.name);
                 }
             }
@@ -102,8 +103,8 @@ pub(crate) fn fix_manifests(
     };
     // A policy that wants a directive in a ConfigMap leaves it to the user if there is none.
     for ((owner, rule, _), fixable) in plan.useless.iter().filter(|(_, fixable)| !fixable.needs_config_map) {
-        let why = format!("{}: the fix of {rule} has no effect here", fixable.finding.workload);
-        refused.extend(set.document(*owner).map(|document| refuse(&document.file, &why)));
+        let cause = Cause::NoEffect { workload: fixable.finding.workload.clone().into(), rule: rule.clone() };
+        refused.extend(set.document(*owner).map(|document| cause.refuse(&document.file)));
     }
     let Plan { applied, unsafe_left, over_quota, .. } = plan;
     let is_partial = set.unread_redis > 0 || !set.list_passed_over().is_empty();
@@ -120,10 +121,14 @@ fn edit_files(set: &ManifestSet, plan: &Plan, stdin: &[u8]) -> (Vec<EditedFile>,
     }
     let by_file: Vec<_> = by_file.into_iter().collect();
     let edited = map_in_parallel(&by_file, |(name, changed)| {
-        let (real, bytes) = if ***name == *STDIN { (PathBuf::new(), stdin.to_vec()) } else { read_again(name)? };
+        let (real, bytes) = if ***name == *STDIN {
+            (PathBuf::new(), stdin.to_vec())
+        } else {
+            read_again(name).map_err(|cause| cause.refuse(name))?
+        };
         let file = edit_file(name, bytes, changed)?;
         match find_owner(name, &real, &file.old_text) {
-            Some(refusal) => Err(Box::new(refusal)),
+            Some(cause) => Err(Box::new(cause.refuse(name))),
             None => Ok((real, file)),
         }
     });
@@ -137,8 +142,8 @@ fn edit_files(set: &ManifestSet, plan: &Plan, stdin: &[u8]) -> (Vec<EditedFile>,
                 None => files.push(file),
                 Some(same) if same.new_bytes == file.new_bytes => {}
                 Some(same) => {
-                    let why = format!("{} and {} are one file, but need different fixes", same.name, file.name);
-                    errors.extend([refuse(&same.name, &why), refuse(&file.name, &why)]);
+                    let cause = Cause::TwoNames(Arc::clone(&same.name), Arc::clone(&file.name));
+                    errors.extend([cause.refuse(&same.name), cause.refuse(&file.name)]);
                 }
             },
         }
@@ -147,15 +152,15 @@ fn edit_files(set: &ManifestSet, plan: &Plan, stdin: &[u8]) -> (Vec<EditedFile>,
 }
 
 /// Returns the real path of a file, and its bytes.
-fn read_again(name: &str) -> Result<(PathBuf, Vec<u8>), Box<Diagnostic>> {
+fn read_again(name: &str) -> Result<(PathBuf, Vec<u8>), Cause> {
     let path = Path::new(name);
     if path.exists() && !path.is_file() {
-        return Err(refuse(name, "it is not a regular file; pipe it into `plimsoll fix -`").into());
+        return Err(Cause::NotRegular);
     }
-    let read = fs::canonicalize(path).and_then(|real| Ok((real, read_file(path)?)));
-    let (real, bytes) = read.map_err(|error| refuse(name, &error.to_string()))?;
+    let real = fs::canonicalize(path)?;
+    let bytes = read_file(path)?;
     if real.ancestors().any(|folder| folder.ends_with("templates") && folder.with_file_name("Chart.yaml").is_file()) {
-        return Err(refuse(name, "it is a template of a Helm chart; use `plimsoll fix -` as a post-renderer").into());
+        return Err(Cause::Template);
     }
     Ok((real, bytes))
 }

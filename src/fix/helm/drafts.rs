@@ -42,7 +42,7 @@ impl<'a> SourceFiles<'a> {
         let bytes = read_file(&real).ok()?;
         let (text, _) = yaml::decode(bytes.clone()).ok()?;
         let lock = match find_owner(name, &real, &text) {
-            Some(refusal) => Some(format!("{name}: {}", refusal.message.trim_start_matches("not fixed: "))),
+            Some(cause) => Some(format!("{name}: {cause}")),
             None => (!self.is_named(&real)).then(|| format!("{name} is not among the files to fix")),
         };
         let file = Rc::new(SourceFile { name: Arc::clone(name), real: real.clone(), text, bytes, lock });

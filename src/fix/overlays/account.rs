@@ -83,8 +83,9 @@ fn find_place<'a>(placed: &[&'a Placed], owner: &ObjectRef, applied: &Applied) -
         }
         Some(Edit::Directive { .. }) => {
             let is_of_start = |key: String| ["args", "command", "env", "volumes"].contains(&key.as_str());
-            let named = placed.iter().rfind(|placed| applied.description.contains(&placed.object.to_string()));
-            named.or_else(|| of_owner.clone().rfind(|placed| placed.at.segments().any(is_of_start)))
+            let in_config_map =
+                placed.iter().rfind(|placed| placed.object == applied.changed_object && placed.object != *owner);
+            in_config_map.or_else(|| of_owner.clone().rfind(|placed| placed.at.segments().any(is_of_start)))
         }
         None => of_owner.clone().next_back(),
     };

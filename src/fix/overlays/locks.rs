@@ -25,7 +25,7 @@ impl Locks<'_> {
         if let Some(overlay) = self.failed.iter().find(|overlay| overlay.list_inputs().any(|input| input == file)) {
             return Some(format!("{name} is not edited: {} reads it, and can't be built", overlay.name()));
         }
-        let refusal = find_owner(name, file, &read_text(file)?)?;
-        Some(format!("{name} is not edited: {}", refusal.message.trim_start_matches("not fixed: ")))
+        let cause = find_owner(name, file, &read_text(file)?)?;
+        Some(format!("{name} is not edited: {cause}"))
     }
 }

@@ -1,0 +1,59 @@
+//! The reasons that a file is left as it is.
+
+use std::io;
+use std::sync::Arc;
+
+use crate::kubernetes::ObjectRef;
+use crate::yaml::{Diagnostic, EditError};
+
+/// The cause of a refusal. Its text follows the name of the file.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Cause {
+    #[error("it changed after it was read; run `plimsoll fix` again")]
+    ChangedMeanwhile,
+    #[error("its encoding can't be kept; save it as UTF-8")]
+    Encoding,
+    #[error("it is not a regular file; pipe it into `plimsoll fix -`")]
+    NotRegular,
+    #[error("it is a template of a Helm chart; use `plimsoll fix -` as a post-renderer")]
+    Template,
+    #[error("SOPS has encrypted it, and its MAC covers the plain values too")]
+    Encrypted,
+    #[error("it is signed")]
+    Signed,
+    #[error("its first comments say that it is generated")]
+    GeneratedHeader,
+    #[error(".gitattributes says that it is generated")]
+    GeneratedAttribute,
+    #[error("two fixes change one document of it; run `plimsoll fix` again")]
+    TwoFixes,
+    #[error("{0} and {1} are one file, but need different fixes")]
+    TwoNames(Arc<str>, Arc<str>),
+    #[error("{workload}: the fix of {rule} has no effect here")]
+    NoEffect { workload: Box<ObjectRef>, rule: String },
+    #[error("a merge key (`<<`) may override the fix")]
+    MergeKey,
+    #[error(transparent)]
+    Edit(EditError),
+    #[error(transparent)]
+    Io(#[from] io::Error),
+}
+
+impl Cause {
+    /// Makes the message that refuses a file.
+    pub(super) fn refuse(&self, file: &str) -> Diagnostic {
+        let refusal = Diagnostic::of_file(file, format!("not fixed: {self}"));
+        let help = match self {
+            Self::Encrypted => "make the changes with `sops edit`",
+            Self::Signed => "change its source, and sign it again",
+            Self::GeneratedHeader | Self::GeneratedAttribute => {
+                "change its source, or pipe it through `plimsoll fix -`"
+            }
+            Self::MergeKey => "put it first in its mapping, or write its values out",
+            Self::Edit(EditError::Shared { .. }) => "write it out there, or make the change by hand",
+            Self::Edit(EditError::Layout) => "make the changes that `plimsoll check` names by hand",
+            _ => return refusal,
+        };
+        refusal.with_help(help)
+    }
+}
