@@ -9,7 +9,7 @@
 //! | `sealed` | refuses the files that another tool seals or generates |
 //! | `run` | plans again without the files that are refused |
 //! | `helm/`, `unwritten`, `combine` | edits the values and templates of Helm releases |
-//! | `proof` | compares a rendering before and after an edit of its sources |
+//! | `proof`, `plumbing` | compares a rendering before and after an edit of its sources |
 //! | `waiting` | finds the servers that wait for a memory limit |
 //! | `project` | fixes the plain manifests and the overlays of a repository, and lists the fixes that are left |
 //! | `overlays`, `unproved_patch` | edits bases and patches and adds patches, or prints one to paste |
@@ -24,6 +24,7 @@ mod file;
 mod helm;
 mod overlays;
 mod plan;
+mod plumbing;
 mod project;
 mod proof;
 mod replace;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::plumbing::{is_frame_of_appended_text, unmount};
 use super::words::means_the_same;
 use crate::kubernetes::{ObjectRef, Pointer, Quantity, plain};
 use crate::manifests::ManifestSet;
@@ -16,6 +17,10 @@ use crate::rules::{Edit, Finding};
 const HASH_LENGTH: usize = 10;
 /// The shortest digest in a checksum annotation.
 const MIN_DIGEST: usize = 8;
+
+/// The eviction policy of a server that sets none.
+pub(super) const DEFAULT_POLICY: &str = "noeviction";
+pub(super) const POLICY: &str = "maxmemory-policy";
 
 /// A finding across renderings.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -150,6 +155,15 @@ impl Proof {
 
     fn check_objects(&self, after: &Rendering) -> Result<(), Disproof> {
         let mut random_kinds = Vec::new();
+        let mut added = Vec::new();
+        let mut config_maps = Vec::new();
+        for (name, object) in after.objects.iter().filter(|(name, _)| self.before.find_counterpart(name).is_none()) {
+            if name.kind == "ConfigMap" && self.holds_only_directives(object) {
+                config_maps.push(name.name.as_str());
+            } else {
+                added.push(name);
+            }
+        }
         for (name, old) in &self.before.objects {
             let Some((_, new)) = after.find_counterpart(name) else {
                 if !self.random.contains(&(name.clone(), Pointer::root())) {
@@ -158,6 +172,7 @@ impl Proof {
                 random_kinds.push(&name.kind);
                 continue;
             };
+            let new: &Value = if config_maps.is_empty() { new } else { &unmount(new, &config_maps) };
             let intended = self.intended.object(name).unwrap_or(old);
             for at in list_differences(old, new) {
                 let place = Difference { old: at.find(old), new: at.find(new), intended: at.find(intended), at: &at };
@@ -166,7 +181,7 @@ impl Proof {
                 }
             }
         }
-        for name in after.objects.keys().filter(|name| self.before.find_counterpart(name).is_none()) {
+        for name in added {
             let index = random_kinds.iter().position(|kind| **kind == name.kind);
             random_kinds.swap_remove(index.ok_or_else(|| Disproof::Object(name.clone()))?);
         }
@@ -182,11 +197,28 @@ impl Proof {
         if old != intended && at.as_str().contains("Probe/") && new.is_some_and(|new| !new.is_array()) {
             return true;
         }
-        let texts = old.and_then(Value::as_str).zip(new.and_then(Value::as_str));
-        if texts.is_some_and(|(old, new)| is_derived_from_content(at, old, new)) {
+        if new.and_then(Value::as_str).is_some_and(|new| is_derived_from_content(at, old.and_then(Value::as_str), new))
+        {
             return true;
         }
-        let (old, new) = (list_words(old), list_words(new));
+        self.differs_only_in_directives(old, new)
+    }
+
+    fn holds_only_directives(&self, config_map: &Value) -> bool {
+        let Some(files) = config_map["data"].as_object() else { return false };
+        !files.is_empty() && files.values().all(|file| self.differs_only_in_directives(None, Some(file)))
+    }
+
+    fn differs_only_in_directives(&self, old: Option<&Value>, new: Option<&Value>) -> bool {
+        let old = list_words(old);
+        let mut new = list_words(new);
+        // A chart's key for maxmemory may write a policy too. Redis' default changes nothing.
+        if !old.iter().any(|word| is_name(word, POLICY))
+            && !self.directives.iter().any(|directive| directive.name == [POLICY])
+            && let Some(at) = new.windows(2).position(|pair| pair == [POLICY, DEFAULT_POLICY])
+        {
+            new.drain(at..at + 2);
+        }
         let sets_directive = self.directives.iter().any(|directive| directive.is_set_in(&new));
         sets_directive && self.drop_directives(&old) == self.drop_directives(&new)
     }
@@ -271,13 +303,13 @@ fn is_same_amount(one: &Value, other: &Value) -> bool {
         && (means_the_same(&one, &other) || Quantity::parse(&one).is_ok_and(|it| Quantity::parse(&other) == Ok(it)))
 }
 
-/// Returns true for a checksum annotation, and for the name of a generated ConfigMap.
-fn is_derived_from_content(at: &Pointer, old: &str, new: &str) -> bool {
+/// Returns true for a checksum annotation, which may be new, and for the name of a generated ConfigMap.
+fn is_derived_from_content(at: &Pointer, old: Option<&str>, new: &str) -> bool {
     let is_digest = |text: &str| text.len() >= MIN_DIGEST && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     if at.as_str().contains("/metadata/annotations/") {
-        return is_digest(old) && is_digest(new);
+        return old.is_none_or(is_digest) && is_digest(new);
     }
-    at.as_str().ends_with("/name") && strip_hash(old).is_some_and(|stem| strip_hash(new) == Some(stem))
+    at.as_str().ends_with("/name") && old.and_then(strip_hash).is_some_and(|stem| strip_hash(new) == Some(stem))
 }
 
 pub(super) fn strip_hash(name: &str) -> Option<&str> {
@@ -300,7 +332,8 @@ fn list_words(value: Option<&Value>) -> Vec<String> {
         None | Some(Value::Null) => Vec::new(),
         Some(Value::Array(items)) => items.iter().flat_map(list_words_of_item).collect(),
         Some(Value::String(text)) => {
-            let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+            let lines =
+                text.lines().filter(|line| !line.trim_start().starts_with('#') && !is_frame_of_appended_text(line));
             let words = lines.flat_map(str::split_whitespace).filter(|word| *word != "\\");
             words.map(|word| word.trim_matches(['"', '\'']).to_owned()).collect()
         }

@@ -49,7 +49,9 @@ impl Sources<'_> {
             return (number == 0).then(|| Attempt { obstacle: Some(why.to_owned()), ..start });
         }
         let mut known = Vec::new();
-        if let Some(assignments) = keys.find_in_table(&changes) {
+        // An umbrella's defaults are given to its dependency.
+        let given = if step.template.is_some() { self.values.given(drafts) } else { merged.clone() };
+        for assignments in [keys.find_named(&given), keys.find_in_table(&changes)].into_iter().flatten() {
             self.add_values(&mut known, &start, &keys, &assignments);
         }
         let Some(number) = number.checked_sub(known.len()) else { return known.into_iter().nth(number) };

@@ -7,9 +7,11 @@ use serde_json::{Value, json};
 
 use super::state::Step;
 use super::tree::{Assignment, Change, Words, below, find, list_nodes};
+use crate::fix::proof::{DEFAULT_POLICY, POLICY};
 use crate::fix::words::{add_line, replace_value};
 use crate::kubernetes::{Pointer, field, plain};
 use crate::redis::to_arguments;
+use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Edit, Stage};
 use crate::workload::{Directives, Section};
 
@@ -24,12 +26,31 @@ pub(super) struct Keys<'a> {
 }
 
 impl Keys<'_> {
+    /// Returns the values for a chart whose key for maxmemory also writes an eviction policy. The server keeps the policy
+    /// that it has, since the chart's default would evict keys. `given` holds the values without the chart's defaults.
+    pub(super) fn find_named(&self, given: &Value) -> Option<Vec<Assignment>> {
+        let Directives::Named { maxmemory, policy, .. } = self.step.container.as_ref()?.section?.directives? else {
+            return None;
+        };
+        let [Edit::Directive { name, value, .. }] = self.step.edits() else { return None };
+        let maxmemory = self.key(maxmemory);
+        let policy = self.key(policy);
+        let is_in_force = find(self.merged, &maxmemory).is_some_and(|size| size != "");
+        let keeps_choice = find(given, &policy).is_none_or(|chosen| chosen == DEFAULT_POLICY);
+        let value = Value::from(value.as_str());
+        match name.as_str() {
+            MAXMEMORY if is_in_force => Some(vec![(maxmemory, value)]),
+            MAXMEMORY if keeps_choice => Some(vec![(maxmemory, value), (policy, DEFAULT_POLICY.into())]),
+            POLICY if is_in_force => Some(vec![(policy, value)]),
+            _ => None,
+        }
+    }
+
     /// Returns the values that the table of charts has for the whole fix.
     pub(super) fn find_in_table(&self, changes: &[Change]) -> Option<Vec<Assignment>> {
         let container = self.step.container.as_ref()?;
         let section = container.section?;
-        if let [Edit::Directive { name, value, .. }] = self.step.applied.fixable.finding.fix.as_ref()?.edits.as_slice()
-        {
+        if let [Edit::Directive { name, value, .. }] = self.step.edits() {
             return Some(vec![self.set_directive(section, name, value)?]);
         }
         let resources = self.key(section.resources);
@@ -88,11 +109,14 @@ impl Keys<'_> {
 
     fn set_directive(&self, section: &Section, name: &str, value: &str) -> Option<Assignment> {
         let directives = section.directives?;
-        let (at, line) = (self.key(&directives.key(name)), format!("{name} {value}"));
+        let at = match directives {
+            Directives::Named { others, .. } => self.key(others),
+            _ => self.key(&directives.key(name)),
+        };
+        let line = format!("{name} {value}");
         let written = find(self.merged, &at);
         let added = match directives {
             Directives::Map(_) => return Some((at, value.into())),
-            Directives::Named { .. } if name == "maxmemory" => return Some((at, value.into())),
             Directives::Lines(_) => {
                 let defaults = section.lines_replaced_by(&directives.key(name));
                 let defaults: String = defaults.iter().flat_map(|line| [*line, "\n"]).collect();

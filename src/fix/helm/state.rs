@@ -13,7 +13,7 @@ use crate::kubernetes::Pointer;
 use crate::manifests::{Document, DocumentId, ManifestSet, list_subcharts};
 use crate::patch::stages::stage_of;
 use crate::policy::Policies;
-use crate::rules::Stage;
+use crate::rules::{Edit, Stage};
 use crate::workload::{ChartRelease, Role, Section};
 
 /// The container that a fix is about.
@@ -43,6 +43,10 @@ pub(super) struct Step {
 }
 
 impl Step {
+    pub(super) fn edits(&self) -> &[Edit] {
+        self.applied.fixable.finding.fix.as_ref().map_or(&[], |fix| &fix.edits)
+    }
+
     pub(super) fn stage(&self) -> Option<Stage> {
         stage_of(&self.applied.fixable.finding)
     }

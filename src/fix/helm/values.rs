@@ -189,11 +189,12 @@ impl ReleaseValues {
 
     /// Returns the values that the chart gets.
     pub(super) fn merged(&self, drafts: &Drafts) -> Value {
-        let mut merged = Value::Object(Map::new());
-        for value in self.layers.iter().map(|layer| layer.current(drafts)).filter(Value::is_object) {
-            merge(&mut merged, &value);
-        }
-        merged
+        merge_layers(self.layers.iter(), drafts)
+    }
+
+    /// Returns the values that the release sets itself.
+    pub(super) fn given(&self, drafts: &Drafts) -> Value {
+        merge_layers(self.layers.iter().filter(|layer| layer.kind != ValuesKind::Defaults), drafts)
     }
 
     /// Returns the edited values that are written in objects, by the number of their source.
@@ -242,6 +243,14 @@ impl ReleaseValues {
         }
         Ok((drafts, name))
     }
+}
+
+fn merge_layers<'a>(layers: impl Iterator<Item = &'a Layer>, drafts: &Drafts) -> Value {
+    let mut merged = Value::Object(Map::new());
+    for value in layers.map(|layer| layer.current(drafts)).filter(Value::is_object) {
+        merge(&mut merged, &value);
+    }
+    merged
 }
 
 /// Reduces assignments to the values that differ from `merged`. Helm replaces a list as a whole, so that is one value.

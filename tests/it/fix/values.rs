@@ -240,3 +240,95 @@ fn a_release_gets_all_three_values_of_resilient() {
     let files = [&[("redis.yaml", file.as_str())][..], &STORE[..]].concat();
     fixes_marked("fix::a_release_gets_all_three_values", ". --charts store --profile resilient", &files);
 }
+
+/// Fixes a release of a chart that has the name and the keys of CloudPirates' valkey.
+#[test]
+fn a_key_for_maxmemory_does_not_wake_the_charts_eviction_policy() {
+    let template = r#"apiVersion: v1
+kind: ConfigMap
+metadata: {name: valkey}
+data:
+  valkey.conf: |
+    dir /data
+    {{- with .Values.config.maxMemory }}
+    maxmemory {{ . }}
+    maxmemory-policy {{ $.Values.config.maxMemoryPolicy }}
+    {{- end }}
+    {{- join "\n" .Values.config.extraConfig | nindent 4 }}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: valkey, labels: {helm.sh/chart: valkey-0.25.5}}
+spec:
+  template:
+    spec:
+      containers:
+        - name: valkey
+          image: valkey/valkey:9.0.1
+          command: [sh, -c, 'CONFIG_FILE=/conf/valkey.conf; exec valkey-server "$CONFIG_FILE"']
+          resources: {limits: {memory: 1Gi}}
+          volumeMounts: [{name: conf, mountPath: /conf}]
+      volumes: [{name: conf, configMap: {name: valkey}}]
+"#;
+    for config in [
+        "{port: 1«¦, maxMemory: 768mb, maxMemoryPolicy: noeviction»}",
+        "{maxMemoryPolicy: volatile-lru«¦, extraConfig: [maxmemory 768mb]»}",
+    ] {
+        let file = release("redis", &format!("  values:\n    config: {config}\n"));
+        let defaults = "config: {maxMemory: '', maxMemoryPolicy: allkeys-lru, extraConfig: []}\n";
+        let files = [STORE[0], (STORE[1].0, defaults), (STORE[2].0, template), ("redis.yaml", &file)];
+        fixes_marked("fix::a_key_for_maxmemory", ". --charts store", &files);
+    }
+}
+
+#[test]
+fn the_first_directive_may_bring_a_checksum_and_a_config_map_but_nothing_else() {
+    let template = r"{{- $lines := .Values.master.configuration }}
+{{- if $lines }}
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: extra}
+data: {extra.conf: {{ quote $lines }} }
+{{- end }}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: redis-master
+  labels: {helm.sh/chart: redis-20.3.0, app.kubernetes.io/component: master}
+spec:
+  template:
+    metadata:
+      annotations: { {{ with $lines }}checksum/extra: {{ sha256sum . }}{{ end }} }
+    spec:
+      containers:
+        - name: redis
+          image: bitnami/redis:8.2.1
+          resources: {limits: {memory: 1Gi}}
+          command:
+            - sh
+            - -c
+            - |
+              echo 'dir /data' > /tmp/redis.conf
+              {{- with $lines }}
+              cat >> /tmp/redis.conf << EOF
+              {{ . }}
+              EOF
+              {{- end }}
+              exec redis-server /tmp/redis.conf
+      {{- if $lines }}
+          volumeMounts: [{name: extra, mountPath: /extra}]
+      volumes: [{name: extra, configMap: {name: extra}}]
+      {{- end }}
+";
+    for (template, added) in [
+        (template.to_owned(), ", configuration: maxmemory 768mb"),
+        (template.replace("data: {", "data: {more.conf: appendonly no, "), ""),
+        (template.replace("volumes: [", "volumes: [{name: more, emptyDir: {}}, "), ""),
+        (template.replace("cat >>", "rm /data/dump.rdb; cat >>"), ""),
+    ] {
+        let file = release("redis", &format!("  values:\n    master: {{count: 1«¦{added}»}}\n"));
+        let files = [STORE[0], STORE[1], (STORE[2].0, &template), ("redis.yaml", &file)];
+        fixes_marked("fix::the_first_directive_may_bring", ". --charts store", &files);
+    }
+}

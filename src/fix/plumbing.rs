@@ -1,0 +1,43 @@
+//! Recognises the additions by which a chart brings its first extra directive to the server.
+
+use serde_json::Value;
+
+use crate::kubernetes::{Pointer, list, text};
+
+/// Returns a workload without the volumes of these ConfigMaps, and without their mounts.
+pub(super) fn unmount(workload: &Value, config_maps: &[&str]) -> Value {
+    let mut workload = workload.clone();
+    let Some(pod) = workload.pointer_mut("/spec/template/spec") else { return workload };
+    let mut volumes = Vec::new();
+    for volume in list(pod, "/volumes") {
+        if config_maps.contains(&text(volume, "/configMap/name")) {
+            volumes.push(volume["name"].clone());
+        }
+    }
+    let mut lists = vec![Pointer::new("/volumes")];
+    for containers in ["/containers", "/initContainers"] {
+        for index in 0..list(pod, containers).len() {
+            lists.push(Pointer::new(containers).key(index).key("volumeMounts"));
+        }
+    }
+    for at in lists {
+        let Some(slot) = pod.pointer_mut(at.as_str()) else { continue };
+        let Some(items) = slot.as_array_mut().filter(|items| !items.is_empty()) else { continue };
+        items.retain(|item| !volumes.contains(&item["name"]));
+        if items.is_empty() {
+            *slot = Value::Null;
+        }
+    }
+    workload
+}
+
+/// Returns true for a line of a script that appends no directive itself: the frame of a here-document, or an `echo` of a
+/// blank line or a comment.
+pub(super) fn is_frame_of_appended_text(line: &str) -> bool {
+    let words: Vec<&str> = line.split_whitespace().collect();
+    match words.as_slice() {
+        ["EOF"] | ["cat", ">>", _, "<<", "EOF" | "'EOF'"] | ["echo", "\"\"", ">>", _] => true,
+        ["echo", "\"#", .., ">>", _] => !line.contains([';', '&', '|', '$', '`']),
+        _ => false,
+    }
+}
