@@ -42,7 +42,8 @@ pub(crate) struct Fix {
     rule: Vec<String>,
     /// Give each server without a memory limit this limit, such as 512Mi, with the same request and a maxmemory.
     ///
-    /// A server gets more if its own request or maxmemory needs it.
+    /// A server gets more if its own request or maxmemory needs it. In files, it also allows any request to grow up to
+    /// this size.
     #[arg(long, value_name = "SIZE", value_parser = parse_memory)]
     memory: Option<u64>,
     #[command(flatten)]
@@ -52,8 +53,10 @@ pub(crate) struct Fix {
 impl Fix {
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let rules = self.rule.iter().map(|id| resolve_rule(id)).collect::<Result<_, _>>()?;
-        let selection = Selection { rules, allows_unsafe: self.allows_unsafe, ..Selection::default() };
-        let settings = self.input.load_settings()?;
+        let selection =
+            Selection { rules, allows_unsafe: self.allows_unsafe, memory: self.memory, ..Selection::default() };
+        let mut settings = self.input.load_settings()?;
+        settings.excludes.skips_test_data = true;
         let mut policies = self.policies.with_settings(&settings)?.load()?.with_ignored(&settings.file.ignored);
         if let Some(bytes) = self.memory {
             policies = policies.with_first_limit(bytes);
@@ -63,7 +66,7 @@ impl Fix {
         let stdin = read_stream(&input)?;
         let (mut outcome, has_unread) = match &stdin {
             Some(bytes) => fix_stream(bytes, &input, policies, &selection)?,
-            None => fix_paths(&input, &settings, policies, &selection)?,
+            None => fix_paths(&input, &settings, policies, &Selection { edits_files: true, ..selection })?,
         };
         self.deliver(&mut outcome, stdin.as_deref())?;
         let has_failed = has_unread || !outcome.refused.is_empty() || (self.diff && !outcome.files.is_empty());

@@ -12,6 +12,7 @@ impl Outcome {
     pub(crate) fn with_releases(mut self, releases: Self) -> Self {
         self.applied.extend(releases.applied);
         self.unwritten.extend(releases.unwritten);
+        self.added_memory = self.added_memory.saturating_add(releases.added_memory);
         for file in releases.files {
             let real = fs::canonicalize(&*file.name).ok();
             let Some(same) = self.files.iter_mut().find(|other| fs::canonicalize(&*other.name).ok() == real) else {

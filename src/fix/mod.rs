@@ -10,6 +10,7 @@
 //! | `run` | plans again without the files that are refused |
 //! | `helm/`, `unwritten`, `combine` | edits the values and templates of Helm releases |
 //! | `proof`, `plumbing` | compares a rendering before and after an edit of its sources |
+//! | `growth`, `withheld` | sums the added memory, and keeps large steps and `save ""` out of files |
 //! | `waiting` | finds the servers that wait for a memory limit |
 //! | `project` | fixes the plain manifests and the overlays of a repository, and lists the fixes that are left |
 //! | `overlays`, `unproved_patch` | edits bases and patches and adds patches, or prints one to paste |
@@ -21,6 +22,7 @@ mod combine;
 mod diff;
 mod directive;
 mod file;
+mod growth;
 mod helm;
 mod overlays;
 mod plan;
@@ -35,6 +37,7 @@ mod summary;
 mod unproved_patch;
 mod unwritten;
 mod waiting;
+mod withheld;
 mod words;
 
 pub(crate) use self::diff::write_diff;

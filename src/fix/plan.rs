@@ -1,12 +1,15 @@
 //! Applies fixes to the objects of a set until none is left. No file is touched.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use serde_json::Value;
 
 use super::directive::{Directive, write_directive};
+use super::growth::{LargeStep, sum_requests};
 use super::round::{Due, Edited, Round};
+use super::withheld::{Risk, Withheld, may_lose_snapshots};
 use crate::engine::{self, Fixable};
 use crate::kubernetes::{ObjectRef, Pointer};
 use crate::manifests::{Document, DocumentId, ManifestSet, ManifestWorkload, map_in_parallel};
@@ -21,15 +24,33 @@ pub(crate) struct Selection {
     /// Rule ids; empty for all.
     pub(crate) rules: Vec<String>,
     pub(crate) allows_unsafe: bool,
+    /// The bytes of `--memory`.
+    pub(crate) memory: Option<u64>,
+    /// False for a stream. Helm pipes a release through `fix -` at every upgrade, so a fix less would restart its Pods.
+    pub(crate) edits_files: bool,
     /// The objects whose own findings are left alone.
     pub(crate) skipped: BTreeSet<DocumentId>,
-    /// The files that are read, but not edited.
-    pub(crate) foreign: BTreeSet<Arc<str>>,
+    /// The canonical paths of the files that an overlay outside the run may resize, each with that overlay.
+    pub(crate) bases: BTreeMap<PathBuf, String>,
 }
 
 impl Selection {
     pub(super) fn has_rule(&self, finding: &Finding) -> bool {
         self.rules.is_empty() || self.rules.iter().any(|id| finding.rule == **id)
+    }
+
+    /// Returns the reason to leave out a fix that is trusted.
+    fn find_risk(&self, workload: &ManifestWorkload, fixable: &Fixable) -> Option<Risk> {
+        if !self.edits_files {
+            return None;
+        }
+        if may_lose_snapshots(workload, &fixable.finding) {
+            return Some(Risk::LostSnapshots);
+        }
+        if self.allows_unsafe {
+            return None;
+        }
+        LargeStep::find(workload, fixable, self.memory).map(Risk::LargeStep)
     }
 
     pub(super) fn trusts(&self, finding: &Finding) -> bool {
@@ -82,6 +103,11 @@ pub(super) struct Plan {
     pub(super) unsafe_left: usize,
     /// The fixes that a quota has no room for, each as a sentence.
     pub(super) over_quota: Vec<String>,
+    pub(super) withheld: Vec<Withheld>,
+    /// The sum of the memory requests before any fix, in bytes.
+    pub(super) requested: u64,
+    /// The bytes that the fixes add to that sum.
+    pub(super) added_memory: u64,
 }
 
 /// The end of a round.
@@ -144,6 +170,11 @@ impl Plan {
 
     fn step(&mut self, set: &ManifestSet, policies: &Policies, selection: &Selection, is_last: bool) -> Step {
         let workloads = set.workloads_under(Some(policies));
+        let requested = sum_requests(&workloads);
+        if self.originals.is_empty() {
+            self.requested = requested;
+        }
+        self.added_memory = requested.saturating_sub(self.requested);
         let due = self.find_due(set, policies, &workloads, selection);
         let useless = self.useless.len();
         for one in &due {
@@ -188,6 +219,7 @@ impl Plan {
         let mut due = Vec::new();
         self.unsafe_left = 0;
         self.over_quota.clear();
+        self.withheld.clear();
         for (workload, found) in workloads.iter().zip(found) {
             let owner = set.find_id(workload, workload.name()).filter(|owner| !selection.skipped.contains(owner));
             let Some(owner) = owner.filter(|owner| !self.is_locked(set, *owner)) else { continue };
@@ -199,6 +231,9 @@ impl Plan {
                     self.unsafe_left += usize::from(no_room.is_none());
                 } else if let Some(why) = no_room {
                     self.over_quota.push(format!("{}: {} is not fixed: {why}", finding.workload, finding.rule));
+                } else if let Some(risk) = selection.find_risk(workload, &fixable) {
+                    self.withheld
+                        .extend(set.document(owner).map(|document| Withheld::new(finding, &document.file, risk)));
                 } else if !self.useless.contains_key(&key) && !self.blocked.contains(&key) {
                     due.push(Due { workload, owner, fixable });
                 }

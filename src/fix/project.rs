@@ -34,6 +34,11 @@ pub(crate) fn fix_project(
                 outcome.over_quota.push(sentence);
             }
         }
+        for withheld in std::mem::take(&mut plan.withheld) {
+            if !outcome.withheld.contains(&withheld) {
+                outcome.withheld.push(withheld);
+            }
+        }
         for needed in plan.into_needed(rendering) {
             if patched.contains(&needed.owner) {
                 outcome.patched.push(needed);
@@ -47,7 +52,11 @@ pub(crate) fn fix_project(
 
 /// Fixes the plain manifests, and lists the fixes of those that Flux or Argo CD may patch.
 fn fix_plain(project: &mut Project, policies: &Policies, selection: &Selection) -> Outcome {
-    let unpatched = Selection { skipped: project.patches.find_changed(&project.plain, policies), ..selection.clone() };
+    let mut unpatched =
+        Selection { skipped: project.patches.find_changed(&project.plain, policies), ..selection.clone() };
+    for overlay in &project.overlays.unnamed {
+        unpatched.bases.extend(overlay.list_inputs().map(|file| (file.to_owned(), overlay.name().to_owned())));
+    }
     let mut outcome = fix_manifests(&mut project.plain, policies, &unpatched, &[]);
     if !unpatched.skipped.is_empty() {
         let mut plan = Plan::default();

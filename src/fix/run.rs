@@ -16,6 +16,7 @@ use super::sealed::find_owner;
 use super::unproved_patch::UnprovedPatch;
 use super::unwritten::Unwritten;
 use super::waiting::Waiting;
+use super::withheld::Withheld;
 use crate::manifests::{ManifestSet, STDIN, map_in_parallel, read_file};
 use crate::policy::Policies;
 use crate::yaml::Diagnostic;
@@ -43,6 +44,10 @@ pub(crate) struct Outcome {
     pub(crate) over_quota: Vec<String>,
     /// The edits of Helm releases that could not be proved or written.
     pub(crate) unwritten: Vec<Unwritten>,
+    /// The fixes that are too risky for a file.
+    pub(crate) withheld: Vec<Withheld>,
+    /// The bytes that the fixes add to the memory requests of all replicas.
+    pub(crate) added_memory: u64,
     /// The servers whose memory limit a person has to choose.
     pub(crate) waiting: Vec<Waiting>,
     /// True if something that may hold Redis was not read or not judged.
@@ -60,6 +65,8 @@ impl Outcome {
         self.refused.extend(other.refused);
         self.unsafe_left += other.unsafe_left;
         self.over_quota.extend(other.over_quota);
+        self.withheld.extend(other.withheld);
+        self.added_memory = self.added_memory.saturating_add(other.added_memory);
         self.is_partial |= other.is_partial;
     }
 
@@ -86,10 +93,9 @@ pub(crate) fn fix_manifests(
     stdin: &[u8],
 ) -> Outcome {
     let (mut plan, mut refused, mut in_refused) = (Plan::default(), Vec::new(), Vec::new());
-    plan.locked.clone_from(&selection.foreign);
     let files = loop {
         plan.run(set, policies, selection);
-        let (files, errors) = edit_files(set, &plan, stdin);
+        let (files, errors) = edit_files(set, &plan, selection, stdin);
         if errors.is_empty() {
             break files;
         }
@@ -106,13 +112,29 @@ pub(crate) fn fix_manifests(
         let cause = Cause::NoEffect { workload: fixable.finding.workload.clone().into(), rule: rule.clone() };
         refused.extend(set.document(*owner).map(|document| cause.refuse(&document.file)));
     }
-    let Plan { applied, unsafe_left, over_quota, .. } = plan;
+    let Plan { applied, unsafe_left, over_quota, withheld, added_memory, .. } = plan;
     let is_partial = set.unread_redis > 0 || !set.list_passed_over().is_empty();
     let applied = applied.into_values().collect();
-    Outcome { files, applied, in_refused, refused, unsafe_left, over_quota, is_partial, ..Outcome::default() }
+    Outcome {
+        files,
+        applied,
+        in_refused,
+        refused,
+        unsafe_left,
+        over_quota,
+        withheld,
+        added_memory,
+        is_partial,
+        ..Outcome::default()
+    }
 }
 
-fn edit_files(set: &ManifestSet, plan: &Plan, stdin: &[u8]) -> (Vec<EditedFile>, Vec<Diagnostic>) {
+fn edit_files(
+    set: &ManifestSet,
+    plan: &Plan,
+    selection: &Selection,
+    stdin: &[u8],
+) -> (Vec<EditedFile>, Vec<Diagnostic>) {
     let mut by_file: BTreeMap<&Arc<str>, Vec<Changed>> = BTreeMap::new();
     for (id, old) in &plan.originals {
         if let Some(document) = set.document(*id).filter(|document| document.value() != old) {
@@ -127,7 +149,8 @@ fn edit_files(set: &ManifestSet, plan: &Plan, stdin: &[u8]) -> (Vec<EditedFile>,
             read_again(name).map_err(|cause| cause.refuse(name))?
         };
         let file = edit_file(name, bytes, changed)?;
-        match find_owner(name, &real, &file.old_text) {
+        let overlay = selection.bases.get(&real).cloned().map(Cause::UnnamedOverlay);
+        match find_owner(name, &real, &file.old_text).or(overlay) {
             Some(cause) => Err(Box::new(cause.refuse(name))),
             None => Ok((real, file)),
         }

@@ -7,9 +7,11 @@ use anstyle::Style;
 use super::plan::Applied;
 use super::run::Outcome;
 use super::waiting::Waiting;
+use super::withheld::{Risk, Withheld};
 use crate::kubernetes::printable;
 use crate::patch::stages::stage_of;
 use crate::report::{Page, counted};
+use crate::rules::maxmemory::size;
 use crate::rules::{Applicability, Stage};
 
 const BOLD: Style = Style::new().bold();
@@ -39,15 +41,19 @@ pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense
         write_workload(page, fixes, "not fixed: patched at deployment, from ")?;
     }
     outcome.unwritten.iter().try_for_each(|release| release.write(page))?;
+    write_withheld(page, &outcome.withheld)?;
     write_waiting(page, &outcome.waiting)?;
     over_quota.iter().try_for_each(|sentence| page.wrapped(sentence, 0))?;
     let verb = if tense == Tense::Fixed { "Fixed" } else { "Would fix" };
     let total = match (applied.len(), refused.len() + over_quota.len() + by_hand.len() + patched.len()) {
-        (0, 0) if !is_partial && outcome.waiting.is_empty() => "Nothing to fix.".to_owned(),
+        (0, 0) if !is_partial && outcome.waiting.is_empty() && outcome.withheld.is_empty() => {
+            "Nothing to fix.".to_owned()
+        }
         (0, _) => "Nothing was fixed.".to_owned(),
         (fixes, _) => format!("{verb} {} in {}.", counted(fixes, "finding"), counted(files.len(), "file")),
     };
-    let more = match unsafe_left {
+    let large_steps = outcome.withheld.iter().filter(|fix| matches!(fix.risk, Risk::LargeStep(_))).count();
+    let more = match unsafe_left + large_steps {
         0 => String::new(),
         left => format!(" --unsafe would fix {left} more."),
     };
@@ -74,6 +80,25 @@ pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense
             "If a server already runs, compare its used_memory with the new maxmemory and limit before you apply this.",
             0,
         )?;
+    }
+    if applied.is_empty() && large_steps == 0 {
+        return Ok(());
+    }
+    let verb = if tense == Tense::Fixed { "adds" } else { "would add" };
+    if applied.is_empty() || outcome.added_memory == 0 {
+        return page.wrapped(&format!("This run {verb} no memory requests."), 0);
+    }
+    let added = size::rounded_up(outcome.added_memory);
+    page.wrapped(&format!("This run {verb} {added} of memory requests, over all replicas."), 0)
+}
+
+fn write_withheld(page: &mut Page<'_>, withheld: &[Withheld]) -> io::Result<()> {
+    for Withheld { workload, file, rule, subject, risk } in withheld {
+        let workload = printable(&workload.to_string());
+        writeln!(page.out, "{BOLD}{workload}{BOLD:#}  left to you, in {}", printable(file))?;
+        page.wrapped(&format!("{rule} ({subject})"), 2)?;
+        page.wrapped(&risk.to_string(), 4)?;
+        writeln!(page.out)?;
     }
     Ok(())
 }

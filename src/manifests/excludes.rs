@@ -20,6 +20,8 @@ pub(crate) struct Excludes {
     written: Option<(PathBuf, Gitignore)>,
     /// The checkout whose `.gitignore` files count.
     pub(super) base: Option<BaseCheckout>,
+    /// True if the folders of test data below a named path are left out.
+    pub(crate) skips_test_data: bool,
 }
 
 impl Excludes {
@@ -52,7 +54,7 @@ impl Excludes {
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.typed.is_none() && self.paths.is_empty() && self.written.is_none()
+        self.typed.is_none() && self.paths.is_empty() && self.written.is_none() && !self.skips_test_data
     }
 
     /// Returns true if a path that the user named is excluded. A file's defaults never overrule the user.

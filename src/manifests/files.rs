@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use super::boundary::Boundary;
 use super::excludes::{Excludes, GitIgnores};
+use super::test_data::is_test_data;
 use crate::kubernetes::may_concern_redis;
 use crate::yaml::Diagnostic;
 
@@ -32,6 +33,8 @@ pub(super) struct Listing {
     pub(super) charts: Vec<PathBuf>,
     /// The files of helmfile and Terraform; they are not among `files`.
     pub(super) tool_files: Vec<PathBuf>,
+    /// The folders of test data that were left out.
+    pub(super) test_data: Vec<PathBuf>,
     pub(super) errors: Vec<Diagnostic>,
     /// The links out of the boundary that may hide a Redis.
     pub(super) links_out: Vec<Diagnostic>,
@@ -144,6 +147,12 @@ impl Walk<'_> {
                 self.listing.tool_files.push(path);
             }
             return;
+        }
+        if is_folder
+            && self.excludes.is_some_and(|excludes| excludes.skips_test_data)
+            && is_test_data(&above.join(entry.file_name()))
+        {
+            return self.listing.test_data.push(path);
         }
         let target = if is_link { fs::canonicalize(&path).ok() } else { None };
         if target.as_ref().zip(self.boundary).is_some_and(|(target, boundary)| !boundary.holds(target)) {

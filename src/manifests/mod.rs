@@ -28,6 +28,7 @@ mod set;
 mod signs;
 mod slips;
 mod subchart;
+mod test_data;
 mod typos;
 mod unjudged;
 mod unseen;
@@ -46,7 +47,8 @@ pub(crate) use self::parallel::{count_parallel_work, map_in_batches, map_in_para
 pub(crate) use self::read::{Manifests, STDIN};
 pub(crate) use self::read_bounded::{read_file, read_stdin, set_max_file_size};
 pub(crate) use self::render::{
-    Address, DeployedIgnores, Drafts, Form, Hop, Overlay, PatchList, Piece, Pieces, is_deployer,
+    Address, DeployedIgnores, Drafts, Form, Hop, Overlay, Overlays, PatchList, Piece, Pieces, is_deployer,
+    is_in_kustomization,
 };
 pub(crate) use self::render::{
     Capabilities, ChartStore, ChartValues, Project, RenderOptions, Sources, Survey, answer_as_helm, find_sources,

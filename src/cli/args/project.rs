@@ -17,7 +17,7 @@ use crate::cli::failure::Failure;
 use crate::cli::progress;
 use crate::manifests::{
     Boundary, Capabilities, ChartStore, ChartValues, DeployedIgnores, Manifests, Project, RenderOptions, Sources,
-    Survey, find_sources, folder_of, list_sources,
+    Survey, find_sources, folder_of, is_in_kustomization, list_sources,
 };
 use crate::policy::Policies;
 use crate::yaml::Diagnostic;
@@ -197,14 +197,16 @@ impl Input {
             sources.inner.clear();
             sources.charts.clear();
         }
-        let project = self.read_sources(sources)?;
-        if project.renderings.is_empty() {
+        print_diagnostics(name_test_data(&sources.test_data).as_slice());
+        let mut project = self.read_sources(sources)?;
+        if project.renderings.is_empty() && !self.paths.iter().any(|path| path.is_file() && is_in_kustomization(path)) {
             return Ok((project, BTreeSet::new()));
         }
         let mut named = canonicalize_all(&list_sources(&self.paths, &settings.excludes, &self.options.boundary).files);
         named.extend(project.overlays.list_other_files(&canonicalize_all(&self.paths), &settings.excludes));
         let values = self.options.charts.iter().map(|(_, values)| values).chain([&self.options.typed]);
         named.extend(canonicalize_all(values.flat_map(|values| &values.files)));
+        project.overlays.find_unnamed(&canonicalize_all(&self.paths), &named, &self.options.boundary);
         Ok((project, named))
     }
 
@@ -265,6 +267,15 @@ impl Input {
         }
         Ok(project)
     }
+}
+
+/// Says in one line that folders of test data are left out.
+fn name_test_data(folders: &[PathBuf]) -> Option<Diagnostic> {
+    let (first, others) = folders.split_first()?;
+    let more = if others.is_empty() { String::new() } else { format!(" (and in {} more)", others.len()) };
+    let note =
+        Diagnostic::of_file(&first.display().to_string(), format!("test data is left alone in this folder{more}"));
+    Some(note.with_help("name a folder to fix it"))
 }
 
 /// Returns the folder for downloaded charts. A relative path would lead into the checked repository.

@@ -31,6 +31,8 @@ pub(super) struct Progress {
     pub(super) states: BTreeMap<usize, Option<State>>,
     /// The renderings that have changed.
     pub(super) sets: BTreeMap<usize, Rc<ManifestSet>>,
+    /// The bytes that the drafts add to the memory requests of the deployed releases.
+    pub(super) added_memory: u64,
     /// The releases whose random places are known.
     rendered_twice: BTreeSet<usize>,
 }
@@ -39,7 +41,7 @@ pub(super) struct Prover<'a> {
     pub(super) releases: &'a HelmReleases,
     pub(super) files: &'a SourceFiles<'a>,
     policies: &'a Policies,
-    selection: &'a Selection,
+    pub(super) selection: &'a Selection,
     values: Vec<OnceCell<ReleaseValues>>,
 }
 
@@ -84,6 +86,10 @@ impl<'a> Prover<'a> {
         let mut fixed = Vec::new();
         for CheckedRelease { index, set, mut state } in rendered {
             if let Some(Some(old)) = progress.states.remove(&index) {
+                if self.releases.list().get(index).is_some_and(|release| !release.is_assumed) {
+                    let added = state.requested.saturating_sub(old.requested);
+                    progress.added_memory = progress.added_memory.saturating_add(added);
+                }
                 state.proof.inherit_random(&old.proof);
                 let gone = old.steps.into_iter().filter(|step| old.proof.before.has(&step.id));
                 fixed.extend(gone.filter(|step| !state.proof.before.has(&step.id)).map(|step| (index, step)));

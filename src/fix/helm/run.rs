@@ -44,7 +44,7 @@ pub(crate) fn fix_releases(
     let prover = Prover::new(&project.releases, &files, policies, selection);
     let (made, searches) = search_all(&prover, &mut progress, rendered.keys().copied().collect());
     let Some(edited) = files.finish(&progress.drafts) else { return Outcome::default() };
-    let mut outcome = Outcome { files: edited, ..Outcome::default() };
+    let mut outcome = Outcome { files: edited, added_memory: progress.added_memory, ..Outcome::default() };
     outcome.applied = made.iter().filter(|made| rendered.contains_key(&made.release)).map(describe).collect();
     for (index, search) in &searches {
         let release = project.releases.list().get(*index);

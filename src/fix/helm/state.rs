@@ -59,6 +59,8 @@ pub(super) struct State {
     pub(super) steps: Vec<Rc<Step>>,
     /// True if the release's chart is a public one of the table. In a repository that is a vendored copy.
     pub(super) is_public_chart: bool,
+    /// The sum of the memory requests, in bytes.
+    pub(super) requested: u64,
 }
 
 impl State {
@@ -87,7 +89,7 @@ impl State {
         }
         let proof = Proof::new(before, intended, plan.applied.values().map(|applied| &applied.fixable.finding));
         plan.take_back(set);
-        Self { proof, steps, is_public_chart }
+        Self { proof, steps, is_public_chart, requested: plan.requested }
     }
 }
 

@@ -71,13 +71,14 @@ pub(in crate::fix) fn fix_overlays(
                 subject.fixes.proof.allow_random(&again);
             }
         }
-        let locks = Locks { editable, failed: &project.overlays.failed };
+        let locks = Locks { editable, overlays: &project.overlays };
         let attempt = Attempt { project, policies, locks, subjects: &subjects };
         let failure = match attempt.run() {
             Ok(edits) => {
                 let Some(files) = list_files(&edits) else { break };
-                let locks = Locks { editable, failed: &project.overlays.failed };
+                let locks = Locks { editable, overlays: &project.overlays };
                 for subject in &subjects {
+                    fixed.outcome.added_memory = fixed.outcome.added_memory.saturating_add(subject.fixes.added_memory);
                     fixed.done.extend(subject.fixes.applied.keys().map(|key| (subject.index, key.clone())));
                 }
                 (fixed.outcome.files, fixed.outcome.applied) = (files, list_applied(subjects, &edits, &locks));

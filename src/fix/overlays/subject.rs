@@ -41,6 +41,8 @@ pub(super) struct Fixes {
     /// The findings that must be gone.
     pub(super) gone: Vec<FindingId>,
     pub(super) unsafe_left: usize,
+    /// The bytes that they add to the memory requests.
+    pub(super) added_memory: u64,
 }
 
 /// An object before and after its fixes.
@@ -79,7 +81,14 @@ impl Fixes {
         let findings = plan.applied.values().map(|applied| &applied.fixable.finding);
         let gone = findings.clone().map(FindingId::of).filter(|finding| !intended.has(finding)).collect();
         let proof = Proof::new(before, intended, findings);
-        Self { applied: plan.applied, changed, proof, gone, unsafe_left: plan.unsafe_left }
+        Self {
+            applied: plan.applied,
+            changed,
+            proof,
+            gone,
+            unsafe_left: plan.unsafe_left,
+            added_memory: plan.added_memory,
+        }
     }
 }
 

@@ -1,7 +1,7 @@
 //! The overlays of a run after their builds, and the notes on the options that those did not apply.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::deployer::Deployer;
@@ -10,7 +10,9 @@ use super::obstacle::Obstacle;
 use super::origin::Origin;
 use super::overlay::Overlay;
 use super::signs::Sign;
+use super::unnamed::find_unnamed_overlays;
 use crate::kubernetes::ObjectRef;
+use crate::manifests::boundary::Boundary;
 use crate::manifests::excludes::Excludes;
 use crate::manifests::set::ManifestSet;
 use crate::yaml::Diagnostic;
@@ -27,6 +29,8 @@ pub(super) struct Built {
 pub(crate) struct Overlays {
     pub(super) rendered: Vec<(Arc<Overlay>, Arc<Origin>)>,
     pub(crate) failed: Vec<Arc<Overlay>>,
+    /// Those outside the named paths that may resize what is inside them. Only `fix` looks for these.
+    pub(crate) unnamed: Vec<Overlay>,
     /// Those without a sign of Redis. Their resources are among the plain manifests.
     pub(super) skipped: Vec<Arc<Overlay>>,
     /// The deployers whose options are applied, each with its canonical folder.
@@ -50,6 +54,20 @@ impl Overlays {
             }
         }
         files
+    }
+
+    /// Fills `unnamed`. `roots` are the named paths and `named` the files under them, all canonical.
+    pub(crate) fn find_unnamed(&mut self, roots: &BTreeSet<PathBuf>, named: &BTreeSet<PathBuf>, boundary: &Boundary) {
+        self.unnamed = find_unnamed_overlays(roots, named, boundary);
+        // An overlay is also built if only its patch, its deployer or its user is named.
+        self.unnamed.retain(|overlay| {
+            !self.rendered.iter().any(|(built, _)| built.list_inputs().any(|input| input == overlay.file.real))
+        });
+    }
+
+    /// Returns an overlay of `unnamed` that reads a file, given its canonical path.
+    pub(crate) fn find_unnamed_reader(&self, file: &Path) -> Option<&Overlay> {
+        self.unnamed.iter().find(|overlay| overlay.list_inputs().any(|input| input == file))
     }
 
     /// Reads the output of another build of an overlay.

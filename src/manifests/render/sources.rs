@@ -29,6 +29,8 @@ pub(crate) struct Sources {
     pub(crate) charts: Vec<Chart>,
     /// The files of helmfile and Terraform that are no YAML.
     pub(crate) tool_files: Vec<PathBuf>,
+    /// The folders of test data that were left out.
+    pub(crate) test_data: Vec<PathBuf>,
     pub(crate) errors: Vec<Diagnostic>,
     /// The links that were not followed, and may hide a Redis.
     pub(crate) links_out: Vec<Diagnostic>,
@@ -42,6 +44,7 @@ pub(crate) fn find_sources(paths: &[PathBuf], excludes: &Excludes, boundary: &Bo
     let mut sources = Sources {
         files: listing.files,
         tool_files: listing.tool_files,
+        test_data: listing.test_data,
         errors: listing.errors,
         links_out: listing.links_out,
         absent,
@@ -135,6 +138,7 @@ fn search_all(paths: &[PathBuf], excludes: &Excludes, boundary: &Boundary, finds
         all.kustomizations.extend(found.kustomizations);
         all.charts.extend(found.charts);
         all.tool_files.extend(found.tool_files);
+        all.test_data.extend(found.test_data);
         all.errors.extend(found.errors);
         all.links_out.extend(found.links_out);
     }

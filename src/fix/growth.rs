@@ -1,0 +1,131 @@
+//! Measures the memory that fixes ask the scheduler for, and tells a large step from a safe one.
+
+use std::fmt;
+
+use serde_json::Value;
+
+use super::proof::list_differences;
+use crate::engine::Fixable;
+use crate::kubernetes::{Pointer, Quantity, plain};
+use crate::manifests::ManifestWorkload;
+use crate::patch;
+use crate::rules::Edit;
+use crate::workload::Container;
+
+/// A request that grows by this factor and by [`LARGE_BYTES`] may fit no node. `docs/fix.md` has the data behind both.
+const LARGE_FACTOR: u64 = 3;
+const LARGE_BYTES: u64 = 256 << 20;
+/// A smaller request is usually a hint for the scheduler, and says nothing about the data.
+const SMALLEST_CEILING: u64 = 256 << 20;
+
+/// A change of a container's memory that a person has to choose. Amounts are in bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum LargeStep {
+    /// The request would rise to the limit.
+    ToLimit { request: u64, limit: u64 },
+    /// The request would rise to the first limit, which the server's own maxmemory needs.
+    ToFirstLimit { request: u64, limit: u64 },
+    /// The request would become the limit of a server that has no maxmemory.
+    Ceiling { request: u64 },
+}
+
+impl LargeStep {
+    /// Returns the large step that a fix takes, unless the size of `--memory` covers it.
+    pub(super) fn find(workload: &ManifestWorkload, fixable: &Fixable, memory: Option<u64>) -> Option<Self> {
+        let old = workload.resource();
+        let new = apply_memory(workload, fixable)?;
+        for place in list_differences(old, &new).iter().filter(|place| is_memory(place)) {
+            let resources = place.parent()?.parent()?;
+            let container = workload.workload.containers.iter().find(|container| resources.is_within(&container.at));
+            // An operator's resource has no container at that place.
+            let container = container.or_else(|| workload.workload.servers().next());
+            let defaults = container.map(|container| &container.memory);
+            let request =
+                read_bytes(old, &resources, "requests").or(defaults.and_then(|memory| memory.default_request));
+            let Some(request) = request else { continue };
+            let limit = read_bytes(&new, &resources, "requests").unwrap_or(request);
+            let is_large =
+                limit >= request.saturating_mul(LARGE_FACTOR) && limit.saturating_sub(request) >= LARGE_BYTES;
+            let first_limit = read_bytes(&new, &resources, "limits");
+            if first_limit == read_bytes(old, &resources, "limits") {
+                if is_large && memory.is_none_or(|bytes| bytes < limit) {
+                    return Some(Self::ToLimit { request, limit });
+                }
+            } else if memory.is_none() {
+                if is_large {
+                    return Some(Self::ToFirstLimit { request, limit });
+                }
+                if first_limit == Some(request) && request < SMALLEST_CEILING && !container.is_some_and(has_maxmemory) {
+                    return Some(Self::Ceiling { request });
+                }
+            }
+        }
+        None
+    }
+}
+
+impl fmt::Display for LargeStep {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Self::ToLimit { request, limit } | Self::ToFirstLimit { request, limit } => {
+                let [request, limit] = [request, limit].map(Quantity::of_bytes);
+                let lower = match self {
+                    Self::ToLimit { .. } => "lower the limit and maxmemory",
+                    _ => "lower maxmemory, and with it the limit,",
+                };
+                write!(
+                    out,
+                    "the request would grow from {request} to {limit}, and the Pod may then fit no node. Either raise it \
+                     with --unsafe or `--memory {limit}`, or {lower} to what the data need"
+                )
+            }
+            Self::Ceiling { request } => write!(
+                out,
+                "the request of {} was no ceiling: more data fitted, and writes would now be refused below that size. \
+                 Either choose a higher request and limit, as in `--memory 512Mi`, or accept this limit and its \
+                 maxmemory with --unsafe",
+                Quantity::of_bytes(request)
+            ),
+        }
+    }
+}
+
+/// Sums the memory requests of all Redis containers over their replicas, in bytes.
+pub(super) fn sum_requests(workloads: &[ManifestWorkload]) -> u64 {
+    let mut sum: u64 = 0;
+    for ManifestWorkload { workload, .. } in workloads {
+        let replicas = workload.replicas.value().copied().unwrap_or(1);
+        for Container { memory, .. } in workload.redis_containers() {
+            // Kubernetes takes the limit for a missing request.
+            let written = memory.request.as_ref().or(memory.limit.as_ref()).map(|amount| amount.bytes);
+            sum = sum.saturating_add(written.or(memory.default_request).unwrap_or(0).saturating_mul(replicas));
+        }
+    }
+    sum
+}
+
+/// Returns true for the place of a memory request or limit.
+pub(super) fn is_memory(at: &Pointer) -> bool {
+    at.as_str().ends_with("/requests/memory") || at.as_str().ends_with("/limits/memory")
+}
+
+/// Returns the workload's object with a fix; `None` if the fix sets no memory.
+fn apply_memory(workload: &ManifestWorkload, fixable: &Fixable) -> Option<Value> {
+    if !fixable.fields.is_empty() {
+        return fixable.write_fields(workload.resource());
+    }
+    if !fixable.finding.fix.as_ref()?.edits.iter().any(|edit| matches!(edit, Edit::Set { at, .. } if is_memory(at))) {
+        return None;
+    }
+    let mut object = Value::clone(workload.resource());
+    patch::apply_fix(&mut object, Some(&workload.workload), &fixable.finding).ok()?;
+    Some(object)
+}
+
+fn read_bytes(object: &Value, resources: &Pointer, kind: &str) -> Option<u64> {
+    Quantity::parse(&plain(resources.key(kind).key("memory").find(object)?)).ok()?.bytes()
+}
+
+fn has_maxmemory(server: &Container) -> bool {
+    server.config.as_ref().and_then(|config| config.maxmemory.value()).is_some_and(|setting| setting.value > 0)
+}
