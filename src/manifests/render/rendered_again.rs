@@ -54,6 +54,11 @@ impl HelmRelease {
         })
     }
 
+    /// Makes a release of helmfile or Terraform. It is rendered only to prove an edit.
+    pub(super) fn of_tool(title: String, anchor: Location, plan: Plan, has_values: bool) -> Self {
+        Self { title, anchor, is_assumed: false, plan, installer: None, has_values, origin: None }
+    }
+
     /// Locates the object that installs it. The anchor may be a Kustomize patch of that object.
     pub(crate) fn locate_base(&self) -> Location {
         let spec = self.installer.as_ref().and_then(|object| object.locate(&["spec".to_owned()], None));

@@ -8,6 +8,7 @@ use super::inventory::{Inventory, ToolRelease, has_ending, parse_values, read_va
 use crate::manifests::render::actions::{MASK, may_print};
 use crate::manifests::render::layer::Layer;
 use crate::manifests::render::paths::{Named, normalize};
+use crate::manifests::render::rendered_again::HelmRelease;
 use crate::manifests::render::signs::Sign;
 use crate::yaml::{Diagnostic, Location, Span};
 
@@ -15,9 +16,13 @@ use crate::yaml::{Diagnostic, Location, Span};
 const RELEASE_NAME: &str = "RELEASE.NAME";
 /// The names that helmfile looks for.
 const ENTRIES: [&str; 2] = ["helmfile.yaml", "helmfile.yaml.gotmpl"];
+/// The keys of a release that change its objects, and are not read.
+const OTHER_INPUTS: [&str; 6] =
+    ["secrets", "setString", "setTemplate", "jsonPatches", "strategicMergePatches", "transformers"];
 
 pub(super) fn name_releases(inventory: &mut Inventory) -> Vec<Diagnostic> {
     let (mut found, mut used) = (Vec::new(), Vec::new());
+    let mut readers = Vec::new();
     for file in inventory.files.iter().filter(|file| has_ending(&file.name, &["yaml", "yml", "gotmpl"])) {
         let text = file.read().unwrap_or_default();
         if !text.lines().any(|line| line.starts_with("releases:")) || !(text.contains("chart:") || is_named_so(file)) {
@@ -28,11 +33,17 @@ pub(super) fn name_releases(inventory: &mut Inventory) -> Vec<Diagnostic> {
         let releases: Vec<Layer> = documents.iter().flat_map(|document| document.items("releases")).collect();
         if releases.is_empty() && inventory.options.is_changed(&file.real) {
             found.extend(name_unparsed(inventory, file, &text));
+            readers.extend(find_unparsed_readers(inventory, file, &text));
         }
         for written in releases {
             let parts = list_parts(&written, &documents);
-            let release = read_release(inventory, file, &parts);
+            let mut release = read_release(inventory, file, &parts);
+            release.is_literal &= !prints_lines(&text);
             let is_installed = find_text(&parts, "installed") != "false";
+            if is_installed {
+                let title = format!("the helmfile release {}", find_text(&parts, "name"));
+                readers.extend(inventory.find_reader(&release, title, file.start()));
+            }
             // Its values may still show a Redis chart, under a name that does not.
             if is_installed && !inventory.is_suspect(&release) {
                 continue;
@@ -44,6 +55,7 @@ pub(super) fn name_releases(inventory: &mut Inventory) -> Vec<Diagnostic> {
             }
         }
     }
+    inventory.readers.extend(readers);
     inventory.used.extend(used);
     found
 }
@@ -82,11 +94,16 @@ fn read_release<'a>(inventory: &Inventory, file: &'a Named, parts: &[Layer]) -> 
     let chart = find_text(parts, "chart").replace(RELEASE_NAME, &name);
     let is_computed = chart.is_empty() || chart.ends_with(MASK);
     let chart = if is_computed { name.clone() } else { chart };
-    let mut release = ToolRelease { file, chart, files: Vec::new(), inline: Vec::new() };
+    let mut release = ToolRelease { file, chart, files: Vec::new(), inline: Vec::new(), is_literal: true };
     for part in parts {
         for values in [part.items("values"), part.items("valuesTemplate")].concat() {
             match values.value.as_str() {
-                Some(path) => release.files.extend(find_files(inventory, file, &path.replace(RELEASE_NAME, &name))),
+                Some(path) => {
+                    let files = find_files(inventory, file, &path.replace(RELEASE_NAME, &name));
+                    let is_template = path.contains(MASK) || has_ending(path.as_ref(), &["gotmpl"]);
+                    release.is_literal &= !is_template && files.len() == 1 && release.inline.is_empty();
+                    release.files.extend(files);
+                }
                 None => release.inline.push(values),
             }
         }
@@ -97,7 +114,27 @@ fn read_release<'a>(inventory: &Inventory, file: &'a Named, parts: &[Layer]) -> 
                 .push(set.with_value(set.text("name").rsplit('.').fold(value, |value, key| json!({key: value}))));
         }
     }
+    release.is_literal &= release.inline.iter().all(|layer| !layer.value.to_string().contains(MASK));
+    // The order of inherited values is not followed.
+    release.is_literal &= parts.iter().filter(|part| !part.items("values").is_empty()).count() <= 1;
+    release.is_literal &= parts.iter().all(|part| OTHER_INPUTS.iter().all(|key| part.value.get(key).is_none()));
     release
+}
+
+/// Returns true if an action may add or hide whole lines, which the masked text does not show.
+fn prints_lines(text: &str) -> bool {
+    text.lines().any(|line| line.trim_start_matches([' ', '-']).starts_with("{{") || line.contains("toYaml"))
+}
+
+/// Finds the repository's charts in a file whose releases don't parse.
+fn find_unparsed_readers(inventory: &Inventory, file: &Named, text: &str) -> Vec<HelmRelease> {
+    let mut readers = Vec::new();
+    for chart in text.lines().filter_map(|line| line.trim_start_matches([' ', '-']).strip_prefix("chart:")) {
+        let chart = chart.trim_matches([' ', '"', '\'']).to_owned();
+        let release = ToolRelease { file, chart, files: Vec::new(), inline: Vec::new(), is_literal: false };
+        readers.extend(inventory.find_reader(&release, "a helmfile release".to_owned(), file.start()));
+    }
+    readers
 }
 
 /// Finds the files that a path may mean. An action in it may print anything, such as the name of any environment.

@@ -3,16 +3,20 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use crate::manifests::files::{CHART, folder_of};
-use crate::manifests::render::actions::mask_actions;
+use crate::manifests::render::actions::{MASK, mask_actions};
 use crate::manifests::render::bundled::{bundles_server, depends_on_bundle, name_chart, turns_off};
-use crate::manifests::render::chart::Chart;
+use crate::manifests::render::chart::{Chart, ChartSource};
 use crate::manifests::render::layer::Layer;
 use crate::manifests::render::paths::Named;
+use crate::manifests::render::plan::{Plan, Values};
 use crate::manifests::render::project::{Project, RenderOptions};
+use crate::manifests::render::rendered_again::HelmRelease;
 use crate::manifests::render::signs::Sign;
 use crate::manifests::set::ManifestSet;
+use crate::yaml::Location;
 
 /// A larger file holds data.
 const MAX_BYTES: u64 = 1 << 20;
@@ -24,6 +28,8 @@ pub(super) struct Inventory<'a> {
     pub(super) files: Vec<Named>,
     /// The canonical paths of the values files that a release uses.
     pub(super) used: BTreeSet<PathBuf>,
+    /// The releases of helmfile and Terraform that install a chart of the repository.
+    pub(super) readers: Vec<HelmRelease>,
 }
 
 /// A release of a tool that Plimsoll does not run.
@@ -34,6 +40,8 @@ pub(super) struct ToolRelease<'a> {
     pub(super) chart: String,
     pub(super) files: Vec<Named>,
     pub(super) inline: Vec<Layer>,
+    /// True if Helm gets just `files` and then `inline`, as they are written.
+    pub(super) is_literal: bool,
 }
 
 impl<'a> Inventory<'a> {
@@ -50,7 +58,7 @@ impl<'a> Inventory<'a> {
             }
         }
         files.sort_by(|one, other| one.name.cmp(&other.name));
-        Self { project, options, charts, files, used: project.inputs.clone() }
+        Self { project, options, charts, files, used: project.inputs.clone(), readers: Vec::new() }
     }
 
     pub(super) fn folder_of(&self, file: &Named) -> Option<Named> {
@@ -70,6 +78,26 @@ impl<'a> Inventory<'a> {
             folder.is_some_and(|folder| folder.real == chart.folder.real)
         });
         sets
+    }
+
+    /// Returns a release as a reader of a chart of the repository, so that `fix` proves its edits for it too.
+    pub(super) fn find_reader(&self, release: &ToolRelease, title: String, anchor: Location) -> Option<HelmRelease> {
+        let chart =
+            match self.folder_of(release.file)?.join(&release.chart).filter(|folder| folder.join(CHART).is_some()) {
+                Some(folder) => Chart::read(folder),
+                // Of a computed path, only the name is known.
+                None if release.chart.contains(MASK) || !release.chart.contains('/') => {
+                    let name = release.chart.rsplit('/').next()?;
+                    self.charts.iter().find(|chart| chart.folder.real.ends_with(name))?.clone()
+                }
+                None => return None,
+            };
+        let name = chart.name.clone();
+        let mut plan = Plan::new(ChartSource::Local(chart), &name, "");
+        plan.values.extend(release.files.iter().cloned().map(Values::File));
+        plan.values
+            .extend(release.inline.iter().map(|layer| Values::Inline(Layer::new(Arc::clone(&layer.value), None))));
+        Some(HelmRelease::of_tool(title, anchor, plan, release.is_literal))
     }
 
     /// Returns true if a release may run Redis, and counts as changed.

@@ -28,7 +28,7 @@ impl Survey {
         Self { charts: sources.charts.clone(), tool_files: sources.tool_files.clone() }
     }
 
-    /// Adds what it finds to the project's gaps.
+    /// Adds what it finds to the project's gaps, and the readers of the repository's charts to its releases.
     pub(crate) fn add_gaps(self, project: &mut Project, options: &RenderOptions) {
         let paths = [self.tool_files, std::mem::take(&mut project.plain.other_files)].concat();
         let mut inventory = Inventory::new(project, options, &self.charts, &paths);
@@ -39,6 +39,8 @@ impl Survey {
             found.extend(turned_off::name_charts(&inventory));
             found.extend(lone_values::name_files(&inventory));
         }
+        let readers = inventory.readers;
+        project.releases.all.extend(readers);
         project.gaps.add_suspected(found);
     }
 }

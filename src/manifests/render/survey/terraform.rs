@@ -27,6 +27,7 @@ struct Module<'a> {
 
 pub(super) fn name_releases(inventory: &mut Inventory) -> Vec<Diagnostic> {
     let (mut found, mut used) = (Vec::new(), Vec::new());
+    let mut readers = Vec::new();
     let mut files: Vec<&Named> =
         inventory.files.iter().filter(|file| has_ending(&file.name, &["tf", "tofu"])).collect();
     files.sort_by(|one, other| one.name.parent().cmp(&other.name.parent()));
@@ -42,18 +43,22 @@ pub(super) fn name_releases(inventory: &mut Inventory) -> Vec<Diagnostic> {
                 Some(release) => (module.write_command(inventory, block, &release), Some(release)),
                 None => (module.read_workload(block).unwrap_or_default(), None),
             };
+            let address = block.labels.join(".").replacen("resource.", "", 1);
+            if let Some(release) = &release {
+                readers.extend(inventory.find_reader(release, address.clone(), location.clone()));
+            }
             let is_suspect = match &release {
                 Some(release) => inventory.is_suspect(release),
                 None => !command.is_empty() && inventory.options.is_changed(&file.real),
             };
             if is_suspect {
                 used.extend(release.iter().flat_map(|release| &release.files).map(|values| values.real.clone()));
-                let address = block.labels.join(".").replacen("resource.", "", 1);
                 let message = format!("{address} may run Redis and is not judged: Plimsoll does not run Terraform");
                 found.push(describe(&location, message, &format!("{command} {PIPE}")));
             }
         }
     }
+    inventory.readers.extend(readers);
     inventory.used.extend(used);
     found
 }
@@ -78,7 +83,9 @@ impl Module<'_> {
         let mut values = Vec::new();
         collect_values(&outline, &mut values);
         inline.extend(values.into_iter().map(|value| Layer::new(Arc::new(value), None)));
-        Some(ToolRelease { file, chart, files, inline })
+        let mut release = ToolRelease { file, chart, files, inline, is_literal: false };
+        release.is_literal = is_release && self.list_arguments(inventory, block, &release).is_some();
+        Some(release)
     }
 
     /// Returns the command that prints a workload of the Kubernetes provider, if its image is a server's.
