@@ -85,3 +85,18 @@ pub(super) fn is_only_actions(text: &str) -> bool {
     let Some(rest) = text.trim_start().strip_prefix(OPEN) else { return false };
     rest.split(OPEN).all(|piece| read_number(piece).is_some_and(|(_, after)| after.trim().is_empty()))
 }
+
+/// Returns the texts before the first action and after the last; `None` if there is no action.
+pub(super) fn split_affixes(text: &str) -> Option<(&str, &str)> {
+    let (prefix, _) = text.split_once(OPEN)?;
+    let (_, suffix) = read_number(text.rsplit_once(OPEN)?.1)?;
+    Some((prefix, suffix))
+}
+
+/// Returns true if a masked scalar may print this text.
+pub(super) fn may_print(masked: &str, text: &str) -> bool {
+    match split_affixes(masked) {
+        Some((prefix, suffix)) => text.starts_with(prefix.trim()) && text.ends_with(suffix.trim()),
+        None => masked == text,
+    }
+}

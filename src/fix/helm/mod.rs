@@ -8,17 +8,24 @@
 //! |---|---|
 //! | `run`, `search` | goes through the releases, and through the guesses for each |
 //! | `state` | plans the fixes of one rendering |
-//! | `attempt`, `keys`, `template` | guesses the values or the template's lines that make a fix |
+//! | `options`, `attempt`, `keys`, `template` | guesses the values or the template's lines that make a fix |
+//! | `own_chart`, `hazard` | keeps an edit of a chart right for releases with other values |
+//! | `amount`, `follow` | finds the value that holds a limit, and derives maxmemory from it in the template |
 //! | `prover` | renders every release that reads an edited file |
 //! | `values`, `document`, `drafts` | finds the document that takes a value, and edits its text |
 //! | `outline`, `masked`, `tree` | reads templates and trees of values |
 
+mod amount;
 mod attempt;
 mod document;
 mod drafts;
+mod follow;
+mod hazard;
 mod keys;
 mod masked;
+mod options;
 mod outline;
+mod own_chart;
 mod prover;
 mod run;
 mod search;

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::masked::{Masked, is_only_actions, list_actions};
+use serde_json::Value;
+
+use super::masked::{Masked, is_only_actions, list_actions, may_print};
 use super::tree::below;
-use crate::kubernetes::Pointer;
+use crate::kubernetes::{Pointer, plain};
 
 const OPENERS: [&str; 5] = ["if", "with", "range", "define", "block"];
 
@@ -98,8 +100,54 @@ impl Outline {
         list_actions(text).into_iter().filter_map(|number| self.references.get(number)).flatten().cloned().collect()
     }
 
+    /// Lists the documents that may print an object.
+    pub(super) fn find_documents(&self, object: &Value) -> Vec<Range<usize>> {
+        let mut documents = self.documents();
+        documents.retain(|document| {
+            let metadata = self.find_keys(document, "metadata").into_iter().find_map(|entry| self.inside(&entry));
+            !self.find_keys(document, "kind").is_empty()
+                && self.may_have(document, "kind", object)
+                && metadata.is_none_or(|lines| self.may_have(&lines, "name", &object["metadata"]))
+        });
+        documents
+    }
+
+    pub(super) fn find_keys(&self, lines: &Range<usize>, key: &str) -> Vec<Entry> {
+        self.keys(lines).into_iter().filter(|entry| self.split(entry).0 == key).collect()
+    }
+
+    /// Lists the items in these lines that may print the item of a rendered list, the most likely first.
+    pub(super) fn find_items(&self, lines: &Range<usize>, index: usize, item: &Value) -> Vec<Entry> {
+        let mut entries: Vec<_> = self.items(lines).into_iter().enumerate().collect();
+        entries.retain(|(at, entry)| match self.inside(entry) {
+            Some(members) if item.get("name").is_some() => self.may_have(&members, "name", item),
+            _ => *at == index,
+        });
+        entries.sort_by_key(|(at, _)| at.abs_diff(index));
+        entries.into_iter().map(|(_, entry)| entry).collect()
+    }
+
+    /// Returns false if the map in these lines has another text under a key than the rendered map.
+    fn may_have(&self, lines: &Range<usize>, key: &str, rendered: &Value) -> bool {
+        let entries = self.find_keys(lines, key);
+        let mut written = entries.iter().map(|entry| self.split(entry).1.trim_matches(['"', '\'']));
+        entries.is_empty() || written.any(|text| may_print(text, &plain(&rendered[key])))
+    }
+
+    /// Lists the masked lines that print whole members of the map in these lines.
+    pub(super) fn list_outputs(&self, lines: &Range<usize>) -> Vec<&str> {
+        let members = self.keys(lines);
+        let mut outputs = Vec::new();
+        for (index, line) in self.numbered(lines.clone()) {
+            if line.content == Content::Output && !members.iter().any(|member| member.lines.contains(&index)) {
+                outputs.push(self.text(index..index + 1).trim());
+            }
+        }
+        outputs
+    }
+
     /// Returns the lines of each document.
-    pub(super) fn documents(&self) -> Vec<Range<usize>> {
+    fn documents(&self) -> Vec<Range<usize>> {
         let (mut documents, mut start) = (Vec::new(), 0);
         for index in (0..self.lines.len()).filter(|index| self.text(*index..index + 1).starts_with("---")) {
             documents.push(start..index);
@@ -243,4 +291,20 @@ impl Scopes {
         }
         false
     }
+}
+
+/// Writes the expression that reads a value which a template names.
+pub(super) fn write_reference(at: &Pointer) -> String {
+    format!("$.Values{}", at.as_str().replace('/', "."))
+}
+
+/// Writes the expression that reads keys below another, any of which may be missing; `None` for the index of a list.
+pub(super) fn write_lookup(mut expression: String, keys: &[String]) -> Option<String> {
+    for key in keys {
+        if !key.chars().all(|letter| letter.is_ascii_alphabetic()) {
+            return None;
+        }
+        expression = format!("({expression}).{key}");
+    }
+    Some(expression)
 }

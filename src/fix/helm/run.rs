@@ -19,7 +19,7 @@ use crate::fix::run::Outcome;
 use crate::fix::unwritten::Unwritten;
 use crate::manifests::{HelmRelease, Project};
 use crate::policy::Policies;
-use crate::rules::{Edit, Stage};
+use crate::rules::Edit;
 
 /// Computes the edited values and templates, and writes none. Each rendering that they change is replaced in the project.
 /// `named` holds the canonical paths of the files that may be edited.
@@ -75,8 +75,13 @@ fn search_all(
             };
             let Some(values) = state.steps.first().and_then(|_| prover.values(index)) else { continue };
             let owns_chart = prover.releases.has_own_chart(release) && !state.is_public_chart;
-            let sources =
-                Sources { files: prover.files, values, chart: prover.releases.find_chart(release), owns_chart };
+            let sources = Sources {
+                files: prover.files,
+                values,
+                selection: prover.selection,
+                chart: prover.releases.find_chart(release),
+                owns_chart,
+            };
             let mut search = Search::run(prover, progress, index, &sources);
             made.append(&mut search.made);
             pending.extend(search.waits_for_others.then_some(index));
@@ -108,8 +113,12 @@ fn describe(Made { step, attempt, .. }: &Made) -> Applied {
     if let Some(key) = shared.as_ref().map(name_key).filter(|key| !key.is_empty()) {
         applied.description = format!("{}, with {key}", applied.description);
     }
-    if attempt.is_literal && step.stage() == Some(Stage::Maxmemory) {
-        applied.note = Some("this is a literal in the chart: change it whenever values set another limit".to_owned());
+    if step.sets_maxmemory() {
+        if attempt.follows_limit {
+            applied.note = Some("the template computes it from the limit, so it follows other values".to_owned());
+        } else if !attempt.values.is_empty() {
+            applied.note = Some("set this value wherever you set another limit".to_owned());
+        }
     }
     applied
 }

@@ -153,9 +153,7 @@ impl Search {
 }
 
 fn is_maxmemory_of(step: &Step, limit: &Step) -> bool {
-    step.stage() == Some(Stage::Maxmemory)
-        && step.id.workload == limit.id.workload
-        && step.id.subject == limit.id.subject
+    step.sets_maxmemory() && step.id.workload == limit.id.workload && step.id.subject == limit.id.subject
 }
 
 /// Lists the fixes of the findings that a release has now. Others arise only from these.

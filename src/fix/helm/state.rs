@@ -6,13 +6,15 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::tree::below;
-use crate::fix::plan::{Applied, Plan, Selection};
+use super::tree::{below, list_nodes};
+use crate::fix::plan::{Applied, ObjectChange, Plan, Selection};
 use crate::fix::proof::{FindingId, Proof, Rendering};
+use crate::fix::round::config_maps;
 use crate::kubernetes::Pointer;
-use crate::manifests::{Document, DocumentId, ManifestSet, list_subcharts};
+use crate::manifests::{Document, DocumentId, ManifestSet, ManifestWorkload, list_subcharts};
 use crate::patch::stages::stage_of;
 use crate::policy::Policies;
+use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Edit, Stage};
 use crate::workload::{ChartRelease, Role, Section};
 
@@ -29,6 +31,13 @@ pub(super) struct Container {
     pub(super) has_stand_in: bool,
 }
 
+/// The `resources` of a server in a rendered object.
+pub(super) struct Resources {
+    pub(super) template: Option<String>,
+    pub(super) object: Arc<Value>,
+    pub(super) at: Pointer,
+}
+
 /// One fix, as a change of a rendered object.
 pub(super) struct Step {
     pub(super) id: FindingId,
@@ -36,6 +45,10 @@ pub(super) struct Step {
     pub(super) old: Arc<Value>,
     pub(super) new: Arc<Value>,
     pub(super) container: Option<Container>,
+    /// Those of the servers that the change reaches.
+    pub(super) resources: Vec<Resources>,
+    /// The name of the release's chart.
+    pub(super) chart: String,
     /// The object's template, by its path in the release's chart; `None` for that of a subchart.
     pub(super) template: Option<String>,
     /// The keys of the subchart that the object is from.
@@ -43,6 +56,10 @@ pub(super) struct Step {
 }
 
 impl Step {
+    pub(super) fn sets_maxmemory(&self) -> bool {
+        matches!(self.edits(), [Edit::Directive { name, .. }] if name == MAXMEMORY)
+    }
+
     pub(super) fn edits(&self) -> &[Edit] {
         self.applied.fixable.finding.fix.as_ref().map_or(&[], |fix| &fix.edits)
     }
@@ -72,25 +89,67 @@ impl State {
         plan.run(set, policies, selection);
         let intended = if plan.applied.is_empty() { before.clone() } else { Rendering::of(set, policies) };
         let mut steps = Vec::new();
+        let workloads = if plan.changes.is_empty() { Vec::new() } else { set.workloads_under(Some(policies)) };
         for change in &plan.changes {
             let Some(applied) = plan.applied.get(&change.key) else { continue };
             let source = set.document(change.document).and_then(Document::find_template).unwrap_or_default();
             let subcharts = list_subcharts(&source);
             let name = applied.fixable.finding.subject.split('/').next().unwrap_or_default().to_owned();
+            let container = containers.get(&(applied.owner, name)).cloned();
             steps.push(Rc::new(Step {
                 id: FindingId::of(&applied.fixable.finding),
                 applied: applied.clone(),
                 old: Arc::clone(&change.old),
                 new: Arc::clone(&change.new),
-                container: containers.get(&(applied.owner, name)).cloned(),
-                template: source.split_once('/').filter(|_| subcharts.is_empty()).map(|(_, path)| path.to_owned()),
+                resources: list_resources(set, &workloads, change, container.as_ref()),
+                container,
+                chart: source.split('/').next().unwrap_or_default().to_owned(),
+                template: find_own_template(set, change.document),
                 prefix: below(&Pointer::root(), subcharts),
             }));
         }
         let proof = Proof::new(before, intended, plan.applied.values().map(|applied| &applied.fixable.finding));
+        drop(workloads);
         plan.take_back(set);
         Self { proof, steps, is_public_chart, requested: plan.requested }
     }
+}
+
+/// Returns the path of an object's template in the release's chart; `None` for that of a subchart.
+fn find_own_template(set: &ManifestSet, document: DocumentId) -> Option<String> {
+    let source = set.document(document)?.find_template().filter(|source| list_subcharts(source).is_empty())?;
+    Some(source.split_once('/')?.1.to_owned())
+}
+
+/// Lists the `resources` of the fix's container, of an operator's resource, or of all servers that read a ConfigMap.
+fn list_resources(
+    set: &ManifestSet,
+    workloads: &[ManifestWorkload],
+    change: &ObjectChange,
+    container: Option<&Container>,
+) -> Vec<Resources> {
+    let mut all = Vec::new();
+    for workload in workloads {
+        let Some(id) = set.find_id(workload, workload.name()) else { continue };
+        let is_changed = id == change.document;
+        if !is_changed && !config_maps(workload).any(|name| set.find_id(workload, name) == Some(change.document)) {
+            continue;
+        }
+        let object = workload.resource();
+        let places: Vec<Pointer> = match container {
+            Some(container) if is_changed => vec![container.at.key("resources")],
+            Some(_) => workload.workload.servers().map(|server| server.at.key("resources")).collect(),
+            None => {
+                let nodes = list_nodes(object, &Pointer::new("/spec")).into_iter();
+                let limited = nodes.filter(|(_, node)| node.pointer("/limits/memory").is_some()).map(|(at, _)| at);
+                limited.filter(|at| !at.as_str().to_ascii_lowercase().contains("exporter")).collect()
+            }
+        };
+        for at in places {
+            all.push(Resources { template: find_own_template(set, id), object: Arc::clone(object), at });
+        }
+    }
+    all
 }
 
 /// Returns the containers by workload and name, and whether the release's own chart is in the table.

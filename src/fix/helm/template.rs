@@ -6,9 +6,10 @@ use serde_json::Value;
 
 use super::document::{edit_yaml, parse};
 use super::masked::{is_only_actions, list_actions};
-use super::outline::{Content, Entry, Outline};
+use super::outline::{Content, Entry, Outline, write_reference};
 use super::tree::{Change, Words, below, find, set};
-use crate::kubernetes::{Pointer, plain};
+use crate::kubernetes::Pointer;
+use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::yaml::print_block;
 
 /// A way to make a change.
@@ -24,16 +25,10 @@ pub(super) enum Trace {
 /// Lists the ways to make a change, values first. `object` is the rendered object with the change.
 pub(super) fn trace(template: &str, object: &Value, change: &Change) -> Vec<Trace> {
     let Some(outline) = Outline::read(template) else { return Vec::new() };
-    let mut tracer = Tracer { outline: &outline, change, traces: Vec::new() };
+    let mut tracer = Tracer { outline: &outline, object, change, traces: Vec::new() };
     let keys: Vec<String> = change.at.segments().collect();
-    for document in outline.documents() {
-        let metadata = tracer.find_keys(&document, "metadata").into_iter().find_map(|entry| outline.inside(&entry));
-        if !tracer.find_keys(&document, "kind").is_empty()
-            && tracer.may_have(&document, "kind", object)
-            && metadata.is_none_or(|lines| tracer.may_have(&lines, "name", &object["metadata"]))
-        {
-            tracer.follow_members(None, &document, object, &keys);
-        }
+    for document in outline.find_documents(object) {
+        tracer.follow_members(None, &document, object, &keys);
     }
     tracer.traces.sort_by_key(|trace| matches!(trace, Trace::Literal(_)));
     tracer.traces
@@ -41,22 +36,12 @@ pub(super) fn trace(template: &str, object: &Value, change: &Change) -> Vec<Trac
 
 struct Tracer<'a> {
     outline: &'a Outline,
+    object: &'a Value,
     change: &'a Change<'a>,
     traces: Vec<Trace>,
 }
 
 impl Tracer<'_> {
-    fn find_keys(&self, lines: &Range<usize>, key: &str) -> Vec<Entry> {
-        self.outline.keys(lines).into_iter().filter(|entry| self.outline.split(entry).0 == key).collect()
-    }
-
-    /// Returns false if the map in these lines has another text under a key than the rendered map.
-    fn may_have(&self, lines: &Range<usize>, key: &str, rendered: &Value) -> bool {
-        let entries = self.find_keys(lines, key);
-        let mut written = entries.iter().map(|entry| self.outline.split(entry).1.trim_matches(['"', '\'']));
-        entries.is_empty() || written.any(|text| !list_actions(text).is_empty() || text == plain(&rendered[key]))
-    }
-
     /// Follows keys below an entry. `rendered` is the entry's value in the changed object.
     fn follow(&mut self, entry: &Entry, rendered: &Value, keys: &[String]) {
         match self.outline.inside(entry) {
@@ -78,18 +63,15 @@ impl Tracer<'_> {
             let Some((index, item)) = key.parse::<usize>().ok().and_then(|at| Some((at, items.get(at)?))) else {
                 return;
             };
-            let mut entries: Vec<_> = self.outline.items(lines).into_iter().enumerate().collect();
-            if entries.is_empty() {
+            if self.outline.items(lines).is_empty() {
                 self.add_references(lines, keys);
             }
-            entries.retain(|(at, entry)| match self.outline.inside(entry).filter(|_| item.get("name").is_some()) {
-                Some(members) => self.may_have(&members, "name", item),
-                None => *at == index,
-            });
-            entries.sort_by_key(|(at, _)| at.abs_diff(index));
-            return entries.iter().for_each(|(_, entry)| self.follow(entry, item, rest));
+            for entry in self.outline.find_items(lines, index, item) {
+                self.follow(&entry, item, rest);
+            }
+            return;
         }
-        let entries = self.find_keys(lines, key);
+        let entries = self.outline.find_keys(lines, key);
         for entry in &entries {
             self.follow(entry, &rendered[key], rest);
         }
@@ -141,14 +123,61 @@ impl Tracer<'_> {
         let column = self.outline.keys(lines).first().map_or(parent.column + 2, |member| member.column);
         let mut added = Value::Null;
         set(&mut added, &below(&Pointer::root(), keys), self.change.new.clone())?;
-        self.insert(neighbour.unwrap_or(parent).lines.end, column, &print_block(&added, self.dash_indent()));
+        let mut text = print_block(&added, self.dash_indent());
+        if is_args && let Some(condition) = self.find_other_start(parent, lines) {
+            text = format!("{{{{- if not {condition} }}}}\n{text}\n{{{{- end }}}}");
+        }
+        self.insert(neighbour.unwrap_or(parent).lines.end, column, &text);
         Some(())
+    }
+
+    /// Returns the condition under which values give a container a command or arguments that it does not have now. New
+    /// arguments may not suit those.
+    fn find_other_start(&self, container: &Entry, lines: &Range<usize>) -> Option<String> {
+        let mut values = Vec::new();
+        let has_command = find(self.object, &self.change.at.parent()?.key("command")).is_some();
+        for command in self.outline.find_keys(lines, "command") {
+            if !has_command && !self.outline.is_unconditional(container.lines.start, command.lines.start) {
+                values
+                    .extend(self.outline.find_references(self.outline.text(command.lines)).iter().map(write_reference));
+            }
+        }
+        for output in self.outline.list_outputs(lines) {
+            if self.find_action(output, "toYaml").is_some() {
+                values.extend(
+                    self.outline.find_references(output).iter().map(|at| format!("({}).args", write_reference(at))),
+                );
+            }
+        }
+        if values.len() > 1 { Some(format!("(or {})", values.join(" "))) } else { values.pop() }
     }
 
     fn append_items(&mut self, entry: &Entry, lines: &Range<usize>) -> Option<()> {
         let column = self.outline.items(lines).first()?.column;
-        self.insert(entry.lines.end, column, &print_block(&Value::from(self.change.added_items()?), 0));
+        let items = print_block(&Value::from(self.change.added_items()?), 0);
+        self.append(entry, column, &items);
         Some(())
+    }
+
+    /// Adds options or directives to an entry. The last one wins, so they go before those that values may add.
+    fn append(&mut self, entry: &Entry, column: usize, text: &str) {
+        let first = entry.lines.start + 1;
+        let mut block = first;
+        for (index, line) in self.outline.numbered(first..entry.lines.end) {
+            if self.outline.is_unconditional(entry.lines.start, index - 1) {
+                block = index;
+            }
+            let written = self.outline.text(index..index + 1);
+            let is_optional_size = block < index && written.contains(MAXMEMORY);
+            let is_open = line.content == Content::Output || self.find_action(written, "range").is_some();
+            // Before the first option, values may name the configuration file.
+            let has_room = !text.contains("--") || self.outline.text(first..block).contains("--");
+            if is_optional_size || (is_open && has_room) {
+                self.insert(block, column, text);
+                break;
+            }
+        }
+        self.insert(entry.lines.end, column, text);
     }
 
     /// Returns the columns by which the template indents a list under its key.
@@ -165,10 +194,13 @@ impl Tracer<'_> {
         let lines = entry.lines.start + 1..entry.lines.end;
         self.add_references(&lines, &[]);
         let Some(words) = self.change.texts().and_then(|(old, new)| Words::compare(old, new)) else { return };
-        let first = self.outline.numbered(lines.clone()).find(|(_, line)| line.content == Content::Text);
+        let first = self
+            .outline
+            .numbered(lines.clone())
+            .find(|(_, line)| matches!(line.content, Content::Text | Content::Output));
         let is_folded = self.outline.split(entry).1.starts_with('>');
         match (words.appended().filter(|added| is_folded || added.starts_with('\n')), first) {
-            (Some(added), Some((_, first))) => self.insert(lines.end, first.indent, added.trim_start()),
+            (Some(added), Some((_, first))) => self.append(entry, first.indent, added.trim_start()),
             _ => {
                 if let Some(text) = words.replace_in(self.outline.text(lines.clone())) {
                     self.splice(lines, &text);

@@ -210,6 +210,12 @@ impl ReleaseValues {
         edited
     }
 
+    /// Writes a value into the chart's `values.yaml`; `None` if there is none that takes it.
+    pub(super) fn write_default(&self, drafts: &Drafts, assignment: &Assignment) -> Option<Drafts> {
+        let defaults = self.layers.iter().find(|layer| layer.kind == ValuesKind::Defaults)?;
+        defaults.sites.first()?.write(drafts, std::slice::from_ref(assignment), Placement::Nearest).ok()
+    }
+
     /// Writes values into the drafts, and returns the name of a file that took them. The chart's own defaults take them
     /// only if `owns_chart`.
     pub(super) fn write(

@@ -1,0 +1,76 @@
+//! Lists the edits of the user's files that may make one fix, the most likely first.
+
+use super::attempt::{Attempt, Sources};
+use super::drafts::Drafts;
+use super::keys::Keys;
+use super::own_chart::ChartEdit;
+use super::state::Step;
+use super::template::{Trace, trace};
+use super::tree::Change;
+
+impl Sources<'_> {
+    /// Returns the attempt with this number; `None` after the last.
+    pub(super) fn attempt(&self, step: &Step, drafts: &Drafts, number: usize) -> Option<Attempt> {
+        let changes = Change::list(&step.old, &step.new);
+        let start = Attempt { drafts: drafts.clone(), ..Attempt::default() };
+        let merged = self.values.merged(drafts);
+        let keys = Keys { step, merged: &merged };
+        if let Some(why) = keys.describe_ignored_resources() {
+            return (number == 0).then(|| Attempt { obstacle: Some(why), ..start });
+        }
+        if keys.follows_assumed_preset() {
+            let why = "the memory limit is a preset of the chart that stands in, and yours may have another or none; \
+                set `resources` in the values, or give --charts the release's own version";
+            return (number == 0).then(|| Attempt { obstacle: Some(why.to_owned()), ..start });
+        }
+        let mut known = Vec::new();
+        // An umbrella's defaults are given to its dependency.
+        let given = if step.template.is_some() { self.values.given(drafts) } else { merged.clone() };
+        for assignments in [keys.find_named(&given), keys.find_in_table(&changes)].into_iter().flatten() {
+            self.add_values(&mut known, &start, &merged, &assignments, None);
+        }
+        let Some(number) = number.checked_sub(known.len()) else { return known.into_iter().nth(number) };
+        let (mut attempt, mut most) = (Some(start), 0);
+        for change in &changes {
+            let options = attempt.map(|so_far| self.list_options(step, &so_far, change)).unwrap_or_default();
+            most = most.max(options.len());
+            attempt = options.into_iter().take(number + 1).next_back();
+        }
+        attempt.filter(|_| number < most)
+    }
+
+    /// Lists the ways to add one change to an attempt.
+    fn list_options(&self, step: &Step, so_far: &Attempt, change: &Change) -> Vec<Attempt> {
+        let merged = self.values.merged(&so_far.drafts);
+        let keys = Keys { step, merged: &merged };
+        let edit = ChartEdit::new(self, &keys, so_far, change);
+        let mut options = Vec::new();
+        for assignment in keys.find_in_controllers(change) {
+            edit.add_values(&mut options, assignment);
+        }
+        if let Some(template) = step.template.as_deref().and_then(|path| self.open(path)) {
+            for way in trace(so_far.drafts.text(&template), &step.new, change) {
+                match way {
+                    Trace::Values(at) => {
+                        if let Some(assignment) = keys.assign(at, change) {
+                            edit.add_values(&mut options, assignment);
+                        }
+                    }
+                    Trace::Literal(text) if self.owns_chart => options.push(edit.write_template(&template, &text)),
+                    Trace::File(path) if self.owns_chart => options.extend(edit.write_included(&path)),
+                    Trace::Literal(_) | Trace::File(_) => {}
+                }
+            }
+        }
+        let mut guesses = keys.find_rendered(change);
+        if options.is_empty() && guesses.is_empty() {
+            guesses = keys.guess(change);
+        }
+        for assignment in guesses {
+            edit.add_values(&mut options, assignment);
+        }
+        // A maxmemory that follows the limit is right for every release.
+        options.sort_by_key(|option| !option.follows_limit);
+        options
+    }
+}
