@@ -1,7 +1,37 @@
 //! The subchart that Helm made an object from. Its values are below its name in those of the release.
 
 use super::document::Document;
+use super::set::ManifestSet;
 use crate::workload::prefix_keys;
+
+/// The top keys under which users write the values of a server.
+const SERVER_KEYS: [&str; 10] = [
+    "redis",
+    "valkey",
+    "keydb",
+    "redis-cluster",
+    "valkey-cluster",
+    "redis-ha",
+    "redisCluster",
+    "cache",
+    "master",
+    "primary",
+];
+
+impl ManifestSet {
+    /// Lists the usual keys of a server after which no subchart and no template of a workload in this rendering is named.
+    pub(crate) fn list_unread_keys(&self) -> Vec<&'static str> {
+        let mut unread = SERVER_KEYS.to_vec();
+        for template in self.candidates().filter_map(Document::find_template) {
+            let path = template.split_once('/').map_or("", |(_, path)| path);
+            match list_subcharts(&template).first() {
+                Some(subchart) => unread.retain(|key| key != subchart),
+                None => unread.retain(|key| !path.contains(key)),
+            }
+        }
+        unread
+    }
+}
 
 impl Document {
     /// Returns the template that Helm names in a comment above the object, such as `shop/charts/redis/templates/a.yaml`.

@@ -1,8 +1,8 @@
 //! Writes the actions by which a size in a template follows a value.
 
 use crate::kubernetes::Quantity;
-use crate::rules::{Derivation, Derived};
 use crate::rules::maxmemory::size;
+use crate::rules::{Derivation, Derived};
 
 const HELPER: &str = include_str!("maxmemory.tpl");
 const MIB: u128 = 1 << 20;

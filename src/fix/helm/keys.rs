@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::state::Step;
 use super::tree::{Assignment, Change, Words, below, find, list_nodes};
+use super::values::name_key;
 use crate::fix::proof::{DEFAULT_POLICY, POLICY};
 use crate::fix::words::{add_line, replace_value};
 use crate::kubernetes::{Pointer, field, plain};
@@ -88,9 +89,18 @@ impl Keys<'_> {
         let container = self.step.container.as_ref()?;
         let (release, section) = container.release.zip(container.section)?;
         let is_sized = matches!(self.step.stage(), Some(Stage::Limit | Stage::Request | Stage::Maxmemory));
-        let ignored = release.find_ignored_resources(find(self.merged, &self.step.prefix)?)?;
-        (is_sized && release.section(false)?.resources == section.resources)
-            .then(|| format!("the chart ignores your value `{ignored}`; first move it to `{}`", section.resources))
+        if !is_sized || release.section(false)?.resources != section.resources {
+            return None;
+        }
+        let own = find(self.merged, &self.step.prefix).unwrap_or(&Value::Null);
+        let ignored = match release.find_ignored_resources(own) {
+            Some(key) => name_key(&self.key(&key)),
+            None => release.find_stray_resources(self.merged, own, &self.step.unread_keys)?,
+        };
+        Some(format!(
+            "the chart ignores your value `{ignored}`; first move it to `{}`",
+            name_key(&self.key(section.resources))
+        ))
     }
 
     fn key(&self, dotted: &str) -> Pointer {

@@ -53,6 +53,8 @@ pub(super) struct Step {
     pub(super) template: Option<String>,
     /// The keys of the subchart that the object is from.
     pub(super) prefix: Pointer,
+    /// The top keys of the values that may be meant for a server, and reach none.
+    pub(super) unread_keys: Vec<&'static str>,
 }
 
 impl Step {
@@ -88,6 +90,7 @@ impl State {
         let mut plan = Plan::default();
         plan.run(set, policies, selection);
         let intended = if plan.applied.is_empty() { before.clone() } else { Rendering::of(set, policies) };
+        let unread_keys = set.list_unread_keys();
         let mut steps = Vec::new();
         let workloads = if plan.changes.is_empty() { Vec::new() } else { set.workloads_under(Some(policies)) };
         for change in &plan.changes {
@@ -105,6 +108,7 @@ impl State {
                 container,
                 chart: source.split('/').next().unwrap_or_default().to_owned(),
                 template: find_own_template(set, change.document),
+                unread_keys: unread_keys.clone(),
                 prefix: below(&Pointer::root(), subcharts),
             }));
         }

@@ -31,6 +31,21 @@ impl ChartRelease {
         keys.find(|key| has_memory(values, key) && !self.list_sections().iter().any(|read| read.resources == *key))
     }
 
+    /// Finds a server's memory resources outside the values of its chart, as under `redis` for a dependency that is called
+    /// `valkey`. `own` are the chart's values among `all`, and `unread` the top keys that no workload is made from.
+    pub(crate) fn find_stray_resources(self, all: &Value, own: &Value, unread: &[&str]) -> Option<String> {
+        if !self.installs_only_servers() || has_memory(own, self.server.resources) {
+            return None;
+        }
+        for top in unread.iter().filter(|top| all[**top]["enabled"] != false) {
+            let mut keys = SECTIONS.iter().map(|section| format!("{top}.{section}resources"));
+            if let Some(key) = keys.find(|key| has_memory(all, key)) {
+                return Some(key);
+            }
+        }
+        None
+    }
+
     /// Finds a key that sets a directive without effect.
     pub(crate) fn find_ignored_directive(self, values: &Value, name: &str) -> Option<String> {
         if !self.installs_only_servers() {

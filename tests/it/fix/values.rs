@@ -332,3 +332,22 @@ spec:
         fixes_marked("fix::the_first_directive_may_bring", ". --charts store", &files);
     }
 }
+
+#[test]
+fn nothing_is_derived_from_a_preset_while_the_size_stands_under_another_name() {
+    let umbrella = "apiVersion: v2\nname: shop\nversion: 1.0.0\ndependencies: [{name: redis, version: 20.3.0}]\n";
+    for (values, key) in [
+        ("valkey: {primary: {resources: {limits: {memory: 1Gi}}}}\n", "valkey.primary.resources"),
+        ("master: {resources: {limits: {memory: 1Gi}}}\n", "master.resources"),
+    ] {
+        let files = [
+            ("Chart.yaml", umbrella),
+            ("values.yaml", values),
+            ("charts/redis/Chart.yaml", CHART),
+            ("charts/redis/values.yaml", DEFAULTS),
+            ("charts/redis/templates/all.yaml", TEMPLATE),
+        ];
+        let Some(answer) = fixes_marked("fix::nothing_is_derived_from_a_preset", ".", &files) else { return };
+        assert!(answer.out.contains(&format!("`{key}`; first move it to `redis.master.resources`")), "{}", answer.out);
+    }
+}
