@@ -130,6 +130,11 @@ impl Proof {
         }
     }
 
+    /// Lets an edit bring a finding that a later edit may end.
+    pub(super) fn allow_finding(&mut self, finding: &FindingId) {
+        self.intended.findings.insert(finding.clone());
+    }
+
     /// Takes over the random places of the proof whose edit led to this one's `before`.
     pub(super) fn inherit_random(&mut self, earlier: &Self) {
         self.random.clone_from(&earlier.random);

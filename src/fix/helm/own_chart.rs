@@ -63,8 +63,8 @@ impl<'a> ChartEdit<'a> {
     pub(super) fn add_values(&self, options: &mut Vec<Attempt>, assignment: Assignment) {
         let selection = self.sources.selection;
         let veto = match self.hazard {
-            // Kubernetes takes any release's limit for a missing request.
-            Some(Hazard::FirstLimit) if is_request(&self.change.at) && self.change.old.is_none() => {
+            // Kubernetes takes any release's limit for a missing request. One that is there is raised by its own fix.
+            Some(Hazard::FirstLimit) if is_request(&self.change.at) => {
                 return options.push(self.so_far.clone());
             }
             Some(Hazard::FirstLimit) if selection.memory.is_some() => None,

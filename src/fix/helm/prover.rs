@@ -159,6 +159,9 @@ impl<'a> Prover<'a> {
         for (index, set) in indices.iter().copied().zip(self.render(drafts, indices)) {
             let mut set = set.map_err(|why| (index, format!("the chart would fail: {why}")))?;
             let state = State::of(&mut set, self.policies, self.selection);
+            if let Some(Some(before)) = progress.states.get_mut(&index) {
+                before.allow_low_requests(&state);
+            }
             self.check(progress, index, &state.proof.before).map_err(|why| (index, why.to_string()))?;
             rendered.push(CheckedRelease { index, set, state });
         }

@@ -83,6 +83,19 @@ pub(super) struct State {
 }
 
 impl State {
+    /// Lets a first limit stand above a request that is still to be raised in `after`. A chart's defaults take only the limit.
+    pub(super) fn allow_low_requests(&mut self, after: &Self) {
+        for request in after.steps.iter().filter(|step| step.stage() == Some(Stage::Request)) {
+            if self
+                .steps
+                .iter()
+                .any(|step| step.stage() == Some(Stage::Limit) && step.id.workload == request.id.workload)
+            {
+                self.proof.allow_finding(&request.id);
+            }
+        }
+    }
+
     /// Plans the fixes of a rendering, and leaves it as it was.
     pub(super) fn of(set: &mut ManifestSet, policies: &Policies, selection: &Selection) -> Self {
         let before = Rendering::of(set, policies);

@@ -33,7 +33,7 @@ fn a_redis_that_cannot_be_read_fails_the_run() {
 #[test]
 fn a_rule_selects_its_fixes() {
     let answer = piped(&["fix", "-", "--rule", "memory-request-below-limit"], CACHE);
-    assert_eq!(answer.out, CACHE.replace("256Mi", "1Gi"));
+    assert_eq!(answer.out, CACHE.replace("512Mi", "1Gi"));
     for (rule, problem) in [("maxmemory-mising", "is not a rule"), ("pdb-missing", "has no automatic fix")] {
         let answer = piped(&["fix", "-", "--rule", rule], CACHE);
         assert_eq!((answer.code, answer.out.as_str()), (2, ""));
@@ -53,7 +53,7 @@ fn an_unsafe_fix_needs_its_flag() {
 #[test]
 fn ignores_and_exceptions_are_heeded() {
     let ignoring = CACHE.replace("shop}", "shop, annotations: {plimsoll.dev/ignore: maxmemory-missing}}");
-    assert_eq!(piped(&["fix", "-"], ignoring.as_str()).out, ignoring.replace("256Mi", "1Gi"));
+    assert_eq!(piped(&["fix", "-"], ignoring.as_str()).out, ignoring.replace("512Mi", "1Gi"));
     let policy = policy_file(
         "fix-exception",
         "apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicy\nmetadata: {name: all}\n\
@@ -62,10 +62,10 @@ fn ignores_and_exceptions_are_heeded() {
          spec:\n  workload: {apiVersion: apps/v1, kind: Deployment, namespace: shop, name: cache}\n  \
          rules: [maxmemory-missing]\n  reason: it is sized by hand\n  expires: 2199-01-01\n",
     );
-    assert_eq!(piped(&["fix", "-", "--policy", &policy], CACHE).out, CACHE.replace("256Mi", "1Gi"));
+    assert_eq!(piped(&["fix", "-", "--policy", &policy], CACHE).out, CACHE.replace("512Mi", "1Gi"));
     let without_namespace = CACHE.replace(", namespace: shop", "");
     let answer = piped(&["fix", "-", "--policy", &policy, "-n", "shop"], without_namespace.as_str());
-    assert_eq!(answer.out, without_namespace.replace("256Mi", "1Gi"));
+    assert_eq!(answer.out, without_namespace.replace("512Mi", "1Gi"));
 }
 
 #[test]
@@ -153,6 +153,6 @@ fn a_request_that_exceeds_a_quota_is_not_written() {
          spec: {{hard: {{requests.memory: 600Mi}}}}\n"
     );
     let answer = piped(&["fix", "-"], text);
-    assert!(answer.out.contains("256Mi"), "{}", answer.out);
+    assert!(answer.out.contains("512Mi"), "{}", answer.out);
     assert!(answer.err.contains("memory-request-below-limit is not fixed: "), "{}", answer.err);
 }

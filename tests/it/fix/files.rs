@@ -105,9 +105,9 @@ fn a_refused_file_takes_back_the_fixes_that_depend_on_it() {
 
 #[test]
 fn an_alias_and_a_merged_value_are_refused() {
-    let anchored = CACHE.replace("shop}", "shop, annotations: &small {memory: &amount 256Mi}}");
+    let anchored = CACHE.replace("shop}", "shop, annotations: &small {memory: &amount 512Mi}}");
     for requests in ["requests: *small", "requests: {<<: *small}", "requests: {memory: *amount}"] {
-        let text = anchored.replace("requests: {memory: 256Mi}", requests);
+        let text = anchored.replace("requests: {memory: 512Mi}", requests);
         let folder = folder_with(&[("a.yaml", &text)]);
         let answer = fix(folder.path());
         assert_eq!((answer.code, read(&folder, "a.yaml")), (1, text));

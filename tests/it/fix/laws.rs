@@ -1,5 +1,5 @@
 //! The law over all manifests: after `fix`, `check` has no Safe fix and admission no patch, no comment is lost, and a second
-//! run changes nothing.
+//! run changes nothing. Only a large step that `fix` names may be left.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -55,6 +55,16 @@ fn fix_copy(original: &Path, options: &[&str]) -> Result<bool, String> {
     let report = plimsoll(&[&["check", name, "-o", "json"], policy.as_slice()].concat()).json();
     for finding in report["findings"].as_array().unwrap().iter().filter(|finding| finding["suppressedBy"].is_null()) {
         let is_over_quota = answer.out.contains(&format!("{} is not fixed: ", finding["rule"].as_str().unwrap()));
+        let heading = format!(
+            "\n  {} ({})\n    the request ",
+            finding["rule"].as_str().unwrap(),
+            finding["subject"].as_str().unwrap()
+        );
+        // A maxmemory waits with its first limit.
+        let waits = finding["rule"] == "maxmemory-missing" && answer.out.contains("was no ceiling");
+        if !options.contains(&"--unsafe") && (waits || answer.out.contains(&heading)) {
+            continue;
+        }
         if (finding["fix"]["applicability"] == "safe" && !is_over_quota) || finding["action"] == "mutate" {
             return Err(format!("left: {finding}"));
         }

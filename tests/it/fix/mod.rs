@@ -4,6 +4,7 @@ mod advice;
 mod command;
 mod files;
 mod helm;
+mod large_steps;
 mod laws;
 mod layouts;
 mod memory;
@@ -11,6 +12,7 @@ mod overlays;
 mod repository;
 mod sealed;
 mod templates;
+mod unseen_readers;
 mod values;
 
 use std::fs;
@@ -31,13 +33,13 @@ spec:
           image: redis:7.4.6
           args: [--save, \"\"]
           resources:
-            requests: {memory: 256Mi} # café
+            requests: {memory: 512Mi} # café
             limits: {memory: 1Gi}
 ";
 
 /// Returns a text in which [`CACHE`] is fixed.
 fn fixed(text: &str) -> String {
-    text.replace("256Mi", "1Gi").replace("\"\"]", "\"\", --maxmemory, 768mb]")
+    text.replace("512Mi", "1Gi").replace("\"\"]", "\"\", --maxmemory, 768mb]")
 }
 
 /// Returns the text before and after the edits that are marked in it as `«old¦new»`.

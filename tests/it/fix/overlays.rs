@@ -96,9 +96,9 @@ fn overlays_with_different_limits_get_their_own_values() {
     for arguments in ["prod/large.yaml", ". --no-render"] {
         assert_eq!(names(&fix(&repository, arguments).1), [""; 0]);
     }
-    let (answer, files) = fix(&repository, ".");
+    let (answer, files) = fix(&repository, ". --memory 4Gi");
     assert!(!answer.out.contains("not fixed"), "{}", answer.out);
-    assert_eq!(files["base/cache.yaml"], CACHE.replace("256Mi", "1Gi"));
+    assert_eq!(files["base/cache.yaml"], CACHE.replace("512Mi", "1Gi"));
     assert_eq!(files["prod/large.yaml"], LARGE.replace("4Gi}", "4Gi}, requests: {memory: 4Gi}"));
     let entry = "patches:\n- path: cache-patch.yaml\n  target:\n    kind: Deployment\n    name: cache\n";
     assert_eq!(files["test/kustomization.yaml"], format!("{}{entry}", BASE[2].1));
@@ -110,7 +110,7 @@ fn overlays_with_different_limits_get_their_own_values() {
 #[test]
 fn an_overlay_that_is_sound_stays_as_it_builds() {
     let Some(repository) = Repository::with_tools("fix::overlays::sound", &BASE) else { return };
-    let patch = "- {op: replace, path: /spec/template/spec/containers/0/resources/limits/memory, value: 256Mi}\n\
+    let patch = "- {op: replace, path: /spec/template/spec/containers/0/resources/limits/memory, value: 512Mi}\n\
                  - {op: add, path: /spec/template/spec/containers/0/args/-, value: --maxmemory 100mb}";
     repository.write(
         "small/kustomization.yaml",
@@ -178,7 +178,7 @@ secretGenerator: [{name: a, literals: [token=hunter2]}]
     repository.write("prod/kustomization.yaml", &before);
     let diff = run(&repository, "fix", "--diff .").out;
     assert!(diff.contains("+          - 1536mb") && !diff.contains("hunter2"), "{diff}");
-    assert_eq!(fix(&repository, ".").1, BTreeMap::from([("prod/kustomization.yaml".to_owned(), after)]));
+    assert_eq!(fix(&repository, ". --memory 4Gi").1, BTreeMap::from([("prod/kustomization.yaml".to_owned(), after)]));
 }
 
 #[test]
@@ -202,7 +202,7 @@ fn the_file_of_a_generated_config_map_is_edited() {
 fn a_value_that_is_replaced_later_is_left_alone() {
     let replacement = "resources: [cache.yaml, size.yaml]\nreplacements:\n  - source: {name: size, fieldPath: data.request}\n    \
                        targets: [{select: {kind: Deployment}, fieldPaths: [spec.template.spec.containers.0.resources.requests.memory]}]\n";
-    let size = "{apiVersion: v1, kind: ConfigMap, metadata: {name: size}, data: {request: 256Mi}}\n";
+    let size = "{apiVersion: v1, kind: ConfigMap, metadata: {name: size}, data: {request: 512Mi}}\n";
     let files = [("kustomization.yaml", replacement), ("cache.yaml", CACHE), ("size.yaml", size)];
     let Some(repository) = Repository::with_tools("fix::overlays::replaced", &files) else { return };
     let (answer, files) = fix(&repository, ".");
@@ -235,18 +235,18 @@ fn the_patches_and_variables_of_flux_take_their_fixes() {
     let patch = LARGE.replace('\n', "\n        ");
     let prod = format!("{FLUX}  path: ./base\n  patches:\n    - patch: |\n        {}\n", patch.trim_end());
     repository.write("clusters/prod/app.yaml", &format!("{prod}\n# end\n"));
-    let (answer, files) = fix(&repository, ".");
+    let (answer, files) = fix(&repository, ". --memory 4Gi");
     assert_eq!(names(&files), ["clusters/prod/app.yaml"], "{}", answer.out);
     let edited = &files["clusters/prod/app.yaml"];
     assert!(edited.starts_with(&prod.replace("4Gi}", "4Gi}, requests: {memory: 4Gi}")), "{edited}");
     assert!(edited.ends_with("          value: 3072mb\n\n# end\n"), "{edited}");
     assert_sound(&repository, ".");
 
-    let cache = CACHE.replace("{memory: 256Mi}", "{memory: '${REQUEST}'}");
+    let cache = CACHE.replace("{memory: 512Mi}", "{memory: '${REQUEST}'}");
     repository.write("base/cache.yaml", &cache);
-    let prod = format!("{FLUX}  path: ./base\n  postBuild: {{substitute: {{REQUEST: 256Mi}}}}\n");
+    let prod = format!("{FLUX}  path: ./base\n  postBuild: {{substitute: {{REQUEST: 512Mi}}}}\n");
     repository.write("clusters/prod/app.yaml", &prod);
-    let (_, files) = fix(&repository, ".");
+    let (_, files) = fix(&repository, ". --memory 4Gi");
     assert_eq!([&files["base/cache.yaml"], &files["clusters/prod/app.yaml"]], [&fixed(&cache), &fixed(&prod)]);
 }
 

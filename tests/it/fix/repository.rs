@@ -28,19 +28,17 @@ fn a_base_stays_if_its_overlays_cannot_be_built() {
 }
 
 #[test]
-fn a_chart_gets_no_literal_that_fits_only_the_given_values() {
-    let template = CACHE.replace("1Gi", "{{ .Values.limit }} ");
-    let files = [
-        ("Chart.yaml", "apiVersion: v2\nname: redis\nversion: 1.0.0\n"),
-        ("values.yaml", "limit: 1Gi\n"),
-        ("templates/cache.yaml", template.as_str()),
-    ];
-    let Some(repository) = Repository::with_tools("fix::a_chart_gets_no_literal", &files) else { return };
-    let answer = fix(&repository, ". --set limit=2Gi");
-    assert!(answer.code == 0 && answer.out.contains("--maxmemory 1536mb"), "{}{}", answer.out, answer.err);
-    for (name, text) in files {
-        assert_eq!(read(&repository, name), text);
-    }
+fn test_data_is_fixed_only_if_it_is_named() {
+    let data = ["tests/data/a.yaml", "pkg/testdata/a.yaml", "src/__fixtures__/a.yaml", "test/e2e/a.yaml"];
+    let environments = ["deploy/test/a.yaml", "overlays/tests/a.yaml"];
+    let files: Vec<_> = data.iter().chain(&environments).map(|name| (*name, CACHE)).collect();
+    let repository = Repository::new(&files);
+    let answer = fix(&repository, ".");
+    assert!(answer.code == 0 && answer.err.contains("test data is left alone"), "{}", answer.err);
+    assert_eq!(data.map(|name| read(&repository, name)), [CACHE; 4]);
+    assert_eq!(environments.map(|name| read(&repository, name)), [fixed(CACHE), fixed(CACHE)]);
+    fix(&repository, "tests");
+    assert_eq!(read(&repository, data[0]), fixed(CACHE));
 }
 
 #[test]

@@ -23,7 +23,8 @@ spec:
     format!("{head}{container}")
 }
 
-const ARGS: &str = "«¦          args:\n            - --maxmemory\n            - 192mb\n»";
+const ARGS: &str = "«¦          args:\n            - --maxmemory\n            - {{ include \"shop.maxmemoryOfLimit\" \
+    (dict \"limit\" (($.Values.redis.resources).limits).memory \"share\" 0.75) }}\n»";
 const RESOURCES: &str = "          resources: {{ toJson .Values.redis.resources }}\n";
 const VALUES: &str = "\
 web:
@@ -32,17 +33,34 @@ web:
     limits: {memory: 256Mi}
 redis:
   resources:
-    requests: {memory: «64Mi¦256Mi»} # small
+    requests: {memory: 64Mi} # small
     limits: {memory: 256Mi}
 ";
 
+/// Marks the helper that is added to the end of a file.
+fn helper() -> String {
+    format!("«¦{}»", include_str!("../../../src/fix/helm/maxmemory.tpl").replace("NAME", "shop.maxmemoryOfLimit"))
+}
+
 #[test]
-fn a_value_is_changed_on_its_line_and_maxmemory_goes_into_the_template() {
+fn maxmemory_follows_the_limit_and_a_default_request_rises_only_with_unsafe() {
     let template = deployment(&format!("{ARGS}{RESOURCES}"));
-    let files = [CHART, ("values.yaml", VALUES), ("templates/redis.yaml", &template)];
-    let Some(answer) = fixes_marked("fix::a_value_is_changed", ".", &files) else { return };
-    assert!(answer.code == 0 && answer.out.contains("Fixed 2 findings in 2 files."), "{}", answer.out);
-    assert!(answer.out.contains("with redis.resources.requests.memory, in ./values.yaml"), "{}", answer.out);
+    let helpers = format!("{{{{/* Names. */}}}}\n{}", helper());
+    for (arguments, request, said) in [
+        (".", "64Mi", "a release with a lower limit would be refused"),
+        (". --unsafe", "«64Mi¦256Mi»", "with redis.resources.requests.memory, in ./values.yaml"),
+    ] {
+        let values = VALUES.replace("64Mi} #", &format!("{request}}} #"));
+        let files = [
+            CHART,
+            ("values.yaml", &values),
+            ("templates/redis.yaml", &template),
+            ("templates/_helpers.tpl", &helpers),
+        ];
+        let arguments = format!("{arguments} --rule maxmemory-missing,memory-request-below-limit");
+        let Some(answer) = fixes_marked("fix::maxmemory_follows", &arguments, &files) else { return };
+        assert!(answer.code == 0 && answer.out.contains(said), "{}", answer.out);
+    }
 }
 
 #[test]
@@ -56,7 +74,7 @@ fn literals_are_changed_and_added_outside_conditions() {
             - {{ .Values.level }}
             {{- end }}
 «¦            - --maxmemory
-            - 384mb
+            - {{ include \"shop.maxmemoryOfLimit\" (dict \"limit\" $.Values.redis.memoryLimit \"share\" 0.75) }}
 »          readinessProbe:
             tcpSocket: {port: {{ .Values.port }}}
             {{- with .Values.period }}
@@ -69,14 +87,14 @@ fn literals_are_changed_and_added_outside_conditions() {
           {{- end }}
 «¦          resources:
             limits:
-              memory: 512Mi
+              memory: {{ $.Values.redis.memoryLimit }}
             requests:
-              memory: 512Mi
+              memory: {{ $.Values.redis.memoryLimit }}
 »      restartPolicy: Always
 ",
-    );
+    ) + &helper();
     let values = "port: 6379\nperiod: 9\nquiet: true\nlevel: warning\n\
-                  livenessProbe: {tcpSocket: {port: 6379}, initialDelaySeconds: 30, timeoutSeconds: «1¦5»}\n";
+                  livenessProbe: {tcpSocket: {port: 6379}, initialDelaySeconds: 30, timeoutSeconds: «1¦5»}\n«¦redis:\n  memoryLimit: 512Mi\n»";
     let files = [CHART, ("values.yaml", values), ("templates/redis.yaml", &template)];
     fixes_marked("fix::literals_are_changed", ". --memory 512Mi", &files);
 }
@@ -105,10 +123,11 @@ fn maxmemory_goes_into_the_configuration_that_the_server_reads() {
 }
 
 #[test]
-fn a_values_file_beside_the_chart_keeps_a_literal_out_that_does_not_fit_it() {
-    let (template, large) =
-        (deployment(RESOURCES), "redis: {resources: {requests: {memory: 8Gi}, limits: {memory: 8Gi}}}\n");
-    let files = [CHART, ("values.yaml", VALUES), ("values-prod.yaml", large), ("templates/redis.yaml", &template)];
+fn a_values_file_beside_the_chart_keeps_a_default_out_that_does_not_fit_it() {
+    let template = deployment(&format!("          args: [--maxmemory, '{{{{ .Values.size }}}}']\n{RESOURCES}"));
+    let values = format!("{VALUES}size: '0'\n");
+    let large = "redis: {resources: {requests: {memory: 8Gi}, limits: {memory: 8Gi}}}\n";
+    let files = [CHART, ("values.yaml", &values), ("values-prod.yaml", large), ("templates/redis.yaml", &template)];
     let Some(answer) = fixes_marked("fix::a_values_file_beside", ".", &files) else { return };
     assert!(answer.out.contains("values-prod.yaml reads the same file"), "{}", answer.out);
 }
@@ -117,10 +136,14 @@ fn a_values_file_beside_the_chart_keeps_a_literal_out_that_does_not_fit_it() {
 fn a_value_that_another_workload_shares_stays() {
     let web = "---\napiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\n\
                spec: {template: {spec: {containers: [{name: web, image: nginx, resources: {{ toJson .Values.resources }} }]}}}\n";
-    let template = deployment(&format!("{ARGS}          resources: {{{{ toJson .Values.resources }}}}\n{web}"));
+    let template = deployment(&format!("          resources: {{{{ toJson .Values.resources }}}}\n{web}"));
     let values = "resources: {requests: {memory: 64Mi}, limits: {memory: 256Mi}}\n";
     let files = [CHART, ("values.yaml", values), ("templates/all.yaml", &template)];
-    let Some(answer) = fixes_marked("fix::a_value_that_another", ".", &files) else { return };
+    let Some(answer) =
+        fixes_marked("fix::a_value_that_another", ". --unsafe --rule memory-request-below-limit", &files)
+    else {
+        return;
+    };
     assert!(answer.out.contains("requests/memory of Deployment default/web"), "{}", answer.out);
 }
 
@@ -137,14 +160,20 @@ fn a_limit_does_not_reach_a_release_that_would_get_no_maxmemory() {
     let template = deployment(&format!("          args: {{{{ toJson .Values.args }}}}\n{RESOURCES}"));
     let values = [("values.yaml", "args: []\nredis: {resources: {}}\n"), ("values-prod.yaml", "args: [--save, '']\n")];
     let files = [CHART, values[0], values[1], ("templates/redis.yaml", &template)];
-    let Some(answer) = fixes_marked("fix::a_limit_does_not_reach", ". --memory 512Mi", &files) else { return };
+    let Some(answer) = fixes_marked(
+        "fix::a_limit_does_not_reach",
+        ". --memory 512Mi --unsafe --rule memory-limit-missing,maxmemory-missing",
+        &files,
+    ) else {
+        return;
+    };
     assert!(answer.out.contains("only written together"), "{}", answer.out);
 }
 
 #[test]
 fn a_diff_shows_a_template_without_its_passwords() {
     let container = "          env:\n          - name: REDIS_PASSWORD\n            value: hunter2\n\
-                     {{- if true }}\n          resources: {limits: {memory: 256Mi}}\n{{- end }}\n";
+                     {{- /* Sized. */}}\n          resources: {limits: {memory: 256Mi}}\n";
     let files = [CHART, ("templates/redis.yaml", &deployment(container))];
     let Some(answer) = fixes_marked("fix::a_diff_shows_a_template", "--diff .", &files) else { return };
     assert!(answer.out.contains("+            - 192mb") && answer.out.contains("REDIS_PASSWORD"), "{}", answer.out);

@@ -94,7 +94,7 @@ fn a_text_of_values_keeps_its_comments_and_placeholders() {
           master:
             # Sized by us.
             resources:
-              requests: {memory: «128Mi¦1Gi»}
+              requests: {memory: «512Mi¦1Gi»}
               limits: {memory: 1Gi}
 «¦            configuration: maxmemory 768mb
 »
@@ -130,7 +130,7 @@ fn a_patch_of_a_release_takes_the_values_that_do_not_fit_its_base() {
         ("prod/kustomization.yaml", "resources: [../base]\npatches: [{path: large.yaml}]\n"),
         ("prod/large.yaml", patch),
     ];
-    fixes("fix::a_patch_of_a_release", &files);
+    fixes_marked("fix::a_patch_of_a_release", ". --charts store --memory 4Gi", &[&files[..], &STORE].concat());
 }
 
 #[test]
@@ -142,7 +142,7 @@ fn a_values_file_of_an_application_takes_the_values() {
 
 #[test]
 fn a_manifest_and_a_release_in_one_file_are_both_fixed() {
-    let plain = super::CACHE.replace("256Mi", "«256Mi¦1Gi»").replace("\"\"]", "\"\"«¦, --maxmemory, 768mb»]");
+    let plain = super::CACHE.replace("512Mi", "«512Mi¦1Gi»").replace("\"\"]", "\"\"«¦, --maxmemory, 768mb»]");
     let file = format!("{}---\n{plain}", release("redis", &format!("«¦  values:\n{}»", fixing(4))));
     fixes("fix::a_manifest_and_a_release", &[("all.yaml", &file)]);
 }
