@@ -116,7 +116,9 @@ fn fix_stream(
     print_notes(&set);
     let policies = policies.with_namespaces(set.namespaces());
     let waiting = find_waiting([&set], &policies, selection);
-    Ok((Outcome { waiting, ..fix_manifests(&mut set, &policies, selection, bytes) }, set.unread_redis > 0))
+    let mut outcome = fix_manifests(&mut set, &policies, selection, bytes);
+    outcome.waiting = waiting;
+    Ok((outcome, set.unread_redis > 0))
 }
 
 /// Returns the outcome, and whether anything that may hold Redis could not be read or rendered.
@@ -138,8 +140,9 @@ fn fix_paths(
     progress::stage("Finding fixes");
     let waiting = find_waiting(project.sets(), &policies, selection);
     let releases = fix_releases(&mut project, &editable, &policies, selection);
-    let outcome = fix_project(&mut project, &editable, &policies, selection).with_releases(releases);
-    Ok((Outcome { waiting, ..outcome }, has_unread))
+    let mut outcome = fix_project(&mut project, &editable, &policies, selection).with_releases(releases);
+    outcome.waiting = waiting;
+    Ok((outcome, has_unread))
 }
 
 /// Reads a memory limit in bytes.

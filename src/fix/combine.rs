@@ -1,9 +1,11 @@
 //! Combines the edits of Helm releases with those of manifests. One file may hold both, in different documents.
 
 use std::fs;
+use std::sync::Arc;
 
 use super::cause::Cause;
 use super::file::EditedFile;
+use super::proof::FindingId;
 use super::run::Outcome;
 use crate::yaml::{self, split_parts};
 
@@ -11,6 +13,8 @@ impl Outcome {
     /// Adds the outcome of [`fix_releases`](super::fix_releases).
     pub(crate) fn with_releases(mut self, releases: Self) -> Self {
         self.applied.extend(releases.applied);
+        self.by_hand
+            .retain(|fix| !releases.unfounded.contains(&(Arc::clone(&fix.file), FindingId::of(&fix.fixable.finding))));
         self.unwritten.extend(releases.unwritten);
         self.added_memory = self.added_memory.saturating_add(releases.added_memory);
         for file in releases.files {

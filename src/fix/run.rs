@@ -11,6 +11,7 @@ use std::sync::Arc;
 use super::cause::Cause;
 use super::file::{Changed, EditedFile, edit_file};
 use super::plan::{Applied, Plan, Selection};
+use super::proof::FindingId;
 use super::replace::replace_file;
 use super::sealed::find_owner;
 use super::unproved_patch::UnprovedPatch;
@@ -44,6 +45,8 @@ pub(crate) struct Outcome {
     pub(crate) over_quota: Vec<String>,
     /// The edits of Helm releases that could not be proved or written.
     pub(crate) unwritten: Vec<Unwritten>,
+    /// The fixes whose amounts are no advice, since the user's own size is ignored; each with its workload's file.
+    pub(super) unfounded: Vec<(Arc<str>, FindingId)>,
     /// The fixes that are too risky for a file.
     pub(crate) withheld: Vec<Withheld>,
     /// The bytes that the fixes add to the memory requests of all replicas.

@@ -46,7 +46,12 @@ pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense
     over_quota.iter().try_for_each(|sentence| page.wrapped(sentence, 0))?;
     let verb = if tense == Tense::Fixed { "Fixed" } else { "Would fix" };
     let total = match (applied.len(), refused.len() + over_quota.len() + by_hand.len() + patched.len()) {
-        (0, 0) if !is_partial && outcome.waiting.is_empty() && outcome.withheld.is_empty() => {
+        (0, 0)
+            if !is_partial
+                && outcome.waiting.is_empty()
+                && outcome.withheld.is_empty()
+                && outcome.unwritten.is_empty() =>
+        {
             "Nothing to fix.".to_owned()
         }
         (0, _) => "Nothing was fixed.".to_owned(),

@@ -20,6 +20,8 @@ pub(super) struct Attempt {
     pub(super) values: Vec<Assignment>,
     /// True if it makes a template compute maxmemory from the limit.
     pub(super) follows_limit: bool,
+    /// A remark on the values around it.
+    pub(super) note: Option<String>,
     /// The reason why it can't be written.
     pub(super) obstacle: Option<String>,
 }

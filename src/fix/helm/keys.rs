@@ -89,18 +89,27 @@ impl Keys<'_> {
         let container = self.step.container.as_ref()?;
         let (release, section) = container.release.zip(container.section)?;
         let is_sized = matches!(self.step.stage(), Some(Stage::Limit | Stage::Request | Stage::Maxmemory));
-        if !is_sized || release.section(false)?.resources != section.resources {
-            return None;
+        let is_derived = is_sized && release.section(false)?.resources == section.resources;
+        let prefix: String = self.step.prefix.segments().map(|key| key + ".").collect();
+        match release.find_ignored_size(self.merged, &prefix, &self.step.unread_keys) {
+            // Any new value under the right name would be in the way of renaming the wrong one.
+            Some(size) if is_derived || size.is_stray => {
+                Some(format!("the chart ignores your value `{}`; first move it to `{}`", size.key, size.home))
+            }
+            None if is_derived && container.has_presets && self.is_empty(&self.key(section.resources)) => {
+                self.describe_ignored_maxmemory()
+            }
+            _ => None,
         }
-        let own = find(self.merged, &self.step.prefix).unwrap_or(&Value::Null);
-        let ignored = match release.find_ignored_resources(own) {
-            Some(key) => name_key(&self.key(&key)),
-            None => release.find_stray_resources(self.merged, own, &self.step.unread_keys)?,
-        };
-        Some(format!(
-            "the chart ignores your value `{ignored}`; first move it to `{}`",
-            name_key(&self.key(section.resources))
-        ))
+    }
+
+    /// Names a key without effect under which the user wrote a maxmemory, if the server has none.
+    pub(super) fn describe_ignored_maxmemory(&self) -> Option<String> {
+        let container = self.step.container.as_ref().filter(|container| container.lacks_maxmemory)?;
+        let ignored = container.release?.find_ignored_directive(find(self.merged, &self.step.prefix)?, MAXMEMORY)?;
+        let [ignored, home] =
+            [ignored, container.section?.directives?.key(MAXMEMORY)].map(|key| name_key(&self.key(&key)));
+        Some(format!("the chart ignores your value `{ignored}`; move its directives to `{home}`"))
     }
 
     fn key(&self, dotted: &str) -> Pointer {

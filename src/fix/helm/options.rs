@@ -12,9 +12,9 @@ impl Sources<'_> {
     /// Returns the attempt with this number; `None` after the last.
     pub(super) fn attempt(&self, step: &Step, drafts: &Drafts, number: usize) -> Option<Attempt> {
         let changes = Change::list(&step.old, &step.new);
-        let start = Attempt { drafts: drafts.clone(), ..Attempt::default() };
         let merged = self.values.merged(drafts);
         let keys = Keys { step, merged: &merged };
+        let start = Attempt { drafts: drafts.clone(), note: keys.describe_ignored_maxmemory(), ..Attempt::default() };
         if let Some(why) = keys.describe_ignored_resources() {
             return (number == 0).then(|| Attempt { obstacle: Some(why), ..start });
         }

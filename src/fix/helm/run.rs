@@ -9,12 +9,14 @@ use serde_json::Value;
 
 use super::attempt::Sources;
 use super::drafts::SourceFiles;
+use super::keys::Keys;
 use super::prover::{Progress, Prover};
 use super::search::{Made, Search, list_open};
 use super::state::State;
 use super::tree::set;
 use super::values::name_key;
 use crate::fix::plan::{Applied, Selection};
+use crate::fix::proof::FindingId;
 use crate::fix::run::Outcome;
 use crate::fix::unwritten::Unwritten;
 use crate::manifests::{HelmRelease, Project};
@@ -47,6 +49,7 @@ pub(crate) fn fix_releases(
     let mut outcome = Outcome { files: edited, added_memory: progress.added_memory, ..Outcome::default() };
     outcome.applied = made.iter().filter(|made| rendered.contains_key(&made.release)).map(describe).collect();
     for (index, search) in &searches {
+        outcome.unfounded.extend(list_unfounded(&prover, &progress, *index));
         let release = project.releases.list().get(*index);
         outcome.unwritten.extend(release.and_then(|release| find_unwritten(release, search, &progress, *index)));
     }
@@ -114,13 +117,25 @@ fn describe(Made { step, attempt, .. }: &Made) -> Applied {
         applied.description = format!("{}, with {key}", applied.description);
     }
     if step.sets_maxmemory() {
-        if attempt.follows_limit {
+        if attempt.note.is_some() {
+            applied.note.clone_from(&attempt.note);
+        } else if attempt.follows_limit {
             applied.note = Some("the template computes it from the limit, so it follows other values".to_owned());
         } else if !attempt.values.is_empty() {
             applied.note = Some("set this value wherever you set another limit".to_owned());
         }
     }
     applied
+}
+
+/// Lists the open fixes of a release that rest on its chart's default size, while the user's own is ignored.
+fn list_unfounded(prover: &Prover, progress: &Progress, index: usize) -> Vec<(Arc<str>, FindingId)> {
+    let (Some(Some(state)), Some(values)) = (progress.states.get(&index), prover.values(index)) else {
+        return Vec::new();
+    };
+    let merged = &values.merged(&progress.drafts);
+    let steps = state.steps.iter().filter(|step| Keys { step, merged }.describe_ignored_resources().is_some());
+    steps.map(|step| (Arc::clone(&step.applied.file), step.id.clone())).collect()
 }
 
 fn find_unwritten(release: &HelmRelease, search: &Search, progress: &Progress, index: usize) -> Option<Unwritten> {

@@ -27,6 +27,7 @@ pub(super) struct Container {
     /// Its keys in the table of charts.
     pub(super) section: Option<&'static Section>,
     pub(super) has_presets: bool,
+    pub(super) lacks_maxmemory: bool,
     /// True if a chart of another version or publisher stands in for the release's.
     pub(super) has_stand_in: bool,
 }
@@ -186,8 +187,12 @@ fn list_containers(set: &ManifestSet, policies: &Policies) -> (BTreeMap<(Documen
             let section = release.and_then(|release| release.section(container.role == Role::Sentinel));
             let has_presets = release.is_some_and(|release| release.chart.is_bitnamis());
             let (name, at) = (container.name.clone(), container.at.clone());
+            let lacks_maxmemory = container.config.as_ref().is_some_and(|config| config.maxmemory.is_unset());
             let has_stand_in = set.has_stand_in;
-            containers.insert((id, name.clone()), Container { name, at, release, section, has_presets, has_stand_in });
+            containers.insert(
+                (id, name.clone()),
+                Container { name, at, release, section, has_presets, lacks_maxmemory, has_stand_in },
+            );
         }
     }
     (containers, is_public_chart)

@@ -21,6 +21,15 @@ const DIRECTIVE_KEYS: [&str; 9] = [
     "extraArgs",
 ];
 
+/// A size that the user wrote under a key without effect. Both keys start at the top of the release's values.
+pub(crate) struct IgnoredSize {
+    pub(crate) key: String,
+    /// The key that the chart reads.
+    pub(crate) home: String,
+    /// True if `key` lies outside the chart's own values, so that its neighbours are ignored too.
+    pub(crate) is_stray: bool,
+}
+
 impl ChartRelease {
     /// Finds a key that holds memory resources without effect, while the server's own key holds none.
     pub(crate) fn find_ignored_resources(self, values: &Value) -> Option<String> {
@@ -31,16 +40,32 @@ impl ChartRelease {
         keys.find(|key| has_memory(values, key) && !self.list_sections().iter().any(|read| read.resources == *key))
     }
 
-    /// Finds a server's memory resources outside the values of its chart, as under `redis` for a dependency that is called
-    /// `valkey`. `own` are the chart's values among `all`, and `unread` the top keys that no workload is made from.
-    pub(crate) fn find_stray_resources(self, all: &Value, own: &Value, unread: &[&str]) -> Option<String> {
-        if !self.installs_only_servers() || has_memory(own, self.server.resources) {
+    /// Finds the user's resources or preset under a key without effect, while the server has the chart's default size.
+    /// `prefix` leads to the chart's own values, as `valkey.` does. `unread` are the top keys that no workload is made from.
+    pub(crate) fn find_ignored_size(self, values: &Value, prefix: &str, unread: &[&str]) -> Option<IgnoredSize> {
+        if !self.installs_only_servers() || has_memory(values, &format!("{prefix}{}", self.server.resources)) {
             return None;
         }
-        for top in unread.iter().filter(|top| all[**top]["enabled"] != false) {
-            let mut keys = SECTIONS.iter().map(|section| format!("{top}.{section}resources"));
-            if let Some(key) = keys.find(|key| has_memory(all, key)) {
-                return Some(key);
+        let has_default_preset =
+            self.chart.is_bitnamis() && !has_preset(values, &format!("{prefix}{}", self.server.resources));
+        let enabled = unread.iter().filter(|top| values[**top]["enabled"] != false);
+        for start in std::iter::once(prefix.to_owned()).chain(enabled.map(|top| format!("{top}."))) {
+            for section in SECTIONS {
+                let ending = format!("{section}resources");
+                let key = format!("{start}{ending}");
+                if self.list_sections().iter().any(|read| key.strip_prefix(prefix) == Some(read.resources)) {
+                    continue;
+                }
+                let suffix = if has_memory(values, &key) {
+                    ""
+                } else if has_default_preset && has_preset(values, &key) {
+                    "Preset"
+                } else {
+                    continue;
+                };
+                let meant = self.list_sections().iter().find(|read| read.resources == ending).unwrap_or(self.server);
+                let home = format!("{prefix}{}{suffix}", meant.resources);
+                return Some(IgnoredSize { key: key + suffix, home, is_stray: start != prefix });
             }
         }
         None
@@ -83,6 +108,13 @@ fn find<'a>(values: &'a Value, key: &str) -> Option<&'a Value> {
 
 fn has_memory(values: &Value, key: &str) -> bool {
     ["limits", "requests"].iter().any(|kind| find(values, &format!("{key}.{kind}.memory")).is_some())
+}
+
+/// Returns true if the preset beside these resources is a size that the user chose. `nano` is the charts' default.
+fn has_preset(values: &Value, resources: &str) -> bool {
+    find(values, &format!("{resources}Preset"))
+        .and_then(Value::as_str)
+        .is_some_and(|name| !["", "none", "nano"].contains(&name))
 }
 
 fn sets_directive(value: &Value, name: &str) -> bool {

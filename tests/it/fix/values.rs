@@ -336,9 +336,11 @@ spec:
 #[test]
 fn nothing_is_derived_from_a_preset_while_the_size_stands_under_another_name() {
     let umbrella = "apiVersion: v2\nname: shop\nversion: 1.0.0\ndependencies: [{name: redis, version: 20.3.0}]\n";
-    for (values, key) in [
-        ("valkey: {primary: {resources: {limits: {memory: 1Gi}}}}\n", "valkey.primary.resources"),
-        ("master: {resources: {limits: {memory: 1Gi}}}\n", "master.resources"),
+    for (values, key, home) in [
+        ("redis: {resourcesPreset: medium}\n", "redis.resourcesPreset", "resourcesPreset"),
+        ("redis: {configuration: maxmemory 2gb}\n", "redis.configuration", "configuration"),
+        ("valkey: {primary: {resources: {limits: {memory: 1Gi}}}}\n", "valkey.primary.resources", "resources"),
+        ("master: {resources: {limits: {memory: 1Gi}}}\n", "master.resources", "resources"),
     ] {
         let files = [
             ("Chart.yaml", umbrella),
@@ -348,6 +350,8 @@ fn nothing_is_derived_from_a_preset_while_the_size_stands_under_another_name() {
             ("charts/redis/templates/all.yaml", TEMPLATE),
         ];
         let Some(answer) = fixes_marked("fix::nothing_is_derived_from_a_preset", ".", &files) else { return };
-        assert!(answer.out.contains(&format!("`{key}`; first move it to `redis.master.resources`")), "{}", answer.out);
+        let said = answer.out;
+        assert!(said.contains(&format!("`{key}`; ")) && said.contains(&format!("to `redis.master.{home}`")), "{said}");
+        assert!(!said.contains("144mb") && !said.contains("192Mi"), "{said}");
     }
 }
