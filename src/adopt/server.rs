@@ -42,8 +42,7 @@ impl Server {
     pub(super) fn read(asked: PodServer) -> Option<Self> {
         let PodServer { live, refusals, mut restarts, contact } = asked;
         // In a loop of OOM kills, the Pod's status lags behind.
-        restarts.is_down |= restarts.was_oom_killed
-            && matches!(refusals.first(), Some(Refusal::Unreachable(why)) if why.starts_with("connection refused"));
+        restarts.is_down |= restarts.was_oom_killed && matches!(refusals.first(), Some(Refusal::ConnectionRefused(_)));
         let info = &live.answers.info;
         if info.text("redis_mode").or(info.text("server_mode")) == Some("sentinel") {
             return None;

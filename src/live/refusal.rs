@@ -26,6 +26,8 @@ pub(crate) enum Refusal {
     Refused(&'static str),
     /// No answer in time.
     Late(Duration),
+    /// Nothing listens on the port. The text may name the port.
+    ConnectionRefused(String),
     /// No connection, with the reason.
     Unreachable(String),
     /// The server closed a connection without TLS.
@@ -78,7 +80,7 @@ impl Refusal {
             Self::Protected => format!("a port-forward to {servers} (protected mode refuses remote clients)"),
             Self::Refused(command) => format!("a successful {command} on {servers} (the reply was an error)"),
             Self::Late(timeout) => format!("a reply from {servers} within {timeout:?} (--live-timeout)"),
-            Self::Unreachable(why) => format!("a connection to {servers} ({why})"),
+            Self::ConnectionRefused(why) | Self::Unreachable(why) => format!("a connection to {servers} ({why})"),
             Self::Closed => {
                 format!("a connection to {servers} (closed by the server; if it uses TLS, pass --live-ca FILE)")
             }
@@ -92,15 +94,16 @@ impl Refusal {
 
 impl From<io::Error> for Refusal {
     fn from(error: io::Error) -> Self {
-        use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, UnexpectedEof};
+        use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionRefused, ConnectionReset, UnexpectedEof};
         if let Some(error) = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
             return Self::Unreachable(super::tls::describe_error(error));
         }
+        // The kind reads better than "(os error 111)".
+        let why = if error.raw_os_error().is_some() { error.kind().to_string() } else { error.to_string() };
         match error.kind() {
             BrokenPipe | ConnectionAborted | ConnectionReset | UnexpectedEof => Self::Closed,
-            // The kind reads better than "(os error 111)".
-            kind if error.raw_os_error().is_some() => Self::Unreachable(kind.to_string()),
-            _ => Self::Unreachable(error.to_string()),
+            ConnectionRefused => Self::ConnectionRefused(why),
+            _ => Self::Unreachable(why),
         }
     }
 }

@@ -8,14 +8,18 @@ pub(crate) fn hint(found: &str, names: &[&str]) -> String {
 
 /// The same, with at most so many names.
 pub(crate) fn hint_within(few: usize, found: &str, names: &[&str]) -> String {
-    const NEAR: f32 = 0.7;
-    let near = similar::get_close_matches(found, names, 1, NEAR);
-    match near.first() {
+    match find_near(found, names) {
         Some(name) => format!("; did you mean `{name}`?"),
         None if names.is_empty() => String::new(),
         None if names.len() <= few => format!("; write one of {}", names.join(", ")),
         None => String::new(),
     }
+}
+
+/// Returns the name that a hint suggests, if one is near enough.
+pub(crate) fn find_near<'a>(found: &str, names: &[&'a str]) -> Option<&'a str> {
+    const NEAR: f32 = 0.7;
+    similar::get_close_matches(found, names, 1, NEAR).first().copied()
 }
 
 /// Returns the name of which `found` is a misspelling: another case, or a slip of one letter (two in a long name).

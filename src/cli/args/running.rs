@@ -171,7 +171,9 @@ impl AccessArgs {
         let asker = Asker { access, cluster: None };
         let (answers, refusals) = block_on(async { Ok(asker.ask(&target).await) })?;
         match refusals.first() {
-            Some(Refusal::Unreachable(why)) => Err(Failure::Run(format!("can't reach {address}: {why}"))),
+            Some(Refusal::ConnectionRefused(why) | Refusal::Unreachable(why)) => {
+                Err(Failure::Run(format!("can't reach {address}: {why}")))
+            }
             Some(refusal) if answers == Answers::default() || answers.is_out_of_connections() => {
                 Err(Failure::Run(format!("measuring the server requires {}", refusal.requirement(address))))
             }

@@ -5,7 +5,7 @@
 use serde_json::{Map, Value};
 
 use super::schema::NOUN;
-use crate::yaml::{Diagnostic, Path, Segment, hint};
+use crate::yaml::{Diagnostic, Path, Segment, find_near, hint};
 
 /// Finds every error in `value`.
 pub(crate) fn check(schema: &Value, value: &Value, at: &Path, errors: &mut Vec<Diagnostic>) {
@@ -96,7 +96,7 @@ fn wrong_word(words: &[&str], or_mapping: bool, value: &Value) -> Option<String>
         Value::Object(_) if or_mapping => None,
         Value::String(word) => {
             let hint = hint(word, words);
-            let all = if hint.contains("did you mean") {
+            let all = if find_near(word, words).is_some() {
                 format!(" (one of {}{more})", words.join(", "))
             } else {
                 String::new()
