@@ -7,11 +7,10 @@ use std::path::{Component, Path, PathBuf};
 use flate2::read::MultiGzDecoder;
 use tar::{Archive, Entry};
 
+use super::archive_limits::{Excess, MAX_BYTES, check_archive, check_path};
 use super::vetted_copy::create;
 use crate::manifests::files::CHART;
 
-/// Helm's own limit on an unpacked chart is 100 MiB.
-const MAX_BYTES: u64 = 128 << 20;
 const MAX_CHART_YAML: u64 = 1 << 20;
 
 /// Returns the text of its `Chart.yaml`.
@@ -29,19 +28,20 @@ pub(super) fn read_chart_yaml(archive: &Path) -> io::Result<String> {
 
 /// Writes the chart's files into an empty folder.
 pub(super) fn unpack(archive: &Path, folder: &Path) -> io::Result<()> {
+    check_archive(archive).map_err(io::Error::other)?;
     let mut archive = open(archive)?;
     for entry in archive.entries()? {
         let mut entry = entry?;
         let Some(path) = find_path(&entry)? else { continue };
         if io::copy(&mut entry, &mut create(&folder.join(path))?)? < entry.size() {
-            return Err(io::Error::other(format!("it is cut off, or holds more than {} MiB", MAX_BYTES >> 20)));
+            return Err(io::Error::other("it is cut off"));
         }
     }
     // The checksum comes after the last file.
     let mut rest = archive.into_inner();
     io::copy(&mut rest, &mut io::sink())?;
     if rest.limit() == 0 {
-        return Err(io::Error::other(format!("it holds more than {} MiB", MAX_BYTES >> 20)));
+        return Err(io::Error::other(Excess::Bytes));
     }
     Ok(())
 }
@@ -55,6 +55,7 @@ fn find_path(entry: &Entry<impl Read>) -> io::Result<Option<PathBuf>> {
     if !entry.header().entry_type().is_file() {
         return Ok(None);
     }
+    check_path(&entry.path_bytes()).map_err(io::Error::other)?;
     let mut names = Vec::new();
     for component in entry.path()?.components() {
         match component {

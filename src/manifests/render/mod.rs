@@ -7,6 +7,7 @@
 mod actions;
 mod application_set;
 mod archive;
+mod archive_limits;
 mod argo;
 mod builds;
 mod built;

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use super::archive::read_chart_yaml;
+use super::archive_limits::Excess;
 use super::layer::{Layer, scalar};
 use super::paths::{Named, NotFound};
 use super::remote_chart::{RemoteChart, find_publisher};
@@ -204,6 +205,9 @@ impl StoredChart {
 
 /// Says why an archive can't be read. The errors of `tar` quote the bytes of a bad header.
 pub(super) fn describe_bad_archive(error: &io::Error) -> String {
+    if let Some(excess) = Excess::of(error) {
+        return excess.to_string();
+    }
     let cause = error.to_string();
     let cause = cause.split([':', '\n']).next().unwrap_or_default();
     format!("it is no packaged chart ({cause}); delete it, or get it again with `helm pull`")

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
 
+use super::archive_limits::{Excess, MAX_FOLDER_DEPTH, check_archive, is_packaged_subchart};
 use super::obstacle::Obstacle;
 use super::paths::{Named, NotFound};
 
@@ -56,6 +57,9 @@ impl ChartFiles {
             }
             match folder.find_entry(&entry) {
                 Ok(file) if file.real.is_file() => self.files.push(ChartFile { path, file }),
+                Ok(_) if is_folder && entered.len() > MAX_FOLDER_DEPTH => {
+                    self.refusal.get_or_insert_with(|| Obstacle::Unsupported(Excess::FolderDepth.to_string()));
+                }
                 // A link to a folder above would repeat everything.
                 Ok(below) if is_folder && !entered.iter().any(|above| above.real.starts_with(&below.real)) => {
                     entered.push(below);
@@ -109,6 +113,9 @@ impl Copier {
         }
         fs::create_dir_all(to)?;
         for ChartFile { path, file } in &listed.files {
+            if is_packaged_subchart(path) {
+                check_archive(&file.real).map_err(|excess| Obstacle::Failed(format!("{}: {excess}", file.label())))?;
+            }
             self.copy_file(file, &to.join(path))?;
         }
         Ok(())

@@ -156,6 +156,58 @@ fn an_archive_writes_nothing_outside_its_folder() {
     assert!(!target.exists());
 }
 
+/// Packs the test chart with further files.
+fn pack(files: &[(String, Vec<u8>)]) -> Vec<u8> {
+    let mut archive = tar::Builder::new(flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast()));
+    let own = CHART.map(|(name, text)| (name.replacen("chart/", "", 1), text.as_bytes().to_vec()));
+    for (name, bytes) in own.iter().chain(files) {
+        let mut header = tar::Header::new_gnu();
+        header.set_size(bytes.len().try_into().unwrap());
+        archive.append_data(&mut header, format!("redis/{name}"), bytes.as_slice()).unwrap();
+    }
+    archive.into_inner().unwrap().finish().unwrap()
+}
+
+fn pack_deep_files(count: usize, depth: usize) -> Vec<u8> {
+    let files: Vec<_> =
+        (0..count).map(|index| (format!("{index}/{}file", "d/".repeat(depth - 1)), Vec::new())).collect();
+    pack(&files)
+}
+
+fn pack_as_subchart(mut archive: Vec<u8>, times: usize) -> Vec<u8> {
+    for _ in 0..times {
+        archive = pack(&[("charts/redis.tgz".to_owned(), archive)]);
+    }
+    archive
+}
+
+#[test]
+fn a_chart_that_nests_too_deep_is_refused_with_the_limit() {
+    let Some(repository) = Repository::with_tools("chart_store::depth", &[("../charts/.keep", "")]) else { return };
+    ask_for(&repository, "1.0.0");
+    let stored = repository.root().join("../charts/redis.tgz");
+    fs::write(&stored, pack_deep_files(1, 64)).unwrap();
+    assert_eq!(repository.places(". --charts ../charts", TOO_HIGH), FOUND);
+
+    add_chart(&repository, "own", "1.0.0", "");
+    repository.write("own/charts/.keep", "");
+    for (archive, limit) in [
+        (pack_deep_files(1, 65), "folders more than 64 deep"),
+        (pack_as_subchart(pack_deep_files(1, 1500), 2), "folders more than 64 deep"),
+        (pack_as_subchart(pack(&[]), 16), "archives more than 16 deep"),
+        (pack_deep_files(400, 60), "more than 20000 files and folders"),
+    ] {
+        fs::write(&stored, &archive).unwrap();
+        fs::write(repository.root().join("own/charts/redis.tgz"), &archive).unwrap();
+        for arguments in ["flux.yaml --charts ../charts", "own"] {
+            let answer = repository.check(arguments);
+            assert!(answer.code == 1 && answer.err.contains(limit), "{arguments}, {limit}: {}", answer.err);
+        }
+    }
+    repository.write(&format!("own/{}file", "d/".repeat(65)), "");
+    assert!(repository.check("own").err.contains("folders more than 64 deep"));
+}
+
 #[test]
 fn later_runs_use_a_download_but_only_for_its_address() {
     let Some(repository) = Repository::with_tools("chart_store::cache", &[]) else { return };
