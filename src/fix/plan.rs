@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::directive::{Directive, write_directive};
 use super::growth::{LargeStep, sum_requests};
 use super::round::{Due, Edited, Round};
-use super::withheld::{Risk, Withheld, may_lose_snapshots};
+use super::withheld::{Risk, Withheld, may_lose_snapshots, relies_on_newer_release};
 use crate::engine::{self, Fixable};
 use crate::kubernetes::{ObjectRef, Pointer};
 use crate::manifests::{Document, DocumentId, ManifestSet, ManifestWorkload, map_in_parallel};
@@ -42,6 +42,9 @@ impl Selection {
     /// Returns the reason to leave out a fix that is trusted.
     fn find_risk(&self, workload: &ManifestWorkload, fixable: &Fixable) -> Option<Risk> {
         if !self.edits_files {
+            if relies_on_newer_release(workload, &fixable.finding) {
+                return Some(Risk::NewerDirective);
+            }
             return None;
         }
         if may_lose_snapshots(workload, &fixable.finding) {

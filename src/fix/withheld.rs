@@ -1,4 +1,4 @@
-//! The fixes that suit a new workload, but are not written into files.
+//! The fixes that suit a new workload, but are not written into files or into a stream.
 
 use std::fmt;
 use std::path::Path;
@@ -7,7 +7,9 @@ use std::sync::Arc;
 use super::growth::LargeStep;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{ManifestWorkload, is_in_kustomization};
-use crate::rules::{Edit, Finding, SAVE};
+use crate::patch::stages::stage_of;
+use crate::rules::{Edit, Finding, SAVE, Stage};
+use crate::workload::Config;
 
 #[derive(PartialEq, Eq)]
 pub(crate) struct Withheld {
@@ -23,6 +25,8 @@ pub(super) enum Risk {
     LargeStep(LargeStep),
     /// Another reader of the source may mount a volume.
     LostSnapshots,
+    /// Release 0.3 took the configuration for refused, so the fix would restart the server at a Helm upgrade.
+    NewerDirective,
 }
 
 impl Withheld {
@@ -41,6 +45,7 @@ impl fmt::Display for Risk {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::LargeStep(step) => step.fmt(out),
+Self::NewerDirective => out.write_str("its configuration has a line that no known release takes. Set the value yourself"),
             Self::LostSnapshots => out.write_str(
                 "other values or an overlay may add a volume, to which nothing would be saved. Set `save \"\"` yourself \
                  where the server has none",
@@ -54,4 +59,13 @@ pub(super) fn may_lose_snapshots(workload: &ManifestWorkload, finding: &Finding)
     let mut edits = finding.fix.iter().flat_map(|fix| &fix.edits);
     edits.any(|edit| matches!(edit, Edit::Directive { name, .. } if name == SAVE))
         && (workload.is_rendered() || workload.files().iter().any(|file| is_in_kustomization(Path::new(file))))
+}
+
+/// Returns true if a fix is derived from a configuration that only a release without a table may take.
+pub(super) fn relies_on_newer_release(workload: &ManifestWorkload, finding: &Finding) -> bool {
+    let mut edits = finding.fix.iter().flat_map(|fix| &fix.edits);
+    let reads_config = matches!(stage_of(finding), Some(Stage::Limit | Stage::Maxmemory))
+        || edits.any(|edit| matches!(edit, Edit::Directive { .. }));
+    let servers = workload.workload.servers().filter(|server| server.name == finding.subject);
+    reads_config && servers.filter_map(|server| server.config.as_ref()).any(Config::needs_newer_release)
 }

@@ -22,6 +22,8 @@ pub(crate) struct Answer {
     pub(crate) accepted: Option<Accepted>,
     /// Why it is refused, where one refuses it.
     pub(crate) refused: Option<Refused>,
+    /// True if all known releases refuse it, and only one without a table may take it.
+    pub(crate) needs_newer_release: bool,
 }
 
 /// A directive that is taken.
@@ -34,11 +36,24 @@ pub(crate) enum Accepted {
     Nothing,
 }
 
+impl Answer {
+    fn allow_for_newer_release(&mut self) {
+        let Some(refused) = self.refused.as_mut().filter(|refused| refused.certain) else { return };
+        refused.certain = false;
+        refused.message = match refused.kind {
+            ProblemKind::UnknownDirective => "not a directive, unless a newer release has added it".to_owned(),
+            _ => format!("{}, unless a newer release takes more", refused.message),
+        };
+        self.needs_newer_release = true;
+    }
+}
+
 impl TargetServer<'_> {
     /// What is made of a name, in lower case, and the words behind it.
     pub(crate) fn ask(&self, name: &str, words: Vec<Vec<u8>>) -> Answer {
         let mut answers = Answers::default();
         let mut known = Releases::NONE;
+        let mut may_be_newer = false;
         let whole = Releases::which(|release| !release.splits);
         let open = Releases::which(|release| release.quotes == Quotes::Open);
         for directive in directives(name) {
@@ -53,10 +68,13 @@ impl TargetServer<'_> {
             for (group, splits) in groups {
                 if !group.is_empty() {
                     let read = read_words(directive, &words, splits);
+                    may_be_newer |= read.as_ref().is_err_and(|refused| refused.kind == ProblemKind::Value)
+                        && value::may_be_newer(&directive.kind, &words);
                     answers.add(group, read.map(|words| Accepted::Own(directive, words)));
                 }
             }
         }
+        may_be_newer |= known.is_empty() && !words.is_empty() && value::is_keyword(name.as_bytes());
         let unknown = self.among.without(known);
         if !unknown.is_empty() {
             self.ask_those_that_know_no_such(name, words, unknown, &mut answers);
@@ -65,6 +83,9 @@ impl TargetServer<'_> {
         if let Some(refused) = answer.refused.as_mut().filter(|_| name.contains([':', '='])) {
             // No version has such a directive, whatever its number.
             refused.certain = true;
+        }
+        if may_be_newer && !self.server.has_tables {
+            answer.allow_for_newer_release();
         }
         answer
     }
@@ -179,7 +200,7 @@ impl Answers {
             }
             (Some(_), _) => None,
         };
-        Answer { accepted: self.accepting.map(|(_, accepted)| accepted), refused }
+        Answer { accepted: self.accepting.map(|(_, accepted)| accepted), refused, needs_newer_release: false }
     }
 }
 

@@ -4,14 +4,24 @@ use std::collections::BTreeSet;
 
 use super::line::split_line;
 use super::value_error::ValueError;
+use super::versions::{Product, Releases};
 
 /// The users that are declared.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Users {
     names: BTreeSet<Vec<u8>>,
+    /// True if the server may know rules on databases, as Valkey does from 9.1.
+    has_database_rules: bool,
 }
 
 impl Users {
+    /// Returns no users, for a server that is one of these releases.
+    pub(crate) fn of(releases: Releases) -> Self {
+        let has_database_rules =
+            releases.any(|release| release.product == Product::Valkey && release.first >= [9, 1, 0]);
+        Self { names: BTreeSet::new(), has_database_rules }
+    }
+
     /// Takes a `user` line; the error says what is wrong with it. Passwords are never quoted.
     pub(crate) fn user(&mut self, words: &[Vec<u8>]) -> Result<(), ValueError> {
         let (name, rules) = words.split_first().ok_or_else(|| ValueError::new("it takes a name"))?;
@@ -21,7 +31,9 @@ impl Users {
         let mut all_keys = false;
         let mut all_channels = false;
         for rule in merged(rules)? {
-            check(&rule, &mut all_keys, &mut all_channels)?;
+            if !(self.has_database_rules && is_database_rule(&rule)) {
+                check(&rule, &mut all_keys, &mut all_channels)?;
+            }
         }
         Ok(())
     }
@@ -29,7 +41,7 @@ impl Users {
 
 /// Checks an ACL file: `user` lines only, no comments, each user once. The error says what is wrong.
 pub(crate) fn check_file(text: &[u8]) -> Result<(), ValueError> {
-    let mut users = Users::default();
+    let mut users = Users::of(Releases::all());
     for (index, line) in text.split(|byte| *byte == b'\n').enumerate() {
         let line = line.trim_ascii();
         if line.is_empty() {
@@ -80,6 +92,13 @@ const CATEGORIES: [&str; 22] = [
 pub(crate) fn is_unknown_category(rule: &[u8]) -> bool {
     let name = rule.strip_prefix(b"+@").or_else(|| rule.strip_prefix(b"-@"));
     name.is_some_and(|name| !CATEGORIES.iter().any(|category| category.as_bytes().eq_ignore_ascii_case(name)))
+}
+
+/// Returns true for `alldbs`, `resetdbs` and a list such as `db=0,1`.
+fn is_database_rule(rule: &[u8]) -> bool {
+    let rule = rule.to_ascii_lowercase();
+    let Some(numbers) = rule.strip_prefix(b"db=") else { return rule == b"alldbs" || rule == b"resetdbs" };
+    numbers.split(|byte| *byte == b',').all(|number| !number.is_empty() && number.iter().all(u8::is_ascii_digit))
 }
 
 /// Selectors in parentheses may be several words; they become one.

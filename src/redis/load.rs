@@ -30,17 +30,36 @@ const LINE: usize = 256;
 /// Reads a start as its server does. Never fails: what it would die of is in [`Loaded::problems`].
 #[must_use]
 pub fn load(start: &Start) -> Loaded {
-    let mut loaded =
+    load_with_doubt(start).loaded
+}
+
+/// The result of [`load`], with a fact that the released type has no field for.
+#[derive(Default)]
+pub(crate) struct Outcome {
+    pub(crate) loaded: Loaded,
+    /// True if it has a line that only a release without a table may take.
+    pub(crate) needs_newer_release: bool,
+}
+
+pub(crate) fn load_with_doubt(start: &Start) -> Outcome {
+    let mut outcomes =
         readings(start.args, start.server.releases).into_iter().map(|reading| load_reading(start, &reading));
-    let newest = loaded.next().unwrap_or_default();
-    let older: Vec<Loaded> = loaded.collect();
+    let mut newest = outcomes.next().unwrap_or_default();
+    let mut older = Vec::new();
+    for outcome in outcomes {
+        newest.needs_newer_release &= outcome.needs_newer_release || is_refused(&outcome.loaded);
+        older.push(outcome.loaded);
+    }
     let takes_options = takes_more(start.args, start.server.releases);
-    Loaded { takes_options, ..agreed(newest, &older, start.server.knowledge) }
+    Outcome { loaded: Loaded { takes_options, ..agreed(newest.loaded, &older, start.server.knowledge) }, ..newest }
+}
+
+fn is_refused(loaded: &Loaded) -> bool {
+    loaded.problems.iter().any(|problem| problem.certain)
 }
 
 /// What is certain where releases read the command line in different ways: what keeps all of them from starting.
 fn agreed(mut newest: Loaded, older: &[Loaded], knowledge: Knowledge) -> Loaded {
-    let is_refused = |loaded: &Loaded| loaded.problems.iter().any(|problem| problem.certain);
     let all_refuse = is_refused(&newest) && older.iter().all(is_refused);
     for problem in &mut newest.problems {
         problem.certain &= all_refuse && knowledge != Knowledge::Outside;
@@ -48,7 +67,7 @@ fn agreed(mut newest: Loaded, older: &[Loaded], knowledge: Knowledge) -> Loaded 
     newest
 }
 
-fn load_reading(start: &Start, reading: &Reading) -> Loaded {
+fn load_reading(start: &Start, reading: &Reading) -> Outcome {
     let taken = &reading.arguments;
     let sentinel = start.argv0.contains("redis-sentinel")
         || start.argv0.contains("valkey-sentinel")
@@ -63,16 +82,18 @@ fn load_reading(start: &Start, reading: &Reading) -> Loaded {
             exits: taken.exits,
             ..Loaded::default()
         },
-        users: Users::default(),
+        users: Users::of(reading.releases),
         commands: Commands::default(),
         by_name: Vec::new(),
         budget: Budget::default(),
         depth: 0,
+        has_newer_name: false,
+        has_newer_value: false,
     };
     if !taken.exits {
         loader.main(taken, start.stdin);
     }
-    loader.loaded
+    Outcome { loaded: loader.loaded, needs_newer_release: loader.has_newer_name || loader.has_newer_value }
 }
 
 struct Loader<'a> {
@@ -86,6 +107,10 @@ struct Loader<'a> {
     by_name: Vec<Problem>,
     budget: Budget,
     depth: usize,
+    /// True after a name that only a release without a table may take.
+    has_newer_name: bool,
+    /// The same for a value.
+    has_newer_value: bool,
 }
 
 impl Loader<'_> {
@@ -271,13 +296,20 @@ impl Loader<'_> {
             ("include" | "rename-command" | "user" | "loadmodule", _) => {
                 Err(Refused::arity("wrong number of arguments"))
             }
-            _ => self.ask(name, words, origin),
+            _ => self.ask(name, words, line),
         }
     }
 
     /// Asks the releases that the server may be; a refusal may stand beside what one of them takes.
-    fn ask(&mut self, name: &str, words: Vec<Vec<u8>>, origin: &Origin) -> Result<(), Refused> {
+    fn ask(&mut self, name: &str, words: Vec<Vec<u8>>, line: &Line) -> Result<(), Refused> {
+        let origin = line.origin;
         let answer = self.asked.ask(name, words);
+        if answer.needs_newer_release && !line.has_placeholder {
+            match &answer.refused {
+                Some(refused) if refused.kind == ProblemKind::UnknownDirective => self.has_newer_name = true,
+                _ => self.has_newer_value = true,
+            }
+        }
         match answer.accepted {
             Some(Accepted::Own(directive, words)) => self.take(directive, words, origin)?,
             Some(Accepted::OfModule(words)) => self.apply(Cow::Owned(name.to_owned()), words, origin),
@@ -315,6 +347,7 @@ impl Loader<'_> {
         if !may_know || self.loaded.last("loadmodule").is_none() {
             return;
         }
+        self.has_newer_name = false;
         for problem in &mut self.loaded.problems {
             problem.certain &= problem.kind != ProblemKind::UnknownDirective;
         }

@@ -44,6 +44,7 @@ pub use self::image::is_official_image;
 pub(crate) use self::image::release_of;
 pub use self::line::{Unbalanced, split_line};
 pub use self::load::load;
+pub(crate) use self::load::{Outcome, load_with_doubt};
 pub use self::loaded::{
     Applied, FileSeen, Files, Loaded, Mode, Origin, Persistence, Problem, ProblemKind, Stage, Start, Unseen, UnseenPart,
 };

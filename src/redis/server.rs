@@ -11,6 +11,8 @@ pub struct Server {
     /// Those of them that are of the line which the tag names, as 8.6.3 is of 8.6.0's: what one takes is well.
     pub(crate) line: Releases,
     pub(crate) knowledge: Knowledge,
+    /// True if every release that it may be has a table. Any other release may have more names and choices.
+    pub(crate) has_tables: bool,
     pub(crate) modules: Modules,
     /// Its name in messages: `Redis 7.2.4`; nothing where no version is known.
     name: Option<String>,
@@ -59,6 +61,7 @@ impl Server {
             releases: Releases::all(),
             line: Releases::NONE,
             knowledge: Knowledge::Nothing,
+            has_tables: false,
             modules: Modules::Hidden,
             name: None,
             may_bake: true,
@@ -80,7 +83,7 @@ impl Server {
         };
         let line = Releases::which(|release| is_of_line(release, product, numbers)).and(releases);
         let name = Some(format!("{} {numbers}", product.name()));
-        Self { releases, line, knowledge, name, ..Self::of_product(product) }
+        Self { releases, line, knowledge, has_tables: has_tables(product, numbers), name, ..Self::of_product(product) }
     }
 
     /// The same, whose entrypoint loads the modules that its image brings.
@@ -147,6 +150,13 @@ pub(crate) enum ModuleDirective {
     Perhaps,
 }
 
+impl Numbers {
+    /// Returns the first and the last version that they may stand for.
+    fn span(self) -> [Version; 2] {
+        [0, u16::MAX].map(|open| [self.major, self.minor.unwrap_or(open), self.patch.unwrap_or(open)])
+    }
+}
+
 impl std::fmt::Display for Numbers {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(formatter, "{}", self.major)?;
@@ -162,25 +172,28 @@ fn is_of_line(release: &Release, product: Product, numbers: Numbers) -> bool {
     release.product == product && major == numbers.major && numbers.minor == Some(minor)
 }
 
+/// Returns true for a version that was read, and for a line that was read up to its end.
+fn has_tables(product: Product, numbers: Numbers) -> bool {
+    let [first, last] = numbers.span();
+    if releases().iter().any(|release| release.product == product && release.first <= first && last <= release.last) {
+        return true;
+    }
+    let mut ends = ENDED.iter().filter(|(ended, end)| *ended == product && first.get(..2) == end.get(..2));
+    numbers.minor.is_some() && ends.any(|(_, end)| numbers.patch.is_none() || last <= *end)
+}
+
 /// The releases that these numbers may stand for; nothing where they are older or newer than all.
 ///
 /// A version that was read is one release. Of any other we know the one before it, and that what a patch brings a later
 /// release has as well: it may be either, so only what all of these refuse is refused.
 fn releases_of(product: Product, numbers: Numbers) -> Option<Releases> {
-    let [first, last] = [
-        [numbers.minor.unwrap_or(0), numbers.patch.unwrap_or(0)],
-        [numbers.minor.unwrap_or(u16::MAX), numbers.patch.unwrap_or(u16::MAX)],
-    ]
-    .map(|[minor, patch]| [numbers.major, minor, patch]);
+    let [first, last] = numbers.span();
     let own: Vec<&Release> = releases().iter().filter(|release| release.product == product).collect();
     let (oldest, newest) = (own.first()?.first, own.last()?.last);
     if last < oldest || first.get(..2) > newest.get(..2) {
         return None;
     }
-    let is_read = own.iter().any(|release| release.first <= first && last <= release.last);
-    let mut ends = ENDED.iter().filter(|(ended, end)| *ended == product && first.get(..2) == end.get(..2));
-    let has_ended = numbers.minor.is_some() && ends.any(|(_, end)| numbers.patch.is_none() || last <= *end);
-    if is_read || has_ended {
+    if has_tables(product, numbers) {
         return Some(Releases::which(|one| one.product == product && one.first <= last && first <= one.last));
     }
     let before = own.iter().filter(|release| release.last < first).map(|release| release.last).max();

@@ -3,6 +3,18 @@
 use crate::redis::loaded::{FileSeen, Files, Loaded, Start};
 use crate::redis::{Server, load};
 
+/// Newer patches, moving tags and a private image.
+const WITHOUT_TABLE: [&str; 8] = [
+    "redis:8.2.10",
+    "redis:8.8.3",
+    "redis:8.2",
+    "redis:8",
+    "redis:7.4-alpine",
+    "redis",
+    "valkey/valkey:9.1",
+    "registry.corp/team/redis:7.2.4",
+];
+
 /// No files but one.
 struct File(Option<&'static str>);
 
@@ -78,7 +90,7 @@ fn a_name_is_known_to_the_versions_that_have_it() {
     refuses("eqalpha/keydb:x86_64_v6.3.4", "appenddirname aof");
     // A patch may bring what a later version has: 8.0.6 has this, as other lines got it too.
     doubts("redis:7.2.11", "lua-enable-deprecated-api yes");
-    refuses("redis:7.2.11", "maxmemmory 100mb");
+    refuses("redis:7.2.4", "maxmemmory 100mb");
 }
 
 #[test]
@@ -117,13 +129,66 @@ fn what_every_version_refuses_is_refused_for_any_image() {
 }
 
 #[test]
+fn a_name_or_choice_is_refused_only_by_a_release_that_has_a_table() {
+    for line in [
+        "cluster-bus-port-protected-mode no",
+        "maxmemory-policy allkeys-newer",
+        "shutdown-on-sigterm nosave newer",
+        "active-defrag-cycle-max 100",
+        "client-output-buffer-limit newer 0 0 0",
+    ] {
+        for image in ["redis:8.2.3", "redis:7.2.4-alpine", "redis:7.0", "bitnami/redis:7.4.1", "valkey/valkey:8.0.1"] {
+            refuses(image, line);
+        }
+        for image in WITHOUT_TABLE {
+            doubts(image, line);
+        }
+    }
+    refuses("valkey/valkey:9.1.2", "notify-keyspace-events KEQ");
+    doubts("valkey/valkey:9.1", "notify-keyspace-events KEQ");
+}
+
+#[test]
+fn a_malformed_line_is_refused_by_a_release_without_a_table() {
+    for image in WITHOUT_TABLE {
+        for line in [
+            "maxmemory 512Mi",
+            "appendonly true",
+            "maxmemory: 1gb",
+            "maxmemory-policy",
+            "maxmemory-policy \"\"",
+            "maxmemory-policy allkeys-lru;",
+            "maxmemory-policy allkeys-lru # a cache",
+            "active-defrag-cycle-max four",
+            "port 70000",
+            "a-newer-name 1\nmaxmemory 512Mi",
+        ] {
+            refuses(image, line);
+        }
+    }
+    // Only some of the releases that it may be know the name.
+    refuses("redis:7", "set-max-listpack-entries many");
+}
+
+#[test]
+fn valkey_takes_acl_rules_on_databases() {
+    for line in ["user a on alldbs", "user a on db=1", "user a on resetdbs db=0,1"] {
+        accepts("valkey/valkey:9.1.0", line);
+        accepts("valkey/valkey:9", line);
+        doubts("valkey/valkey:9.0.0", line);
+        doubts("redis:8.8.0", line);
+    }
+    doubts("valkey/valkey:9.1.0", "user a on db=one");
+}
+
+#[test]
 fn modules_bring_directives() {
     accepts("redis:8.2.1", "search-threads 4\nts-retention-policy 0\nbf-error-rate 0.01");
     doubts("bitnami/redis:8.2.1", "search-threads 4");
     refuses("redis:7.4.1", "search-threads 4");
     refuses("valkey/valkey:9.1.2", "search-threads 4");
-    refuses("redis:8.2.1", "foo-bar 1");
-    doubts("redis:8.2.1", "foo-bar 1\nloadmodule /modules/foo.so");
+    refuses("redis:8.2.3", "foo-bar 1");
+    doubts("redis:8.2.3", "foo-bar 1\nloadmodule /modules/foo.so");
     refuses("redis:7.4.1", "foo-bar 1\nloadmodule /modules/foo.so");
     let bypassed = Server::of_image("redis:8.2.1").without_entrypoint();
     let problems = start(&bypassed, &["/redis.conf"], Some("search-threads 4")).problems;

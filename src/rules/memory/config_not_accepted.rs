@@ -18,7 +18,11 @@ rule! {
     /// ## What it checks
     /// The redis.conf, its includes and the arguments of each server and Sentinel, with the grammar of redis-server
     /// itself: quoting, names, numbers of arguments and values, each by the product and version that the image's name and
-    /// tag say. Where they say none, only what every version refuses.
+    /// tag say.
+    ///
+    /// An unknown name or choice, or a number out of range, is refused only for a release whose table Plimsoll has. A moving
+    /// tag, another patch or a private image may know more, so it gets a warning. A malformed line, size or yes/no is
+    /// refused for these too.
     ///
     /// From ruleset 0.3, also directives that are fatal together:
     /// - TLS without a certificate and key; or without a CA, unless clients and peers are not verified. Bitnami's

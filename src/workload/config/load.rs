@@ -13,6 +13,7 @@ use crate::workload::start::way::{Way, WayFiles};
 
 /// What one way to start comes to.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub(crate) struct LoadedWay {
     pub(crate) loaded: Arc<Loaded>,
     pub(crate) places: Arc<Places>,
@@ -28,6 +29,8 @@ pub(crate) struct LoadedWay {
     pub(crate) is_of_image: bool,
     /// Whether an option after its words begins a line of its own, at least in the newest version that the image may hold.
     pub(crate) takes_options: bool,
+    /// Whether it has a line that only a release without a table may take.
+    needs_newer_release: bool,
 }
 
 impl LoadedWay {
@@ -44,7 +47,7 @@ impl LoadedWay {
         let directory = way.directory.as_deref().unwrap_or(UNKNOWN_DIRECTORY);
         let stdin = way.input.as_deref().map(str::as_bytes);
         let server = identify_server(start);
-        let loaded = redis::load(&redis::Start {
+        let redis::Outcome { loaded, needs_newer_release } = redis::load_with_doubt(&redis::Start {
             server: &server,
             argv0,
             args: &args,
@@ -60,7 +63,17 @@ impl LoadedWay {
         let unread = loaded.unseen.first().map(|unseen| files.needs(unseen));
         let takes_options = loaded.takes_options || server.newest_takes_more(&args);
         let (loaded, places) = (Arc::new(loaded), Arc::new(places));
-        Self { loaded, places, hidden, unread, after: way.after, is_made, is_of_image, takes_options }
+        Self {
+            loaded,
+            places,
+            hidden,
+            unread,
+            after: way.after,
+            is_made,
+            is_of_image,
+            takes_options,
+            needs_newer_release,
+        }
     }
 
     /// Returns true if the server is the container's own process: no shell is left behind it.
@@ -71,6 +84,11 @@ impl LoadedWay {
     /// Returns true if a script runs the server in the foreground, and not as a condition.
     pub(crate) fn is_awaited(&self) -> bool {
         self.after == After::Ends
+    }
+
+    /// Returns true if the container ends here, unless its release is newer than all tables.
+    pub(crate) fn needs_newer_release(&self) -> bool {
+        self.needs_newer_release && self.after != After::GoesOn && self.hidden.is_none()
     }
 
     /// What could not be read of it, if anything.

@@ -64,6 +64,12 @@ pub(crate) enum LastWord {
 }
 
 impl Config {
+    /// Returns true if it starts only on a release that is newer than all tables.
+    pub(crate) fn needs_newer_release(&self) -> bool {
+        let ways = &self.directives.ways;
+        !ways.is_empty() && ways.iter().all(load::LoadedWay::needs_newer_release)
+    }
+
     /// About how much memory it takes with the findings of its problems, in bytes.
     pub(crate) fn size(&self) -> usize {
         const WORD: usize = 128;

@@ -185,7 +185,7 @@ async fn a_name_that_comes_from_elsewhere_is_not_told() {
         template["volumes"] = json!([{"name": "start", "configMap": {"name": "words"}}]);
         template["containers"][0].as_object_mut().unwrap().extend(container.as_object().unwrap().clone());
         let said = answers(&client, &set).await;
-        assert!(said.contains("refuses …: not a directive") && !said.contains("canaryword"), "{said}");
+        assert!(said.contains(" …: not a directive") && !said.contains("canaryword"), "{said}");
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::support::command::plimsoll;
+use crate::support::command::{piped, plimsoll};
 
 /// What is found on a release of `tests/fixtures/servers` under a profile.
 fn findings(name: &str, profile: &str) -> Vec<Value> {
@@ -29,6 +29,30 @@ fn values_of_newer_servers_are_taken() {
         message.contains("loglevel") || message.contains("maxmemory-policy")
     };
     assert!(!doubted.iter().any(speaks), "{doubted:#?}");
+}
+
+#[test]
+fn a_directive_that_a_newer_release_may_have_is_a_warning() {
+    let findings = findings("newer-directive", "baseline");
+    assert!(findings.iter().all(|finding| finding["action"] != "deny"), "{findings:#?}");
+    let doubts = of_rule(&findings, "unknown-fact");
+    assert_eq!(doubts.len(), 2, "{doubts:#?}");
+    for doubt in doubts {
+        assert_eq!(doubt["action"], "warn");
+        assert!(doubt["message"].as_str().unwrap().contains("unless a newer release"), "{doubt}");
+    }
+}
+
+/// Release 0.3 wrote no directive for such a server, and one that a Helm upgrade added would restart it.
+#[test]
+fn the_post_renderer_adds_no_directive_beside_one_of_a_newer_release() {
+    let manifest = include_str!("../../fixtures/servers/newer-directive.yaml").replace("--maxmemory, 512mb, ", "");
+    assert!(piped(&["check", "-"], manifest.as_str()).out.contains("maxmemory-missing"));
+    let unlimited = manifest.replace("limits: {memory: 1Gi}", "limits: {}");
+    for (profile, input) in [("cache", &manifest), ("resilient", &manifest), ("baseline", &unlimited)] {
+        let answer = piped(&["fix", "-", "--profile", profile, "--ruleset", "0.3"], input.as_str());
+        assert_eq!((answer.code, &answer.out), (0, input), "{profile}");
+    }
 }
 
 #[test]
