@@ -19,6 +19,10 @@ const VARIABLES: [&str; 8] = [
     "AUTH",
 ];
 const SENTINEL_VARIABLES: [&str; 3] = ["REDIS_SENTINEL_PASSWORD", "VALKEY_SENTINEL_PASSWORD", "SENTINELAUTH"];
+/// The files from which valkey-helm's init container takes the password of the user `default`, in its order.
+const CHART_FILES: [&str; 2] = ["/valkey-users-secret/default", "/valkey-auth-secret/default-password"];
+/// The names under which a mounted Secret holds a server's password. `password` alone may be that of anything.
+const FILE_NAMES: [&str; 3] = ["redis-password", "valkey-password", "keydb-password"];
 /// Keys that are tried for one server. With `envFrom`, only reading a Secret tells which variables it has.
 const MAX_KEYS: usize = 24;
 
@@ -38,7 +42,11 @@ pub(super) fn find_password_keys(pod: &Value, name: &str, is_sentinel: bool) -> 
     // An init container may write the password into a file, and an exporter needs it too.
     containers.sort_by_key(|container| text(container, "/name") != name);
     let mut keys = Vec::new();
-    for container in containers {
+    // These come first, since that chart's exporter may log in as another user.
+    for path in CHART_FILES {
+        keys.extend(containers.iter().find_map(|container| key_of_file(pod, container, path)));
+    }
+    for container in &containers {
         let mut variables = find_password_variables(container);
         variables.extend(SENTINEL_VARIABLES.iter().filter(|_| is_sentinel).map(|name| (*name).to_owned()));
         variables.extend(VARIABLES.map(str::to_owned));
@@ -50,6 +58,9 @@ pub(super) fn find_password_keys(pod: &Value, name: &str, is_sentinel: bool) -> 
             possible.extend(keys_of_env_from(container, variable));
         }
         keys.extend(possible);
+    }
+    for container in &containers {
+        keys.extend(find_password_files(container).iter().filter_map(|path| key_of_file(pod, container, path)));
     }
     keys.truncate(MAX_KEYS);
     keys
@@ -82,6 +93,22 @@ fn find_password_variables(container: &Value) -> Vec<String> {
         variables.push(letters.take_while(|letter| letter.is_ascii_alphanumeric() || *letter == '_').collect());
     }
     variables
+}
+
+/// Lists the paths in `requirepass $(cat PATH)`, and then those with a usual name in the container's mounts.
+fn find_password_files(container: &Value) -> Vec<String> {
+    let line = [words(container, "/command"), words(container, "/args")].concat().join(" ");
+    let mut paths = Vec::new();
+    for rest in line.split("requirepass").skip(1) {
+        let command = rest.trim_start_matches([' ', '\\', '\n', '"', '$', '(', '`']);
+        let Some(path) = command.strip_prefix("cat ").or(command.strip_prefix('<')) else { continue };
+        paths.extend(path.split([' ', '"', '\'', ')', '`']).find(|word| !word.is_empty()).map(str::to_owned));
+    }
+    for mount in list(container, "/volumeMounts").iter().filter(|mount| text(mount, "/subPath").is_empty()) {
+        let folder = text(mount, "/mountPath").trim_end_matches('/');
+        paths.extend(FILE_NAMES.map(|name| format!("{folder}/{name}")));
+    }
+    paths
 }
 
 fn find_variable<'a>(container: &'a Value, name: &str) -> Option<&'a Value> {
@@ -177,7 +204,24 @@ mod tests {
             let env = "[{name: REDIS_PASSWORD_FILE, value: /secrets/pw}]";
             let container = format!("{{name: redis, env: {env}, volumeMounts: [{{name: v, {mount}}}]}}");
             let spec = format!("{{containers: [{container}], volumes: [{{name: v, {volume}}}]}}");
-            assert_eq!(keys(&spec, false), found, "{mount} {volume}");
+            let mut named = keys(&spec, false);
+            named.retain(|key| !FILE_NAMES.iter().any(|name| key.ends_with(name)));
+            assert_eq!(named, found, "{mount} {volume}");
+        }
+    }
+
+    #[test]
+    fn a_secret_that_only_an_init_container_mounts_is_found() {
+        for (path, script, first) in [
+            ("/valkey-auth-secret", "init.sh", "s/default-password"),
+            ("/valkey-users-secret", "init.sh", "s/default"),
+            ("/auth", r#"echo "requirepass $(cat /auth/word)" >redis.conf"#, "s/word"),
+            ("/auth", "init.sh", "s/redis-password"),
+        ] {
+            let init = format!("{{name: init, args: ['{script}'], volumeMounts: [{{name: v, mountPath: {path}}}]}}");
+            let volume = "{name: v, secret: {secretName: s}}";
+            let spec = format!("{{containers: [{{name: redis}}], initContainers: [{init}], volumes: [{volume}]}}");
+            assert_eq!(keys(&spec, false)[0], first);
         }
     }
 
