@@ -18,4 +18,4 @@ pub(crate) use self::fold::{
 };
 pub(crate) use self::format::PLAN;
 pub(crate) use self::missed::{Missed, find_missed};
-pub(crate) use self::pod::{finish_pod, is_resized, unfold_pod};
+pub(crate) use self::pod::{finish_pod, is_resized, mark_pod, unfold_pod};

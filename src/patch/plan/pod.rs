@@ -5,9 +5,10 @@ use serde_json::Value;
 use super::apply::{apply, read_limit};
 use super::fold::{NOTE, without_note};
 use super::format::{PLAN, Plan, annotations_at};
-use crate::kubernetes::{Pointer, controller};
+use crate::kubernetes::{Pointer, controller, field, text};
 use crate::patch::edit;
-use crate::patch::ownership::mark::Mark;
+use crate::patch::ownership::mark::{Key, Mark};
+use crate::patch::ownership::owned::still_owned;
 
 /// The annotation of a Pod that got values of its plan. A template may have it too, so nothing here relies on it.
 pub(super) const PLAN_APPLIED: &str = "plimsoll.dev/plan-applied";
@@ -32,6 +33,24 @@ pub(crate) fn unfold_pod(sent: &Value) -> Option<Value> {
     edit::set(&mut pod, &at.key(PLAN_APPLIED), Value::from("webhook")).ok()?;
     edit::set(&mut pod, &Pointer::new(NOTE), Value::from(true)).ok()?;
     applied.write(&mut pod);
+    Some(pod)
+}
+
+/// Returns a stored Pod with a mark of the values that it got from its plan; `None` for any other object.
+pub(crate) fn mark_pod(stored: &Value) -> Option<Value> {
+    if text(stored, "/kind") != "Pod" {
+        return None;
+    }
+    field(stored, "/metadata/annotations", PLAN_APPLIED)?;
+    let mut planned = Mark::default();
+    for (name, container) in Plan::of(stored)?.containers {
+        for (path, entry) in container.values {
+            planned.entries.insert(Key { container: name.clone(), path }, entry);
+        }
+    }
+    let mut pod = stored.clone();
+    planned.write(&mut pod);
+    still_owned(&pod).write(&mut pod);
     Some(pod)
 }
 

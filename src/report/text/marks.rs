@@ -21,7 +21,8 @@ fn write_workload(page: &mut Page<'_>, workload: &MarkedWorkload) -> io::Result<
         return writeln!(page.out, "{name}: {what}");
     }
     if workload.values.is_empty() {
-        return writeln!(page.out, "{name}: Plimsoll wrote nothing into it");
+        let hint = if name.kind == "Pod" { "; for the values of its Pod template, ask about its workload" } else { "" };
+        return writeln!(page.out, "{name}: Plimsoll wrote nothing into it{hint}");
     }
     writeln!(page.out, "{name}: Plimsoll wrote:")?;
     let holder = if Kind::of(name).is_some_and(Kind::is_operator_resource) { "" } else { "container " };

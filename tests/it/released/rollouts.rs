@@ -5,7 +5,8 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 
 use super::stored::own_objects;
-use super::{RELEASE_0_3, file_of, read_json};
+use super::{RELEASE_0_3, file_of, read, read_json};
+use crate::support::command::piped;
 use crate::support::namespace::Namespace;
 use crate::support::plans::{admit, child_of, plan_of};
 
@@ -23,6 +24,15 @@ fn a_stored_plan_gives_a_pod_the_same_values() {
         let recorded = read_json(file_of(release, &format!("pods/{name}")));
         assert_ne!(recorded["spec"], stored.object["spec"]["template"]["spec"], "{name}");
         assert_eq!(admit(&namespace, &child_of(&stored.object)), recorded, "{name}");
+    }
+}
+
+#[test]
+fn why_names_the_values_that_a_pod_got_from_its_plan() {
+    for name in ["args--sessions", "env--flags", "overlay--ledger-master", "script--branches"] {
+        let answer = piped(&["why", "-"], read(file_of(RELEASE_0_3, &format!("pods/{name}--planned.json"))));
+        assert!(answer.out.contains("container redis: maxmemory = "), "{name}: {}{}", answer.out, answer.err);
+        assert!(!answer.out.contains("drifted"), "{name}: {}", answer.out);
     }
 }
 
