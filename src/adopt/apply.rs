@@ -9,10 +9,11 @@ use jiff::Timestamp;
 use serde_json::{Map, Value};
 
 use super::decide::Step;
+use super::eviction::list_dormant;
 use super::plan::{Entry, Plan, measure};
 use super::rollout::Outlook;
 use super::server::Server;
-use super::write::{WriteError, Writer};
+use super::write::{Room, WriteError, Writer};
 use crate::cluster::{Annotator, ClusterReader, ReadError};
 use crate::live::{AT_ONCE, Survey};
 use crate::report::counted;
@@ -38,6 +39,12 @@ impl Plan {
                 Some(format!("Annotate {workloads} and set maxmemory on {}", counted(servers, "running server")))
             }
         }
+    }
+
+    /// Names the workloads that wait for `--allow-eviction`, in a line each.
+    pub(crate) fn list_unallowed(&self) -> Vec<String> {
+        let waiting = self.in_order().into_iter().filter(|entry| entry.decision.needs_consent);
+        waiting.map(|entry| format!("{}: no maxmemory without --allow-eviction", entry.subject.name())).collect()
     }
 
     /// Measures again, and makes the changes of the plan that still hold. `report` gets a line for each workload.
@@ -84,7 +91,7 @@ impl Entry {
             && self.subject.resource.is_none()
             && self.subject.rollout.outlook != Outlook::Configured
             && self.servers.iter().all(|server| server.sample.is_ok());
-        self.decision.step.fits() || is_outgrown
+        self.decision.step.fits() || is_outgrown || !self.decision.restored.is_empty()
     }
 
     /// Lists the servers to write to, by their index and with their maxmemory, replicas first.
@@ -108,10 +115,19 @@ impl Entry {
             let data = if sample.maxmemory == 0 { sample.data } else { sample.data.min(sample.maxmemory) };
             let most = measurement.data.entry(server.container.clone()).or_default();
             *most = data.max(*most);
-            measurement.set.extend(subject.find_set(sample).cloned());
+            measurement.set.extend(subject.find_set(server).cloned());
         }
         for (index, bytes) in self.list_to_set(timing) {
             measurement.set.extend(self.servers.get(index).and_then(|server| describe_set(server, bytes)));
+        }
+        if subject.allows_eviction && self.shows_effects() {
+            measurement.evicts = list_dormant(subject, &self.servers);
+        }
+        if let Some(old) = &subject.measurement {
+            measurement.evicts.extend(old.evicts.iter().cloned());
+            for container in subject.workload.servers() {
+                measurement.earlier.extend(old.bound_of(&container.name).map(|bytes| (container.name.clone(), bytes)));
+            }
         }
         measurement
     }
@@ -136,7 +152,21 @@ impl Entry {
             measurement.set.retain(|set| !unchanged.contains(set));
             self.record(annotator, &measurement).await;
         }
+        if timing == Timing::Now && self.failures.is_empty() {
+            self.report_lost_bounds();
+        }
         self.decide();
+    }
+
+    /// Fails for each server that had a maxmemory, and that the plan can't give it back.
+    fn report_lost_bounds(&mut self) {
+        for server in &self.servers {
+            if let Some(bytes) = self.subject.lost_bound(server)
+                && !self.may_bound(server)
+            {
+                self.failures.push(format!("{} did not get its maxmemory {} back", server.pod, size::directive(bytes)));
+            }
+        }
     }
 
     /// Writes both annotations, and returns true if they were stored.
@@ -161,6 +191,7 @@ impl Entry {
     /// Writes to the servers in this order, and returns the values that were certainly not set.
     async fn bound_servers(&mut self, survey: &Survey, to_set: &[(usize, u64)]) -> Vec<SetMaxmemory> {
         let (mut unchanged, mut is_stopped) = (Vec::new(), false);
+        let room = if self.decision.step.fits() { Room::ToGrow } else { Room::ForData };
         for &(index, bytes) in to_set {
             let Some(server) = self.servers.get_mut(index) else { continue };
             let planned = describe_set(server, bytes);
@@ -168,7 +199,7 @@ impl Entry {
                 unchanged.extend(planned);
                 continue;
             }
-            match bound(survey, server, bytes).await {
+            match bound(survey, server, bytes, room).await {
                 Ok(()) => self.changes.push(format!("set maxmemory {} on {}", size::directive(bytes), server.pod)),
                 Err(error) => {
                     self.failures.push(format!("{} was skipped: {error}", server.pod));
@@ -183,7 +214,7 @@ impl Entry {
 
     fn find_change(&self, server: &Server, timing: Timing) -> Option<u64> {
         let runs = server.sample.as_ref().ok()?.maxmemory;
-        self.planned(server).filter(|bytes| timing == Timing::Now && self.decision.step.fits() && *bytes != runs)
+        self.planned(server).filter(|bytes| timing == Timing::Now && self.may_bound(server) && *bytes != runs)
     }
 
     fn has_master(&self) -> bool {
@@ -191,16 +222,17 @@ impl Entry {
     }
 }
 
-async fn bound(survey: &Survey, server: &mut Server, bytes: u64) -> Result<(), WriteError> {
-    let writer = Writer::open(survey, server).await?;
+async fn bound(survey: &Survey, server: &mut Server, bytes: u64, room: Room) -> Result<(), WriteError> {
+    let mut writer = Writer::open(survey, server).await?;
     server.sample = Ok(writer.sample.clone());
-    server.sample = Ok(writer.bound(bytes).await?);
+    writer.bound(bytes, room).await?;
+    server.sample = Ok(writer.sample);
     Ok(())
 }
 
 fn describe_set(server: &Server, bytes: u64) -> Option<SetMaxmemory> {
     let run = server.sample.as_ref().ok()?.run.clone();
-    Some(SetMaxmemory { pod: server.pod.clone(), container: server.container.clone(), run, bytes })
+    Some(SetMaxmemory { pod: server.pod.clone(), container: server.container.clone(), run, bytes, rewrites: None })
 }
 
 fn is_replica(server: &Server) -> bool {

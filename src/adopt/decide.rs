@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::eviction::{describe_when_full, find_unallowed};
 use super::rollout::Outlook;
 use super::server::{Sample, Server};
 use super::subject::{Subject, configured_maxmemory};
@@ -28,6 +29,8 @@ pub(super) enum Step {
     AdoptAtRollout,
     /// It is marked, and a server still runs without its maxmemory.
     RollOut,
+    /// It fits, but a maxmemory would wake an eviction policy.
+    NeedsConsent,
     RaiseLimit,
     NeedsLimit,
     /// Only its owner can write the maxmemory.
@@ -49,6 +52,10 @@ pub(super) struct Decision {
     pub(super) limit: Option<u64>,
     /// For each container, the maxmemory that its limit gives, in bytes.
     pub(super) targets: BTreeMap<String, u64>,
+    /// The servers that have no room to grow, but get a lost maxmemory back, by their run.
+    pub(super) restored: BTreeSet<String>,
+    /// True if a maxmemory waits for `--allow-eviction`.
+    pub(super) needs_consent: bool,
 }
 
 /// A server that has answered.
@@ -68,7 +75,8 @@ impl Step {
             Self::RollOut => "roll-out",
             Self::RaiseLimit => "raise-limit",
             Self::NeedsLimit => "needs-limit",
-            Self::Configure => "configure",
+            // The released schema lists all names, so a field of its own tells these two apart.
+            Self::Configure | Self::NeedsConsent => "configure",
             Self::CannotAsk => "cannot-ask",
             Self::Excluded => "excluded",
             Self::Adopted => "adopted",
@@ -76,7 +84,7 @@ impl Step {
         }
     }
 
-    /// Returns true if every server has answered, and its data fits.
+    /// Returns true if every server has answered, its data fits, and no consent is missing.
     pub(super) fn fits(self) -> bool {
         matches!(self, Self::AdoptNow | Self::AdoptAtRollout | Self::RollOut | Self::Adopted)
     }
@@ -84,7 +92,7 @@ impl Step {
 
 impl Decision {
     fn new(step: Step, message: String) -> Self {
-        Self { step, message, limit: None, targets: BTreeMap::new() }
+        Self { step, message, limit: None, targets: BTreeMap::new(), restored: BTreeSet::new(), needs_consent: false }
     }
 
     fn cannot_ask(why: &str) -> Self {
@@ -102,13 +110,65 @@ pub(super) fn decide(subject: &Subject, servers: &[Server]) -> Decision {
         let target = targets.get(&server.container).copied();
         asked.extend(server.sample.as_ref().ok().map(|sample| Asked { server, sample, target }));
     }
-    let decision = find_exclusion(subject)
+    let mut decision = find_exclusion(subject)
         .or_else(|| find_oom_kill(subject, servers))
         .or_else(|| find_unmeasured(subject, servers))
+        .or_else(|| find_small_replica(subject, &asked))
         .or_else(|| judge_own_values(subject, &asked))
         .or_else(|| find_misfit(subject, &asked))
         .unwrap_or_else(|| choose_adoption(subject, &asked));
+    if decision.step == Step::RaiseLimit {
+        decision.restored = list_restorable(subject, &asked);
+    }
+    if let Some(policy) = find_unallowed(subject, servers) {
+        wait_for_consent(&mut decision, &policy);
+    }
     Decision { targets, ..decision }
+}
+
+/// Lists the runs of the servers that a restart has cost their maxmemory, and whose data is still below it.
+fn list_restorable(subject: &Subject, asked: &[Asked]) -> BTreeSet<String> {
+    let mut runs = BTreeSet::new();
+    for Asked { server, sample, target } in asked {
+        let Some((lost, target)) = subject.lost_bound(server).zip(*target) else { continue };
+        if lost <= target && sample.data < target && !sample.is_loading {
+            runs.insert(sample.run.clone());
+        }
+    }
+    runs
+}
+
+/// Holds back whatever would wake this eviction policy.
+fn wait_for_consent(decision: &mut Decision, policy: &str) {
+    let cost = format!("a maxmemory wakes {policy}, and a full server then {}", describe_when_full(policy));
+    if matches!(decision.step, Step::AdoptNow | Step::AdoptAtRollout | Step::RollOut) {
+        decision.step = Step::NeedsConsent;
+        decision.message = format!("add --allow-eviction, or set `maxmemory-policy noeviction` first: {cost}");
+        decision.needs_consent = true;
+    } else if !decision.restored.is_empty() {
+        decision.restored.clear();
+        decision.message = format!("{}. Its lost maxmemory needs --allow-eviction: {cost}", decision.message);
+        decision.needs_consent = true;
+    }
+}
+
+/// Finds the replica that needs the highest limit, among those that can't hold a full master.
+fn find_small_replica(subject: &Subject, asked: &[Asked]) -> Option<Decision> {
+    let mut decisions = Vec::new();
+    for Asked { server, sample, .. } in asked.iter().filter(|asked| subject.ignores_maxmemory(asked.server)) {
+        let Some(master) = subject.masters.of(sample) else { continue };
+        let advised = master.advise_replica(subject.limit_of(server).unwrap_or(0));
+        let Some((limit, maxmemory)) = advised.zip(master.maxmemory) else { continue };
+        let reason = format!(
+            "replica {} ignores maxmemory, and its master {} may hold {}",
+            server.pod,
+            master.name,
+            size::about(maxmemory)
+        );
+        let for_present_data = find_limit(subject, server, sample.lowest_maxmemory());
+        decisions.push(advise_limit(subject, server, round_up(limit).max(for_present_data), &reason));
+    }
+    decisions.into_iter().max_by_key(|decision| decision.limit)
 }
 
 fn find_exclusion(subject: &Subject) -> Option<Decision> {
@@ -118,10 +178,9 @@ fn find_exclusion(subject: &Subject) -> Option<Decision> {
 /// A server that was killed for its size restarts small, so its present data proves nothing.
 fn find_oom_kill(subject: &Subject, servers: &[Server]) -> Option<Decision> {
     for server in servers.iter().filter(|server| server.restarts.was_oom_killed) {
-        let is_refilling = server
-            .sample
-            .as_ref()
-            .is_ok_and(|sample| sample.maxmemory == 0 && !sample.evicts && sample.uptime_seconds < REFILL_SECONDS);
+        let is_refilling = server.sample.as_ref().is_ok_and(|sample| {
+            sample.maxmemory == 0 && !sample.evicts_any_key() && sample.uptime_seconds < REFILL_SECONDS
+        });
         let Some(limit) = server.limit.filter(|_| server.restarts.is_down || is_refilling) else { continue };
         let reason = format!("{} was OOM-killed at {}", server.pod, Quantity::of_bytes(limit));
         return Some(advise_limit(subject, server, find_limit(subject, server, limit), &reason));
@@ -166,7 +225,7 @@ fn judge_own_values(subject: &Subject, asked: &[Asked]) -> Option<Decision> {
     let is_unconfigured = |one: &Asked| subject.container(&one.server.container).is_some_and(is_unbounded);
     // A value that was set by hand needs only the mark, if the webhook would write the same.
     let is_markable = |one: &Asked| is_unconfigured(one) && one.target == Some(one.sample.maxmemory);
-    if asked.iter().any(|one| subject.may_set(one.sample) || (is_markable(one) && subject.resource.is_none())) {
+    if asked.iter().any(|one| subject.may_set(one.server) || (is_markable(one) && subject.resource.is_none())) {
         return None;
     }
     for one in asked {
@@ -224,7 +283,7 @@ fn find_misfit(subject: &Subject, asked: &[Asked]) -> Option<Decision> {
 /// Chooses the step for a workload whose data fits.
 fn choose_adoption(subject: &Subject, asked: &[Asked]) -> Decision {
     let due: Vec<&Asked> =
-        asked.iter().filter(|one| subject.may_set(one.sample) && one.target != Some(one.sample.maxmemory)).collect();
+        asked.iter().filter(|one| subject.may_set(one.server) && one.target != Some(one.sample.maxmemory)).collect();
     let is_marked = subject.is_adopted && subject.measurement.is_some();
     let Some(first) = due.first() else {
         return if is_marked {
@@ -254,7 +313,7 @@ impl Asked<'_> {
     /// Returns the maxmemory that the server needs, in bytes.
     fn needs(&self) -> u64 {
         // A cache that runs with this maxmemory is meant to be full.
-        let is_full_cache = self.sample.evicts && self.target == Some(self.sample.maxmemory);
+        let is_full_cache = self.sample.evicts_any_key() && self.target == Some(self.sample.maxmemory);
         if is_full_cache { 0 } else { self.sample.lowest_maxmemory() }
     }
 }

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::eviction::list_dormant;
 use super::plan::{Entry, Plan};
 use super::rollout::Outlook;
 use super::server::Server;
@@ -31,6 +32,10 @@ fn describe_workload(entry: &Entry) -> Value {
         "adopted": subject.is_adopted,
         "next_rollout": next_rollout,
         "next_rollout_reason": reason,
+        "next_rollout_changes": subject.rollout.changes,
+        "next_rollout_added_request_bytes": entry.added_request(),
+        "dormant_eviction_policies": list_dormant(subject, &entry.servers),
+        "needs_consent": decision.needs_consent,
         "for_repository": entry.lines_for_repository(),
         "servers": servers,
         "changes": entry.changes,
@@ -49,6 +54,7 @@ fn describe_server(entry: &Entry, server: &Server) -> Value {
         "peak_bytes": sample.map(|sample| sample.peak),
         "limit_bytes": entry.subject.limit_of(server),
         "maxmemory_bytes": sample.map(|sample| sample.maxmemory),
+        "maxmemory_policy": sample.map(|sample| &sample.policy),
         "planned_maxmemory_bytes": entry.planned(server),
         "requires": server.sample.as_ref().err(),
     })

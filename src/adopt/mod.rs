@@ -5,7 +5,10 @@
 
 mod apply;
 mod decide;
+mod eviction;
 mod json;
+mod masters;
+mod notes;
 mod plan;
 mod rollout;
 mod server;
@@ -17,4 +20,4 @@ mod undo;
 mod write;
 
 pub(crate) use self::apply::Timing;
-pub(crate) use self::plan::Plan;
+pub(crate) use self::plan::{Plan, PlanOptions};

@@ -1,9 +1,12 @@
 //! The plan for all workloads: their servers are asked side by side, and each gets its next step.
 
+use std::collections::BTreeMap;
+
 use futures_util::{StreamExt as _, stream};
 use jiff::Timestamp;
 
-use super::decide::{Decision, decide};
+use super::decide::{Decision, Step, decide};
+use super::masters::Master;
 use super::rollout::{NextRollout, Outlook};
 use super::server::Server;
 use super::subject::Subject;
@@ -21,6 +24,16 @@ pub(crate) struct Plan {
     pub(super) entries: Vec<Entry>,
     /// True for the plan of `--undo`, which has no next steps.
     pub(super) is_undo: bool,
+    /// See [`PlanOptions::command`].
+    pub(super) command: String,
+}
+
+/// The user's choices for a plan.
+pub(crate) struct PlanOptions {
+    /// True if a maxmemory may wake an eviction policy.
+    pub(crate) allows_eviction: bool,
+    /// The command line that makes this plan again.
+    pub(crate) command: String,
 }
 
 /// One workload of a plan.
@@ -47,6 +60,7 @@ impl Plan {
         reader: &ClusterReader,
         policies: &Policies,
         mut workloads: Vec<ManifestWorkload<'_>>,
+        options: PlanOptions,
     ) -> Result<Self, ReadError> {
         workloads.retain(may_run_server);
         let subjects = map_in_parallel(&workloads, |manifest| Subject::read(policies, manifest));
@@ -56,10 +70,11 @@ impl Plan {
         for ((manifest, subject), rollout) in workloads.iter().zip(subjects).zip(rollouts) {
             let query = WorkloadQuery::new(&manifest.workload, manifest.object(), manifest.inventory());
             let query = query.in_resource(manifest.name(), manifest.is_first()).of_servers(MAXMEMORY);
-            entries.push(Entry::new(Subject { rollout, ..subject }, query));
+            entries.push(Entry::new(Subject { rollout, allows_eviction: options.allows_eviction, ..subject }, query));
         }
         measure(survey, &mut entries.iter_mut().collect::<Vec<_>>()).await?;
-        Ok(Self { time: Timestamp::now(), entries, is_undo: false })
+        link_replicas(&mut entries);
+        Ok(Self { time: Timestamp::now(), entries, is_undo: false, command: options.command })
     }
 
     pub(crate) fn has_failures(&self) -> bool {
@@ -84,6 +99,35 @@ pub(super) async fn measure(survey: &Survey, entries: &mut [&mut Entry]) -> Resu
     Ok(())
 }
 
+/// Tells each workload the masters of its replicas, and decides on it again.
+pub(super) fn link_replicas(entries: &mut [Entry]) {
+    let mut masters = BTreeMap::new();
+    for entry in &*entries {
+        for server in &entry.servers {
+            let Ok(sample) = &server.sample else { continue };
+            if sample.is_replica || sample.replication_id.is_empty() {
+                continue;
+            }
+            let maxmemory = entry.planned(server).unwrap_or(0).max(sample.maxmemory);
+            let master = Master {
+                name: server.pod.clone(),
+                maxmemory: Some(maxmemory).filter(|bytes| *bytes > 0),
+                limit: entry.subject.limit_of(server),
+                is_bounded: sample.maxmemory > 0 || entry.may_bound(server),
+            };
+            masters.insert(sample.replication_id.clone(), master);
+        }
+    }
+    for entry in entries {
+        for sample in entry.servers.iter().flat_map(|server| &server.sample) {
+            if let Some(master) = masters.get(&sample.replication_id) {
+                entry.subject.masters.running.insert(sample.replication_id.clone(), master.clone());
+            }
+        }
+        entry.decide();
+    }
+}
+
 /// Leaves out Sentinels, and Pods that are listed beside their workload.
 fn may_run_server(manifest: &ManifestWorkload) -> bool {
     let mut containers = manifest.workload.containers.iter();
@@ -105,8 +149,26 @@ impl Entry {
 
     /// Returns the maxmemory that a server would get; `None` if it keeps its own, or none can be derived.
     pub(super) fn planned(&self, server: &Server) -> Option<u64> {
-        let is_open = server.sample.as_ref().is_ok_and(|sample| self.subject.may_set(sample));
-        self.decision.targets.get(&server.container).copied().filter(|_| is_open)
+        if !self.subject.may_set(server) {
+            return None;
+        }
+        self.decision.targets.get(&server.container).copied()
+    }
+
+    /// Returns true if the plan lets a server have its planned maxmemory.
+    pub(super) fn may_bound(&self, server: &Server) -> bool {
+        self.decision.step.fits()
+            || server.sample.as_ref().is_ok_and(|sample| self.decision.restored.contains(&sample.run))
+    }
+
+    /// Returns true if the user has to know the effects of an adoption: it is made, or only a flag away.
+    pub(super) fn shows_effects(&self) -> bool {
+        self.decision.step.fits() || self.decision.step == Step::NeedsConsent || !self.decision.restored.is_empty()
+    }
+
+    /// Returns the bytes that the next rollout adds to the memory requests of all its Pods.
+    pub(super) fn added_request(&self) -> u64 {
+        self.subject.rollout.added_request.saturating_mul(self.subject.expected_pods())
     }
 
     /// Lists the lines for its manifest or values, if it comes from Git or no webhook would write them.

@@ -1,4 +1,4 @@
-//! The maxmemory that the next rollout of an adopted workload gives.
+//! The maxmemory and the other values that the next rollout of an adopted workload gives.
 //!
 //! The engine predicts it from the policies that the command sees. The webhook may run with another profile or mode, or not at
 //! all, so a dry run of the rollout has the last word.
@@ -14,6 +14,7 @@ use crate::engine::{ask, restart_pods};
 use crate::manifests::ManifestWorkload;
 use crate::patch::plan;
 use crate::policy::Policies;
+use crate::report::MarkedWorkload;
 use crate::rules::{ADOPT, MEASURED, Measurement};
 use crate::workload::Workload;
 
@@ -23,6 +24,21 @@ pub(super) struct NextRollout {
     /// The maxmemory of each container in bytes: what it gets, or else what an enforcing webhook would give it.
     pub(super) maxmemory: BTreeMap<String, u64>,
     pub(super) outlook: Outlook,
+    /// The eviction policy of each container that gets a maxmemory.
+    pub(super) policies: BTreeMap<String, String>,
+    /// The values that the webhook adds or changes.
+    pub(super) changes: Vec<Change>,
+    /// The bytes by which the memory requests of one Pod grow.
+    pub(super) added_request: u64,
+}
+
+/// A value that a rollout writes.
+#[derive(Debug, PartialEq, Eq, serde::Serialize)]
+pub(super) struct Change {
+    pub(super) container: String,
+    /// A directive, or a path in the container.
+    pub(super) setting: String,
+    pub(super) value: String,
 }
 
 /// Whether the servers have a maxmemory after the next rollout.
@@ -45,32 +61,81 @@ impl NextRollout {
         let configured = list_maxmemory(workload);
         let servers = workload.servers().count();
         if configured.len() == servers {
-            return Self { maxmemory: configured, outlook: Outlook::Configured };
+            return Self { maxmemory: configured, outlook: Outlook::Configured, ..Self::default() };
         }
         if manifest.component().is_some() || workload.operator.is_some() {
-            return Self { maxmemory: configured, outlook: Outlook::Lost("an operator makes its Pods") };
+            return Self {
+                maxmemory: configured,
+                outlook: Outlook::Lost("an operator makes its Pods"),
+                ..Self::default()
+            };
         }
         let Some(mut rolled) = restart_pods(stored) else {
-            return Self { maxmemory: configured, outlook: Outlook::Lost("it has no Pod template to patch") };
+            return Self {
+                maxmemory: configured,
+                outlook: Outlook::Lost("it has no Pod template to patch"),
+                ..Self::default()
+            };
         };
         let patch = adopt_and_restart(Timestamp::now());
         json_patch::merge(&mut rolled, &patch);
-        let read = |object: &Arc<Value>| {
-            let workload = policies.read_workload(&plan::unfolded(object), manifest.inventory());
-            workload.as_ref().map(list_maxmemory).unwrap_or_default()
-        };
+        let read = |object: &Arc<Value>| Self::compare(policies, manifest, &plan::unfolded(object));
         let predicted = read(&ask(policies, &Arc::new(rolled), Some(stored), manifest.inventory()).stored);
-        let outlook = match reader.try_merge(&workload.object, &patch).await.map(|object| read(&Arc::new(object))) {
-            Ok(maxmemory) if maxmemory.len() == servers => return Self { maxmemory, outlook: Outlook::Kept },
-            Ok(_) if predicted.len() == servers => Outlook::Lost("no enforcing webhook patches it"),
-            Ok(_) => Outlook::Lost("its policy or its configuration keeps the webhook from writing one"),
+        let tried = match reader.try_merge(&workload.object, &patch).await {
+            Ok(object) => read(&Arc::new(object)),
             Err(error) if error.to_string().contains("cannot patch") => {
-                Outlook::Unknown("a dry run requires the right to patch".to_owned())
+                return Self {
+                    outlook: Outlook::Unknown("a dry run requires the right to patch".to_owned()),
+                    ..predicted
+                };
             }
-            Err(error) => Outlook::Unknown(format!("its dry run was refused: {error}")),
+            Err(error) => {
+                return Self { outlook: Outlook::Unknown(format!("its dry run was refused: {error}")), ..predicted };
+            }
         };
-        Self { maxmemory: predicted, outlook }
+        if tried.maxmemory.len() == servers {
+            return tried;
+        }
+        let why = if predicted.maxmemory.len() == servers {
+            "no enforcing webhook patches it"
+        } else {
+            "its policy or its configuration keeps the webhook from writing one"
+        };
+        Self { maxmemory: predicted.maxmemory, outlook: Outlook::Lost(why), ..tried }
     }
+
+    /// Compares a workload with the unfolded object that its rollout would store.
+    fn compare(policies: &Policies, manifest: &ManifestWorkload, object: &Arc<Value>) -> Self {
+        let Some(rolled) = policies.read_workload(object, manifest.inventory()) else { return Self::default() };
+        let mut rollout = Self { maxmemory: list_maxmemory(&rolled), ..Self::default() };
+        for server in rolled.servers().filter(|server| rollout.maxmemory.contains_key(&server.name)) {
+            if let Some(policy) = server.config.as_ref().and_then(|config| config.maxmemory_policy.value()) {
+                rollout.policies.insert(server.name.clone(), policy.value.to_ascii_lowercase());
+            }
+        }
+        let before = list_written(&manifest.workload, &plan::unfolded(manifest.resource()));
+        rollout.changes = list_written(&rolled, object);
+        rollout.changes.retain(|change| !before.contains(change));
+        rollout.added_request = sum_requests(&rolled).saturating_sub(sum_requests(&manifest.workload));
+        rollout
+    }
+}
+
+/// Lists Plimsoll's values in an object, without any that may hold a password.
+fn list_written(workload: &Workload, object: &Value) -> Vec<Change> {
+    let values = MarkedWorkload::read(workload, object).values.into_iter().filter(|value| value.holds);
+    values.map(|value| Change { container: value.container, setting: value.path, value: value.set }).collect()
+}
+
+fn sum_requests(workload: &Workload) -> u64 {
+    let mut sum: u64 = 0;
+    for container in &workload.containers {
+        let memory = &container.memory;
+        // Kubernetes takes the limit for a missing request.
+        let written = memory.request.as_ref().or(memory.limit.as_ref()).map(|amount| amount.bytes);
+        sum = sum.saturating_add(written.or(memory.default_request).unwrap_or(0));
+    }
+    sum
 }
 
 /// Returns a merge patch. Its empty measurement hides an earlier one, which `--apply` replaces.

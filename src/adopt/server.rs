@@ -31,8 +31,12 @@ pub(super) struct Sample {
     pub(super) maxmemory: u64,
     pub(super) uptime_seconds: u64,
     pub(super) is_replica: bool,
-    /// True if it may evict any key, so that it never refuses a write.
-    pub(super) evicts: bool,
+    /// The `master_replid`, which a master shares with its replicas.
+    pub(super) replication_id: String,
+    /// The `maxmemory-policy`; empty if the server does not say.
+    pub(super) policy: String,
+    /// True if it was started with a configuration file, which `CONFIG REWRITE` may change.
+    pub(super) has_file: bool,
     /// True while it loads its file, or its first copy from a master.
     pub(super) is_loading: bool,
 }
@@ -68,25 +72,37 @@ impl Server {
 
 impl Sample {
     pub(super) fn read(answers: &Answers) -> Option<Self> {
-        /// The length of a real `run_id`. It is stored in an annotation, and a server may say anything.
-        const RUN_LENGTH: usize = 40;
         let info = &answers.info;
         let data = answers.counted_memory()?;
         let is_busy = ["loading", "master_sync_in_progress"].iter().any(|name| info.number(name) == Some(1));
         Some(Self {
-            run: info.text("run_id")?.chars().filter(char::is_ascii_alphanumeric).take(RUN_LENGTH).collect(),
+            run: to_word(info.text("run_id")?),
             data,
             peak: info.number("used_memory_peak").unwrap_or(0).max(data),
             maxmemory: info.number(MAXMEMORY)?,
             uptime_seconds: info.number("uptime_in_seconds").unwrap_or(0),
             is_replica: matches!(info.text("role"), Some("slave" | "replica")),
-            evicts: info.text("maxmemory_policy").is_some_and(|policy| policy.starts_with("allkeys-")),
+            replication_id: to_word(info.text("master_replid").unwrap_or_default()),
+            policy: to_word(info.text("maxmemory_policy").unwrap_or_default()),
+            has_file: info.text("config_file").is_some_and(|path| !path.is_empty()),
             is_loading: is_busy || answers.has_never_synced(),
         })
+    }
+
+    /// Returns true if it may evict any key, so that it never refuses a write.
+    pub(super) fn evicts_any_key(&self) -> bool {
+        self.policy.starts_with("allkeys-")
     }
 
     /// Returns the lowest maxmemory that leaves room to grow: the data takes four fifths of it, and the peak fits.
     pub(super) fn lowest_maxmemory(&self) -> u64 {
         self.data.saturating_add(self.data / 4).max(self.peak)
     }
+}
+
+/// Cuts a field down to one word. It is stored in an annotation, and a server may say anything.
+fn to_word(field: &str) -> String {
+    /// The length of a real `run_id`.
+    const MAX_LENGTH: usize = 40;
+    field.chars().filter(|letter| letter.is_ascii_alphanumeric() || *letter == '-').take(MAX_LENGTH).collect()
 }

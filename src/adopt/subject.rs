@@ -5,14 +5,15 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::masters::{Masters, evicts_by_itself};
 use super::rollout::NextRollout;
-use super::server::{Sample, Server};
+use super::server::Server;
 use crate::engine::{OPT_OUT, is_opted_out};
 use crate::kubernetes::{ObjectRef, field};
 use crate::manifests::ManifestWorkload;
 use crate::policy::{Action, Policies, Target};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, ADOPT, Derivation, Measurement, SetMaxmemory};
+use crate::rules::{self, ADOPT, Derivation, Measurement, SetMaxmemory, is_unbounded};
 use crate::workload::{Container, Workload};
 
 /// A workload with servers.
@@ -30,6 +31,9 @@ pub(super) struct Subject {
     /// For each container, the fix of its missing maxmemory.
     pub(super) fixes: BTreeMap<String, String>,
     pub(super) rollout: NextRollout,
+    pub(super) masters: Masters,
+    /// True if this run may wake its eviction policy.
+    pub(super) allows_eviction: bool,
 }
 
 impl Subject {
@@ -48,6 +52,8 @@ impl Subject {
             measurement: Measurement::of(&stored),
             fixes: BTreeMap::new(),
             rollout: NextRollout::default(),
+            masters: Masters::default(),
+            allows_eviction: false,
             workload,
             stored,
             derivation,
@@ -58,6 +64,7 @@ impl Subject {
         let policy = policies.of(&Target::workload(&manifest.workload, manifest.object()));
         let mut subject =
             Self::new(Workload::clone(&manifest.workload), Arc::clone(manifest.resource()), policy.derivation);
+        subject.masters = Masters::read(manifest, policy.derivation);
         if manifest.component().is_some() {
             subject.resource = Some(manifest.name().to_string());
         }
@@ -112,14 +119,36 @@ impl Subject {
         })
     }
 
-    /// Finds the record of a running maxmemory that this command has set.
-    pub(super) fn find_set(&self, sample: &Sample) -> Option<&SetMaxmemory> {
-        self.measurement.as_ref()?.set.iter().find(|set| set.run == sample.run && set.bytes == sample.maxmemory)
+    /// Finds the record of a running maxmemory that this command has set, also if a rewritten file has brought it back.
+    pub(super) fn find_set(&self, server: &Server) -> Option<&SetMaxmemory> {
+        let sample = server.sample.as_ref().ok()?;
+        let may_be_from_file = sample.has_file && self.container(&server.container).is_some_and(is_unbounded);
+        self.records_of(server).find(|set| set.bytes == sample.maxmemory && (set.run == sample.run || may_be_from_file))
+    }
+
+    /// Lists the values that were set in a server's container, on this process or an earlier one.
+    pub(super) fn records_of<'a>(&'a self, server: &Server) -> impl Iterator<Item = &'a SetMaxmemory> {
+        let records = self.measurement.iter().flat_map(|measurement| &measurement.set);
+        records.filter(|set| set.pod == server.pod && set.container == server.container)
     }
 
     /// Returns true if a server runs without maxmemory, or with one that this command has set.
-    pub(super) fn may_set(&self, sample: &Sample) -> bool {
-        sample.maxmemory == 0 || self.find_set(sample).is_some()
+    pub(super) fn may_set(&self, server: &Server) -> bool {
+        server.sample.as_ref().is_ok_and(|sample| sample.maxmemory == 0) || self.find_set(server).is_some()
+    }
+
+    /// Returns the recorded maxmemory of an adopted server that runs without one.
+    pub(super) fn lost_bound(&self, server: &Server) -> Option<u64> {
+        if !self.is_adopted || server.sample.as_ref().ok()?.maxmemory > 0 {
+            return None;
+        }
+        self.measurement.as_ref()?.bound_of(&server.container)
+    }
+
+    /// Returns true for a replica that takes all its master's data, whatever its own maxmemory.
+    pub(super) fn ignores_maxmemory(&self, server: &Server) -> bool {
+        server.sample.as_ref().is_ok_and(|sample| sample.is_replica)
+            && !self.container(&server.container).is_some_and(evicts_by_itself)
     }
 
     /// Says where a container's maxmemory is written: in a manifest, a chart's values or a resource.

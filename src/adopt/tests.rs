@@ -1,4 +1,4 @@
-//! The plan's decisions, on servers that are given as numbers. `tests/it/node/adopt.rs` runs it on real ones.
+//! The plan's decisions, on servers that are given as numbers. `tests/it/node/adopt` runs it on real ones.
 
 use std::sync::Arc;
 
@@ -7,13 +7,16 @@ use serde_json::{Value, json};
 
 use super::apply::Timing;
 use super::decide::Step;
-use super::plan::Entry;
+use super::notes::list_notes;
+use super::plan::{Entry, link_replicas};
 use super::rollout::Outlook;
 use super::server::{Sample, Server};
 use super::subject::Subject;
+use super::undo::find_to_undo;
+use super::write::Rewrites;
 use crate::kubernetes::Snapshot;
 use crate::live::{Contact, Restarts, WorkloadQuery};
-use crate::rules::{ADOPT, Derivation};
+use crate::rules::{ADOPT, Derivation, MEASURED, Measurement};
 use crate::workload::Workload;
 
 const MIB: u64 = 1 << 20;
@@ -39,7 +42,9 @@ fn server(index: usize, data: u64) -> Server {
         maxmemory: 0,
         uptime_seconds: 100_000,
         is_replica: false,
-        evicts: false,
+        replication_id: "shared".to_owned(),
+        policy: "noeviction".to_owned(),
+        has_file: false,
         is_loading: false,
     };
     Server {
@@ -126,8 +131,8 @@ fn a_server_that_was_oom_killed_is_small_only_for_now() {
     assert_eq!(plan(set(1), vec![killed.clone()]).decision.step, Step::AdoptNow, "it was long ago");
     let recent = with(killed, |sample| sample.uptime_seconds = 60);
     is_left_alone(&plan(set(1), vec![recent.clone()]), Step::RaiseLimit, "a-0 was OOM-killed at 128Mi");
-    let cache = with(recent, |sample| sample.evicts = true);
-    assert_eq!(plan(set(1), vec![cache]).decision.step, Step::AdoptNow);
+    let cache = with(recent, |sample| sample.policy = "allkeys-lru".to_owned());
+    assert_eq!(plan(set(1), vec![cache]).decision.step, Step::NeedsConsent);
 }
 
 #[test]
@@ -222,4 +227,92 @@ fn an_adopted_server_that_has_grown_gets_only_a_new_measurement() {
         assert!(entry.is_due() && entry.list_to_set(Timing::Now).is_empty());
         assert_eq!(entry.to_record(Timing::Now, Timestamp::UNIX_EPOCH).data["redis"], recorded * MIB);
     }
+}
+
+fn evicting(data: u64, policy: &str) -> Server {
+    with(server(0, data), |sample| policy.clone_into(&mut sample.policy))
+}
+
+fn restarted(server: Server) -> Server {
+    with(server, |sample| "new".clone_into(&mut sample.run))
+}
+
+#[test]
+fn a_dormant_policy_needs_a_consent_which_is_kept_for_that_policy_alone() {
+    let mut entry = plan(set(1), vec![evicting(1, "volatile-lru")]);
+    is_left_alone(&entry, Step::NeedsConsent, "wakes volatile-lru");
+    entry.subject.allows_eviction = true;
+    entry.decide();
+    let mut entry = after_apply(entry, vec![restarted(evicting(1, "volatile-lru"))]);
+    entry.subject.allows_eviction = false;
+    entry.decide();
+    assert_eq!(entry.list_to_set(Timing::Now), [(0, 96 * MIB)]);
+    is_left_alone(&after_apply(entry, vec![evicting(1, "allkeys-lfu")]), Step::NeedsConsent, "a queue loses jobs");
+}
+
+#[test]
+fn a_policy_that_the_rollout_adds_needs_consent_too() {
+    let mut entry = plan(set(1), vec![server(0, 1)]);
+    entry.subject.rollout.policies.insert("redis".to_owned(), "allkeys-lru".to_owned());
+    entry.decide();
+    is_left_alone(&entry, Step::NeedsConsent, "wakes allkeys-lru");
+}
+
+#[test]
+fn a_replica_has_to_hold_a_full_master() {
+    let follow = |master_limit: Option<u64>, own_maxmemory: u64| {
+        let master = plan(set_with("resources", json!({})), vec![Server { limit: master_limit, ..server(0, 1) }]);
+        let replica = with(server(1, 1), |sample| (sample.is_replica, sample.maxmemory) = (true, own_maxmemory));
+        let mut entries = [master, plan(set(1), vec![replica])];
+        link_replicas(&mut entries);
+        let [_, replica] = entries;
+        replica
+    };
+    for own_maxmemory in [0, 50 * MIB] {
+        is_left_alone(&follow(Some(256 * MIB), own_maxmemory), Step::RaiseLimit, "to 256Mi first: replica a-1");
+    }
+    let warns = |entry: &Entry| list_notes(entry, "").concat().contains("grows with its master");
+    let equal = follow(Some(128 * MIB), 0);
+    assert!(equal.decision.step == Step::AdoptNow && !warns(&equal));
+    assert!(warns(&follow(None, 0)));
+}
+
+#[test]
+fn a_grown_server_gets_its_lost_bound_back() {
+    let adopted = || plan(set(1), vec![server(0, 1)]);
+    let mut entry = after_apply(adopted(), vec![restarted(server(0, 82))]);
+    assert_eq!((entry.decision.step, entry.list_to_set(Timing::Now)), (Step::RaiseLimit, vec![(0, 96 * MIB)]));
+    entry.subject.measurement = Some(entry.to_record(Timing::AtRollout, Timestamp::UNIX_EPOCH));
+    entry.decide();
+    assert_eq!(entry.list_to_set(Timing::Now), [(0, 96 * MIB)], "a new measurement keeps the bound");
+    let shrunk = Server { limit: Some(120 * MIB), ..server(0, 82) };
+    for server in [shrunk, evicting(82, "allkeys-lru")] {
+        assert!(after_apply(adopted(), vec![restarted(server)]).list_to_set(Timing::Now).is_empty());
+    }
+}
+
+#[test]
+fn a_value_that_outlives_a_restart_is_undone_only_if_the_manifest_is_known_to_lack_it() {
+    let back = with(restarted(server(0, 1)), |sample| (sample.has_file, sample.maxmemory) = (true, 96 * MIB));
+    let undo = |set: Value| find_to_undo(&after_apply(plan(set, vec![server(0, 1)]), Vec::new()).subject, &back);
+    assert!(undo(set(1)).unwrap().is_some());
+    assert!(undo(set_with("args", json!(["/unseen/redis.conf"]))).unwrap_err().reason.contains("CONFIG REWRITE"));
+}
+
+#[test]
+fn only_a_rewrite_that_may_have_succeeded_counts() {
+    let after_failover = |line: &str| Rewrites::read(&format!("cmdstat_slaveof:calls=1,usec=5\r\n{line}\r\n"));
+    assert_eq!(after_failover("cmdstat_config|rewrite:calls=3,rejected_calls=4,failed_calls=1").count, 2);
+    assert_eq!(after_failover("cmdstat_config|rewrite:calls=1,failed_calls=1"), Rewrites::default());
+    assert!(after_failover("cmdstat_config:calls=9").is_likely);
+    assert_eq!(Rewrites::read("cmdstat_config:calls=9"), Rewrites::default());
+}
+
+#[test]
+fn the_measurement_of_a_release_opens_whole() {
+    let stored: Value =
+        serde_json::from_str(include_str!("../../tests/fixtures/released/8f4318ca/adopted.json")).unwrap();
+    let measurement = Measurement::of(&stored).unwrap();
+    assert_eq!(measurement.to_annotation(), stored["metadata"]["annotations"][MEASURED]);
+    assert_eq!(measurement.bound_of("redis"), Some(96 * MIB));
 }

@@ -6,10 +6,11 @@ use std::io;
 use anstyle::Style;
 
 use super::decide::Step;
+use super::notes::{list_notes, note_on_undo};
 use super::plan::{Entry, Plan};
-use super::rollout::Outlook;
+use super::rollout::{Change, Outlook};
 use super::server::Server;
-use crate::kubernetes::{Quantity, printable, shell_word};
+use crate::kubernetes::{Quantity, printable};
 use crate::report::{Page, ToText, counted};
 use crate::rules::maxmemory::size;
 
@@ -35,8 +36,12 @@ impl ToText for Plan {
         }
         let mut notes: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for entry in &entries {
-            let note = if self.is_undo { note_on_undo(entry) } else { note_on_rollout(entry) };
-            if let Some(note) = note {
+            let own = if self.is_undo {
+                Vec::from_iter(note_on_undo(entry, &self.command))
+            } else {
+                list_notes(entry, &self.command)
+            };
+            for note in own {
                 notes.entry(note).or_default().push(entry.subject.name().to_string());
             }
         }
@@ -69,6 +74,9 @@ impl Plan {
                 printable(&self.describe_server(entry, server))
             )?;
         }
+        if !self.is_undo && entry.shows_effects() && !entry.subject.rollout.changes.is_empty() {
+            page.wrapped(&describe_rollout(entry), 2)?;
+        }
         if !entry.changes.is_empty() {
             page.wrapped(&format!("done: {}", entry.changes.join("; ")), 2)?;
         }
@@ -97,7 +105,7 @@ impl Plan {
         };
         let mut maxmemory = if sample.maxmemory == 0 { "none".to_owned() } else { size::directive(sample.maxmemory) };
         match entry.planned(server).filter(|bytes| *bytes != sample.maxmemory && !self.is_undo) {
-            Some(bytes) if entry.decision.step.fits() => {
+            Some(bytes) if entry.may_bound(server) => {
                 maxmemory = format!("{maxmemory} -> {}", size::directive(bytes));
             }
             Some(bytes) => maxmemory = format!("{maxmemory} (would be {})", size::directive(bytes)),
@@ -105,14 +113,18 @@ impl Plan {
         }
         let (data, peak) = (size::about(sample.data), size::about(sample.peak));
         let role = if sample.is_replica { "  replica" } else { "" };
-        format!("data {data:>6}  peak {peak:>6}  limit {limit:>6}  maxmemory {maxmemory}{role}{container}")
+        format!(
+            "data {data:>6}  peak {peak:>6}  limit {limit:>6}  maxmemory {maxmemory}  {}{role}{container}",
+            sample.policy
+        )
     }
 }
 
 fn summarise(entries: &[&Entry]) -> String {
-    let groups: [(&[Step], &str); 7] = [
+    let groups: [(&[Step], &str); 8] = [
         (&[Step::AdoptNow, Step::AdoptAtRollout], "to adopt"),
         (&[Step::RollOut], "adopted but not yet bounded"),
+        (&[Step::NeedsConsent], "waiting for --allow-eviction"),
         (&[Step::RaiseLimit, Step::NeedsLimit], "waiting for a limit"),
         (&[Step::Configure], "to configure"),
         (&[Step::CannotAsk], "not asked"),
@@ -128,36 +140,29 @@ fn summarise(entries: &[&Entry]) -> String {
     }
     let is_open = entries.iter().any(|entry| entry.decision.step == Step::AdoptNow && entry.failures.is_empty());
     let hint = if is_open { " With --apply --now, those that fit get their maxmemory without a restart." } else { "" };
-    format!("{}: {}.{hint}", counted(entries.len(), "workload"), parts.join(", "))
+    let shown = entries.iter().filter(|entry| entry.shows_effects());
+    let requests = match shown.map(|entry| entry.added_request()).fold(0, u64::saturating_add) {
+        0 => String::new(),
+        bytes => {
+            format!(" After adoption, the next rollouts raise memory requests by {} in all.", size::rounded_up(bytes))
+        }
+    };
+    format!("{}: {}.{hint}{requests}", counted(entries.len(), "workload"), parts.join(", "))
 }
 
-/// Says what a restart and the next rollout do to a workload that is adopted, or can be.
-fn note_on_rollout(entry: &Entry) -> Option<String> {
-    let namespace = shell_word(&entry.subject.name().namespace);
-    let restart = format!(
-        "a server that restarts has no maxmemory again; `plimsoll adopt -n {namespace} --apply --now` sets it anew"
-    );
-    match &entry.subject.rollout.outlook {
-        _ if !entry.decision.step.fits() => None,
-        Outlook::Configured => None,
-        Outlook::Kept => {
-            Some(format!("once adopted, the webhook writes maxmemory at the next rollout. Until then, {restart}."))
-        }
-        Outlook::Lost(why) => Some(format!(
-            "the next rollout will NOT keep maxmemory, because {why}. Write it into the configuration. Until then, {restart}."
-        )),
-        Outlook::Unknown(why) => {
-            Some(format!("it is unknown whether the next rollout keeps maxmemory: {why}. Until one does, {restart}."))
-        }
+/// Lists the values that the next rollout writes.
+fn describe_rollout(entry: &Entry) -> String {
+    let rollout = &entry.subject.rollout;
+    let mut values = Vec::new();
+    for Change { container, setting, value } in &rollout.changes {
+        let place = if entry.subject.workload.redis_containers().count() > 1 {
+            format!(" ({container})")
+        } else {
+            String::new()
+        };
+        let value = if value.is_empty() { "\"\"" } else { value };
+        values.push(format!("{setting} {value}{place}"));
     }
-}
-
-fn note_on_undo(entry: &Entry) -> Option<String> {
-    (entry.subject.rollout.outlook == Outlook::Configured).then(|| {
-        format!(
-            "maxmemory is in the configuration by now, and stays. If the webhook wrote it, `kubectl -n {} rollout undo` \
-             takes it away, with a restart (docs/lifecycle.md).",
-            shell_word(&entry.subject.name().namespace)
-        )
-    })
+    let verb = if matches!(rollout.outlook, Outlook::Unknown(_)) { "may write" } else { "writes" };
+    format!("the next rollout {verb}: {}", values.join(", "))
 }

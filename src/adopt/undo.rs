@@ -1,15 +1,29 @@
 //! `--undo`: takes back the annotations and the running values that `--apply` has recorded, and nothing else.
+//!
+//! At a failover, Sentinel makes each server store its running values in its file. Only such a file is rewritten here.
 
 use futures_util::{StreamExt as _, stream};
 use serde_json::{Map, Value};
 
 use super::plan::{Entry, Plan};
+use super::rollout::Outlook;
 use super::server::Server;
+use super::subject::Subject;
 use super::write::{WriteError, Writer};
 use crate::cluster::{Annotator, ClusterReader};
 use crate::live::{AT_ONCE, Survey};
 use crate::report::counted;
-use crate::rules::{ADOPT, MEASURED, Measurement};
+use crate::rules::maxmemory::size;
+use crate::rules::{ADOPT, MEASURED, Measurement, SetMaxmemory};
+use crate::workload::Topology;
+
+/// A server that keeps its maxmemory, or may get it back.
+#[derive(Debug)]
+pub(super) struct Unfinished {
+    pub(super) reason: String,
+    /// The records that the next run needs.
+    records: Vec<SetMaxmemory>,
+}
 
 impl Plan {
     /// Keeps the workloads that `--apply` has changed.
@@ -21,11 +35,17 @@ impl Plan {
     /// Says what [`Plan::undo`] would change; `None` if that is nothing.
     pub(crate) fn describe_undo(&self) -> Option<String> {
         let workloads = counted(self.entries.len(), "workload");
+        let mut samples = self.entries.iter().flat_map(|entry| &entry.servers).flat_map(|server| &server.sample);
+        let files = if samples.any(|sample| sample.has_file) {
+            ", with CONFIG REWRITE where a server has stored it"
+        } else {
+            ""
+        };
         match self.entries.iter().map(|entry| entry.list_to_unset().len()).sum() {
             _ if self.entries.is_empty() => None,
-            0 => Some(format!("Remove the annotations of {workloads}")),
+            0 => Some(format!("Remove the annotations of {workloads}{files}")),
             servers => Some(format!(
-                "Remove the annotations of {workloads} and the maxmemory of {}",
+                "Remove the annotations of {workloads} and the maxmemory of {}{files}",
                 counted(servers, "running server")
             )),
         }
@@ -45,21 +65,21 @@ impl Plan {
 impl Entry {
     /// Lists the servers that still run with the value that was set, by their index.
     pub(super) fn list_to_unset(&self) -> Vec<usize> {
-        let is_set =
-            |server: &Server| server.sample.as_ref().is_ok_and(|sample| self.subject.find_set(sample).is_some());
-        self.servers.iter().enumerate().filter(|(_, server)| is_set(server)).map(|(index, _)| index).collect()
+        let servers = self.servers.iter().enumerate();
+        servers.filter(|(_, server)| self.subject.find_set(server).is_some()).map(|(index, _)| index).collect()
     }
 
     async fn undo(&mut self, survey: &Survey, annotator: &Annotator) {
         let Some(mut measurement) = self.subject.measurement.clone() else { return };
-        for index in self.list_to_unset() {
-            let Some(server) = self.servers.get_mut(index) else { continue };
-            match unbound(survey, server).await {
-                Ok(()) => self.changes.push(format!("removed the maxmemory of {}", server.pod)),
-                Err(error) => self.failures.push(format!("{} keeps its maxmemory: {error}", server.pod)),
+        measurement.set.clear();
+        measurement.earlier.clear();
+        measurement.evicts.clear();
+        for index in 0..self.servers.len() {
+            if let Err(Unfinished { reason, records }) = self.undo_server(survey, index).await {
+                self.failures.push(reason);
+                measurement.set.extend(records);
             }
         }
-        self.keep_unfinished(&mut measurement);
         let mut annotations = Map::new();
         let was_annotated = std::mem::take(&mut measurement.annotated);
         if was_annotated {
@@ -80,27 +100,91 @@ impl Entry {
         self.decide();
     }
 
-    /// Keeps the records of the servers that still run with their value, or may.
-    fn keep_unfinished(&mut self, measurement: &mut Measurement) {
-        let mut unfinished = Vec::new();
-        for set in measurement.set.drain(..) {
-            let server = self.servers.iter().find(|server| server.pod == set.pod && server.container == set.container);
-            // A container that has ended has lost the value.
-            match server.filter(|server| !server.restarts.is_down).map(|server| &server.sample) {
-                Some(Ok(sample)) if sample.run == set.run && sample.maxmemory == set.bytes => unfinished.push(set),
-                Some(Err(requirement)) => {
-                    self.failures.push(format!("{} may keep its maxmemory: it requires {requirement}", set.pod));
-                    unfinished.push(set);
-                }
-                Some(Ok(_)) | None => {}
-            }
+    async fn undo_server(&mut self, survey: &Survey, index: usize) -> Result<(), Unfinished> {
+        let Some(server) = self.servers.get_mut(index) else { return Ok(()) };
+        let Some(record) = find_to_undo(&self.subject, server)? else { return Ok(()) };
+        let pod = server.pod.clone();
+        let kept = |error: WriteError| Unfinished {
+            reason: format!("{pod} keeps its maxmemory: {error}"),
+            records: vec![record.clone()],
+        };
+        let mut writer = Writer::open(survey, server).await.map_err(kept)?;
+        if writer.sample.maxmemory > 0 {
+            writer.unbound().await.map_err(kept)?;
+            server.sample = Ok(writer.sample.clone());
+            self.changes.push(format!("removed the maxmemory of {pod}"));
         }
-        measurement.set = unfinished;
+        if writer.sample.has_file && clear_file(&mut writer, record).await? {
+            self.changes.push(format!("ran CONFIG REWRITE on {pod}"));
+        }
+        Ok(())
     }
 }
 
-async fn unbound(survey: &Survey, server: &mut Server) -> Result<(), WriteError> {
-    let writer = Writer::open(survey, server).await?;
-    server.sample = Ok(writer.unbound().await?);
-    Ok(())
+/// Finds the record of a value that a server runs with, or may have in its file. It fails if that can't be told.
+pub(super) fn find_to_undo(subject: &Subject, server: &Server) -> Result<Option<SetMaxmemory>, Unfinished> {
+    let records: Vec<SetMaxmemory> = subject.records_of(server).cloned().collect();
+    // A container that has ended has lost the value, unless a failover has stored it.
+    if records.is_empty() || (server.restarts.is_down && subject.workload.topology == Topology::Standalone) {
+        return Ok(None);
+    }
+    let pod = &server.pod;
+    let sample = match &server.sample {
+        Ok(sample) => sample,
+        Err(requirement) => {
+            return Err(Unfinished {
+                reason: format!("{pod} may keep its maxmemory: it requires {requirement}"),
+                records,
+            });
+        }
+    };
+    if let Some(record) = subject.find_set(server) {
+        return Ok(Some(record.clone()));
+    }
+    if !sample.has_file {
+        return Ok(None);
+    }
+    if sample.maxmemory == 0 {
+        // An earlier undo may have stopped before the file.
+        return Ok(records.into_iter().find(|record| record.run == sample.run));
+    }
+    if subject.rollout.outlook == Outlook::Configured || records.iter().all(|record| record.bytes != sample.maxmemory) {
+        return Ok(None);
+    }
+    let reason = format!(
+        "{pod} has maxmemory {} after a restart, and its configuration can't be read. If the value is yours, remove the \
+         annotation {MEASURED}; otherwise run CONFIG SET maxmemory 0 and CONFIG REWRITE",
+        size::directive(sample.maxmemory)
+    );
+    Err(Unfinished { reason, records })
+}
+
+/// Rewrites the file of a server that now runs without maxmemory, if the value may be in it. Returns true if it did.
+async fn clear_file(writer: &mut Writer, record: SetMaxmemory) -> Result<bool, Unfinished> {
+    let has_come_back = record.run != writer.sample.run;
+    let run = writer.sample.run.clone();
+    let stored = |error: WriteError, count: u64| Unfinished {
+        reason: format!(
+            "{} may get maxmemory {} back from its configuration file at a restart: {error}. Run CONFIG REWRITE on it, then undo again",
+            record.pod,
+            size::directive(record.bytes)
+        ),
+        records: vec![SetMaxmemory { run: run.clone(), rewrites: Some(count), ..record.clone() }],
+    };
+    // Without a count, no later one proves that the user has rewritten the file.
+    let rewrites = writer.find_rewrites().await.map_err(|error| stored(error, u64::MAX))?;
+    let is_stored = match record.rewrites {
+        _ if has_come_back => true,
+        Some(at_last_undo) => rewrites.count <= at_last_undo,
+        None => rewrites.count > 0 || rewrites.is_likely,
+    };
+    if !is_stored {
+        return Ok(false);
+    }
+    match writer.rewrite().await {
+        Ok(()) => Ok(true),
+        // Then Sentinel could not write it either.
+        Err(WriteError::ReadOnlyFile) if rewrites.count == 0 => Ok(false),
+        Err(error) => Err(stored(error, rewrites.count)),
+    }
 }

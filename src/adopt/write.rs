@@ -14,6 +14,25 @@ enum WriteCommand {
     /// In bytes; 0 for none.
     SetMaxmemory(u64),
     GetMaxmemory,
+    CommandStatistics,
+    Rewrite,
+}
+
+/// The room that a maxmemory has to leave.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Room {
+    ToGrow,
+    /// Enough for a server that had this maxmemory before.
+    ForData,
+}
+
+/// The signs that a server has rewritten its configuration file since its start.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Rewrites {
+    /// The successful calls of `CONFIG REWRITE`. Servers before 7.0 don't count them.
+    pub(super) count: u64,
+    /// True if such an older server was given another role. Sentinel sends `CONFIG REWRITE` with that.
+    pub(super) is_likely: bool,
 }
 
 /// A connection to the server that a plan has measured.
@@ -29,12 +48,14 @@ pub(super) struct Writer {
 pub(super) enum WriteError {
     #[error("it requires {}", .0.requirement("the server"))]
     Refused(Refusal),
-    #[error("it has restarted, or its maxmemory has changed, since it was measured")]
+    #[error("it has restarted, or its maxmemory or eviction policy has changed, since it was measured")]
     Changed,
     #[error("its data has grown to {}", size::about(*.0))]
     Outgrown(u64),
     #[error("it accepted the value, but reports another")]
     NotKept,
+    #[error("it can't write its configuration file")]
+    ReadOnlyFile,
 }
 
 impl WriteError {
@@ -54,61 +75,107 @@ impl WriteCommand {
         match self {
             Self::SetMaxmemory(_) => "CONFIG SET",
             Self::GetMaxmemory => "CONFIG GET",
+            Self::CommandStatistics => "INFO commandstats",
+            Self::Rewrite => "CONFIG REWRITE",
         }
     }
 
     fn to_wire(self) -> String {
-        let mut words: Vec<String> = self.name().split(' ').chain([MAXMEMORY]).map(str::to_owned).collect();
-        if let Self::SetMaxmemory(bytes) = self {
-            words.push(bytes.to_string());
+        let mut words: Vec<String> = self.name().split(' ').map(str::to_owned).collect();
+        match self {
+            Self::SetMaxmemory(bytes) => words.extend([MAXMEMORY.to_owned(), bytes.to_string()]),
+            Self::GetMaxmemory => words.push(MAXMEMORY.to_owned()),
+            Self::CommandStatistics | Self::Rewrite => {}
         }
         let bulks: String = words.iter().map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
         format!("*{}\r\n{bulks}", words.len())
     }
 }
 
+impl Rewrites {
+    /// Reads lines such as `cmdstat_config|rewrite:calls=2,usec=9,failed_calls=1`.
+    pub(super) fn read(statistics: &str) -> Self {
+        let successes = |command: &str| {
+            let prefix = format!("cmdstat_{command}:");
+            let fields = statistics.lines().find_map(|line| line.strip_prefix(&prefix)).unwrap_or_default();
+            let number = |name: &str| fields.split(',').find_map(|field| field.strip_prefix(name)?.parse::<u64>().ok());
+            number("calls=").unwrap_or(0).saturating_sub(number("failed_calls=").unwrap_or(0))
+        };
+        let has_new_role = successes("slaveof") > 0 || successes("replicaof") > 0;
+        Self { count: successes("config|rewrite"), is_likely: has_new_role && !statistics.contains("cmdstat_config|") }
+    }
+}
+
 impl Writer {
-    /// Connects, and makes sure that it is the same process with the same maxmemory.
+    /// Connects, and makes sure that it is the same process with the same maxmemory and policy.
     pub(super) async fn open(survey: &Survey, server: &Server) -> Result<Self, WriteError> {
         let open = survey.open(&server.contact).await.map_err(WriteError::Refused)?;
         match (Sample::read(&open.answers), &server.sample) {
-            (Some(sample), Ok(before)) if sample.run == before.run && sample.maxmemory == before.maxmemory => {
+            (Some(sample), Ok(before))
+                if sample.run == before.run
+                    && sample.maxmemory == before.maxmemory
+                    && sample.policy == before.policy =>
+            {
                 Ok(Self { open, timeout: survey.asker.access.timeout, sample })
             }
             _ => Err(WriteError::Changed),
         }
     }
 
-    /// Sets maxmemory if the data still fits with room to grow, and returns the server's numbers.
-    pub(super) async fn bound(self, bytes: u64) -> Result<Sample, WriteError> {
-        if self.sample.lowest_maxmemory() > bytes {
+    /// Sets maxmemory if the data still fits.
+    pub(super) async fn bound(&mut self, bytes: u64, room: Room) -> Result<(), WriteError> {
+        let needed = match room {
+            Room::ToGrow => self.sample.lowest_maxmemory(),
+            Room::ForData => self.sample.data,
+        };
+        if needed > bytes {
             return Err(WriteError::Outgrown(self.sample.data));
         }
         self.set(bytes).await
     }
 
-    /// Takes maxmemory away, and returns the server's numbers.
-    pub(super) async fn unbound(self) -> Result<Sample, WriteError> {
+    /// Takes maxmemory away.
+    pub(super) async fn unbound(&mut self) -> Result<(), WriteError> {
         self.set(0).await
     }
 
-    async fn set(mut self, bytes: u64) -> Result<Sample, WriteError> {
-        self.send(WriteCommand::SetMaxmemory(bytes)).await.map_err(WriteError::Refused)?;
-        let reply = self.send(WriteCommand::GetMaxmemory).await.map_err(WriteError::Refused)?;
-        let read = reply.get(MAXMEMORY).and_then(Reply::text).and_then(size::of_directive);
-        if read == Some(bytes) { Ok(Sample { maxmemory: bytes, ..self.sample }) } else { Err(WriteError::NotKept) }
+    pub(super) async fn find_rewrites(&mut self) -> Result<Rewrites, WriteError> {
+        let reply = self.send(WriteCommand::CommandStatistics).await?;
+        Ok(Rewrites::read(reply.text().unwrap_or_default()))
     }
 
-    async fn send(&mut self, command: WriteCommand) -> Result<Reply, Refusal> {
+    /// Makes the server store all its running settings in its configuration file.
+    pub(super) async fn rewrite(&mut self) -> Result<(), WriteError> {
+        self.send(WriteCommand::Rewrite).await.map(drop)
+    }
+
+    async fn set(&mut self, bytes: u64) -> Result<(), WriteError> {
+        self.send(WriteCommand::SetMaxmemory(bytes)).await?;
+        let reply = self.send(WriteCommand::GetMaxmemory).await?;
+        if reply.get(MAXMEMORY).and_then(Reply::text).and_then(size::of_directive) != Some(bytes) {
+            return Err(WriteError::NotKept);
+        }
+        self.sample.maxmemory = bytes;
+        Ok(())
+    }
+
+    async fn send(&mut self, command: WriteCommand) -> Result<Reply, WriteError> {
         let stream = &mut self.open.stream;
         let exchange = async {
             stream.write_all(command.to_wire().as_bytes()).await?;
             stream.flush().await?;
             read_reply(stream).await
         };
-        match within(self.timeout, exchange).await? {
-            Reply::Error(error) => Err(Refusal::of_error(&error, command.name(), true)),
+        match within(self.timeout, exchange).await.map_err(WriteError::Refused)? {
+            Reply::Error(error) if is_read_only_file(&error) => Err(WriteError::ReadOnlyFile),
+            Reply::Error(error) => Err(WriteError::Refused(Refusal::of_error(&error, command.name(), true))),
             reply => Ok(reply),
         }
     }
+}
+
+/// Returns true for the errors of `CONFIG REWRITE` on a mounted ConfigMap, or on a file of another user.
+fn is_read_only_file(error: &str) -> bool {
+    let Some(cause) = error.strip_prefix("ERR Rewriting config file") else { return false };
+    ["Read-only file system", "Permission denied", "busy"].iter().any(|words| cause.contains(words))
 }

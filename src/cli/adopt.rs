@@ -13,9 +13,9 @@ use super::args::workload::WorkloadName;
 use super::failure::Failure;
 use super::output::print_report;
 use super::progress::{self, Progress};
-use crate::adopt::{Plan, Timing};
+use crate::adopt::{Plan, PlanOptions, Timing};
 use crate::cluster::{ClusterReader, ReadError};
-use crate::kubernetes::printable;
+use crate::kubernetes::{printable, shell_word};
 use crate::live::{Access, Asker, Credentials, Survey};
 use crate::report::{Format, Page, ToText as _};
 
@@ -41,6 +41,9 @@ pub(crate) struct Adopt {
     /// With --apply, also set maxmemory on the running servers.
     #[arg(long, requires = "apply")]
     now: bool,
+    /// Also adopt servers whose eviction policy a maxmemory wakes: they delete keys when full. --yes does not imply it.
+    #[arg(long)]
+    allow_eviction: bool,
     /// Take back the annotations and the running values that --apply has written.
     #[arg(long)]
     undo: bool,
@@ -77,8 +80,13 @@ impl Adopt {
         let (mut plan, is_whole) = self.make_plan(&access, &credentials)?;
         let timing = if self.now { Timing::Now } else { Timing::AtRollout };
         let change = if self.undo { plan.describe_undo() } else { plan.describe_apply(timing) };
-        if self.apply && !self.undo && change.is_none() {
-            print_progress("Nothing is changed: no workload is ready for it.");
+        if self.apply && !self.undo {
+            for line in plan.list_unallowed() {
+                print_progress(&line);
+            }
+            if change.is_none() {
+                print_progress("Nothing is changed: no workload is ready for it.");
+            }
         }
         if let Some(change) = change.filter(|_| writes) {
             if self.yes {
@@ -112,6 +120,7 @@ impl Adopt {
         let LiveObjects { set, is_whole, namespace, .. } = LiveObjects::read(&self.cluster, scope)?;
         let policies = if self.policies.are_files() { policies } else { add_policies_of(&set, &policies) };
         let policies = policies.with_namespaces(set.namespaces());
+        let options = PlanOptions { allows_eviction: self.allow_eviction, command: self.repeat(namespace.as_deref()) };
         progress::stage("Reading workloads");
         let mut workloads = set.workloads_under(Some(&policies));
         if let (Some(name), Some(target)) = (name, &self.target) {
@@ -124,9 +133,23 @@ impl Adopt {
         progress::stage("Querying servers");
         let plan = block_on(async {
             let (survey, reader) = self.connect(access, credentials).await?;
-            Plan::make(&survey, &reader, &policies, workloads).await.map_err(|error| pods_unlisted(&error))
+            Plan::make(&survey, &reader, &policies, workloads, options).await.map_err(|error| pods_unlisted(&error))
         })?;
         Ok((if self.undo { plan.into_undo() } else { plan }, is_whole))
+    }
+
+    /// Returns the command that reaches the same servers again. It has no flag that writes or consents.
+    fn repeat(&self, namespace: Option<&str>) -> String {
+        let mut words = vec!["plimsoll adopt".to_owned()];
+        words.extend(self.target.as_deref().map(shell_word));
+        words.push(namespace.map_or("-A".to_owned(), |namespace| format!("-n {}", shell_word(namespace))));
+        if !self.selector.is_empty() {
+            words.push(format!("-l {}", shell_word(&self.selector)));
+        }
+        if self.live_secrets {
+            words.push("--live-secrets".to_owned());
+        }
+        [words.join(" "), self.access.repeat(), self.cluster.repeat(), self.policies.repeat()].concat()
     }
 
     async fn connect(&self, access: &Access, credentials: &Credentials) -> Result<(Survey, ClusterReader), Failure> {

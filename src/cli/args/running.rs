@@ -8,6 +8,7 @@ use clap::Args;
 use super::cluster::{ClusterArgs, Timeout, block_on, parse_timeout};
 use crate::audit::LiveQueries;
 use crate::cli::failure::Failure;
+use crate::kubernetes::shell_word;
 use crate::live::{
     Access, Asker, Credentials, Login, Password, Refusal, Route, ServerAddress, ServerToAsk, Survey, TlsAccess,
     WorkloadQuery, is_host_and_port,
@@ -156,6 +157,22 @@ fn parse_interval(text: &str) -> Result<Duration, String> {
 }
 
 impl AccessArgs {
+    /// Repeats the options that log in, for a suggested command. Each starts with a space.
+    pub(crate) fn repeat(&self) -> String {
+        let mut options = Vec::new();
+        options.extend(self.live_user.iter().map(|user| format!(" --live-user {}", shell_word(user))));
+        for (name, path) in [
+            ("password-file", &self.live_password_file),
+            ("credentials", &self.live_credentials),
+            ("ca", &self.live_ca),
+            ("cert", &self.live_cert),
+            ("key", &self.live_key),
+        ] {
+            options.extend(path.iter().map(|path| format!(" --live-{name} {}", shell_word(&path.to_string_lossy()))));
+        }
+        options.concat()
+    }
+
     /// Asks the server at an address for its `INFO` and these directives. A refused directive is left out.
     pub(crate) fn ask_one(&self, address: &str, directives: &[&str]) -> Result<Answers, Failure> {
         // A wrong address may hold a password, so it is not quoted.

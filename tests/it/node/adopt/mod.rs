@@ -1,5 +1,7 @@
 //! `plimsoll adopt` on a fleet that ran before the webhook. The node is its own, since `-A` reaches every namespace.
 
+mod effects;
+
 use std::collections::BTreeMap;
 use std::fs;
 use std::process::{Child, Stdio};
@@ -231,7 +233,7 @@ fn a_fleet_is_bounded_without_a_restart() {
     undo_restores_them(&fleet);
     a_refused_write_is_not_on_record(&fleet);
 
-    fleet.adopt(&["-A", "--live-secrets", "--apply", "--now", "--yes"]);
+    fleet.adopt(&["-A", "--live-secrets", "--apply", "--now", "--yes", "--allow-eviction"]);
     fleet.deploy(1);
     for name in ["plain", "charted"] {
         assert_eq!(fleet.annotations(name), ["adopt", "measured"], "{name}");
@@ -274,7 +276,7 @@ fn those_that_fit_are_bounded(fleet: &Fleet) {
     // As if a run had been interrupted after the annotations.
     has_step(&fleet.adopt(&["sts/watched", "-n", NAMESPACE, "--apply", "--yes"]), "watched", "roll-out", "--now");
     assert_eq!(fleet.info("watched-0")["maxmemory"], "0");
-    let done = fleet.adopt(&["-A", "--live-secrets", "--apply", "--now", "--yes"]);
+    let done = fleet.adopt(&["-A", "--live-secrets", "--apply", "--now", "--yes", "--allow-eviction"]);
     fleet.runs_with(BOUND);
     for name in ["plain", "charted", "locked", "watched"] {
         has_step(&done, name, "adopted", "adopted");

@@ -1,0 +1,76 @@
+//! The notes below a plan: the later effects of an adoption, and the command for each. Workloads share equal notes.
+
+use std::collections::BTreeSet;
+
+use super::decide::Step;
+use super::eviction::describe_when_full;
+use super::plan::Entry;
+use super::rollout::Outlook;
+use crate::kubernetes::shell_word;
+
+/// Lists the notes on a workload. `command` makes the same plan again.
+pub(super) fn list_notes(entry: &Entry, command: &str) -> Vec<String> {
+    let mut notes = BTreeSet::new();
+    let Entry { subject, decision, .. } = entry;
+    if decision.step.fits() {
+        notes.insert(note_on_rollout(&subject.rollout.outlook, command));
+    }
+    if !decision.restored.is_empty() {
+        notes.insert(format!("a restart has cost a server its maxmemory; `{command} --apply --now` gives it back."));
+    }
+    if decision.needs_consent && subject.is_adopted && subject.rollout.outlook == Outlook::Kept {
+        notes.insert(
+            "the adoption is made already, so the next rollout wakes the eviction policy unless you undo it."
+                .to_owned(),
+        );
+    }
+    for server in &entry.servers {
+        let Ok(sample) = &server.sample else { continue };
+        if entry.may_bound(server) || decision.step == Step::Configure {
+            for policy in [&sample.policy].into_iter().chain(subject.rollout.policies.get(&server.container)) {
+                notes.insert(format!("under {policy}, a server at its maxmemory {}.", describe_when_full(policy)));
+            }
+        }
+        let looks_bounded = decision.step.fits() || decision.step == Step::Bounded;
+        let has_bounded_master = subject.masters.of(sample).is_some_and(|master| master.is_bounded);
+        if looks_bounded && subject.ignores_maxmemory(server) && !has_bounded_master {
+            notes.insert(
+                "a replica ignores maxmemory and grows with its master, which this plan does not bound.".to_owned(),
+            );
+        }
+    }
+    notes.into_iter().collect()
+}
+
+pub(super) fn note_on_undo(entry: &Entry, command: &str) -> Option<String> {
+    if entry.subject.rollout.outlook != Outlook::Configured {
+        return None;
+    }
+    Some(format!(
+        "maxmemory is in the configuration by now, and stays. If the webhook wrote it, `kubectl -n {} rollout undo` takes it \
+         away, with a restart (docs/lifecycle.md). Then undo again with `{command} --undo`: a rollback restores the adoption \
+         of a Deployment.",
+        shell_word(&entry.subject.name().namespace)
+    ))
+}
+
+/// Says what a restart and the next rollout do to a workload that is adopted, or can be.
+fn note_on_rollout(outlook: &Outlook, command: &str) -> String {
+    let restart = format!("a server that restarts has no maxmemory again; `{command} --apply --now` sets it anew");
+    match outlook {
+        Outlook::Configured => {
+            format!(
+                "a Pod that started without the maxmemory of its workload gets it when it is replaced. Until then, {restart}."
+            )
+        }
+        Outlook::Kept => {
+            format!("once adopted, the webhook writes maxmemory at the next rollout. Until then, {restart}.")
+        }
+        Outlook::Lost(why) => format!(
+            "the next rollout will NOT keep maxmemory, because {why}. Write it into the configuration. Until then, {restart}."
+        ),
+        Outlook::Unknown(why) => {
+            format!("it is unknown whether the next rollout keeps maxmemory: {why}. Until one does, {restart}.")
+        }
+    }
+}
