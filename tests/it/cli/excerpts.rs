@@ -84,7 +84,7 @@ fn a_related_place_in_another_file_is_named() {
 
 #[test]
 fn a_misspelt_directive_is_shown_without_its_value() {
-    let input = format!("{CONFIG_MAP}---\n{SET}").replace("requirepass", "requirepas");
+    let input = format!("{CONFIG_MAP}---\n{SET}").replace("requirepass", "requirepas").replace("7.4.11", "7.4.1");
     let out = check_only("config-not-accepted", &["-"], &input);
     assert!(out.contains("      7 |     requirepas …\n        |     ^^^^^^^^^^\n"), "{out}");
 }
