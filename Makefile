@@ -26,13 +26,14 @@ test: programs
 test-all: programs
 	@tests/all.sh
 
-# Needs no control plane. The console blocks of README.md and docs/, docs/rules, deploy/crds, the expectations and all
-# snapshots but those of tests/it/cluster. The example of a running server in docs/audit.md needs redis-server.
+# Needs no control plane. The console blocks of README.md and docs/, docs/rules, deploy/crds, the webhook configurations,
+# the expectations and all snapshots but those of tests/it/cluster.
+# The example of a running server in docs/audit.md needs redis-server.
 # Snapshots that are written inline in a test are edited by hand.
 bless:
 	PLIMSOLL_BLESS=1 cargo test --lib policy::profiles
 	PLIMSOLL_BLESS=1 INSTA_UPDATE=always cargo test --test it -- \
-		cli::check cli::formats cli::impact cli::inspect cli::policy cli::trial docs:: live::page rules::
+		cli::check cli::formats cli::impact cli::inspect cli::policy cli::trial docs:: live::page registration:: rules::
 
 # The snapshots of what a real API server stores and kubectl prints; tests/fixtures/lives/operations.md from a real node.
 bless-cluster: control-plane debian-packages

@@ -49,13 +49,7 @@ fn the_definitions_in_deploy_are_up_to_date() {
 /// A chart can read only its own folder.
 #[test]
 fn the_copies_in_the_chart_are_up_to_date() {
-    for file in [
-        "manifests/webhooks.yaml",
-        "manifests/rbac.yaml",
-        "audit/rbac.yaml",
-        "plan/policy.yaml",
-        "reports/openreports.yaml",
-    ] {
+    for file in ["manifests/rbac.yaml", "audit/rbac.yaml", "plan/policy.yaml", "reports/openreports.yaml"] {
         let original = fs::read_to_string(root().join("deploy").join(file)).unwrap();
         assert_file_holds(&root().join("deploy/chart/files").join(file), &original);
     }
