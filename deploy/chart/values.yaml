@@ -3,13 +3,16 @@
 # observe: log and count findings. warn: also warn users. enforce: patch and deny as the policies say.
 # Under enforce, creates and updates of Redis workloads are refused while no replica answers.
 mode: observe
+# Enforce only in the namespaces with this label, such as plimsoll.dev/mode=enforce. The others keep the mode above, which must be
+# observe or warn, and nothing in them is refused while no replica answers.
+enforceLabel: ""
 # The profile for workloads that no RedisPolicy matches: baseline, production, cache or resilient.
 profile: baseline
 # The version whose rules the profile enforces; newer rules only audit. The newest is "0.4", which suits a new installation.
 # With "", rules newer than 0.1 warn at most.
 ruleset: "0.2"
 # Where the profile writes its fixes: into the workload, or into its pods, which Argo CD does not take for drift (docs/gitops.md).
-# A RedisPolicy has its own writeTo.
+# From ruleset 0.4 on, a RedisPolicy inherits the profile, the ruleset and writeTo unless it names its own.
 writeTo: workload
 # A MutatingAdmissionPolicy that gives such Pods their maxmemory and request while no webhook answers (docs/reference/plans.md).
 # Needs Kubernetes 1.36, or 1.34 with the feature gate.
@@ -42,7 +45,7 @@ replicas: 2
 resources:
   requests: {cpu: 50m, memory: 128Mi}
   limits: {memory: 128Mi}
-# Under enforce, a drain leaves one replica running. On a single node it would wait for ever: set false there.
+# Under enforce or enforceLabel, a drain leaves one replica running. On a single node it would wait for ever: set false there.
 podDisruptionBudget:
   enabled: true
 # For clusters whose API server can't reach Pod addresses. Needs free ports, a node for each replica, and a namespace at

@@ -28,6 +28,9 @@ use crate::engine::{Hook, Verdict};
 use crate::kubernetes::Lookups;
 use crate::policy::Policies;
 
+/// How often a review looks whether the watch has reported its namespace.
+const NAMESPACE_POLL: Duration = Duration::from_millis(10);
+
 /// Answers reviews by policies and look-ups: all that a [`Server`](super::Server) does but HTTP.
 pub struct Reviewer {
     policies: Arc<ArcSwap<Policies>>,
@@ -69,6 +72,21 @@ impl Reviewer {
         self.resources.events.get_or_init(|| queue);
     }
 
+    /// Returns the policies in force for a namespace. One apply may create a labelled namespace and its Redis faster than the
+    /// watch reports the label, so this waits for an unknown namespace until the deadline. After that the lower mode holds.
+    async fn policies_for(&self, namespace: &str, deadline: Instant) -> Policies {
+        loop {
+            let policies = Policies::clone(&self.policies.load());
+            let is_decided = policies.enforce_label.is_none()
+                || namespace.is_empty()
+                || policies.labels_of_namespace(namespace).is_some();
+            if is_decided || Instant::now() >= deadline {
+                return policies.for_namespace(namespace).at(Timestamp::now());
+            }
+            tokio::time::sleep(NAMESPACE_POLL).await;
+        }
+    }
+
     /// The answer to the body of a call. The whole takes no longer than `timeout`, but for a bounded rest of computing.
     /// To be awaited on a tokio runtime with time.
     ///
@@ -80,7 +98,7 @@ impl Reviewer {
         let metrics = &resources.metrics;
         let _in_flight = metrics.begin_review();
         let request = resources.compute_pool.parse(body.len(), || AdmissionRequest::read(body)).await?;
-        let policies = Policies::clone(&self.policies.load()).at(Timestamp::now());
+        let policies = self.policies_for(&request.namespace, began + timeout / 6).await;
         let sender = resources.compute_pool.parse(body.len(), || read_sender(&request, body)).await.map(Arc::new);
         let call = Call {
             resources,

@@ -7,6 +7,7 @@
 mod choice;
 mod config_maps;
 mod incidents;
+mod installation;
 mod pods;
 mod rights;
 mod scan;
@@ -15,6 +16,7 @@ mod shard;
 mod watch;
 
 pub(crate) use self::incidents::read_histories;
+pub(crate) use self::installation::{find_saved_installed, read_installed, read_webhooks};
 pub(crate) use self::pods::Pods;
 pub(crate) use self::rights::{audit_role, continuous_audit_roles};
 pub(crate) use self::scan::{AuditScope, measure_saved_nodes, scan};

@@ -9,12 +9,14 @@ use serde_json::Value;
 
 use super::choice::{choose, config_maps_of, take_out_unread};
 use super::config_maps::read_config_maps;
+use super::installation::{read_installed, read_webhooks};
 use super::pods::{PodState, Pods};
 use super::rights::kinds_read;
 use crate::cluster::{ClusterReader, ListScope, ReadError};
 use crate::kubernetes::capacity::{Node, NodeMemory, PodRequest};
-use crate::kubernetes::{Client, Kind, KindRole, NamedClient, ObjectRef, json, parse_object, text};
+use crate::kubernetes::{Client, Kind, KindRole, NamedClient, ObjectRef, json, text};
 use crate::manifests::{ManifestSet, Unseen};
+use crate::policy::Installed;
 
 /// Texts in the spec of a Redis that may have Sentinels or be a Cluster.
 const FAILOVER_SIGNS: [&str; 4] = ["sentinel", "cluster-enabled", "_CLUSTER_", "redis-cluster"];
@@ -39,6 +41,7 @@ pub(crate) struct Scan {
     /// The memory of the nodes, where all Pods of the cluster were listed.
     pub(crate) nodes: Option<NodeMemory>,
     pub(crate) pods: Pods,
+    pub(crate) installed: Option<Installed>,
 }
 
 /// A kind as it was listed.
@@ -95,10 +98,12 @@ pub(crate) async fn scan(reader: &ClusterReader, scope: &AuditScope) -> Result<S
         kept.extend(found);
         unread.extend(failure.map(|error| (kind, error)));
     }
-    kept.extend(read_webhooks(reader).await);
+    let webhooks = read_webhooks(reader).await;
+    let installed = read_installed(reader, &webhooks).await;
+    kept.extend(webhooks);
     let unseen = scope.unseen(&unread);
     let nodes = if scope.is_whole_cluster() { read_nodes(reader, &requests, &mut unread).await } else { None };
-    Ok(Scan { objects: ManifestSet::of_cluster(kept, objects, unseen), unread, nodes, pods })
+    Ok(Scan { objects: ManifestSet::of_cluster(kept, objects, unseen), unread, nodes, pods, installed })
 }
 
 /// Lists the Pods of a namespace again where the first list does not suffice: a selector for workloads need not match their
@@ -146,24 +151,6 @@ fn read_whole_pod(kind: &Kind, item: &str) -> Option<PodState> {
     take_out_unread(&mut pod);
     state.object = Some(Arc::new(json::compact(pod)));
     Some(state)
-}
-
-/// The label selector of Plimsoll's webhook configurations.
-pub(super) const OWN_WEBHOOKS: &str = "app.kubernetes.io/name=plimsoll";
-
-/// Reads Plimsoll's webhook configurations. Without the right to list them, the shipped ones are assumed.
-async fn read_webhooks(reader: &ClusterReader) -> Vec<Arc<Value>> {
-    const WEBHOOKS: &Kind = &Kind::MUTATING_WEBHOOKS;
-    let scope = ListScope { selector: OWN_WEBHOOKS.to_owned(), ..ListScope::default() };
-    let listed = reader.list(WEBHOOKS, &scope, |item| parse_object(item).ok().filter(Value::is_object)).await;
-    let mut configurations = Vec::new();
-    for mut configuration in listed.unwrap_or_default() {
-        // The items of a list name no kind.
-        configuration["apiVersion"] = WEBHOOKS.api_version.into();
-        configuration["kind"] = WEBHOOKS.name.into();
-        configurations.push(Arc::new(configuration));
-    }
-    configurations
 }
 
 /// The memory of the nodes, of which these Pods ask for some; nothing where either can't be read.

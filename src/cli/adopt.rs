@@ -11,6 +11,7 @@ use super::args::policies::PolicyArgs;
 use super::args::running::AccessArgs;
 use super::args::workload::WorkloadName;
 use super::failure::Failure;
+use super::installed::note_other_settings;
 use super::output::print_report;
 use super::progress::{self, Progress};
 use crate::adopt::{Plan, PlanOptions, Timing};
@@ -117,7 +118,8 @@ impl Adopt {
             all_namespaces: self.all_namespaces,
             selector: self.selector.clone(),
         };
-        let LiveObjects { set, is_whole, namespace, .. } = LiveObjects::read(&self.cluster, scope)?;
+        let LiveObjects { set, is_whole, namespace, installed, .. } = LiveObjects::read(&self.cluster, scope)?;
+        note_other_settings(&policies, installed.as_ref());
         let policies = if self.policies.are_files() { policies } else { add_policies_of(&set, &policies) };
         let policies = policies.with_namespaces(set.namespaces());
         let options = PlanOptions { allows_eviction: self.allow_eviction, command: self.repeat(namespace.as_deref()) };

@@ -1,9 +1,8 @@
 //! `plimsoll audit`: what is wrong with the Redis that a cluster runs already, and what enforcing policies would do to it.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::sync::Arc;
 
 use clap::Args;
 use jiff::Timestamp;
@@ -11,24 +10,27 @@ use kube::core::SelectorExt as _;
 
 use super::args::cluster::ClusterArgs;
 use super::args::diagnostics::print_diagnostics;
-use super::args::live::{LiveObjects, LiveScope, add_policies_of};
+use super::args::live::{LiveObjects, LiveScope, add_policies_of, note_lowering, policy_objects};
 use super::args::outputs::OutputArgs;
 use super::args::policies::PolicyArgs;
 use super::args::running::RunningArgs;
+use super::args::settings::Given;
 use super::args::threshold::ThresholdArgs;
 use super::args::workload::WorkloadName;
 use super::failure::Failure;
+use super::forecast::{Prediction, find_denied, find_too_large, list_namespace_modes, predict_rollouts};
+use super::installed::{note_idle_labels, note_other_settings};
 use super::judged::{Detail, places, report_server, report_workloads};
 use super::progress::{self, Progress};
 use super::repairs::try_fixes;
 use super::watch::{WatchArgs, Watched};
-use crate::audit::{Pods, Shard, measure_saved_nodes, parse_selector, read_histories};
-use crate::engine::{self, Outcome, Standing};
-use crate::impact::{Change, NamespaceMemory, Rollout, StoredWorkload, next_rollouts};
+use crate::audit::{Pods, Shard, find_saved_installed, measure_saved_nodes, parse_selector, read_histories};
+use crate::engine;
+use crate::impact::{NamespaceMemory, StoredWorkload};
 use crate::kubernetes::{Kind, ObjectRef, printable, shell_word};
 use crate::manifests::{ManifestSet, ManifestWorkload, Unseen, find_labels_to_give, name_unjudged};
-use crate::policy::{Mode, Policies, Reach};
-use crate::report::{Commands, LocatedFinding, NextRollout, Report};
+use crate::policy::{Installed, Mode, Policies, Reach};
+use crate::report::{Commands, LocatedFinding, Report};
 use crate::rules;
 use crate::rules::ruleset::fails_on_unjudged;
 use crate::yaml::Diagnostic;
@@ -36,6 +38,9 @@ use crate::yaml::Diagnostic;
 /// The arguments.
 #[derive(Debug, Args)]
 pub(crate) struct Audit {
+    // First, since clap takes each argument out of the matches as it reads it.
+    #[command(flatten)]
+    given: Given,
     /// Audit only these workloads, such as `sts/cache` or `cache`.
     #[arg(value_name = "[KIND/]NAME", conflicts_with = "watch")]
     names: Vec<String>,
@@ -87,7 +92,9 @@ impl Audit {
             return self.keep_watching(policies);
         }
         let _progress = Progress::start();
-        let LiveObjects { set, unread, is_whole, nodes, namespace, pods } = self.read_objects()?;
+        let LiveObjects { set, unread, is_whole, nodes, namespace, pods, installed } = self.read_objects()?;
+        let installed = installed.as_ref();
+        note_other_settings(&policies, installed);
         let policies = if self.policies.are_files() { policies } else { add_policies_of(&set, &policies) };
         let policies = policies.with_namespaces(set.namespaces());
         progress::stage("Reading workloads");
@@ -103,7 +110,16 @@ impl Audit {
         print_diagnostics(&find_labels_to_give(&policies, &workloads));
         progress::stage("Predicting rollouts");
         let reach = Reach::read(set.of_kind(Kind::MUTATING_WEBHOOKS.name));
-        let Prediction { mut rollouts, stored, adoptable } = predict_rollouts(&policies, &reach, &workloads);
+        let enforced = self.policies_to_forecast(&policies, installed, &set)?;
+        if !self.policies.are_files() {
+            note_lowering(&set, &enforced.defaults());
+        }
+        note_idle_labels(&enforced, &reach, installed, |name| self.covers(name, namespace.as_deref()));
+        let Prediction { mut rollouts, stored, adoptable, side_effects } =
+            predict_rollouts(&enforced, &reach, &workloads);
+        let lists_modes = is_whole && self.reads_whole_namespaces() && (installed.is_some() || self.all_namespaces);
+        let is_same = enforced.defaults() == policies.defaults() && Mode::from(self.policies.mode()) == Mode::Enforce;
+        let denied = if lists_modes && !is_same { Some(find_denied(&enforced, &workloads)) } else { None };
         let stored: Vec<StoredWorkload> = stored.into_iter().flat_map(|stored| stored.into_workloads(&set)).collect();
         if let Some(nodes) = nodes {
             find_too_large(&mut rollouts, &stored, nodes.largest, &set);
@@ -131,6 +147,13 @@ impl Audit {
         report.lowered = lowered;
         report.find_excluded(&policies, &reach);
         report.lower_excluded_actions();
+        // Under settings that are only guessed, every plan would seem to be lost.
+        if installed.is_some() || self.given.contains("write_to") || self.policies.are_files() {
+            report.side_effects = side_effects;
+        }
+        if lists_modes {
+            report.namespace_modes = list_namespace_modes(&enforced, installed, &report, denied);
+        }
         report.triage(histories, self.rule.clone(), &self.repeat_options());
         if self.server_dry_run {
             progress::stage("Trying fixes in a dry run");
@@ -139,6 +162,35 @@ impl Audit {
         report.find_restarts();
         outputs.write_findings(&report, self.threshold.gate())?;
         Ok(ExitCode::from(self.threshold.code(&report, is_whole)))
+    }
+
+    /// Returns the policies under `enforce`, over the installed settings. Each option that is given replaces its setting.
+    fn policies_to_forecast(
+        &self,
+        own: &Policies,
+        installed: Option<&Installed>,
+        set: &ManifestSet,
+    ) -> Result<Policies, Failure> {
+        let mut defaults = match installed {
+            Some(installed) if !self.policies.are_files() => self.policies.over(installed.defaults.clone()),
+            _ => return Ok(own.clone().capped(Mode::Enforce)),
+        };
+        if self.given.contains("profile") {
+            defaults.profile = own.defaults().profile;
+        }
+        let profile = Policies::of_defaults(&defaults).map_err(|error| Failure::Run(error.to_string()))?;
+        let (policies, _refused) = profile.of_objects(policy_objects(set));
+        Ok(policies.with_namespaces(set.namespaces()).at(Timestamp::now()))
+    }
+
+    /// Returns true if a namespace is audited. `read` is the only one that was read from a cluster.
+    fn covers(&self, namespace: &str, read: Option<&str>) -> bool {
+        let is_chosen = self.all_namespaces || read.or(self.namespace.as_deref()).is_none_or(|name| name == namespace);
+        is_chosen && self.shard.is_none_or(|shard| shard.holds(namespace))
+    }
+
+    fn reads_whole_namespaces(&self) -> bool {
+        self.names.is_empty() && self.selector.is_empty() && self.rule.is_empty()
     }
 
     fn parse_names(&self) -> Result<Vec<Name<'_>>, Failure> {
@@ -225,6 +277,7 @@ impl Audit {
                     nodes: None,
                     namespace: None,
                     pods: Pods::default(),
+                    installed: None,
                 })
             }
             _ => self.read_cluster(),
@@ -251,7 +304,16 @@ impl Audit {
         // Only who saved them knows whether these are all Pods, and says so by -A.
         let nodes = if self.all_namespaces && self.selector.is_empty() { measure_saved_nodes(&set) } else { None };
         let pods = Pods::of_saved(&set);
-        LiveObjects { unread: set.diagnostics.clone(), is_whole: !set.absent, nodes, namespace: None, pods, set }
+        let installed = find_saved_installed(&set);
+        LiveObjects {
+            unread: set.diagnostics.clone(),
+            is_whole: !set.absent,
+            nodes,
+            namespace: None,
+            pods,
+            installed,
+            set,
+        }
     }
 }
 
@@ -298,57 +360,6 @@ fn parse_rule(text: &str) -> Result<String, String> {
         return Ok(rules::resolve_alias(text).to_owned());
     }
     Err("there is no such rule; `plimsoll rules` lists them, and those of a policy begin with `custom/`".to_owned())
-}
-
-/// The next rollouts of all workloads.
-struct Prediction {
-    rollouts: Vec<NextRollout>,
-    /// The workloads before and after.
-    stored: Vec<StoredWorkload>,
-    /// The rules that the annotation `plimsoll.dev/adopt` would let a rollout fix.
-    adoptable: BTreeMap<ObjectRef, Vec<String>>,
-}
-
-/// What becomes of the next rollout of each workload if no `--mode` holds the policies back, and how all are stored then.
-fn predict_rollouts(policies: &Policies, reach: &Reach, workloads: &[ManifestWorkload]) -> Prediction {
-    let policies = policies.clone().capped(Mode::Enforce);
-    let (mut rollouts, mut all_stored) = (Vec::with_capacity(workloads.len()), Vec::with_capacity(workloads.len()));
-    let mut all_adoptable = BTreeMap::new();
-    for (workload, rollout) in workloads.iter().zip(next_rollouts(&policies, reach, workloads)) {
-        if !workload.is_first() || workload.standing == Standing::Shrunk {
-            continue; // Its Pods are counted with another entry.
-        }
-        let (object, old) = (workload.name().clone(), Arc::clone(workload.resource()));
-        let Some(Rollout { outcome, adoptable }) = rollout else {
-            all_stored.push(StoredWorkload { object, stored: Change { new: Arc::clone(&old), old } });
-            continue;
-        };
-        let stays_without_maxmemory = outcome.is_left_without("maxmemory");
-        let Outcome { denied, patched, stored, .. } = outcome;
-        if !adoptable.is_empty() {
-            all_adoptable.insert(object.clone(), adoptable);
-        }
-        // What is denied stays as it is.
-        let new = if denied.is_empty() { stored } else { Arc::clone(&old) };
-        all_stored.push(StoredWorkload { object: object.clone(), stored: Change { old, new } });
-        rollouts.push(NextRollout {
-            workload: object,
-            denied: denied.into_iter().collect(),
-            patched: patched.into_iter().collect(),
-            stays_without_maxmemory,
-            exceeds_nodes: None,
-        });
-    }
-    Prediction { rollouts, stored: all_stored, adoptable: all_adoptable }
-}
-
-/// Says of each rollout whether no node could take its Pods: the largest has so many bytes.
-fn find_too_large(rollouts: &mut [NextRollout], stored: &[StoredWorkload], largest: u64, set: &ManifestSet) {
-    let outgrown = stored.iter().filter_map(|workload| Some((&workload.object, workload.outgrown(largest, set)?)));
-    let outgrown: HashMap<&ObjectRef, u64> = outgrown.collect();
-    for rollout in rollouts {
-        rollout.exceeds_nodes = outgrown.get(&rollout.workload).copied();
-    }
 }
 
 /// What has become of the exceptions.

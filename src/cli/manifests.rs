@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 use super::args::policies::Mode;
 use super::args::text_file;
 use super::failure::Failure;
-use crate::kubernetes::is_label;
-use crate::policy::{ALL_PROFILE_NAMES, Policies};
+use crate::kubernetes::{is_label, text};
+use crate::policy::{ALL_PROFILE_NAMES, EnforceLabel, Policies};
 use crate::rules::Ruleset;
 
 const NAMESPACE: &str = include_str!("../../deploy/manifests/namespace.yaml");
@@ -31,6 +31,7 @@ const DEFAULT_IMAGE: &str = concat!("plimsoll:", env!("CARGO_PKG_VERSION"));
 const SELF_MANAGED_ARGS: [&str; 3] =
     ["--tls-secret=plimsoll-tls", "--tls-service=plimsoll", "--webhook-configuration=plimsoll"];
 const CERTIFICATES: &str = "certificates as PEM";
+const RETRY: &str = "workloads.retry.plimsoll.dev";
 const POD: &str = "/spec/template/spec";
 const CONTAINER: &str = "/spec/template/spec/containers/0";
 
@@ -40,6 +41,9 @@ pub(crate) struct ManifestsCommand {
     /// How far Plimsoll may go. Under `observe` and `warn` nothing is stopped, not even while Plimsoll is away.
     #[arg(long, value_name = "MODE", value_enum)]
     mode: Mode,
+    /// Enforce in the namespaces with this label, such as plimsoll.dev/mode=enforce. The others keep --mode.
+    #[arg(long, value_name = "KEY=VALUE")]
+    enforce_label: Option<EnforceLabel>,
     /// Use your own certificate, issued by the CAs in this PEM file (docs/install.md).
     ///
     /// Without this option or --cert-manager, Plimsoll issues and renews its certificate itself.
@@ -78,12 +82,16 @@ pub(crate) struct Installation {
 impl ManifestsCommand {
     /// Returns the webhook's objects, in the order in which to apply them.
     pub(crate) fn objects(&self) -> Result<Vec<Value>, Failure> {
+        self.mode.check_beside(self.enforce_label.as_ref())?;
         let bundle = self.read_bundle()?;
         let is_self_managed = bundle.is_none() && !self.cert_manager;
         let files: &[&str] = if is_self_managed { &[RBAC, TLS, SERVER, WEBHOOKS] } else { &[RBAC, SERVER, WEBHOOKS] };
         let mut objects = self.installation.objects(files)?;
         for object in &mut objects {
             if object["kind"] == "Deployment" {
+                if let Some(label) = &self.enforce_label {
+                    insert_option(object, &format!("--enforce-label={label}"));
+                }
                 insert_option(object, &format!("--mode={}", self.mode.name()));
                 if is_self_managed {
                     use_self_managed_certificate(object);
@@ -100,12 +108,16 @@ impl ManifestsCommand {
                 rules.retain(|rule| rule["resources"] != json!(["events"]));
             } else if object["webhooks"].is_array() {
                 self.configure_webhooks(object, bundle.as_deref());
-            } else if object["kind"] == "PodDisruptionBudget" && !matches!(self.mode, Mode::Enforce) {
+            } else if object["kind"] == "PodDisruptionBudget" && !self.enforces_anywhere() {
                 // Requests pass without Plimsoll, so no drain waits for it.
                 object["spec"]["maxUnavailable"] = json!("100%");
             }
         }
         Ok(objects)
+    }
+
+    fn enforces_anywhere(&self) -> bool {
+        matches!(self.mode, Mode::Enforce) || self.enforce_label.is_some()
     }
 
     /// Reads the `caBundle`, if the user gives one.
@@ -131,7 +143,7 @@ impl ManifestsCommand {
             if let Some(bundle) = bundle {
                 webhook["clientConfig"]["caBundle"] = json!(bundle);
             }
-            if !matches!(self.mode, Mode::Enforce) {
+            if !self.enforces_anywhere() {
                 fail_open(webhook);
             }
             for requirement in items(webhook, "/namespaceSelector/matchExpressions") {
@@ -139,6 +151,11 @@ impl ManifestsCommand {
                     requirement["values"] = json!(excluded);
                 }
             }
+        }
+        if let Some(label) = &self.enforce_label
+            && let Some(webhooks) = configuration["webhooks"].as_array_mut()
+        {
+            *webhooks = fail_closed_by_label(std::mem::take(webhooks), label);
         }
     }
 }
@@ -225,11 +242,36 @@ fn parse(file: &str) -> Result<Vec<Value>, Failure> {
 /// Lets requests pass without an answer. The retry stays registered without rules, and so keeps its `caBundle`.
 fn fail_open(webhook: &mut Value) {
     webhook["failurePolicy"] = json!("Ignore");
-    if webhook["name"] == "workloads.retry.plimsoll.dev"
+    if webhook["name"] == RETRY
         && let Some(fields) = webhook.as_object_mut()
     {
         fields.shift_remove("rules");
     }
+}
+
+/// Restricts each webhook that fails closed to the labelled namespaces, and adds a copy that fails open for the others.
+fn fail_closed_by_label(webhooks: Vec<Value>, label: &EnforceLabel) -> Vec<Value> {
+    let mut scoped = Vec::new();
+    for mut webhook in webhooks {
+        if webhook["failurePolicy"] != "Fail" {
+            scoped.push(webhook);
+            continue;
+        }
+        scoped.push(select_namespaces(webhook.clone(), "In", label));
+        if webhook["name"] != RETRY {
+            webhook["name"] = json!(text(&webhook, "/name").replace(".plimsoll.dev", "-unenforced.plimsoll.dev"));
+            fail_open(&mut webhook);
+            scoped.push(select_namespaces(webhook, "NotIn", label));
+        }
+    }
+    scoped
+}
+
+fn select_namespaces(mut webhook: Value, operator: &str, label: &EnforceLabel) -> Value {
+    if let Some(requirements) = webhook["namespaceSelector"]["matchExpressions"].as_array_mut() {
+        requirements.push(json!({"key": label.key, "operator": operator, "values": [label.value]}));
+    }
+    webhook
 }
 
 /// Replaces the mounted certificate with the one that Plimsoll keeps in its Secret.

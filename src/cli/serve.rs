@@ -21,7 +21,7 @@ use super::args::policies::PolicyArgs;
 use crate::admission::{Certificate, CertificateLeader, CertificateWatch, Config, Limits, Server, StartError};
 use crate::cluster::{ClusterLookups, Connection, NodeWatch, PolicyWatch, QuotaWatch, WorkloadIndex};
 use crate::kubernetes::Quantity;
-use crate::policy::Policies;
+use crate::policy::{EnforceLabel, Policies};
 
 /// Threads for reviews of large objects and for reading certificates; each may hold one such object.
 const BLOCKING_THREADS: usize = 8;
@@ -57,6 +57,10 @@ pub(crate) struct Serve {
     #[command(flatten)]
     #[serde(flatten)]
     policies: PolicyArgs,
+    /// Enforce in the namespaces with this label, such as plimsoll.dev/mode=enforce. The others keep --mode.
+    #[arg(long, env = "PLIMSOLL_ENFORCE_LABEL", value_name = "KEY=VALUE")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    enforce_label: Option<EnforceLabel>,
     #[command(flatten)]
     #[serde(flatten)]
     log: LogArgs,
@@ -78,7 +82,9 @@ pub(crate) struct Serve {
 impl Serve {
     /// Serves until SIGTERM or SIGINT.
     pub(crate) fn run(self) -> Result<ExitCode, Failure> {
-        let policies = self.policies.load()?;
+        self.policies.mode().check_beside(self.enforce_label.as_ref())?;
+        let mut policies = self.policies.load()?;
+        policies.enforce_label = self.enforce_label.clone().map(Arc::new);
         if self.print_config {
             let text = serde_json::to_string_pretty(&self).map_err(|error| Failure::Run(error.to_string()))?;
             writeln!(io::stdout(), "{text}").map_err(|error| Failure::Run(error.to_string()))?;
@@ -241,7 +247,7 @@ mod tests {
         refuses(&[], "--tls-cert FILE and --tls-key FILE");
         refuses(&["--profile", "strict"], "`strict` does not exist");
         refuses(&["--policy", "absent.yaml"], "absent.yaml");
-        assert!(Alone::try_parse_from(["serve", "--policy", "a", "--profile", "cache"]).is_err());
+        refuses(&["--enforce-label", "team=shop"], "--mode observe");
         assert!(Alone::try_parse_from(["serve", "--mode", "strict"]).is_err());
     }
 

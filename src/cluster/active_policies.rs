@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::conditions::{PolicyState, generation};
 use crate::kubernetes::ObjectRef;
-use crate::policy::{Labels, Policies, Refused};
+use crate::policy::{Labels, Policies, Refused, explain_idle_label};
 
 /// What the watches held at one moment.
 pub(crate) struct ClusterState {
@@ -60,6 +60,8 @@ struct LoggedState {
     names: Vec<String>,
     refused: Vec<String>,
     troubles: Vec<String>,
+    /// By namespace, why its mode label has no effect.
+    idle_labels: BTreeMap<String, String>,
 }
 
 impl ActivePolicies {
@@ -98,10 +100,16 @@ impl ActivePolicies {
 
     fn put_into_force(&mut self, set: Policies, refused: &[Refused], troubles: Vec<String>) {
         let names: Vec<String> = set.names().map(str::to_owned).collect();
+        let mut idle_labels = BTreeMap::new();
+        for (namespace, labels) in set.namespaces() {
+            if let Some(reason) = explain_idle_label(labels, set.enforce_label.as_deref()) {
+                idle_labels.insert(namespace.clone(), reason);
+            }
+        }
         self.in_force.store(Arc::new(set));
         self.counts = PolicyCounts { active: names.len(), refused: refused.len(), failing_watches: troubles.len() };
         let refused = refused.iter().map(describe_refusal).collect();
-        self.log_changes(LoggedState { names, refused, troubles });
+        self.log_changes(LoggedState { names, refused, troubles, idle_labels });
     }
 
     fn log_changes(&mut self, state: LoggedState) {
@@ -113,6 +121,11 @@ impl ActivePolicies {
         }
         for line in state.troubles.iter().filter(|line| !self.logged.troubles.contains(line)) {
             tracing::warn!(trouble = line, "what is watched may be stale");
+        }
+        for (namespace, reason) in &state.idle_labels {
+            if self.logged.idle_labels.get(namespace) != Some(reason) {
+                tracing::warn!(namespace, reason, "a mode label has no effect");
+            }
         }
         self.logged = state;
     }

@@ -8,16 +8,20 @@ mod change;
 mod creation;
 mod fresh_namespace;
 mod memory;
+mod namespace_modes;
 mod policies;
 mod rollout;
+mod side_effects;
 mod summary;
 mod workload;
 
 pub(crate) use self::change::Change;
 pub(crate) use self::creation::measure_creation;
 pub(crate) use self::memory::{NamespaceMemory, Quota, Remaining, StoredWorkload};
+pub(crate) use self::namespace_modes::NamespaceMode;
 pub(crate) use self::policies::{NO_POLICY, NamedPolicies};
 pub(crate) use self::rollout::{Rollout, next_rollouts};
+pub(crate) use self::side_effects::SideEffects;
 pub(crate) use self::summary::{RuleChanges, Summary};
 pub(crate) use self::workload::WorkloadImpact;
 

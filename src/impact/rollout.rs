@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::side_effects::SideEffects;
 use crate::engine::{Outcome, adopted, ask, ask_with_lookups, restart_pods};
 use crate::kubernetes::capacity::take_out_uncounted;
 use crate::kubernetes::json;
@@ -16,6 +17,7 @@ pub(crate) struct Rollout {
     pub(crate) outcome: Outcome,
     /// The rules that it would fix too if the workload were annotated `plimsoll.dev/adopt`.
     pub(crate) adoptable: Vec<String>,
+    pub(crate) side_effects: SideEffects,
 }
 
 /// Simulates the next rollout of each workload as it is stored; `None` for a bare Pod, and for all components of a resource
@@ -33,7 +35,7 @@ fn next_rollout(policies: &Policies, reach: &Reach, workload: &ManifestWorkload)
     let restarted = Arc::new(restart_pods(stored).filter(|_| workload.is_first())?);
     if reach.why_excluded(policies, &workload.name().namespace).is_some() {
         let outcome = Outcome { stored: Arc::clone(stored), ..Outcome::default() };
-        return Some(Rollout { outcome, adoptable: Vec::new() });
+        return Some(Rollout { outcome, adoptable: Vec::new(), side_effects: SideEffects::default() });
     }
     let mut outcome = ask_update(policies, workload, &restarted, stored);
     let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
@@ -45,12 +47,13 @@ fn next_rollout(policies: &Policies, reach: &Reach, workload: &ManifestWorkload)
             adoptable = then.patched.difference(&outcome.patched).cloned().collect();
         }
     }
+    let side_effects = SideEffects::between(stored, &outcome.stored);
     if workload.component().is_none() {
         let mut counted = Arc::unwrap_or_clone(outcome.stored);
         take_out_uncounted(&mut counted);
         outcome.stored = Arc::new(json::compact(counted));
     }
-    Some(Rollout { outcome, adoptable })
+    Some(Rollout { outcome, adoptable, side_effects })
 }
 
 fn ask_update(policies: &Policies, workload: &ManifestWorkload, new: &Arc<Value>, old: &Arc<Value>) -> Outcome {

@@ -15,6 +15,10 @@ pub(crate) struct Summary {
     /// Those whose Pods change at the next rollout.
     pub(crate) changed_at_rollout: usize,
     pub(crate) warned: usize,
+    /// Those whose plan moves into the Pod template.
+    pub(crate) drifting: usize,
+    /// Those that lose a value of Plimsoll's.
+    pub(crate) losing_values: usize,
     /// Those that the next rollout gives a maxmemory under the new policy, whatever the old one does.
     pub(crate) given_maxmemory: usize,
     /// Those that it leaves without.
@@ -46,6 +50,9 @@ impl Summary {
             summary.patched += usize::from(!create.patched.is_empty());
             summary.changed_at_rollout += usize::from(!workload.changed_paths().is_empty());
             summary.warned += usize::from(!(create.warned.is_empty() && rollout.warned.is_empty()));
+            let side_effects = workload.side_effects();
+            summary.drifting += usize::from(side_effects.drifts);
+            summary.losing_values += usize::from(!side_effects.lost.is_empty());
             if let Some(Change { new, .. }) = &workload.rollout {
                 summary.given_maxmemory += usize::from(new.is_given("maxmemory"));
                 summary.left_without_maxmemory += usize::from(new.is_left_without("maxmemory"));

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::change::Change;
 use super::memory::StoredWorkload;
 use super::policies::NamedPolicies;
+use super::side_effects::SideEffects;
 use crate::engine::{Outcome, changed_paths, restart_pods};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::ManifestWorkload;
@@ -49,6 +50,14 @@ impl WorkloadImpact {
         paths.retain(|path| path.starts_with("/spec/"));
         paths.dedup();
         paths
+    }
+
+    /// Compares Plimsoll's own values after the next rollout under either policy.
+    pub(crate) fn side_effects(&self) -> SideEffects {
+        match &self.rollout {
+            Some(Change { old, new }) if new.denied.is_empty() => SideEffects::between(&old.stored, &new.stored),
+            _ => SideEffects::default(),
+        }
     }
 
     /// A readable path: containers by name, and without the prefix that leads to the Pod template.

@@ -3,6 +3,7 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::api::files::read_policies;
+use super::defaults::{Defaults, warn_of_possible_lowering};
 use super::exception::{Exception, date};
 use super::set::Policies;
 use crate::kubernetes::{Kind, ObjectRef};
@@ -15,9 +16,26 @@ impl Policies {
     /// # Errors
     /// With every error, each with file and line, as [`Policies::parse`].
     pub fn check(texts: &[(String, String)], now: Timestamp) -> Result<Vec<Warning>, Diagnostics> {
-        let loaded = read_policies(texts)?;
+        Self::check_for(Some(&Defaults::default()), texts, now)
+    }
+
+    /// Also warns of the settings of an installation that the policies lower; `None` if those are unknown.
+    pub(crate) fn check_for(
+        installed: Option<&Defaults>,
+        texts: &[(String, String)],
+        now: Timestamp,
+    ) -> Result<Vec<Warning>, Diagnostics> {
+        let defaults = installed.cloned().unwrap_or_default();
+        let mut loaded = read_policies(&defaults, texts)?;
+        for document in &loaded.policy_places {
+            let warnings = match installed {
+                Some(defaults) => defaults.warn_of_lowering(&document.value),
+                None => Vec::from_iter(warn_of_possible_lowering(&document.value)),
+            };
+            loaded.notes.extend(document.with_spans(warnings));
+        }
         let has_policies = !loaded.policies.is_empty();
-        let policies = Self::of_files(loaded.policies, loaded.exceptions)?.at(now);
+        let policies = Self::of_files(&defaults, loaded.policies, loaded.exceptions)?.at(now);
         let warnings = policies.exceptions.iter().zip(&loaded.places).flat_map(|(exception, document)| {
             let mut warnings = policies.limits_alone(exception);
             if has_policies {

@@ -4,10 +4,13 @@
 pub(crate) mod action;
 pub(crate) mod api;
 pub(crate) mod custom_rules;
+mod defaults;
+mod enforce_label;
 pub(crate) mod exception;
 mod exception_state;
 mod exception_warnings;
 mod ignored;
+mod installed;
 mod profiles;
 mod reach;
 mod ruleset_source;
@@ -22,9 +25,12 @@ pub use self::api::schema::{DeliveryMode, EXCEPTION_DAYS, GROUP, MAX_EXCEPTION_D
 pub use self::api::typed::Typed;
 pub use self::custom_rules::Condition;
 pub(crate) use self::custom_rules::Facts;
+pub(crate) use self::defaults::Defaults;
+pub(crate) use self::enforce_label::{EnforceLabel, MODE_LABEL, explain_idle_label};
 pub use self::exception::Exception;
 pub(crate) use self::exception_state::exception_findings;
 pub(crate) use self::ignored::Ignored;
+pub(crate) use self::installed::Installed;
 pub(crate) use self::profiles::ALL_PROFILE_NAMES;
 pub use self::profiles::PROFILE_NAMES;
 pub(crate) use self::reach::Reach;

@@ -3,11 +3,10 @@
 use serde_json::{Map, Value};
 
 use super::api::matching::Labels;
+use super::enforce_label::{MODE_LABEL, OFF};
 use super::set::Policies;
 use crate::kubernetes::{list, selects, text};
 
-/// The label that switches the webhook off for a namespace.
-const OFF_SWITCH: (&str, &str) = ("plimsoll.dev/mode", "off");
 /// The namespaces that `deploy/manifests/webhooks.yaml` leaves out.
 const LEFT_OUT: [&str; 2] = ["kube-system", "plimsoll-system"];
 /// The end of the names of Plimsoll's webhooks.
@@ -24,9 +23,9 @@ impl Reach {
     /// Reads the selectors of Plimsoll's webhooks in these `MutatingWebhookConfigurations`.
     pub(crate) fn read<'a>(configurations: impl Iterator<Item = &'a Value>) -> Self {
         let mut selectors = Vec::new();
-        for webhook in configurations.flat_map(|configuration| list(configuration, "/webhooks")) {
+        for webhook in own_webhooks(configurations) {
             let selector = webhook.get("namespaceSelector").cloned().unwrap_or_else(|| Value::Object(Map::new()));
-            if text(webhook, "/name").ends_with(DOMAIN) && !selectors.contains(&selector) {
+            if !selectors.contains(&selector) {
                 selectors.push(selector);
             }
         }
@@ -36,7 +35,7 @@ impl Reach {
     /// Returns why the webhook is never called for a namespace; `None` if it is called.
     pub(crate) fn why_excluded(&self, policies: &Policies, namespace: &str) -> Option<&'static str> {
         let labels = policies.labels_of_namespace(namespace);
-        let is_off = labels.is_some_and(|labels| labels.get(OFF_SWITCH.0).is_some_and(|mode| mode == OFF_SWITCH.1));
+        let is_off = labels.is_some_and(|labels| labels.get(MODE_LABEL).is_some_and(|mode| mode == OFF));
         let is_reached = match labels {
             Some(labels) if !self.selectors.is_empty() => self.selects(labels),
             _ => !is_off && !LEFT_OUT.contains(&namespace),
@@ -53,4 +52,10 @@ impl Reach {
             labels.iter().map(|(key, value)| (key.clone(), value.as_str().into())).collect();
         self.selectors.iter().any(|selector| selects(Some(selector), Some(&labels)))
     }
+}
+
+/// Lists Plimsoll's webhooks in these configurations.
+pub(super) fn own_webhooks<'a>(configurations: impl Iterator<Item = &'a Value>) -> impl Iterator<Item = &'a Value> {
+    let webhooks = configurations.flat_map(|configuration| list(configuration, "/webhooks"));
+    webhooks.filter(|webhook| text(webhook, "/name").ends_with(DOMAIN))
 }

@@ -7,6 +7,6 @@ pub(crate) enum RulesetSource {
     Flag,
     /// `spec.ruleset` of the workload's policy.
     Policy,
-    /// Nowhere: no policy of `--policy` matches the workload, and that option excludes `--ruleset`.
+    /// Nowhere: no policy of `--policy` matches the workload, and `--ruleset` is not given.
     Unmatched,
 }

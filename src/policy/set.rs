@@ -11,6 +11,8 @@ use super::api::exception as exception_api;
 use super::api::load::{self, Policy};
 use super::api::matching::{Labels, Target, labels_of};
 use super::api::schema::{EXCEPTION, OnBudget, OnError, POLICY, WriteTo};
+use super::defaults::Defaults;
+use super::enforce_label::EnforceLabel;
 use super::exception::Exception;
 use super::ignored::Ignored;
 use super::ruleset_source::RulesetSource;
@@ -31,6 +33,8 @@ pub struct Policies {
     pub(crate) ignored: Arc<[Ignored]>,
     namespaces: Arc<BTreeMap<String, Labels>>,
     mode: Mode,
+    /// The label of the namespaces in which `mode` caps nothing.
+    pub(crate) enforce_label: Option<Arc<EnforceLabel>>,
     /// If true, every policy runs in `enforce`, whatever the modes say.
     is_preview: bool,
     pub(crate) now: Option<Timestamp>,
@@ -88,13 +92,39 @@ impl Policies {
     /// # Errors
     /// With every error, each with file and line; also where two policies have the same priority.
     pub fn parse(files: &[(String, String)]) -> Result<Self, Diagnostics> {
-        let loaded = super::api::files::read_policies(files)?;
-        Self::of_files(loaded.policies, loaded.exceptions)
+        Self::parse_over(&Defaults::default(), files)
     }
 
-    pub(crate) fn of_files(policies: Vec<Policy>, exceptions: Vec<Exception>) -> Result<Self, Diagnostics> {
-        let baseline = Self { fallback_source: RulesetSource::Unmatched, ..Self::profile("baseline")? };
-        Ok(baseline.with(policies, exceptions))
+    /// Reads the same files for an installation with these settings.
+    pub(crate) fn parse_over(defaults: &Defaults, files: &[(String, String)]) -> Result<Self, Diagnostics> {
+        let loaded = super::api::files::read_policies(defaults, files)?;
+        Self::of_files(defaults, loaded.policies, loaded.exceptions)
+    }
+
+    pub(crate) fn of_files(
+        defaults: &Defaults,
+        policies: Vec<Policy>,
+        exceptions: Vec<Exception>,
+    ) -> Result<Self, Diagnostics> {
+        let mut profile = Self::of_defaults(defaults)?;
+        if defaults.ruleset.is_none() {
+            profile.fallback_source = RulesetSource::Unmatched;
+        }
+        Ok(profile.with(policies, exceptions))
+    }
+
+    /// Loads the profile of an installation.
+    pub(crate) fn of_defaults(defaults: &Defaults) -> Result<Self, Diagnostics> {
+        Ok(Self::pinned_profile(&defaults.profile, defaults.ruleset)?.writing_to(defaults.write_to))
+    }
+
+    /// Returns the settings for workloads that no policy matches.
+    pub(crate) fn defaults(&self) -> Defaults {
+        Defaults {
+            profile: self.fallback.name.clone(),
+            ruleset: self.fallback.ruleset,
+            write_to: self.fallback.write_to,
+        }
     }
 
     /// These policies' fallback and caps with other policies and exceptions: objects of a cluster. What can't be used
@@ -104,14 +134,17 @@ impl Policies {
         let mut objects: Vec<&Value> = objects.into_iter().collect();
         objects.sort_by_cached_key(|object| (read_creation(object), ObjectRef::of(object)));
         let (mut policies, mut exceptions, mut refused) = (Vec::new(), Vec::new(), Vec::new());
+        let defaults = self.defaults();
         for object in objects {
             let name = ObjectRef::of(object);
             let diagnostics = if name.kind == EXCEPTION {
                 exception_api::exception(object).map(|exception| exceptions.push(exception)).err()
             } else {
-                let usable = load::policy(object).and_then(|policy| match load::clash(policies.iter(), &policy) {
-                    Some(diagnostic) => Err(vec![diagnostic]),
-                    None => Ok(policy),
+                let usable = load::policy(&defaults.complete(object)).and_then(|policy| {
+                    match load::clash(policies.iter(), &policy) {
+                        Some(diagnostic) => Err(vec![diagnostic]),
+                        None => Ok(policy),
+                    }
                 });
                 usable.map(|policy| policies.push(policy)).err()
             };
@@ -142,6 +175,7 @@ impl Policies {
             ignored: Arc::default(),
             namespaces: Arc::default(),
             mode: Mode::Enforce,
+            enforce_label: None,
             is_preview: false,
             now: None,
         }
@@ -195,6 +229,16 @@ impl Policies {
         self
     }
 
+    /// Returns the policies for the requests of one namespace, without the cap if it is labelled to be enforced.
+    pub(crate) fn for_namespace(self, name: &str) -> Self {
+        if self.is_labelled_to_enforce(name) { self.capped(Mode::Enforce) } else { self }
+    }
+
+    fn is_labelled_to_enforce(&self, namespace: &str) -> bool {
+        let Some(label) = &self.enforce_label else { return false };
+        self.namespaces.get(namespace).is_some_and(|labels| label.is_among(labels))
+    }
+
     /// The same at a moment: without one, no exception is honoured.
     #[must_use]
     pub fn at(mut self, now: Timestamp) -> Self {
@@ -209,15 +253,20 @@ impl Policies {
         self
     }
 
+    /// Returns the labels of all known namespaces.
+    pub(crate) fn namespaces(&self) -> &BTreeMap<String, Labels> {
+        &self.namespaces
+    }
+
     /// Returns the labels of a namespace; `None` if they are unknown.
-    pub(super) fn labels_of_namespace(&self, name: &str) -> Option<&Labels> {
+    pub(crate) fn labels_of_namespace(&self, name: &str) -> Option<&Labels> {
         self.namespaces.get(name)
     }
 
-    /// Whether it takes the labels of namespaces to know which policy holds.
+    /// Whether it takes the labels of namespaces to know which policy or mode holds.
     #[must_use]
     pub fn needs_namespaces(&self) -> bool {
-        self.ranked.iter().any(|policy| policy.matches.needs_namespaces())
+        self.enforce_label.is_some() || self.ranked.iter().any(|policy| policy.matches.needs_namespaces())
     }
 
     /// The policy that holds for a workload, or for a namespace of which no workload is known.
@@ -311,10 +360,15 @@ impl Policies {
         self.is_preview
     }
 
-    /// How far the policy of this name goes, where it is in force.
+    /// How far the policy of this name goes in any namespace, where it is in force.
     #[must_use]
     pub fn mode_of(&self, name: &str) -> Option<Mode> {
-        self.ranked.iter().find(|policy| policy.name == name).map(|policy| self.mode(policy))
+        let policy = self.ranked.iter().find(|policy| policy.name == name)?;
+        let is_uncapped = self.namespaces.iter().any(|(namespace, labels)| {
+            self.is_labelled_to_enforce(namespace)
+                && policy.matches.matches_namespace(&Target::namespace(namespace), labels)
+        });
+        Some(if is_uncapped { policy.mode } else { self.mode(policy) })
     }
 
     /// The exception that lets a finding through under its workload's policy.
@@ -349,14 +403,16 @@ impl Policies {
     pub fn review(&self, object: &Value) -> Reviewed {
         match ObjectRef::of(object).kind.as_str() {
             POLICY => {
-                let diagnostics = match load::policy(object) {
+                let defaults = self.defaults();
+                let diagnostics: Vec<Diagnostic> = match load::policy(&defaults.complete(object)) {
                     Ok(policy) => {
                         let others = self.ranked.iter().filter(|other| other.name != policy.name);
                         load::clash(others, &policy).into_iter().collect()
                     }
                     Err(diagnostics) => diagnostics,
                 };
-                Reviewed { diagnostics, warnings: Vec::new() }
+                let lowered = if diagnostics.is_empty() { defaults.warn_of_lowering(object) } else { Vec::new() };
+                Reviewed { diagnostics, warnings: lowered.iter().map(ToString::to_string).collect() }
             }
             EXCEPTION => match exception_api::exception(object) {
                 Ok(exception) => {

@@ -69,7 +69,7 @@ pub use self::trial::{
 
 use self::triage::Triage;
 use crate::engine::Judged;
-use crate::impact::NamespaceMemory;
+use crate::impact::{NamespaceMemory, NamespaceMode, SideEffects};
 use crate::kubernetes::capacity::NodeMemory;
 use crate::kubernetes::{ObjectRef, Place};
 use crate::policy::{Action, Policies, Reach};
@@ -112,6 +112,10 @@ pub struct Report {
     pub(crate) adoptable: BTreeMap<ObjectRef, Vec<String>>,
     /// For a cluster, the workloads whose next rollout gives back a raised memory request.
     pub(crate) lowered: BTreeSet<ObjectRef>,
+    /// For a cluster, the workloads whose next rollout drifts or loses values.
+    pub(crate) side_effects: BTreeMap<ObjectRef, SideEffects>,
+    /// For a cluster, the mode of each namespace and its denials under `enforce`.
+    pub(crate) namespace_modes: Vec<NamespaceMode>,
     /// The namespaces of workloads for which the webhook is never called, each with the reason.
     pub(crate) excluded: BTreeMap<String, &'static str>,
     /// The memory of the nodes, where it is known.

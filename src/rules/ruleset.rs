@@ -55,6 +55,11 @@ pub(crate) fn counts_unknown_facts_of_other_servers(named: Option<Ruleset>) -> b
     named >= Some(Ruleset::V0_3)
 }
 
+/// Returns true if a policy gets the installation's profile, ruleset and `writeTo` where it names none.
+pub(crate) fn policies_inherit(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_4)
+}
+
 /// A ruleset that is not written as a version.
 #[derive(Debug, thiserror::Error)]
 #[error("write a version as 0.1")]

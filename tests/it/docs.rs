@@ -8,8 +8,9 @@ use plimsoll::kubernetes::{Kind, KindRole};
 use plimsoll::policy::Policies;
 use serde_json::Value;
 
-use crate::support::command::root;
+use crate::support::command::{piped, root};
 use crate::support::renewal::is_blessing;
+use crate::support::statefulset::statefulset;
 
 /// Stands in a page for any lines of an output.
 const ELISION: &str = "...\n";
@@ -193,6 +194,24 @@ fn manifests_and_policies_can_be_read() {
         }
     }
     assert!(policies >= 3 && objects >= 20, "{policies} {objects}");
+}
+
+/// A reader may apply them all: none may clash with another, or weaken the installation.
+#[test]
+fn the_policies_of_the_manual_work_together() {
+    let mut examples = blocks();
+    examples.retain(|block| block.language == "yaml" && block.text.contains("kind: RedisPolicy\n"));
+    let policies = examples.into_iter().map(|block| block.text).collect::<Vec<_>>().join("---\n");
+    let installed = ["--profile=production", "--ruleset=0.4", "--write-to=pods"];
+    assert_eq!(piped(&[&["policy", "check", "-"], &installed[..]].concat(), policies.clone()).out, "1 file ok\n");
+
+    let redis = statefulset("cart").namespace("unnamed").build();
+    for ruleset in ["0.2", "0.3", "0.4"] {
+        let audit = ["audit", "--from-dump=-", "--profile=production", "--ruleset", ruleset, "-o", "json"];
+        let beside = piped(&audit, format!("{policies}---\n{redis}"));
+        assert_eq!(beside.err, "");
+        assert_eq!(beside.json()["summary"]["byRule"], piped(&audit, redis.to_string()).json()["summary"]["byRule"]);
+    }
 }
 
 #[test]

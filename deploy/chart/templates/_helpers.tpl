@@ -107,6 +107,19 @@ securityContext:
 {{- end }}
 {{- end -}}
 
+{{/* Not empty if any namespace can be enforced. */}}
+{{- define "plimsoll.enforces" -}}
+{{- if or (eq .Values.mode "enforce") .Values.enforceLabel }}true{{ end -}}
+{{- end -}}
+
+{{/* Adds a requirement on a label to a webhook's namespaceSelector. Takes (list WEBHOOK OPERATOR KEY=VALUE). */}}
+{{- define "plimsoll.selectNamespaces" -}}
+{{- $selector := (first .).namespaceSelector -}}
+{{- $label := splitList "=" (last .) -}}
+{{- $requirement := dict "key" (first $label) "operator" (index . 1) "values" (rest $label) -}}
+{{- $_ := set $selector "matchExpressions" (append $selector.matchExpressions $requirement) -}}
+{{- end -}}
+
 {{/* Not empty if the webhook writes Events. `helm upgrade --reuse-values` may leave the value out. */}}
 {{- define "plimsoll.writesEvents" -}}
 {{- if dig "enabled" true (default dict .Values.events) }}true{{ end -}}

@@ -28,9 +28,20 @@
 {{- if eq (int .Values.ports.webhook) (int .Values.ports.metrics) -}}
   {{- fail "ports.webhook and ports.metrics must differ" -}}
 {{- end -}}
+{{- with .Values.enforceLabel -}}
+  {{- $part := "[a-z0-9]([-a-z0-9]*[a-z0-9])?" -}}
+  {{- $word := "[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?" -}}
+  {{- if not (regexMatch (printf "^(%s([.]%s)*/)?%s=%s$" $part $part $word $word) .) -}}
+    {{- fail "enforceLabel: write one label as KEY=VALUE, such as plimsoll.dev/mode=enforce" -}}
+  {{- else if and (hasPrefix "plimsoll.dev/mode=" .) (ne . "plimsoll.dev/mode=enforce") -}}
+    {{- fail "enforceLabel: the value of plimsoll.dev/mode names a mode; write plimsoll.dev/mode=enforce" -}}
+  {{- else if eq $.Values.mode "enforce" -}}
+    {{- fail "enforceLabel needs mode=observe or mode=warn for the other namespaces; to enforce in all, add --set enforceLabel=" -}}
+  {{- end -}}
+{{- end -}}
 {{- range .Values.extraArgs -}}
-  {{- if regexMatch "^--(mode|profile|ruleset|write-to|listen|metrics-listen|tls-[a-z]+|webhook-configuration|shutdown-delay|log-format)($|=)" . -}}
-    {{- fail (printf "extraArgs: %s is set by the chart; only the values mode, profile, ruleset, ports and certificates change its arguments" .) -}}
+  {{- if regexMatch "^--(mode|enforce-label|profile|ruleset|write-to|listen|metrics-listen|tls-[a-z]+|webhook-configuration|shutdown-delay|log-format)($|=)" . -}}
+    {{- fail (printf "extraArgs: %s is set by the chart; only the values mode, enforceLabel, profile, ruleset, ports and certificates change its arguments" .) -}}
   {{- end -}}
 {{- end -}}
 {{- range .Values.audit.extraArgs -}}

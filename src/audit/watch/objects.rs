@@ -13,8 +13,9 @@ use tokio::time::timeout;
 
 use super::config_maps::WatchedConfigMaps;
 use crate::audit::choice::choose_watched;
+use crate::audit::installation::OWN_WEBHOOKS;
 use crate::audit::rights::kinds_read;
-use crate::audit::scan::{AuditScope, OWN_WEBHOOKS, named_config_maps};
+use crate::audit::scan::{AuditScope, named_config_maps};
 use crate::cluster::{
     ClusterReader, Observed, ReadError, WatchedObject, observed_channel, resource_in_table, watch_kind,
 };

@@ -1,13 +1,16 @@
 //! What a cluster runs, for every command that judges it.
 
+use serde_json::Value;
+
 use super::cluster::{ClusterArgs, block_on};
 use super::diagnostics::print_diagnostics;
 use crate::audit::{AuditScope, Pods, scan};
 use crate::cli::failure::Failure;
 use crate::cli::progress;
 use crate::kubernetes::capacity::NodeMemory;
+use crate::kubernetes::text;
 use crate::manifests::ManifestSet;
-use crate::policy::Policies;
+use crate::policy::{Defaults, Installed, Policies};
 use crate::yaml::Diagnostic;
 
 /// Which workloads of a cluster are judged.
@@ -32,6 +35,8 @@ pub(crate) struct LiveObjects {
     /// The one namespace that was read; nothing where there is no such bound.
     pub(crate) namespace: Option<String>,
     pub(crate) pods: Pods,
+    /// The settings of the cluster's webhook, if they can be read.
+    pub(crate) installed: Option<Installed>,
 }
 
 impl LiveObjects {
@@ -67,6 +72,7 @@ impl LiveObjects {
                 nodes: found.nodes,
                 namespace: scope.namespace,
                 pods: found.pods,
+                installed: found.installed,
             })
         })
     }
@@ -74,8 +80,7 @@ impl LiveObjects {
 
 /// The policies and exceptions of the cluster over these, as at admission.
 pub(crate) fn add_policies_of(set: &ManifestSet, policies: &Policies) -> Policies {
-    let objects = set.of_kind("RedisPolicy").chain(set.of_kind("RedisPolicyException"));
-    let (policies, refused) = policies.of_objects(objects);
+    let (policies, refused) = policies.of_objects(policy_objects(set));
     let mut diagnostics = Vec::new();
     for refused in refused {
         for wrong in refused.diagnostics {
@@ -85,4 +90,21 @@ pub(crate) fn add_policies_of(set: &ManifestSet, policies: &Policies) -> Policie
     }
     print_diagnostics(&diagnostics);
     policies
+}
+
+/// Lists the cluster's policies and exceptions.
+pub(crate) fn policy_objects(set: &ManifestSet) -> impl Iterator<Item = &Value> {
+    set.of_kind("RedisPolicy").chain(set.of_kind("RedisPolicyException"))
+}
+
+/// Says on standard error which of these settings the cluster's policies lower.
+pub(crate) fn note_lowering(set: &ManifestSet, defaults: &Defaults) {
+    let mut notes = Vec::new();
+    for policy in set.of_kind("RedisPolicy") {
+        for warning in defaults.warn_of_lowering(policy) {
+            let message = format!("RedisPolicy {}: {warning}", text(policy, "/metadata/name"));
+            notes.push(Diagnostic { message, ..Diagnostic::default() });
+        }
+    }
+    print_diagnostics(&notes);
 }

@@ -11,8 +11,9 @@ use super::settings::Settings;
 use super::text_file::{self, POLICIES};
 use crate::cli::failure::Failure;
 use crate::kubernetes::shell_word;
-use crate::policy::{self, Policies};
+use crate::policy::{self, Defaults, EnforceLabel, Policies};
 use crate::rules::Ruleset;
+use crate::rules::ruleset::policies_inherit;
 
 /// Which policies hold. The flag wins over its environment variable.
 #[derive(Debug, Clone, Args, Serialize)]
@@ -23,21 +24,22 @@ pub(crate) struct PolicyArgs {
     /// `serve` uses it where no RedisPolicy of the cluster matches.
     #[arg(long, env = "PLIMSOLL_PROFILE", value_name = "NAME", default_value = "baseline")]
     profile: String,
-    /// A file with RedisPolicy objects to use instead (docs/policies.md); may be repeated.
+    /// A file with RedisPolicy objects to use (docs/policies.md); may be repeated.
     ///
-    /// Several may also be given at once, separated by commas. Where none of them matches a workload, baseline holds.
-    #[arg(long, env = "PLIMSOLL_POLICY", value_name = "FILE", value_delimiter = ',', conflicts_with = "profile")]
+    /// Several may also be given at once, separated by commas. Where none of them matches a workload, the profile holds.
+    #[arg(long, env = "PLIMSOLL_POLICY", value_name = "FILE", value_delimiter = ',')]
     policy: Vec<PathBuf>,
     /// The version whose rules the profile enforces, such as 0.2; newer rules only audit.
     ///
-    /// Without it, rules that came after 0.1 warn at most. A RedisPolicy names its own in `spec.ruleset`.
-    #[arg(long, env = "PLIMSOLL_RULESET", value_name = "VERSION", conflicts_with = "policy")]
+    /// Without it, rules that came after 0.1 warn at most. From 0.4 on, a RedisPolicy inherits the profile, the ruleset
+    /// and --write-to unless it names its own.
+    #[arg(long, env = "PLIMSOLL_RULESET", value_name = "VERSION")]
     #[serde(skip_serializing_if = "Option::is_none")]
     ruleset: Option<Ruleset>,
     /// Where the profile writes its fixes; without it, into the workload.
     ///
-    /// A RedisPolicy names its own in `spec.writeTo`.
-    #[arg(long, env = "PLIMSOLL_WRITE_TO", value_name = "PLACE", value_enum, conflicts_with = "policy")]
+    /// A RedisPolicy may name its own in `spec.writeTo`.
+    #[arg(long, env = "PLIMSOLL_WRITE_TO", value_name = "PLACE", value_enum)]
     #[serde(skip_serializing_if = "Option::is_none")]
     write_to: Option<WriteTo>,
     /// The upper limit on what any policy may do.
@@ -70,6 +72,24 @@ impl Mode {
     pub(crate) fn name(self) -> &'static str {
         policy::Mode::from(self).name()
     }
+
+    /// Refuses `--enforce-label` under `enforce`: its user expects other namespaces to be spared, and none would be.
+    pub(crate) fn check_beside(self, label: Option<&EnforceLabel>) -> Result<(), Failure> {
+        if label.is_some() && matches!(self, Self::Enforce) {
+            let what = "--enforce-label needs --mode observe or --mode warn for the other namespaces; to enforce in all, leave it out";
+            return Err(Failure::Usage(what.to_owned()));
+        }
+        Ok(())
+    }
+}
+
+impl From<WriteTo> for policy::WriteTo {
+    fn from(write_to: WriteTo) -> Self {
+        match write_to {
+            WriteTo::Workload => Self::Workload,
+            WriteTo::Pods => Self::Pods,
+        }
+    }
 }
 
 impl From<Mode> for policy::Mode {
@@ -89,17 +109,22 @@ impl PolicyArgs {
         if self.profile != "baseline" {
             options.push(format!(" --profile {}", shell_word(&self.profile)));
         }
+        if matches!(self.write_to, Some(WriteTo::Pods)) {
+            options.push(" --write-to pods".to_owned());
+        }
         options.extend(self.policy.iter().map(|file| format!(" --policy {}", shell_word(&file.display().to_string()))));
         options.concat()
     }
 
-    /// Fills in the defaults of the settings. A flag that chooses a profile replaces their policy files, and the reverse.
+    /// Fills in the defaults of the settings. A flag that chooses a profile replaces their policy files, and the reverse,
+    /// unless the settings name a ruleset under which policies inherit.
     pub(crate) fn with_settings(&self, settings: &Settings) -> Result<Self, Failure> {
         let mut merged = self.clone();
-        if !settings.is_given(&["policy"]) {
-            if !settings.is_given(&["profile", "ruleset"]) {
-                merged.policy.clone_from(&settings.file.policy);
-            }
+        let inherits = policies_inherit(settings.file.ruleset);
+        if !settings.is_given(&["policy"]) && (inherits || !settings.is_given(&["profile", "ruleset"])) {
+            merged.policy.clone_from(&settings.file.policy);
+        }
+        if inherits || !settings.is_given(&["policy"]) {
             if let Some(profile) = settings.file.profile.as_ref().filter(|_| !settings.is_given(&["profile"])) {
                 merged.profile.clone_from(profile);
             }
@@ -126,18 +151,28 @@ impl PolicyArgs {
 
     /// Reads and checks them.
     pub(crate) fn load(&self) -> Result<Policies, Failure> {
+        let defaults = self.over(Defaults { profile: self.profile.clone(), ..Defaults::default() });
         let policies = if self.policy.is_empty() {
-            let write_to = match self.write_to {
-                Some(WriteTo::Pods) => policy::WriteTo::Pods,
-                Some(WriteTo::Workload) | None => policy::WriteTo::Workload,
-            };
-            Policies::pinned_profile(&self.profile, self.ruleset).map(|profile| profile.writing_to(write_to))
+            Policies::of_defaults(&defaults)
         } else {
             let files: Vec<(String, String)> =
                 self.policy.iter().map(|path| text_file::read(path, POLICIES)).collect::<Result<_, _>>()?;
-            Policies::parse(&files)
+            Policies::parse_over(&defaults, &files)
         };
         Ok(policies.map_err(|error| Failure::Usage(error.to_string()))?.capped(self.mode.into()).at(Timestamp::now()))
+    }
+
+    /// Replaces the ruleset and `writeTo` of these settings where a flag gives them.
+    pub(crate) fn over(&self, defaults: Defaults) -> Defaults {
+        Defaults {
+            ruleset: self.ruleset.or(defaults.ruleset),
+            write_to: self.write_to.map_or(defaults.write_to, Into::into),
+            profile: defaults.profile,
+        }
+    }
+
+    pub(crate) fn mode(&self) -> Mode {
+        self.mode
     }
 
     /// The files that hold them; none for a profile.

@@ -91,7 +91,7 @@ impl SettingsArgs {
 impl Settings {
     /// Returns true if one of these arguments was given as a flag or a variable. Ids are the names of fields.
     pub(crate) fn is_given(&self, ids: &[&str]) -> bool {
-        ids.iter().any(|id| self.given.0.contains(*id))
+        ids.iter().any(|id| self.given.contains(id))
     }
 
     /// Returns the place from which a policy, a baseline or the settings are read.
@@ -121,7 +121,13 @@ impl Settings {
 
 /// The ids of the arguments whose value is not a default.
 #[derive(Debug, Clone, Default)]
-struct Given(BTreeSet<String>);
+pub(crate) struct Given(BTreeSet<String>);
+
+impl Given {
+    pub(crate) fn contains(&self, id: &str) -> bool {
+        self.0.contains(id)
+    }
+}
 
 impl FromArgMatches for Given {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {

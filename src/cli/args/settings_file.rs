@@ -16,6 +16,7 @@ use crate::manifests::{BaseCheckout, Boundary, Capabilities, ChartValues, Exclud
 use crate::policy::{Ignored, Policies};
 use crate::rules;
 use crate::rules::Ruleset;
+use crate::rules::ruleset::policies_inherit;
 use crate::yaml::Position;
 
 /// The checked contents. Paths are relative to the working directory.
@@ -139,8 +140,15 @@ impl SettingsFile {
             return Err((fail_on.span(), "set either `fail-on` or `threshold`".to_owned()));
         }
         let of_profile = written.profile.as_ref().or(written.ruleset.as_ref());
-        if let Some(key) = of_profile.filter(|_| !written.policy.is_empty()) {
-            return Err((key.span(), "`profile` and `ruleset` can't be combined with `policy`".to_owned()));
+        let ruleset = written.ruleset.as_ref().and_then(|ruleset| ruleset.get_ref().parse().ok());
+        if let Some(key) = of_profile
+            && !written.policy.is_empty()
+            && !policies_inherit(ruleset)
+        {
+            return Err((
+                key.span(),
+                "`profile` and `ruleset` can't be combined with `policy` before ruleset 0.4".to_owned(),
+            ));
         }
         if let Some(profile) = &written.profile {
             Policies::pinned_profile(profile.get_ref(), None).map_err(|error| (profile.span(), error.to_string()))?;

@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use clap::Args;
 use jiff::Timestamp;
 
+use crate::cli::args::defaults::DefaultsArgs;
 use crate::cli::args::text_file::{self, POLICIES};
 use crate::cli::failure::Failure;
 use crate::cli::output::print_text;
@@ -18,6 +19,8 @@ pub(crate) struct Check {
     /// Files with RedisPolicy and RedisPolicyException objects; `-` is standard input.
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
+    #[command(flatten)]
+    defaults: DefaultsArgs,
 }
 
 impl Check {
@@ -26,7 +29,7 @@ impl Check {
         let files = self.files.iter().map(|file| text_file::read_without_notes(file, POLICIES));
         let files = files.collect::<Result<Vec<_>, _>>()?;
         let mut check = PolicyCheck { files: files.len(), errors: Vec::new(), warnings: Vec::new() };
-        match Policies::check(&files, Timestamp::now()) {
+        match Policies::check_for(self.defaults.given().as_ref(), &files, Timestamp::now()) {
             Ok(warnings) => check.warnings = warnings.iter().map(ToString::to_string).collect(),
             Err(errors) => check.errors = errors.0.iter().map(ToString::to_string).collect(),
         }

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 
 use crate::cli::args::text_file::{self, POLICIES};
 use crate::cli::failure::Failure;
-use crate::policy::Policies;
+use crate::policy::{Defaults, Policies};
 
 /// The name and the text of a file with policies.
 pub(crate) fn read_policies(path: &Path) -> Result<(String, String), Failure> {
@@ -15,8 +15,8 @@ pub(crate) fn read_policies(path: &Path) -> Result<(String, String), Failure> {
 }
 
 /// The policies of some files; the failure names every error in them.
-pub(crate) fn load_policies(files: &[(String, String)]) -> Result<Policies, Failure> {
-    match Policies::parse(files) {
+pub(crate) fn load_policies(defaults: &Defaults, files: &[(String, String)]) -> Result<Policies, Failure> {
+    match Policies::parse_over(defaults, files) {
         Ok(policies) => Ok(policies.at(Timestamp::now())),
         Err(errors) => Err(usage_of_all(&errors.0)),
     }

@@ -8,6 +8,7 @@ use jiff::Timestamp;
 
 use super::files::{load_policies, read_policies};
 use crate::cli::args::cluster::ClusterArgs;
+use crate::cli::args::defaults::DefaultsArgs;
 use crate::cli::args::diagnostics::print_diagnostics;
 use crate::cli::args::live::{LiveObjects, LiveScope, add_policies_of};
 use crate::cli::args::manifests::ManifestArgs;
@@ -16,7 +17,7 @@ use crate::cli::output::print_report;
 use crate::engine::Standing;
 use crate::impact::{Change, Impact, NO_POLICY, NamedPolicies, ReadScope};
 use crate::manifests::{ManifestSet, find_labels_to_give};
-use crate::policy::{ALL_PROFILE_NAMES, Policies};
+use crate::policy::{ALL_PROFILE_NAMES, Defaults, Policies};
 use crate::report::Format;
 
 /// A path that was named is not there, or part of a cluster can't be read: whom it would have shown, nobody knows.
@@ -38,7 +39,7 @@ pub(crate) struct ImpactCommand {
     against: Option<Against>,
     /// The policy in force now: a file, a profile, or `none` where Plimsoll is not installed.
     ///
-    /// Where unset, baseline for manifests, and for a cluster the policies and exceptions that it has.
+    /// Where unset, --profile for manifests, and for a cluster its policies and exceptions over its webhook's settings.
     #[arg(long, value_name = "OLD")]
     old: Option<String>,
     /// The namespace of objects that name none, as `kubectl apply -n` would give them; of a cluster the one to read.
@@ -54,6 +55,8 @@ pub(crate) struct ImpactCommand {
     #[arg(short, long, value_name = "FORMAT", value_enum, default_value_t = Format::Text)]
     output: Format,
     #[command(flatten)]
+    defaults: DefaultsArgs,
+    #[command(flatten)]
     cluster: ClusterArgs,
 }
 
@@ -67,19 +70,21 @@ enum Against {
 impl ImpactCommand {
     /// Compares the policies and prints what differs.
     pub(crate) fn run(mut self) -> Result<ExitCode, Failure> {
-        let new = named_policies(&self.new)?;
-        if new.policies.is_none() {
+        let new = Source::read(&self.new)?;
+        if matches!(new, Source::NoPolicy) {
             return Err(Failure::Usage("NEW names a policy; only --old may be `none`".to_owned()));
         }
-        let old = self.old.take().map(|old| named_policies(&old)).transpose()?;
+        let old = self.old.take().map(|old| Source::read(&old)).transpose()?;
         match self.against {
-            None => self.measure_manifests(old, new),
-            Some(Against::Cluster) => self.measure_cluster(old, new),
+            None => self.measure_manifests(old, &new),
+            Some(Against::Cluster) => self.measure_cluster(old, &new),
         }
     }
 
-    fn measure_manifests(self, old: Option<NamedPolicies>, new: NamedPolicies) -> Result<ExitCode, Failure> {
-        let old = old.map_or_else(|| named_policies("baseline"), Ok)?;
+    fn measure_manifests(self, old: Option<Source>, new: &Source) -> Result<ExitCode, Failure> {
+        let defaults = self.defaults.given().unwrap_or_default();
+        let new = new.load(&defaults)?;
+        let old = old.unwrap_or_else(|| Source::Profile(defaults.profile.clone())).load(&defaults)?;
         let manifests = ManifestArgs::new(self.paths, self.namespace).read()?;
         print_impact(self.output, Change { old, new }, &manifests, None)?;
         Ok(match manifests.objects {
@@ -89,15 +94,17 @@ impl ImpactCommand {
         })
     }
 
-    fn measure_cluster(self, old: Option<NamedPolicies>, new: NamedPolicies) -> Result<ExitCode, Failure> {
+    fn measure_cluster(self, old: Option<Source>, new: &Source) -> Result<ExitCode, Failure> {
         let scope = LiveScope {
             namespace: self.namespace,
             all_namespaces: self.all_namespaces,
             selector: self.selector.unwrap_or_default(),
         };
-        let LiveObjects { set, unread, namespace, .. } = LiveObjects::read(&self.cluster, scope)?;
-        let baseline = Policies::profile("baseline").map_err(|error| Failure::Usage(error.to_string()))?;
-        let present = add_policies_of(&set, &baseline.at(Timestamp::now()));
+        let LiveObjects { set, unread, namespace, installed, .. } = LiveObjects::read(&self.cluster, scope)?;
+        let defaults = self.defaults.over(installed.map(|installed| installed.defaults).unwrap_or_default());
+        let present = add_policies_of(&set, &load_profile(&defaults)?);
+        let old = old.map(|old| old.load(&defaults)).transpose()?;
+        let new = new.load(&defaults)?;
         // Exceptions stay where a policy goes.
         let new = NamedPolicies { policies: new.policies.map(|new| new.with_exceptions_of(&present)), ..new };
         let old =
@@ -127,20 +134,45 @@ fn print_impact(
     print_report(format, &Impact { scope, ..Impact::measure(&policies, &workloads, objects) })
 }
 
-/// The policies of a file or a profile; none for `none`.
-fn named_policies(name: &str) -> Result<NamedPolicies, Failure> {
-    if name == NO_POLICY {
-        return Ok(NamedPolicies { name: "no policy".to_owned(), policies: None });
+/// One side of the comparison. It is loaded once the installation's settings are known.
+enum Source {
+    NoPolicy,
+    Profile(String),
+    /// The name and the text of a file.
+    File((String, String)),
+}
+
+impl Source {
+    fn read(name: &str) -> Result<Self, Failure> {
+        let path = PathBuf::from(name);
+        if name == NO_POLICY {
+            Ok(Self::NoPolicy)
+        } else if ALL_PROFILE_NAMES.contains(&name) && !path.is_file() {
+            Ok(Self::Profile(name.to_owned()))
+        } else if path.exists() {
+            Ok(Self::File(read_policies(&path)?))
+        } else {
+            let what = format!("there is no file `{name}`, and no such profile: {}", ALL_PROFILE_NAMES.join(", "));
+            Err(Failure::Usage(what))
+        }
     }
-    let path = PathBuf::from(name);
-    let (title, policies) = if ALL_PROFILE_NAMES.contains(&name) && !path.is_file() {
-        let policies = Policies::profile(name).map_err(|error| Failure::Usage(error.to_string()))?;
-        (format!("profile {name}"), policies.at(Timestamp::now()))
-    } else if path.exists() {
-        (format!("policy {name}"), load_policies(&[read_policies(&path)?])?)
-    } else {
-        let what = format!("there is no file `{name}`, and no such profile: {}", ALL_PROFILE_NAMES.join(", "));
-        return Err(Failure::Usage(what));
-    };
-    Ok(NamedPolicies { name: title, policies: Some(policies) })
+
+    fn load(&self, defaults: &Defaults) -> Result<NamedPolicies, Failure> {
+        Ok(match self {
+            Self::NoPolicy => NamedPolicies { name: "no policy".to_owned(), policies: None },
+            Self::Profile(name) => {
+                let policies = load_profile(&Defaults { profile: name.clone(), ..defaults.clone() })?;
+                NamedPolicies { name: format!("profile {name}"), policies: Some(policies) }
+            }
+            Self::File(file @ (name, _)) => {
+                let policies = load_policies(defaults, std::slice::from_ref(file))?;
+                NamedPolicies { name: format!("policy {name}"), policies: Some(policies) }
+            }
+        })
+    }
+}
+
+fn load_profile(defaults: &Defaults) -> Result<Policies, Failure> {
+    let policies = Policies::of_defaults(defaults).map_err(|error| Failure::Usage(error.to_string()))?;
+    Ok(policies.at(Timestamp::now()))
 }

@@ -7,6 +7,7 @@ use clap::Args;
 
 use super::cases::Case;
 use super::files::{list_yaml_files, load_policies, read_policies};
+use crate::cli::args::defaults::DefaultsArgs;
 use crate::cli::failure::Failure;
 use crate::cli::output::print_text;
 use crate::report::CaseResults;
@@ -17,6 +18,8 @@ pub(crate) struct Test {
     /// The folder with the policies and their `cases`.
     #[arg(value_name = "DIR")]
     folder: PathBuf,
+    #[command(flatten)]
+    defaults: DefaultsArgs,
 }
 
 impl Test {
@@ -27,7 +30,7 @@ impl Test {
         if files.is_empty() {
             return Err(Failure::Usage(format!("{}: holds no policy (*.yaml)", self.folder.display())));
         }
-        let policies = load_policies(&files)?;
+        let policies = load_policies(&self.defaults.given().unwrap_or_default(), &files)?;
         let cases = Case::read_all(&self.folder.join("cases"), &policies)?;
         let results = CaseResults { cases: cases.iter().map(|case| case.run(&policies)).collect() };
         print_text(&results)?;

@@ -1,6 +1,7 @@
 //! `plimsoll self-test`: proves by dry runs that the API server reaches the webhook, and in which mode it runs.
 
 use std::process::ExitCode;
+use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
@@ -12,10 +13,16 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::args::cluster::{ClusterArgs, block_on};
-use super::args::policies::Mode;
+use super::args::policies;
 use super::failure::Failure;
+use super::installed::note_idle_labels;
 use super::manifests::parse_namespace;
 use super::output::print_bytes;
+use crate::audit::{read_installed, read_webhooks};
+use crate::cluster::ClusterReader;
+use crate::kubernetes::Kind;
+use crate::patch::plan;
+use crate::policy::{Mode, Policies, Reach, labels_of};
 
 const REDIS: &str = include_str!("redis.yaml");
 const INVALID_EXCEPTION: &str = include_str!("exception.yaml");
@@ -26,8 +33,10 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 #[derive(Debug, Args)]
 pub(crate) struct SelfTest {
     /// Fail unless the webhook acts in this mode.
+    ///
+    /// If the installation enforces by a label, the default is the mode that the namespace's labels give it.
     #[arg(long, value_name = "MODE", value_enum)]
-    mode: Option<Mode>,
+    mode: Option<policies::Mode>,
     /// The namespace of the dry runs; without it that of the context. The webhook must not exclude it.
     #[arg(short, long, value_name = "NAMESPACE", value_parser = parse_namespace)]
     namespace: Option<String>,
@@ -42,8 +51,8 @@ pub(crate) struct SelfTest {
 struct Answer {
     status: StatusCode,
     warnings: Vec<String>,
-    /// The object as it would be stored, or a `Status`.
-    body: Value,
+    /// The object as it would be stored, with its plan applied, or a `Status`.
+    body: Arc<Value>,
 }
 
 impl SelfTest {
@@ -52,9 +61,11 @@ impl SelfTest {
         let proof = block_on(async {
             let cluster = self.cluster.connect().await?;
             let namespace = self.namespace.clone().unwrap_or(cluster.namespace);
+            let by_label = check_labels(&cluster.reader, &namespace).await;
+            let expected = self.mode.map(Mode::from).or(by_label);
             let deadline = Instant::now() + Duration::from_secs(self.wait.into());
             loop {
-                let attempt = timeout(ATTEMPT_TIMEOUT, self.attempt(&cluster.client, &namespace)).await;
+                let attempt = timeout(ATTEMPT_TIMEOUT, attempt(&cluster.client, &namespace, expected)).await;
                 match attempt.unwrap_or_else(|_| Err(Failure::Run("the API server did not answer".to_owned()))) {
                     Err(_) if Instant::now() < deadline => sleep(RETRY_INTERVAL).await,
                     result => return result,
@@ -64,17 +75,29 @@ impl SelfTest {
         print_bytes(format!("{proof}\n").as_bytes())?;
         Ok(ExitCode::SUCCESS)
     }
+}
 
-    async fn attempt(&self, client: &Client, namespace: &str) -> Result<String, Failure> {
-        let (mode, evidence) = find_mode(client, namespace).await?;
-        match self.mode {
-            Some(expected) if expected.name() != mode.name() => Err(Failure::Run(format!(
-                "expected mode {}, but {evidence}; check that a rollout has finished, that namespace {namespace} is not \
-                 excluded, and that no RedisPolicy changes its mode or its rules on maxmemory",
-                expected.name()
-            ))),
-            _ => Ok(format!("ok, mode {}: {evidence}", mode.name())),
-        }
+/// Reports a mode label without effect, and returns the namespace's mode if the installation enforces by a label.
+async fn check_labels(reader: &ClusterReader, namespace: &str) -> Option<Mode> {
+    let labels = labels_of(&reader.get(Kind::find("", "Namespace")?, "", namespace).await.ok()?);
+    let webhooks = read_webhooks(reader).await;
+    let installed = read_installed(reader, &webhooks).await?;
+    let reach = Reach::read(webhooks.iter().map(Arc::as_ref));
+    let policies = Policies::of_defaults(&installed.defaults).ok()?;
+    let policies = policies.with_namespaces([(namespace.to_owned(), labels)].into());
+    note_idle_labels(&policies, &reach, Some(&installed), |_| true);
+    installed.enforce_label.as_ref().and(installed.mode_in(policies.labels_of_namespace(namespace)))
+}
+
+async fn attempt(client: &Client, namespace: &str, expected: Option<Mode>) -> Result<String, Failure> {
+    let (mode, evidence) = find_mode(client, namespace).await?;
+    match expected {
+        Some(expected) if expected != mode => Err(Failure::Run(format!(
+            "expected mode {}, but {evidence}; check that a rollout has finished, that namespace {namespace} has the right \
+             labels and is not excluded, and that no RedisPolicy changes its mode or its rules on maxmemory",
+            expected.name()
+        ))),
+        _ => Ok(format!("ok, mode {}: {evidence}", mode.name())),
     }
 }
 
@@ -115,7 +138,7 @@ async fn dry_run(client: &Client, path: &str, manifest: &str) -> Result<Answer, 
     Ok(Answer {
         status: head.status,
         warnings: warnings.map(|warning| String::from_utf8_lossy(warning.as_bytes()).into_owned()).collect(),
-        body: serde_json::from_slice(&body).unwrap_or_default(),
+        body: plan::unfolded(&Arc::new(serde_json::from_slice(&body).unwrap_or_default())),
     })
 }
 

@@ -41,7 +41,7 @@ pub(super) fn refuse_dropped_values(policies: &Policies, review: &Review, mut ve
         Mode::Enforce => {
             let denial = format!(
                 "try again: the mutating webhook gave no answer, so this update would drop what Plimsoll wrote ({dropped}). \
-                 To store it as it is, suspend GitOps syncs, then: kubectl label namespace {} plimsoll.dev/mode=off",
+                 To store it as it is, suspend GitOps syncs, then: kubectl label namespace {} plimsoll.dev/mode=off --overwrite",
                 shell_word(&request.target.namespace)
             );
             return Verdict { denial: Some(printable(&denial)), ..Verdict::default() };

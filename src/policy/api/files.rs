@@ -7,6 +7,7 @@ use super::load::{Policy, clash, policy};
 use super::object::wrong_kind;
 use super::schema::{EXCEPTION, POLICY};
 use crate::kubernetes::ObjectRef;
+use crate::policy::defaults::Defaults;
 use crate::policy::exception::Exception;
 use crate::yaml::{Diagnostic, Diagnostics, Document, Path, hint, read_documents};
 
@@ -14,6 +15,8 @@ use crate::yaml::{Diagnostic, Diagnostics, Document, Path, hint, read_documents}
 #[derive(Debug, Default)]
 pub(crate) struct Loaded {
     pub(crate) policies: Vec<Policy>,
+    /// Where each policy is.
+    pub(crate) policy_places: Vec<Document>,
     pub(crate) exceptions: Vec<Exception>,
     /// Where each exception is.
     pub(crate) places: Vec<Document>,
@@ -22,7 +25,7 @@ pub(crate) struct Loaded {
 }
 
 /// All policies and exceptions of files: each is a name to quote and its text.
-pub(crate) fn read_policies(files: &[(String, String)]) -> Result<Loaded, Diagnostics> {
+pub(crate) fn read_policies(defaults: &Defaults, files: &[(String, String)]) -> Result<Loaded, Diagnostics> {
     let (mut loaded, mut errors) = (Loaded::default(), Vec::new());
     for (file, text) in files {
         let documents = read_documents(file, text);
@@ -32,7 +35,7 @@ pub(crate) fn read_policies(files: &[(String, String)]) -> Result<Loaded, Diagno
         loaded.notes.extend(documents.notes);
         let mut found = documents.errors;
         for document in documents.objects {
-            found.extend(loaded.add(document));
+            found.extend(loaded.add(defaults, document));
         }
         found.sort_by_key(|error| error.span.map(|span| span.start.line));
         errors.extend(found);
@@ -42,20 +45,22 @@ pub(crate) fn read_policies(files: &[(String, String)]) -> Result<Loaded, Diagno
 
 impl Loaded {
     /// Adds the policy or exception of a document, or says what is wrong with it.
-    fn add(&mut self, document: Document) -> Vec<Diagnostic> {
+    fn add(&mut self, defaults: &Defaults, document: Document) -> Vec<Diagnostic> {
         let mut errors = document.misread.clone();
         let misread: Vec<Path> = errors.iter().map(|error| error.path.clone()).collect();
         // Errors that follow from a misread value are not reported separately.
-        let found = self.read(&document.value).into_iter();
+        let found = self.read(defaults, &document.value).into_iter();
         errors.extend(found.filter(|error| !misread.contains(&error.path.in_text().0)));
         let errors = document.with_spans(errors);
         if self.exceptions.len() > self.places.len() {
             self.places.push(document);
+        } else if self.policies.len() > self.policy_places.len() {
+            self.policy_places.push(document);
         }
         errors
     }
 
-    fn read(&mut self, object: &Value) -> Vec<Diagnostic> {
+    fn read(&mut self, defaults: &Defaults, object: &Value) -> Vec<Diagnostic> {
         if let Some(error) = wrong_kind(object) {
             return vec![error];
         }
@@ -70,7 +75,7 @@ impl Loaded {
             }
             return errors;
         }
-        match policy(object) {
+        match policy(&defaults.complete(object)) {
             Ok(policy) => match clash(self.policies.iter(), &policy) {
                 Some(error) => errors.push(error),
                 None => self.policies.push(policy),

@@ -252,7 +252,7 @@ pub(crate) fn check_namespaces(names: &[String], instead: &str, at: &Path, diagn
     }
 }
 
-fn is_label_value(value: &str) -> bool {
+pub(crate) fn is_label_value(value: &str) -> bool {
     value.len() <= 63 && value.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
 }
 

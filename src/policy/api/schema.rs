@@ -35,8 +35,8 @@ pub const MAX_EXCEPTION_DAYS: u16 = 3650;
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default, deny_unknown_fields)]
 pub(crate) struct RawSpec {
-    /// The shipped profile that this policy starts from; baseline where unset. What is written here goes over it, rule by
-    /// rule.
+    /// The shipped profile that this policy starts from. What is written here goes over it, rule by rule. Unset: the
+    /// installation's if that names ruleset 0.4 or later and is not cache, and otherwise baseline.
     pub(crate) extends: Option<Profile>,
     /// Of all policies that match a workload the one with the highest priority holds, alone. No two policies may have the
     /// same.
@@ -49,15 +49,16 @@ pub(crate) struct RawSpec {
     /// How maxmemory is derived from the memory limit.
     pub(crate) maxmemory: RawMaxmemory,
     /// The version of Plimsoll, such as 0.1, whose rules this policy was written for: newer rules only audit, so that an
-    /// upgrade never starts to deny. Unset: rules after 0.1 warn at most, unless `rules` names them.
+    /// upgrade never starts to deny. Unset: the installation's if that is 0.4 or later. Otherwise rules after 0.1 warn
+    /// at most, unless `rules` names them.
     #[schemars(length(max = 32), extend("x-kubernetes-validations" = [
         {"rule": r"self.matches('^[0-9]{1,4}[.][0-9]{1,4}$')", "message": "write a version as 0.1"}
     ]))]
     pub(crate) ruleset: Option<String>,
     /// How a derived maxmemory gets to the server.
     pub(crate) delivery: Option<DeliveryMode>,
-    /// Where the fixes of a workload are written: into the `workload`, the default, or into its `pods`, which Argo CD does
-    /// not take for drift.
+    /// Where the fixes of a workload are written: into the `workload`, or into its `pods`, which Argo CD does not take for
+    /// drift. Unset: the installation's if that names ruleset 0.4 or later, and otherwise `workload`.
     pub(crate) write_to: Option<WriteTo>,
     /// What happens where a Safe fix would replace a value that the user wrote.
     pub(crate) replaces: Option<Replaces>,

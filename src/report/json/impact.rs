@@ -23,6 +23,8 @@ impl ToJson for Impact {
                 "patched": summary.patched,
                 "changedAtRollout": summary.changed_at_rollout,
                 "warned": summary.warned,
+                "drifting": summary.drifting,
+                "losingValues": summary.losing_values,
                 "givenMaxmemory": summary.given_maxmemory,
                 "leftWithoutMaxmemory": summary.left_without_maxmemory,
             },
@@ -41,6 +43,7 @@ fn workload_json(workload: &WorkloadImpact) -> Value {
         "create": outcomes_json(&workload.create),
         "rollout": workload.rollout.as_ref().map(outcomes_json),
         "changes": workload.changed_paths(),
+        "sideEffects": workload.side_effects(),
     })
 }
 

@@ -32,9 +32,11 @@ pub(crate) use self::unread::{UNREAD_REDIS, describe_unread_redis};
 pub use self::workload::SavedWorkload;
 
 use self::gap::{SavedGap, list_gaps};
+use self::rollout::SavedSideEffects;
 use self::snapshot::list_snapshots;
 use super::gate::Gate;
 use super::{Repair, Report};
+use crate::impact::NamespaceMode;
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::policy::Action;
@@ -86,6 +88,12 @@ pub struct SavedReport {
     /// For a cluster, the workloads whose next rollout gives back a raised memory request.
     #[serde(default, rename = "loweredRequests", skip_serializing_if = "Vec::is_empty")]
     pub(crate) lowered_requests: Vec<ObjectRef>,
+    /// For a cluster, the workloads whose next rollout drifts or loses values.
+    #[serde(default, rename = "sideEffects", skip_serializing_if = "Vec::is_empty")]
+    pub(crate) side_effects: Vec<SavedSideEffects>,
+    /// For a cluster, the mode of each namespace and its denials under `enforce`.
+    #[serde(default, rename = "namespaceModes", skip_serializing_if = "Vec::is_empty")]
+    pub(crate) namespace_modes: Vec<NamespaceMode>,
     /// The namespaces for which the webhook is never called.
     #[serde(default, rename = "excludedNamespaces", skip_serializing_if = "Vec::is_empty")]
     pub(crate) excluded_namespaces: Vec<SavedExclusion>,
@@ -192,6 +200,8 @@ impl SavedReport {
             nodes: report.nodes,
             adoptable: report.adoptable.iter().map(|(workload, rules)| SavedAdoptable::new(workload, rules)).collect(),
             lowered_requests: report.lowered.iter().cloned().collect(),
+            side_effects: SavedSideEffects::list(report),
+            namespace_modes: report.namespace_modes.clone(),
             excluded_namespaces: report.excluded.iter().map(|(name, why)| SavedExclusion::new(name, why)).collect(),
             gaps: Some(list_gaps(report)),
             advisory: report.advisory.keys().cloned().collect(),
@@ -235,6 +245,8 @@ impl SavedReport {
             nodes: None,
             adoptable: Vec::new(),
             lowered_requests: Vec::new(),
+            side_effects: Vec::new(),
+            namespace_modes: Vec::new(),
             excluded_namespaces: Vec::new(),
             gaps: None,
             snapshots: Vec::new(),

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::impact::{NamespaceMemory, Quota, Remaining};
+use crate::impact::{NamespaceMemory, Quota, Remaining, SideEffects};
 use crate::kubernetes::ObjectRef;
 use crate::report::Report;
 
@@ -27,6 +27,14 @@ pub struct SavedRollout {
 pub(crate) struct SavedAdoptable {
     pub(crate) workload: ObjectRef,
     pub(crate) rules: Vec<String>,
+}
+
+/// A workload whose next rollout drifts or loses values.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct SavedSideEffects {
+    workload: ObjectRef,
+    #[serde(flatten)]
+    effects: SideEffects,
 }
 
 /// A namespace for which the webhook is never called.
@@ -66,7 +74,9 @@ impl SavedRollout {
     pub(super) fn list(report: &Report) -> Vec<Self> {
         let mut saved = Vec::with_capacity(report.rollouts.len());
         for rollout in &report.rollouts {
-            let outcome = if report.lowered.contains(&rollout.workload) { "patched" } else { rollout.outcome() };
+            let is_changed =
+                report.lowered.contains(&rollout.workload) || report.side_effects.contains_key(&rollout.workload);
+            let outcome = if is_changed { "patched" } else { rollout.outcome() };
             saved.push(Self {
                 workload: rollout.workload.clone(),
                 outcome: outcome.to_owned(),
@@ -82,6 +92,13 @@ impl SavedRollout {
 impl SavedAdoptable {
     pub(super) fn new(workload: &ObjectRef, rules: &[String]) -> Self {
         Self { workload: workload.clone(), rules: rules.to_vec() }
+    }
+}
+
+impl SavedSideEffects {
+    pub(super) fn list(report: &Report) -> Vec<Self> {
+        let entries = report.side_effects.clone().into_iter();
+        entries.map(|(workload, effects)| Self { workload, effects }).collect()
     }
 }
 

@@ -81,6 +81,7 @@ impl Report {
         })?;
         page.repairs(&self.repairs)?;
         page.rollouts(self, Naming::All)?;
+        page.namespace_modes(&self.namespace_modes)?;
         page.deaths(self)?;
         page.summary(self, &repeats)?;
         page.next_steps(self)
@@ -107,6 +108,7 @@ impl Report {
         }
         page.repairs(&self.repairs)?;
         page.rollouts(self, Naming::Denied)?;
+        page.namespace_modes(&self.namespace_modes)?;
         page.summary(self, &Repeats::default())?;
         page.next_steps(self)
     }

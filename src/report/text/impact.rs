@@ -2,7 +2,9 @@
 
 use std::io;
 
-use crate::impact::{Change, Impact, NamespaceMemory, Quota, Remaining, RuleChanges, Summary, WorkloadImpact};
+use crate::impact::{
+    Change, Impact, NamespaceMemory, Quota, Remaining, RuleChanges, SideEffects, Summary, WorkloadImpact,
+};
 use crate::kubernetes::printable;
 use crate::report::format::ToText;
 use crate::report::page::{Page, counted};
@@ -51,10 +53,12 @@ struct WorkloadLines {
 impl WorkloadLines {
     fn new(workload: &WorkloadImpact) -> Self {
         let rollout = workload.rollout.as_ref().map(RuleChanges::between);
+        let mut rollout = rollout.as_ref().map(rule_lines).unwrap_or_default();
+        rollout.extend(side_effect_lines(&workload.side_effects()));
         let changes = workload.changed_paths();
         Self {
             create: rule_lines(&RuleChanges::between(&workload.create)),
-            rollout: rollout.as_ref().map(rule_lines).unwrap_or_default(),
+            rollout,
             changes: changes.iter().map(|path| workload.readable_path(path)).collect(),
         }
     }
@@ -96,6 +100,18 @@ fn rule_lines(changes: &RuleChanges) -> Vec<String> {
     lines
 }
 
+pub(super) fn side_effect_lines(effects: &SideEffects) -> Vec<String> {
+    let mut lines = Vec::new();
+    if effects.drifts {
+        lines.push("drifts from its manifest: Plimsoll's values move from the plan into the Pod template".to_owned());
+    }
+    if !effects.lost.is_empty() {
+        let names: Vec<&str> = effects.lost.iter().map(String::as_str).collect();
+        lines.push(format!("loses what Plimsoll wrote: {}", names.join(", ")));
+    }
+    lines
+}
+
 fn write_summary(page: &mut Page<'_>, summary: &Summary) -> io::Result<()> {
     writeln!(
         page.out,
@@ -104,6 +120,13 @@ fn write_summary(page: &mut Page<'_>, summary: &Summary) -> io::Result<()> {
          Nothing restarts by a policy alone: running Pods stay until their next rollout.",
         summary.denied, summary.denied_at_rollout, summary.patched, summary.changed_at_rollout, summary.warned
     )?;
+    let Summary { drifting, losing_values, .. } = *summary;
+    if drifting + losing_values > 0 {
+        writeln!(
+            page.out,
+            "At that rollout {drifting} will drift, and {losing_values} will lose values that Plimsoll wrote."
+        )?;
+    }
     let (given, left) = (summary.given_maxmemory, summary.left_without_maxmemory);
     if given + left == 0 {
         return Ok(());

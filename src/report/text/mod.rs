@@ -8,6 +8,7 @@ mod excerpts;
 mod findings;
 mod impact;
 mod marks;
+mod namespace_modes;
 mod object_diff;
 mod overview;
 mod policy_check;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use super::impact::write_memory;
+use super::impact::{side_effect_lines, write_memory};
 use crate::kubernetes::capacity::NodeMemory;
 use crate::kubernetes::{ObjectRef, printable};
 use crate::policy::Action;
@@ -21,7 +21,7 @@ const MAX_NAMED: usize = 5;
 pub(super) enum Naming {
     /// All that would notice.
     All,
-    /// Those whose rollout is denied, or whose Pods lose memory or fit no node.
+    /// Those whose rollout is denied or drifts, or whose Pods lose memory or a value, or fit no node.
     Denied,
 }
 
@@ -39,8 +39,11 @@ impl Page<'_> {
         for rollout in rollouts.iter().filter(|rollout| !report.excluded.contains_key(&rollout.workload.namespace)) {
             let name = printable(&rollout.workload.to_string());
             let rules = if rollout.denied.is_empty() { &rollout.patched } else { &rollout.denied };
-            let is_lowered = report.lowered.contains(&rollout.workload);
-            if rules.is_empty() && !is_lowered {
+            let mut notes = report.side_effects.get(&rollout.workload).map(side_effect_lines).unwrap_or_default();
+            if report.lowered.contains(&rollout.workload) {
+                notes.push(LOWERED.to_owned());
+            }
+            if rules.is_empty() && notes.is_empty() {
                 match refused.get(&rollout.workload) {
                     Some(rules) => {
                         let fate = format!("nothing changes, but if recreated it is denied by {}", rules.join(", "));
@@ -54,7 +57,11 @@ impl Page<'_> {
                 }
                 continue;
             }
-            if naming == Naming::Denied && rollout.denied.is_empty() && !is_lowered && rollout.exceeds_nodes.is_none() {
+            if naming == Naming::Denied
+                && rollout.denied.is_empty()
+                && notes.is_empty()
+                && rollout.exceeds_nodes.is_none()
+            {
                 alike.entry(format!("patched by {}", rules.join(", "))).or_default().push(name);
                 continue;
             }
@@ -63,8 +70,8 @@ impl Page<'_> {
             } else {
                 writeln!(self.out, "  {name}: {} by {}", rollout.outcome(), rules.join(", "))?;
             }
-            if is_lowered {
-                self.wrapped(LOWERED, 4)?;
+            for note in notes {
+                self.wrapped(&printable(&note), 4)?;
             }
             if let Some(bytes) = rollout.exceeds_nodes {
                 let bytes = size::rounded_up(bytes);

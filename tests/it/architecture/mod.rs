@@ -41,7 +41,7 @@ const MAY_IMPORT: [(&str, &[&str]); 26] = [
     ),
     ("live", &["cluster", "rules", "workload", "redis", "kubernetes", "trust"]),
     ("sandbox", &["engine", "policy", "manifests", "kubernetes", "cel", "admission", "cluster"]),
-    ("impact", &["operators", "engine", "policy", "manifests", "kubernetes", "cel"]),
+    ("impact", &["operators", "engine", "policy", "patch", "manifests", "kubernetes", "cel"]),
     ("fix", &["manifests", "report", "engine", "policy", "patch", "rules", "workload", "redis", "kubernetes", "yaml"]),
     ("sizing", &["rules", "workload", "kubernetes"]),
     (

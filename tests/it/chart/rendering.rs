@@ -78,6 +78,10 @@ fn the_chart_and_generate_manifests_give_the_same_objects() {
         for mode in ["observe", "warn", "enforce"] {
             assert_same(render(helm, &format!("{COMMON},mode={mode}")), &generate("manifests", &["--mode", mode]));
         }
+        for label in ["plimsoll.dev/mode=enforce", "guarded=true", "kubernetes.io/metadata.name=shop"] {
+            let plain = generate("manifests", &["--mode=warn", "--enforce-label", label]);
+            assert_same(render(helm, &format!("{COMMON},mode=warn,enforceLabel={label}")), &plain);
+        }
         let quiet = generate("manifests", &["--mode=observe", "--no-events"]);
         assert!(!quiet.contains("events.k8s.io"), "{quiet}");
         assert_same(render(helm, &format!("{COMMON},events.enabled=false")), &quiet);
@@ -97,6 +101,23 @@ fn the_chart_and_generate_manifests_give_the_same_objects() {
 
         let audit = render(helm, &format!("{COMMON},webhook.enabled=false,audit.enabled=true"));
         assert_same(audit, &generate("audit", &[]));
+    }
+}
+
+#[test]
+fn both_refuse_a_label_that_would_not_do_what_it_says() {
+    let Some(helm) = helms("both_refuse_a_label_that_would_not_do_what_it_says").pop() else { return };
+    for (mode, label, reason) in [
+        ("enforce", "wave=1", "for the other namespaces"),
+        ("observe", "wave", "KEY=VALUE"),
+        ("observe", "wave!=1", "KEY=VALUE"),
+        ("observe", "wave=", "KEY=VALUE"),
+        ("observe", "plimsoll.dev/mode=off", "names a mode"),
+    ] {
+        let chart = template(helm, "plimsoll", "guard", &["--set", &format!("mode={mode},enforceLabel={label}")]);
+        assert!(!chart.ok && chart.stderr.contains(reason), "{label}: {}", chart.stderr);
+        let plain = plimsoll(&["generate", "manifests", "--mode", mode, "--enforce-label", label]);
+        assert!(plain.code == 2 && plain.err.contains(reason), "{label}: {}", plain.err);
     }
 }
 

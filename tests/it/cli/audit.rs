@@ -17,7 +17,8 @@ fn what_runs_and_could_not_be_made_anew_is_named() {
 fn all_namespaces_of_a_dump_win_over_one() {
     let audit = |more: &[&str]| plimsoll(&[&["audit", "--from-dump", "tests/fixtures/stored"], more].concat()).out;
     assert!(!audit(&["-n", "elsewhere"]).contains("StatefulSet shop/cart"));
-    assert_eq!(audit(&["-n", "elsewhere", "-A"]), audit(&[]));
+    assert_eq!(audit(&["-n", "elsewhere", "-A"]), audit(&["-A"]));
+    assert!(audit(&["-A"]).contains("could be enforced without a denial: shop"));
 }
 
 #[test]

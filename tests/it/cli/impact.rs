@@ -59,7 +59,7 @@ fn tells_who_is_denied_and_what_the_next_rollout_brings() {
         json["summary"],
         json!({
             "denied": 1, "deniedAtRollout": 0, "patched": 1, "changedAtRollout": 1, "warned": 1,
-            "givenMaxmemory": 0, "leftWithoutMaxmemory": 0,
+            "givenMaxmemory": 0, "leftWithoutMaxmemory": 0, "drifting": 0, "losingValues": 0,
         })
     );
 }

@@ -17,6 +17,7 @@ mod hostile;
 mod ignored_rules;
 mod impact;
 mod inspect;
+mod installed;
 mod kinds;
 mod missed_plans;
 mod neighbours;

@@ -65,7 +65,7 @@ items:
 - apiVersion: plimsoll.dev/v1alpha1
   kind: RedisPolicy
   metadata: {name: mine, managedFields: []}
-  spec: {}
+  spec: {match: {namespaces: [shop]}}
 - apiVersion: plimsoll.dev/v1alpha1
   kind: RedisPolicyException
   metadata: {name: x, namespace: shop}

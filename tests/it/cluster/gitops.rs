@@ -92,9 +92,10 @@ fn where_nothing_is_replaced_a_three_way_merge_shows_nothing() {
     let policy = cluster.folder().join("replaces-nothing.yaml");
     let page = include_str!("../../../docs/gitops.md");
     let text = page.split("```yaml\n").find(|block| block.contains("kind: RedisPolicy")).unwrap();
-    std::fs::write(&policy, text.split("```").next().unwrap()).unwrap();
+    std::fs::write(&policy, text.split("```").next().unwrap().replace("extends: production", "extends: baseline"))
+        .unwrap();
     let webhook = Webhook::start(cluster, "replaces-nothing", &["--policy", policy.to_str().unwrap()]);
-    let namespace = cluster.namespace("replaces-nothing");
+    let namespace = cluster.namespace("storefront");
     webhook.label(&namespace);
     let wrong = Release::new("cart").set();
     let denied = wait_until("a denial", PATIENCE, || {

@@ -53,7 +53,7 @@ spec:
             type: object
             properties:
               extends:
-                description: "The shipped profile that this policy starts from; baseline where unset. What is written here goes over it, rule by rule. baseline: For everybody: it kills nothing that works. production: For data sets that must survive. cache: For caches whose loss is acceptable. resilient: As production, with `derive: resilient`."
+                description: "The shipped profile that this policy starts from. What is written here goes over it, rule by rule. Unset: the installation's if that names ruleset 0.4 or later and is not cache, and otherwise baseline. baseline: For everybody: it kills nothing that works. production: For data sets that must survive. cache: For caches whose loss is acceptable. resilient: As production, with `derive: resilient`."
                 type: string
                 enum:
                 - baseline
@@ -220,7 +220,7 @@ spec:
                     - raise
                     - atRollout
               ruleset:
-                description: "The version of Plimsoll, such as 0.1, whose rules this policy was written for: newer rules only audit, so that an upgrade never starts to deny. Unset: rules after 0.1 warn at most, unless `rules` names them."
+                description: "The version of Plimsoll, such as 0.1, whose rules this policy was written for: newer rules only audit, so that an upgrade never starts to deny. Unset: the installation's if that is 0.4 or later. Otherwise rules after 0.1 warn at most, unless `rules` names them."
                 type: string
                 maxLength: 32
                 x-kubernetes-validations:
@@ -234,7 +234,7 @@ spec:
                 - configmap
                 - deny
               writeTo:
-                description: "Where the fixes of a workload are written: into the `workload`, the default, or into its `pods`, which Argo CD does not take for drift. workload: Into its Pod template. pods: Into an annotation of its Pod template, and from there into each Pod that is created."
+                description: "Where the fixes of a workload are written: into the `workload`, or into its `pods`, which Argo CD does not take for drift. Unset: the installation's if that names ruleset 0.4 or later, and otherwise `workload`. workload: Into its Pod template. pods: Into an annotation of its Pod template, and from there into each Pod that is created."
                 type: string
                 enum:
                 - workload

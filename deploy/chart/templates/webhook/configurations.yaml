@@ -5,6 +5,7 @@
 {{- range .Files.Get "files/manifests/webhooks.yaml" | splitList "\n---" }}
 {{- $configuration := fromYaml . }}
 {{- $stored := dig "webhooks" list (lookup $configuration.apiVersion $configuration.kind "" $name) }}
+{{- $webhooks := list }}
 {{- range $webhook := $configuration.webhooks }}
   {{- $_ := set $webhook.clientConfig.service "name" $name }}
   {{- $_ = set $webhook.clientConfig.service "namespace" $.Release.Namespace }}
@@ -12,7 +13,7 @@
   {{- with $.Values.certificates.secret.caBundle }}
     {{- $_ = set $webhook.clientConfig "caBundle" (b64enc .) }}
   {{- end }}
-  {{- if ne $.Values.mode "enforce" }}
+  {{- if not (include "plimsoll.enforces" $) }}
     {{- $_ = set $webhook "failurePolicy" "Ignore" }}
     {{- /* It stays registered, so that it has its caBundle when the mode changes. */}}
     {{- if eq $webhook.name "workloads.retry.plimsoll.dev" }}{{ $_ = unset $webhook "rules" }}{{ end }}
@@ -20,12 +21,26 @@
   {{- range dig "namespaceSelector" "matchExpressions" list $webhook }}
     {{- if eq .key "kubernetes.io/metadata.name" }}{{ $_ = set . "values" $excluded }}{{ end }}
   {{- end }}
-  {{- /* What AKS has added stays: a server-side apply that removed it would conflict. */}}
+  {{- $webhooks = append $webhooks $webhook }}
+  {{- /* It fails closed only in the labelled namespaces. A copy that fails open gets the same requests of the others. */}}
+  {{- if and $.Values.enforceLabel (eq $webhook.failurePolicy "Fail") }}
+    {{- if ne $webhook.name "workloads.retry.plimsoll.dev" }}
+      {{- $copy := deepCopy $webhook }}
+      {{- $_ = set $copy "name" (replace ".plimsoll.dev" "-unenforced.plimsoll.dev" $webhook.name) }}
+      {{- $_ = set $copy "failurePolicy" "Ignore" }}
+      {{- include "plimsoll.selectNamespaces" (list $copy "NotIn" $.Values.enforceLabel) }}
+      {{- $webhooks = append $webhooks $copy }}
+    {{- end }}
+    {{- include "plimsoll.selectNamespaces" (list $webhook "In" $.Values.enforceLabel) }}
+  {{- end }}
+{{- end }}
+{{- /* What AKS has added stays: a server-side apply that removed it would conflict. */}}
+{{- range $webhook := $webhooks }}
   {{- range $stored }}
     {{- if and (eq .name $webhook.name) $webhook.namespaceSelector }}
       {{- range dig "namespaceSelector" "matchExpressions" list . }}
         {{- if has .key (list "control-plane" "kubernetes.azure.com/managedby") }}
-          {{- $_ = set $webhook.namespaceSelector "matchExpressions" (append $webhook.namespaceSelector.matchExpressions .) }}
+          {{- $_ := set $webhook.namespaceSelector "matchExpressions" (append $webhook.namespaceSelector.matchExpressions .) }}
         {{- end }}
       {{- end }}
     {{- end }}
@@ -41,6 +56,6 @@ metadata:
   {{- if eq $.Values.certificates.source "cert-manager" }}
     cert-manager.io/inject-ca-from: {{ $.Release.Namespace }}/{{ $name }}-tls
   {{- end }}
-{{ pick $configuration "webhooks" | toYaml }}
+{{ dict "webhooks" $webhooks | toYaml }}
 {{- end }}
 {{- end }}

@@ -18,7 +18,7 @@ metadata:
   {{- include "plimsoll.metadata" (list . "plimsoll" "") | nindent 2 }}
 spec:
   # Only under enforce does a request need a replica.
-  maxUnavailable: {{ eq .Values.mode "enforce" | ternary 1 "100%" }}
+  maxUnavailable: {{ include "plimsoll.enforces" . | empty | ternary "100%" 1 }}
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {app.kubernetes.io/name: plimsoll}
@@ -67,6 +67,9 @@ spec:
           args:
             - serve
             - --mode={{ .Values.mode }}
+            {{- with .Values.enforceLabel }}
+            - --enforce-label={{ . }}
+            {{- end }}
             {{- include "plimsoll.profileArgs" . | nindent 12 }}
             - --shutdown-delay=5
             - --log-format=json

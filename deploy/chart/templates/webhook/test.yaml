@@ -1,14 +1,29 @@
 {{- if .Values.webhook.enabled }}
 {{- /* One name for all: `helm test --logs` takes every hook for a Pod. The hash keeps the namespace from being one that exists. */}}
 {{- $test := print "plimsoll-self-test-" (print .Release.Namespace "/" .Release.Name | sha256sum | trunc 10) }}
+{{- include "plimsoll.selfTest" (list . $test .Values.mode dict) }}
+{{- $label := splitList "=" (default "" .Values.enforceLabel) }}
+{{- /* No second namespace can have the label that holds a namespace's name. */}}
+{{- if and .Values.enforceLabel (ne (first $label) "kubernetes.io/metadata.name") }}
+{{- include "plimsoll.selfTest" (list . (print $test "-enforced") "enforce" (dict (first $label) (last $label))) }}
+{{- end }}
+{{- end }}
+
+{{- /* The test of one namespace. Takes (list $ NAME MODE NAMESPACE-LABELS). */}}
+{{- define "plimsoll.selfTest" }}
+{{- $test := index . 1 }}
+{{- $mode := index . 2 }}
+{{- $namespaceLabels := last . }}
+{{- with first . }}
 {{- $labels := include "plimsoll.labels" (list . "plimsoll-test") }}
+---
 # The dry runs need a namespace that the webhook sees, and the right to create there. Both exist only during the test.
 apiVersion: v1
 kind: Namespace
 metadata:
   name: {{ $test }}
   labels:
-    {{- $labels | nindent 4 }}
+    {{- merge $namespaceLabels (fromYaml $labels) | toYaml | nindent 4 }}
   annotations:
     {{- include "plimsoll.hook" (list "test" 0) | nindent 4 }}
 ---
@@ -84,7 +99,8 @@ spec:
   {{- include "plimsoll.pod" . | nindent 2 }}
   containers:
     - {{ include "plimsoll.container" . | indent 6 | trim }}
-      args: [self-test, --wait=90, --mode={{ .Values.mode }}, --namespace={{ $test }}]
+      args: [self-test, --wait=90, --mode={{ $mode }}, --namespace={{ $test }}]
       resources:
         {{- default dict .Values.resources | toYaml | nindent 8 }}
+{{- end }}
 {{- end }}

@@ -13,7 +13,7 @@ fn written(spec: &str) -> String {
 }
 
 fn parse(text: &str) -> Result<Loaded, Diagnostics> {
-    read_policies(&[("mine.yaml".to_owned(), text.to_owned())])
+    read_policies(&crate::policy::Defaults::default(), &[("mine.yaml".to_owned(), text.to_owned())])
 }
 
 #[track_caller]

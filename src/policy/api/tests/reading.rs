@@ -20,7 +20,7 @@ fn profiles_know_every_rule() {
 fn the_shipped_policies_can_be_applied_together() {
     let shipped: Vec<(String, String)> =
         PROFILES.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned())).collect();
-    assert_eq!(read_policies(&shipped).unwrap().policies.len(), PROFILES.len());
+    assert_eq!(read_policies(&crate::policy::Defaults::default(), &shipped).unwrap().policies.len(), PROFILES.len());
 }
 
 #[test]

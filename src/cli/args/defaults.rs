@@ -1,0 +1,40 @@
+//! The flags that describe an installation to the `policy` commands.
+
+use clap::Args;
+
+use super::policies::WriteTo;
+use crate::policy::{ALL_PROFILE_NAMES, Defaults};
+use crate::rules::Ruleset;
+
+/// The settings of the webhook that the policies are for.
+#[derive(Debug, Args)]
+pub(crate) struct DefaultsArgs {
+    /// The profile of the installation that the policies are for.
+    #[arg(long, value_name = "NAME", value_parser = ALL_PROFILE_NAMES)]
+    profile: Option<String>,
+    /// The ruleset of that installation. From 0.4 on, a policy inherits the settings that it leaves out.
+    #[arg(long, value_name = "VERSION")]
+    ruleset: Option<Ruleset>,
+    /// Where that installation writes its fixes.
+    #[arg(long, value_name = "PLACE", value_enum)]
+    write_to: Option<WriteTo>,
+}
+
+impl DefaultsArgs {
+    /// Returns the settings; `None` if no flag is given.
+    pub(crate) fn given(&self) -> Option<Defaults> {
+        if self.profile.is_none() && self.ruleset.is_none() && self.write_to.is_none() {
+            return None;
+        }
+        Some(self.over(Defaults::default()))
+    }
+
+    /// Replaces each setting for which a flag is given.
+    pub(crate) fn over(&self, defaults: Defaults) -> Defaults {
+        Defaults {
+            profile: self.profile.clone().unwrap_or(defaults.profile),
+            ruleset: self.ruleset.or(defaults.ruleset),
+            write_to: self.write_to.map_or(defaults.write_to, Into::into),
+        }
+    }
+}

@@ -1,0 +1,100 @@
+//! The forecast of an audit: the next rollout of each workload, and the denials that each namespace would meet.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+
+use crate::engine::{Judged, Outcome, Standing};
+use crate::impact::{Change, NamespaceMode, Rollout, SideEffects, StoredWorkload, next_rollouts};
+use crate::kubernetes::ObjectRef;
+use crate::manifests::{ManifestSet, ManifestWorkload, map_in_parallel};
+use crate::policy::{Action, Installed, Policies, Reach};
+use crate::report::{NextRollout, Report};
+
+/// The next rollouts of all workloads.
+pub(super) struct Prediction {
+    pub(super) rollouts: Vec<NextRollout>,
+    /// The workloads before and after.
+    pub(super) stored: Vec<StoredWorkload>,
+    /// The rules that the annotation `plimsoll.dev/adopt` would let a rollout fix.
+    pub(super) adoptable: BTreeMap<ObjectRef, Vec<String>>,
+    pub(super) side_effects: BTreeMap<ObjectRef, SideEffects>,
+}
+
+/// Predicts the next rollout of each workload, and how all are stored then.
+pub(super) fn predict_rollouts(policies: &Policies, reach: &Reach, workloads: &[ManifestWorkload]) -> Prediction {
+    let (mut rollouts, mut all_stored) = (Vec::with_capacity(workloads.len()), Vec::with_capacity(workloads.len()));
+    let mut all_side_effects = BTreeMap::new();
+    let mut all_adoptable = BTreeMap::new();
+    for (workload, rollout) in workloads.iter().zip(next_rollouts(policies, reach, workloads)) {
+        if !workload.is_first() || workload.standing == Standing::Shrunk {
+            continue; // Its Pods are counted with another entry.
+        }
+        let (object, old) = (workload.name().clone(), Arc::clone(workload.resource()));
+        let Some(Rollout { outcome, adoptable, side_effects }) = rollout else {
+            all_stored.push(StoredWorkload { object, stored: Change { new: Arc::clone(&old), old } });
+            continue;
+        };
+        let stays_without_maxmemory = outcome.is_left_without("maxmemory");
+        let Outcome { denied, patched, stored, .. } = outcome;
+        if !adoptable.is_empty() {
+            all_adoptable.insert(object.clone(), adoptable);
+        }
+        if denied.is_empty() && !side_effects.is_empty() {
+            all_side_effects.insert(object.clone(), side_effects);
+        }
+        // What is denied stays as it is.
+        let new = if denied.is_empty() { stored } else { Arc::clone(&old) };
+        all_stored.push(StoredWorkload { object: object.clone(), stored: Change { old, new } });
+        rollouts.push(NextRollout {
+            workload: object,
+            denied: denied.into_iter().collect(),
+            patched: patched.into_iter().collect(),
+            stays_without_maxmemory,
+            exceeds_nodes: None,
+        });
+    }
+    Prediction { rollouts, stored: all_stored, adoptable: all_adoptable, side_effects: all_side_effects }
+}
+
+/// Says of each rollout whether no node could take its Pods: the largest has so many bytes.
+pub(super) fn find_too_large(rollouts: &mut [NextRollout], stored: &[StoredWorkload], largest: u64, set: &ManifestSet) {
+    let outgrown = stored.iter().filter_map(|workload| Some((&workload.object, workload.outgrown(largest, set)?)));
+    let outgrown: HashMap<&ObjectRef, u64> = outgrown.collect();
+    for rollout in rollouts {
+        rollout.exceeds_nodes = outgrown.get(&rollout.workload).copied();
+    }
+}
+
+/// Judges the workloads again, and returns those that these policies would not let be created.
+pub(super) fn find_denied(policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<ObjectRef> {
+    let denied = map_in_parallel(workloads, |workload| denied_among(workload.judge(policies).iter()));
+    denied.into_iter().flatten().collect()
+}
+
+fn denied_among<'a>(findings: impl Iterator<Item = &'a Judged>) -> Vec<ObjectRef> {
+    let denials = findings.filter(|judged| judged.action == Action::Deny && judged.suppressed_by.is_none());
+    denials.map(|judged| judged.finding.workload.clone()).collect()
+}
+
+/// Lists the namespaces of a report. `denied` comes from [`find_denied`] if the report was made under other policies.
+pub(super) fn list_namespace_modes(
+    policies: &Policies,
+    installed: Option<&Installed>,
+    report: &Report,
+    denied: Option<Vec<ObjectRef>>,
+) -> Vec<NamespaceMode> {
+    let mut denied = denied.unwrap_or_else(|| denied_among(report.all().map(|finding| &finding.judged)));
+    for rollout in report.rollouts.iter().filter(|rollout| !rollout.denied.is_empty()) {
+        denied.push(rollout.workload.clone());
+    }
+    let mut by_namespace: BTreeMap<String, BTreeSet<ObjectRef>> = BTreeMap::new();
+    for reported in &report.workloads {
+        by_namespace.entry(reported.workload.object.namespace.clone()).or_default();
+    }
+    for workload in denied {
+        by_namespace.entry(workload.namespace.clone()).or_default().insert(workload);
+    }
+    // A server that was only queried at an address is in no namespace.
+    by_namespace.retain(|namespace, _| !namespace.is_empty() && !report.excluded.contains_key(namespace));
+    NamespaceMode::list(policies, installed, by_namespace)
+}

@@ -1,0 +1,35 @@
+//! The mode of each namespace, and the workloads that `enforce` would deny there.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::kubernetes::ObjectRef;
+use crate::policy::{Installed, Mode, Policies, Target};
+
+/// A namespace with Redis workloads whose requests reach the webhook.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct NamespaceMode {
+    pub(crate) namespace: String,
+    /// `None` if no installation could be read.
+    pub(crate) mode: Option<Mode>,
+    /// The workloads that are denied under `enforce`, at their next rollout or if they are created anew.
+    pub(crate) denied: BTreeSet<ObjectRef>,
+}
+
+impl NamespaceMode {
+    /// Lists the namespaces that are the keys of `denied`.
+    pub(crate) fn list(
+        policies: &Policies,
+        installed: Option<&Installed>,
+        denied: BTreeMap<String, BTreeSet<ObjectRef>>,
+    ) -> Vec<Self> {
+        let mut namespaces = Vec::with_capacity(denied.len());
+        for (namespace, denied) in denied {
+            let cap = installed.and_then(|installed| installed.mode_in(policies.labels_of_namespace(&namespace)));
+            let mode = cap.map(|cap| cap.min(policies.of(&Target::namespace(&namespace)).mode));
+            namespaces.push(Self { namespace, mode, denied });
+        }
+        namespaces
+    }
+}

@@ -1,0 +1,46 @@
+//! The changes of a rollout that no rule reports: values that Plimsoll takes back, or moves out of a plan.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::kubernetes::{Kind, ObjectRef};
+use crate::patch::ownership::still_owned;
+use crate::patch::plan;
+use crate::patch::resource::Marked;
+
+/// The difference in Plimsoll's own values between two states of a workload.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct SideEffects {
+    /// True if they move from a plan into the Pod template, which then differs from its manifest.
+    pub(crate) drifts: bool,
+    /// The names of those that are gone, such as `save`.
+    pub(crate) lost: BTreeSet<String>,
+}
+
+impl SideEffects {
+    pub(super) fn between(before: &Arc<Value>, after: &Arc<Value>) -> Self {
+        let mut effects = Self::default();
+        if Kind::of(&ObjectRef::of(before)).is_some_and(Kind::is_operator_resource) {
+            let kept = Marked::of(after).owned;
+            for field in Marked::of(before).owned.keys().filter(|field| !kept.contains_key(field)) {
+                effects.lost.insert(field.name().to_owned());
+            }
+            return effects;
+        }
+        let before = plan::unfolded(before);
+        let after = plan::unfolded(after);
+        let kept = still_owned(&after).entries;
+        for key in still_owned(&before).entries.into_keys().filter(|key| !kept.contains_key(key)) {
+            effects.lost.insert(key.path);
+        }
+        effects.drifts = plan::is_unfolded(&before) && !plan::is_unfolded(&after) && !kept.is_empty();
+        effects
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        !self.drifts && self.lost.is_empty()
+    }
+}

@@ -1,0 +1,88 @@
+//! The settings of a cluster's webhook, read from the options of its Deployment.
+
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use super::action::Mode;
+use super::api::matching::Labels;
+use super::defaults::Defaults;
+use super::enforce_label::EnforceLabel;
+use super::profiles::ALL_PROFILE_NAMES;
+use super::reach::own_webhooks;
+use crate::kubernetes::{ObjectRef, list, text};
+
+/// The options of `plimsoll serve` that decide what it does to a workload.
+#[derive(Debug, Clone)]
+pub(crate) struct Installed {
+    pub(crate) defaults: Defaults,
+    mode: Mode,
+    pub(crate) enforce_label: Option<EnforceLabel>,
+}
+
+impl Installed {
+    /// Names the Deployment behind these `MutatingWebhookConfigurations`. Anybody may label a Deployment as Plimsoll's, but
+    /// only an administrator can register one.
+    pub(crate) fn find_deployment<'a>(configurations: impl Iterator<Item = &'a Value>) -> Option<ObjectRef> {
+        let service = &own_webhooks(configurations).next()?["clientConfig"]["service"];
+        let namespace = service["namespace"].as_str().unwrap_or("plimsoll-system");
+        Some(ObjectRef::new("apps/v1", "Deployment", namespace, service["name"].as_str().unwrap_or("plimsoll")))
+    }
+
+    /// Reads that Deployment; `None` if a setting comes from a file or another object, or is unknown to this version.
+    pub(crate) fn read(deployment: &Value) -> Option<Self> {
+        let containers = list(deployment, "/spec/template/spec/containers");
+        let container = containers.iter().find(|container| words(container).any(|word| word == "serve"))?;
+        if option(container, "policy").is_some() || !list(container, "/envFrom").is_empty() {
+            return None;
+        }
+        let mut installed = Self { defaults: Defaults::default(), mode: Mode::Enforce, enforce_label: None };
+        if let Some(profile) = option(container, "profile") {
+            ALL_PROFILE_NAMES.into_iter().find(|name| *name == profile)?.clone_into(&mut installed.defaults.profile);
+        }
+        if let Some(ruleset) = option(container, "ruleset") {
+            installed.defaults.ruleset = Some(ruleset.parse().ok()?);
+        }
+        if let Some(write_to) = option(container, "write-to") {
+            installed.defaults.write_to = parse_variant(write_to)?;
+        }
+        if let Some(mode) = option(container, "mode") {
+            installed.mode = parse_variant(mode)?;
+        }
+        if let Some(label) = option(container, "enforce-label") {
+            installed.enforce_label = Some(label.parse().ok()?);
+        }
+        Some(installed)
+    }
+
+    /// Returns the mode of a namespace; `None` if that depends on its labels, and they are unknown.
+    pub(crate) fn mode_in(&self, labels: Option<&Labels>) -> Option<Mode> {
+        match &self.enforce_label {
+            Some(label) if label.is_among(labels?) => Some(Mode::Enforce),
+            _ => Some(self.mode),
+        }
+    }
+}
+
+fn words(container: &Value) -> impl Iterator<Item = &str> {
+    list(container, "/command").iter().chain(list(container, "/args")).filter_map(Value::as_str)
+}
+
+/// Returns the value of a flag, or else of its variable. A variable that refers to another object is empty.
+fn option<'a>(container: &'a Value, name: &str) -> Option<&'a str> {
+    let flag = format!("--{name}");
+    let mut words = words(container);
+    while let Some(word) = words.next() {
+        match word.split_once('=') {
+            Some((key, value)) if key == flag => return Some(value),
+            None if word == flag => return words.next(),
+            _ => {}
+        }
+    }
+    let variable = format!("PLIMSOLL_{}", name.to_uppercase().replace('-', "_"));
+    let entry = list(container, "/env").iter().rfind(|entry| text(entry, "/name") == variable)?;
+    Some(text(entry, "/value"))
+}
+
+fn parse_variant<T: DeserializeOwned>(name: &str) -> Option<T> {
+    serde_json::from_value(name.into()).ok()
+}

@@ -1,0 +1,49 @@
+//! The namespaces of an audit by their mode, and by whether they could be enforced.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use crate::impact::NamespaceMode;
+use crate::kubernetes::printable;
+use crate::policy::Mode;
+use crate::report::page::{BOLD, Page, counted};
+
+/// The most namespaces that one line names.
+const MAX_NAMED: usize = 30;
+
+impl Page<'_> {
+    pub(super) fn namespace_modes(&mut self, namespaces: &[NamespaceMode]) -> io::Result<()> {
+        if namespaces.is_empty() {
+            return Ok(());
+        }
+        let mut groups: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for namespace in namespaces {
+            let name = namespace.namespace.as_str();
+            let entry = match namespace.denied.len() {
+                0 => name.to_owned(),
+                count => format!("{name} ({})", counted(count, "workload")),
+            };
+            groups.entry(describe(namespace)).or_default().push(entry);
+        }
+        writeln!(self.out, "{BOLD}Namespaces{BOLD:#}")?;
+        for (state, mut names) in groups {
+            if names.len() > MAX_NAMED {
+                let more = names.split_off(MAX_NAMED).len();
+                names.push(format!("and {more} more, which `-o json` lists"));
+            }
+            self.wrapped(&printable(&format!("{state}: {}", names.join(", "))), 2)?;
+        }
+        writeln!(self.out)
+    }
+}
+
+fn describe(namespace: &NamespaceMode) -> String {
+    let is_clean = namespace.denied.is_empty();
+    let outlook = if is_clean { "could be enforced without a denial" } else { "would meet denials if enforced" };
+    match namespace.mode {
+        Some(Mode::Enforce) if is_clean => "mode enforce".to_owned(),
+        Some(Mode::Enforce) => "mode enforce, with denials".to_owned(),
+        Some(mode) => format!("mode {}, {outlook}", mode.name()),
+        None => outlook.to_owned(),
+    }
+}
