@@ -77,9 +77,10 @@ YAML
 containerd --config "$folder/containerd.toml" >"$folder/containerd.log" 2>&1 &
 "$here/image.sh" "$folder/image" "$plimsoll" >"$folder/image.log" 2>&1
 until ctr --address /run/containerd/containerd.sock version >/dev/null 2>&1; do sleep 0.1; done
-for tar in redis pause plimsoll; do
+# PLIMSOLL_RELEASED_IMAGE may name the archive of the last release, for the test of an upgrade.
+for tar in "$folder"/image/{redis,pause,plimsoll}.tar ${PLIMSOLL_RELEASED_IMAGE:+"$PLIMSOLL_RELEASED_IMAGE"}; do
     ctr --address /run/containerd/containerd.sock -n k8s.io images import \
-        --snapshotter "$snapshotter" "$folder/image/$tar.tar" >>"$folder/image.log" 2>&1
+        --snapshotter "$snapshotter" "$tar" >>"$folder/image.log" 2>&1
 done
 
 # The kubelet gives up on a start while the API server is away.

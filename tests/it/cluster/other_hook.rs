@@ -43,7 +43,8 @@ impl OtherHook {
         let runtime = Runtime::new().unwrap();
         let resources = json!({"requests": {"memory": memory}, "limits": {"memory": memory}});
         let patch = json!([{"op": "add", "path": format!("{spec}/containers/0/resources"), "value": resources}]);
-        let address = runtime.block_on(listen(&identity, patch.to_string()));
+        let verdict = json!({"allowed": true, "patchType": "JSONPatch", "patch": STANDARD.encode(patch.to_string())});
+        let address = runtime.block_on(listen(&identity, move |_, _| verdict.clone()));
         let configuration = json!({
             "apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingWebhookConfiguration",
             "metadata": {"name": name},
@@ -65,8 +66,11 @@ impl Drop for OtherHook {
     }
 }
 
-/// Answers every review with the same patch.
-async fn listen(identity: &Identity, patch: String) -> SocketAddr {
+/// Answers every review by a function of its path and its request.
+pub(super) async fn listen(
+    identity: &Identity,
+    respond: impl Fn(&str, &Value) -> Value + Clone + Send + Sync + 'static,
+) -> SocketAddr {
     let chain = vec![CertificateDer::from_pem_slice(identity.certificate.as_bytes()).unwrap()];
     let key = PrivateKeyDer::from_pem_slice(identity.key.as_bytes()).unwrap();
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
@@ -77,10 +81,11 @@ async fn listen(identity: &Identity, patch: String) -> SocketAddr {
     let address = listener.local_addr().unwrap();
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
-            let (acceptor, patch) = (acceptor.clone(), patch.clone());
+            let acceptor = acceptor.clone();
+            let respond = respond.clone();
             tokio::spawn(async move {
                 let Ok(stream) = acceptor.accept(stream).await else { return };
-                let service = service_fn(|request| answer(request, &patch));
+                let service = service_fn(|request| answer(request, &respond));
                 drop(http1::Builder::new().serve_connection(TokioIo::new(stream), service).await);
             });
         }
@@ -88,15 +93,16 @@ async fn listen(identity: &Identity, patch: String) -> SocketAddr {
     address
 }
 
-async fn answer(request: Request<Incoming>, patch: &str) -> Result<Response<Full<Bytes>>, hyper::Error> {
+async fn answer(
+    request: Request<Incoming>,
+    respond: &impl Fn(&str, &Value) -> Value,
+) -> Result<Response<Full<Bytes>>, hyper::Error> {
+    let path = request.uri().path().to_owned();
     let body = request.into_body().collect().await?.to_bytes();
     let review: Value = serde_json::from_slice(&body).unwrap_or_default();
-    let answer = json!({
-        "apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview",
-        "response": {
-            "uid": review["request"]["uid"], "allowed": true, "patchType": "JSONPatch", "patch": STANDARD.encode(patch),
-        },
-    });
+    let mut verdict = respond(&path, &review["request"]);
+    verdict["uid"] = review["request"]["uid"].clone();
+    let answer = json!({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "response": verdict});
     let response = Response::builder().header("content-type", "application/json");
     Ok(response.body(Full::new(answer.to_string().into())).unwrap_or_default())
 }

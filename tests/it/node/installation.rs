@@ -17,8 +17,8 @@ use crate::support::chart::{
 use crate::support::control_plane::{ControlPlane, Server, run, wait_until};
 use crate::support::statefulset::statefulset;
 
-const REDIS: &str = include_str!("../../fixtures/node/bitnami-shaped.yaml");
-const REDIS_POD: &str = "ledger-master-0";
+pub(super) const REDIS: &str = include_str!("../../fixtures/node/bitnami-shaped.yaml");
+pub(super) const REDIS_POD: &str = "ledger-master-0";
 /// 0.75 of its limit of 256Mi.
 const MAXMEMORY: &str = "201326592";
 const WEBHOOK_PODS: &str = "app.kubernetes.io/name=plimsoll";
@@ -26,7 +26,7 @@ const WEBHOOK_PODS: &str = "app.kubernetes.io/name=plimsoll";
 const CREATES: usize = 300;
 
 /// A node for one of these tests at a time: an installation covers the whole cluster, and its timeouts are the shipped 3 s.
-fn exclusive(test: &str) -> Option<(&'static Node, RwLockWriteGuard<'static, ()>)> {
+pub(super) fn exclusive(test: &str) -> Option<(&'static Node, RwLockWriteGuard<'static, ()>)> {
     static NODE: OnceLock<Result<Node, String>> = OnceLock::new();
     let alone = BUSY.write().unwrap_or_else(PoisonError::into_inner);
     Some((start_once(&NODE, "installation", test)?, alone))
@@ -34,7 +34,7 @@ fn exclusive(test: &str) -> Option<(&'static Node, RwLockWriteGuard<'static, ()>
 
 /// Waits until all replicas of the webhook are current and ready and no old one is left, and returns them.
 #[track_caller]
-fn await_replicas(release: &ChartRelease) -> Vec<Value> {
+pub(super) fn await_replicas(release: &ChartRelease) -> Vec<Value> {
     let list = |kind: &str| {
         let args = ["get", kind, "-n", release.namespace, "-l", WEBHOOK_PODS, "-o", "json"];
         let list: Value = serde_json::from_str(&release.cluster.kubectl(&args, "").done()).unwrap();
@@ -55,14 +55,14 @@ fn await_replicas(release: &ChartRelease) -> Vec<Value> {
 
 /// Runs `helm test` once the rollout is over, and checks the proof that it prints.
 #[track_caller]
-fn assert_helm_test_proves(release: &ChartRelease, proof: &str) {
+pub(super) fn assert_helm_test_proves(release: &ChartRelease, proof: &str) {
     await_replicas(release);
     let ran = release.run("test", if release.helm == "helm4" { &["--logs"] } else { &[] });
     assert!(ran.ok && format!("{}{}", ran.stdout, ran.stderr).contains(proof), "{}{}", ran.stdout, ran.stderr);
 }
 
 /// A Redis that runs with the maxmemory that Plimsoll gave it.
-struct Redis<'a> {
+pub(super) struct Redis<'a> {
     node: &'a Node,
     namespace: String,
     uid: Value,
@@ -70,7 +70,7 @@ struct Redis<'a> {
 
 impl<'a> Redis<'a> {
     #[track_caller]
-    fn start(node: &'a Node, namespace: &str) -> Self {
+    pub(super) fn start(node: &'a Node, namespace: &str) -> Self {
         let namespace = node.cluster.namespace(namespace);
         node.cluster.apply(&namespace, REDIS);
         let uid = node.await_pod_ready(&namespace, REDIS_POD)["metadata"]["uid"].clone();
@@ -80,12 +80,12 @@ impl<'a> Redis<'a> {
 
     /// Applies the same manifest, as a GitOps sync does.
     #[track_caller]
-    fn sync(&self) {
+    pub(super) fn sync(&self) {
         self.node.cluster.apply(&self.namespace, REDIS);
     }
 
     #[track_caller]
-    fn assert_undisturbed(&self) {
+    pub(super) fn assert_undisturbed(&self) {
         let cluster = &self.node.cluster;
         assert_eq!(cluster.get("statefulset", &self.namespace, "ledger-master")["metadata"]["generation"], 1);
         let pod = cluster.get("pod", &self.namespace, REDIS_POD);
@@ -194,7 +194,7 @@ fn kill_replica(node: &Node, release: &ChartRelease) {
 }
 
 #[track_caller]
-fn uninstall(release: &ChartRelease) {
+pub(super) fn uninstall(release: &ChartRelease) {
     release.run("uninstall", &[]).done();
     await_nothing_installed(release.cluster);
 }

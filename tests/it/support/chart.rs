@@ -11,6 +11,9 @@ use super::control_plane::{ControlPlane, PATIENCE, Ran, run, tool, wait_until};
 use super::left_out::left_out;
 
 pub(crate) const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/deploy/chart");
+/// The result of `helm package deploy/chart` at the release.
+pub(crate) const RELEASED_CHART: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/installation/plimsoll-0.3.0.tgz");
 pub(crate) const SYSTEM: &str = "plimsoll-system";
 pub(crate) const CONFIGURATIONS: [&str; 2] = ["mutatingwebhookconfiguration", "validatingwebhookconfiguration"];
 

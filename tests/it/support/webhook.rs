@@ -184,7 +184,10 @@ impl Webhook {
 
     /// The shipped configurations with a URL, another name and one more restriction.
     fn configurations(&self) -> Value {
-        let mut items = webhook_configurations(self.mode(), &self.folder.join("trusted.crt"));
+        let mut options = vec!["--mode", self.mode()];
+        options.extend(self.arguments.iter().map(String::as_str).filter(|word| word.starts_with("--enforce-label=")));
+        let mut items = generate_with(&options, &self.folder.join("trusted.crt"));
+        items.retain(|object| object["webhooks"].is_array());
         for item in &mut items {
             item["metadata"]["name"] = json!(self.configuration());
             // The audits of other tests would take it for the cluster's own, which leaves their namespaces out.
@@ -316,8 +319,12 @@ pub(crate) fn webhook_configurations(mode: &str, trusted: &Path) -> Vec<Value> {
 
 /// What installs Plimsoll in a mode.
 pub(crate) fn generated_manifests(mode: &str, trusted: &Path) -> Vec<Value> {
+    generate_with(&["--mode", mode], trusted)
+}
+
+fn generate_with(options: &[&str], trusted: &Path) -> Vec<Value> {
     let mut generate = Command::new(env!("CARGO_BIN_EXE_plimsoll"));
-    generate.args(["generate", "manifests", "--mode", mode, "--ca-bundle"]).arg(trusted);
+    generate.args(["generate", "manifests", "--ca-bundle"]).arg(trusted).args(options);
     documents(&run(&mut generate, "").done())
 }
 
