@@ -1,7 +1,5 @@
 //! Finds the values of a workload's own chart among those of its release, so that ignored ones can be named.
 
-use serde_json::Value;
-
 use super::document::Document;
 use super::render::Origin;
 use super::subchart::list_subcharts;
@@ -9,11 +7,21 @@ use crate::engine::{self, ChartValues, Judged};
 use crate::workload::Workload;
 
 /// Rewrites the findings on the server of a rendered workload.
-pub(super) fn name_ignored_values(origin: &Origin, document: &Document, workload: &Workload, judged: &mut [Judged]) {
+pub(super) fn name_ignored_values(
+    origin: &Origin,
+    unread_keys: &[&str],
+    document: &Document,
+    workload: &Workload,
+    judged: &mut [Judged],
+) {
     let Some(merged) = origin.merge_values() else { return };
     let template = document.find_template().unwrap_or_default();
     let (subcharts, chart) = (list_subcharts(&template), template.split('/').next().unwrap_or_default());
-    let values = subcharts.iter().fold(&merged, |values, name| values.get(name).unwrap_or(&Value::Null));
     let prefix: String = subcharts.iter().flat_map(|name| [*name, "."]).collect();
-    engine::name_ignored_values(&ChartValues { values, chart, prefix: &prefix }, document.value(), workload, judged);
+    engine::name_ignored_values(
+        &ChartValues { values: &merged, unread_keys, chart, prefix: &prefix },
+        document.value(),
+        workload,
+        judged,
+    );
 }

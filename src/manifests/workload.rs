@@ -254,7 +254,13 @@ impl<'a> ManifestWorkload<'a> {
             self.document.complete_keys(judged.iter_mut().flat_map(|Judged { finding, .. }| {
                 finding.fix.iter_mut().map(|fix| &mut fix.description).chain([&mut finding.message])
             }));
-            name_ignored_values(origin, self.document, &self.workload, &mut judged);
+            name_ignored_values(
+                origin,
+                &self.inventory.set().list_unread_keys(),
+                self.document,
+                &self.workload,
+                &mut judged,
+            );
         }
         for judged in judged.iter_mut().filter(|judged| !self.document.is_served && judged.action == Action::Mutate) {
             judged.action = Action::Warn;

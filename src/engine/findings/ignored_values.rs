@@ -7,9 +7,11 @@ use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{self, Finding, Severity, Stage};
 use crate::workload::{ChartRelease, Workload};
 
-/// The values that a workload's chart was rendered with.
+/// The values that a workload's release was rendered with.
 pub(crate) struct ChartValues<'a> {
     pub(crate) values: &'a Value,
+    /// The top keys that may be meant for a server, and reach none.
+    pub(crate) unread_keys: &'a [&'a str],
     /// The chart that the user installs.
     pub(crate) chart: &'a str,
     /// The start of the keys there, such as `redis.` for a subchart.
@@ -18,17 +20,18 @@ pub(crate) struct ChartValues<'a> {
 
 /// Rewrites the findings on the server of a rendered workload.
 pub(crate) fn name_ignored_values(given: &ChartValues, object: &Value, workload: &Workload, judged: &mut [Judged]) {
-    let ChartValues { values, chart, prefix } = *given;
+    let ChartValues { values, unread_keys, chart, prefix } = *given;
     let Some(server) = workload.servers().next() else { return };
     let Some(release) = ChartRelease::of(object, &server.name) else { return };
     let Some(section) = release.section(false) else { return };
-    let resources = release.find_ignored_resources(values);
+    let resources = release.find_ignored_size(values, prefix, unread_keys);
+    let own = prefix.split_terminator('.').fold(values, |values, key| &values[key]);
     for Judged { finding, .. } in judged {
         if finding.subject.split('/').next() != Some(server.name.as_str()) {
             continue;
         }
         let directive = rules::entry(&finding.rule).and_then(|entry| entry.info.adds_directive);
-        let misplaced = directive.and_then(|name| release.find_ignored_directive(values, name));
+        let misplaced = directive.and_then(|name| release.find_ignored_directive(own, name));
         if let Some(ignored) = &misplaced {
             finding.message = format!("the chart ignores your value `{prefix}{ignored}`; {}", finding.message);
         }
@@ -37,12 +40,11 @@ pub(crate) fn name_ignored_values(given: &ChartValues, object: &Value, workload:
             continue;
         }
         if finding.severity == Severity::High {
-            finding.message = format!("the chart ignores your value `{prefix}{ignored}`; {}", finding.message);
+            finding.message = format!("the chart ignores your value `{}`; {}", ignored.key, finding.message);
         }
         if let Some(fix) = &mut finding.fix {
             // Amounts that fit the chart's default would shrink the server.
-            fix.description =
-                format!("first move `{prefix}{ignored}` to {prefix}{} (Helm values of {chart})", section.resources);
+            fix.description = format!("first move `{}` to {} (Helm values of {chart})", ignored.key, ignored.home);
         }
     }
 }

@@ -31,15 +31,6 @@ pub(crate) struct IgnoredSize {
 }
 
 impl ChartRelease {
-    /// Finds a key that holds memory resources without effect, while the server's own key holds none.
-    pub(crate) fn find_ignored_resources(self, values: &Value) -> Option<String> {
-        if !self.installs_only_servers() || has_memory(values, self.server.resources) {
-            return None;
-        }
-        let mut keys = SECTIONS.iter().map(|section| format!("{section}resources"));
-        keys.find(|key| has_memory(values, key) && !self.list_sections().iter().any(|read| read.resources == *key))
-    }
-
     /// Finds the user's resources or preset under a key without effect, while the server has the chart's default size.
     /// `prefix` leads to the chart's own values, as `valkey.` does. `unread` are the top keys that no workload is made from.
     pub(crate) fn find_ignored_size(self, values: &Value, prefix: &str, unread: &[&str]) -> Option<IgnoredSize> {

@@ -350,6 +350,8 @@ fn nothing_is_derived_from_a_preset_while_the_size_stands_under_another_name() {
             ("charts/redis/templates/all.yaml", TEMPLATE),
         ];
         let Some(answer) = fixes_marked("fix::nothing_is_derived_from_a_preset", ".", &files) else { return };
+        let report = Repository::with_tools("fix::nothing_is_derived_from_a_preset", &files).unwrap().check(".").out;
+        assert!(report.contains(&format!("the chart ignores your value `{key}`")), "{report}");
         let said = answer.out;
         assert!(said.contains(&format!("`{key}`; ")) && said.contains(&format!("to `redis.master.{home}`")), "{said}");
         assert!(!said.contains("144mb") && !said.contains("192Mi"), "{said}");
