@@ -8,8 +8,7 @@ use super::edits::find_edits;
 use super::excerpts::ExcerptReader;
 use super::newer_ruleset::find_newer_actions;
 use super::progress;
-use super::weights::Weights;
-use crate::engine::{self, Judged};
+use crate::engine::{self, Decision, Judged};
 use crate::impact::measure_creation;
 use crate::kubernetes::{Place, Pointer, Snapshot};
 use crate::manifests::{ManifestWorkload, judge_workloads, locate_in_manifests};
@@ -47,8 +46,10 @@ pub(crate) fn report_workloads(
     detail: Detail,
 ) -> Report {
     progress::stage("Checking workloads");
-    let judged = judge_workloads(policies, &workloads);
-    let newer = find_newer_actions(policies, &workloads, &judged);
+    let decisions = judge_workloads(policies, &workloads);
+    let newer = find_newer_actions(policies, &workloads, &decisions);
+    let mut report = Report::default();
+    let judged = record_weights(&mut report, decisions);
     let namespaces = if matches!(detail, Detail::Edits | Detail::All) {
         measure_creation(policies, &workloads, &judged)
     } else {
@@ -65,7 +66,8 @@ pub(crate) fn report_workloads(
     let mut locations = locations.into_iter();
     let mut edits = collect_edits(&found, detail).into_iter();
     let mut reported = Vec::with_capacity(found.len());
-    let (mut writes, mut rendered, mut weights) = (BTreeMap::new(), BTreeSet::new(), Weights::default());
+    let mut writes = BTreeMap::new();
+    let mut rendered = BTreeSet::new();
     for JudgedWorkload { workload, judged, .. } in found {
         let spot = locations.next().flatten();
         if workload.is_rendered() {
@@ -73,7 +75,6 @@ pub(crate) fn report_workloads(
         }
         let labels = workload.labels();
         let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
-        weights.add(policies, policy, &workload.workload, &judged);
         if let Some(given) = policy.writes {
             writes.insert(workload.workload.object.clone(), given);
         }
@@ -85,19 +86,32 @@ pub(crate) fn report_workloads(
         let workload = model_among_others(workload);
         reported.push(ReportedWorkload { workload, labels, spot, findings });
     }
-    weights.advisory.retain(|fingerprint, _| !weights.counted.contains(fingerprint));
-    Report {
-        objects,
-        workloads: reported,
-        namespaces,
-        writes,
-        excerpts,
-        rendered,
-        newer,
-        advisory: weights.advisory,
-        gate_actions: weights.actions,
-        ..Report::default()
+    Report { objects, workloads: reported, namespaces, writes, excerpts, rendered, newer, ..report }
+}
+
+/// Notes in the report how each finding counts for the exit code, and returns the findings of each workload.
+fn record_weights(report: &mut Report, decisions: Vec<Vec<Decision>>) -> Vec<Vec<Judged>> {
+    let mut counted = BTreeSet::new();
+    let mut all = Vec::with_capacity(decisions.len());
+    for of_workload in decisions {
+        let mut findings = Vec::with_capacity(of_workload.len());
+        for Decision { judged, weight } in of_workload {
+            let fingerprint = judged.finding.fingerprint();
+            if let Some(action) = weight.counted_action {
+                report.gate_actions.insert(fingerprint.clone(), action);
+            }
+            if let Some(ruleset) = weight.ruleset_to_count {
+                report.advisory.insert(fingerprint, ruleset);
+            } else {
+                counted.insert(fingerprint);
+            }
+            findings.push(judged);
+        }
+        all.push(findings);
     }
+    // Two environments may share a fingerprint.
+    report.advisory.retain(|fingerprint, _| !counted.contains(fingerprint));
+    all
 }
 
 /// Locates each workload, followed by the places of its findings.

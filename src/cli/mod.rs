@@ -33,7 +33,6 @@ mod size;
 mod r#try;
 mod values;
 mod watch;
-mod weights;
 mod why;
 
 use std::io::Write as _;

@@ -1,26 +1,30 @@
 //! Finds out what newer rulesets would do, by judging the workloads concerned again.
 
-use crate::engine::Judged;
+use crate::engine::{Decision, Judged};
 use crate::manifests::ManifestWorkload;
 use crate::policy::{Policies, Target};
 use crate::report::{NewerAction, NewerActions};
 use crate::rules::Ruleset;
 
-/// Collects the findings whose action the ruleset of their rule would raise. `judged` holds the findings of each workload.
+/// Collects the findings whose action the ruleset of their rule would raise. `decisions` holds the findings of each workload.
 ///
 /// The policy's action alone does not tell: an assumed fact is never denied, and a fix may not apply.
 pub(crate) fn find_newer_actions(
     policies: &Policies,
     workloads: &[ManifestWorkload],
-    judged: &[Vec<Judged>],
+    decisions: &[Vec<Decision>],
 ) -> NewerActions {
     let mut actions = NewerActions::default();
     for ruleset in Ruleset::AFTER_FIRST {
         let raised = policies.with_ruleset(ruleset);
-        for (workload, judged) in workloads.iter().zip(judged) {
+        for (workload, decisions) in workloads.iter().zip(decisions) {
             let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
-            let mut held_back: Vec<&Judged> = judged.iter().collect();
-            held_back.retain(|now| policy.ruleset_to_raise(&now.finding) == Some(ruleset));
+            let mut held_back: Vec<&Judged> = Vec::new();
+            for decision in decisions {
+                if decision.weight.ruleset_to_raise == Some(ruleset) {
+                    held_back.push(&decision.judged);
+                }
+            }
             if held_back.is_empty() {
                 continue;
             }

@@ -3,7 +3,6 @@
 
 use serde_json::Value;
 
-use super::verdict::Judged;
 use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::{Inventory, ObjectRef, json, list, owning_workloads, referenced_deployment, text};
 use crate::rules::{self, Ratio, Strongest};
@@ -30,14 +29,9 @@ impl Standing {
         if is_shrunk && !is_operators { Self::Shrunk } else { Self::Child }
     }
 
-    /// Drops the findings that are reported on the owner. A shrunk Pod keeps those that a resize is refused for.
-    pub(crate) fn keep_own_findings(self, judged: &mut Vec<Judged>) {
-        if self == Self::Shrunk {
-            judged.retain(|judged| {
-                let info = rules::entry(&judged.finding.rule).map(|entry| entry.info);
-                info.is_some_and(|info| info.at_resize.high == Strongest::Deny)
-            });
-        }
+    /// Returns false for a rule whose findings are reported on the owner. A shrunk Pod keeps those that a resize is refused for.
+    pub(crate) fn reports(self, rule: &str) -> bool {
+        self != Self::Shrunk || rules::entry(rule).is_some_and(|entry| entry.info.at_resize.high == Strongest::Deny)
     }
 }
 

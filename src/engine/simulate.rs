@@ -59,7 +59,7 @@ impl Outcome {
             if let Some(fix) = &mut finding.fix {
                 fix.applicability = Applicability::Safe;
             }
-            let mut one = Assessment::new(policy, finding);
+            let mut one = Assessment::new(policy, finding.into());
             one.check_delivery(&owned);
             if one.is_due(policies) {
                 adoptable.insert(one.finding.rule.to_string());

@@ -12,7 +12,7 @@ pub(super) fn name_ignored_values(
     unread_keys: &[&str],
     document: &Document,
     workload: &Workload,
-    judged: &mut [Judged],
+    judged: &mut [&mut Judged],
 ) {
     let Some(merged) = origin.merge_values() else { return };
     let template = document.find_template().unwrap_or_default();

@@ -16,7 +16,9 @@ use super::nearest::NearestFirst;
 use super::parallel::map_in_parallel;
 use super::resource::{Part, has_resource, read_parts};
 use super::set::{DocumentId, ManifestSet};
-use crate::engine::{self, Fixable, IGNORE, IGNORE_REASON, Judged, ResourcePart, Standing, as_its_maker_leaves_it};
+use crate::engine::{
+    self, Decision, Fixable, IGNORE, IGNORE_REASON, Judged, ResourcePart, Standing, as_its_maker_leaves_it,
+};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Place};
 use crate::operators::{Component, Note};
 use crate::policy::{Action, Ignored, Policies, labels_of};
@@ -85,8 +87,8 @@ fn sees_workload(workloads: &[ManifestWorkload], one: usize, other: usize) -> bo
 }
 
 /// Judges workloads, each as [`ManifestWorkload::judge`] does.
-pub(crate) fn judge_workloads(policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<Vec<Judged>> {
-    let mut judged = map_in_parallel(workloads, |workload| workload.judge(policies));
+pub(crate) fn judge_workloads(policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<Vec<Decision>> {
+    let mut judged = map_in_parallel(workloads, |workload| workload.decide(policies));
     let mut start = 0;
     for of_document in workloads.chunk_by(|one, other| std::ptr::eq(one.document, other.document)) {
         let components = of_document.iter().filter(|one| one.component().is_some_and(|it| !it.is_twin)).count();
@@ -247,9 +249,14 @@ impl<'a> ManifestWorkload<'a> {
 
     /// Everything found on it, with what is ignored marked as suppressed.
     pub(crate) fn judge(&self, policies: &Policies) -> Vec<Judged> {
+        self.decide(policies).into_iter().map(|decision| decision.judged).collect()
+    }
+
+    fn decide(&self, policies: &Policies) -> Vec<Decision> {
         let (resource, component) = (self.resource(), self.component());
         let part = ResourcePart { resource, component, workload: &self.workload, standing: self.standing };
-        let mut judged = engine::judge_component(policies, part, &self.inventory);
+        let mut decisions = engine::judge_component(policies, part, &self.inventory);
+        let mut judged: Vec<&mut Judged> = decisions.iter_mut().map(|decision| &mut decision.judged).collect();
         if let Some(origin) = self.inventory.set().origin() {
             self.document.complete_keys(judged.iter_mut().flat_map(|Judged { finding, .. }| {
                 finding.fix.iter_mut().map(|fix| &mut fix.description).chain([&mut finding.message])
@@ -279,7 +286,7 @@ impl<'a> ManifestWorkload<'a> {
                 }
             }
         }
-        judged
+        decisions
     }
 
     /// Lists the rules that its release or the repository switches off for it.

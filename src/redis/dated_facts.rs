@@ -33,9 +33,8 @@ pub(crate) struct Flaw {
     /// The first fixed release of each line, oldest line first.
     #[serde(flatten)]
     pub(crate) fixes: ByProduct,
-    /// True if it was added after the ruleset of its rule.
-    #[serde(default)]
-    pub(crate) added: bool,
+    /// The ruleset that brought it, if it came later than its rule.
+    pub(crate) since: Option<String>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -54,9 +53,8 @@ pub(crate) struct GoneFolder {
     /// True if only the tags with a version are gone.
     #[serde(default)]
     pub(crate) keeps_latest: bool,
-    /// True if it was added after the ruleset of its rule.
-    #[serde(default)]
-    pub(crate) added: bool,
+    /// The ruleset that brought it, if it came later than its rule.
+    pub(crate) since: Option<String>,
 }
 
 /// A folder of images that get no updates.

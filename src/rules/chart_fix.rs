@@ -4,8 +4,9 @@
 use serde_json::{Value, json};
 
 use super::context::Context;
-use super::finding::{Edit, Finding, Fix};
+use super::finding::{Edit, Fix};
 use super::info::Door;
+use super::violation::Violation;
 use crate::kubernetes::{Place, plain};
 use crate::workload::{ChartRelease, Container, Directives, Role, Section, Topology, Workload, find_preset};
 
@@ -29,7 +30,7 @@ pub(crate) struct ChartFix<'a> {
     pub(super) context: &'a Context<'a>,
     pub(super) object: &'a Value,
     pub(super) workload: &'a Workload,
-    pub(super) finding: &'a Finding,
+    pub(super) finding: &'a Violation,
     pub(super) fix: &'a Fix,
     pub(super) release: ChartRelease,
     /// The container of the finding; the server if the finding names none.
@@ -45,10 +46,9 @@ impl<'a> ChartFix<'a> {
         object: &'a Value,
         workload: &'a Workload,
         release: ChartRelease,
-        finding: &'a Finding,
+        finding: &'a Violation,
     ) -> Option<Self> {
-        let name = finding.subject.split('/').next()?;
-        let named = workload.redis_containers().find(|container| container.name == name);
+        let named = workload.redis_containers().find(|container| finding.container.as_ref() == Some(&container.name));
         let container = named.or_else(|| workload.servers().next())?;
         if workload.containers.iter().find(|first| first.role == container.role)?.name != container.name {
             return None;

@@ -133,11 +133,6 @@ impl Finding {
         self.fact.is_some() && self.needs.is_none()
     }
 
-    /// Returns the message without the words `container NAME` that rules begin it with: `: it has…`, ` runs…`.
-    pub(crate) fn after_container(&self, name: &str) -> Option<&str> {
-        self.message.strip_prefix("container ")?.strip_prefix(name).filter(|rest| rest.starts_with([':', ' ']))
-    }
-
     /// Adds another place.
     #[must_use]
     pub fn related(mut self, place: Place, label: &str) -> Self {

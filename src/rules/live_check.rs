@@ -4,11 +4,12 @@
 use std::collections::BTreeMap;
 
 use super::context::Context;
-use super::finding::{Applicability, Edit, Finding, Fix, Severity};
+use super::finding::{Applicability, Edit, Fix, Severity};
 use super::info::Door;
 use super::maxmemory::headroom::floor_of_use;
 use super::maxmemory::size::{self, MAXMEMORY};
-use super::registry::Rule;
+use super::rule::ModelRule;
+use super::violation::Violation;
 use crate::workload::{LiveServer, SLOTS, Workload};
 
 /// Servers that a message names; of more it says the number.
@@ -20,7 +21,7 @@ const MAX_SHOWN: usize = 64;
 pub(crate) struct Wrong {
     /// Of the finding.
     pub(crate) severity: Severity,
-    /// How far from what is allowed; see [`Finding::gap`].
+    /// How far from what is allowed, as a share of it.
     pub(crate) gap: f64,
     /// As it reads behind the name of the server.
     pub(crate) message: String,
@@ -30,8 +31,8 @@ pub(crate) struct Wrong {
 
 /// Checks each running server, and adds one finding for each container: the worst of its servers
 /// speaks, the others are named.
-pub(crate) fn check_running<R: Rule>(
-    findings: &mut Vec<Finding>,
+pub(crate) fn check_running<R: ModelRule>(
+    findings: &mut Vec<Violation>,
     workload: &Workload,
     check: impl Fn(&LiveServer) -> Option<Wrong>,
 ) {
@@ -67,7 +68,8 @@ fn mention_others(others: &[&str]) -> String {
 /// Makes a fix unsafe that sets a maxmemory below the data that a running server holds now.
 ///
 /// The text names no measurement, so that a continuous audit's report stays the same while the data grow.
-pub(crate) fn distrust_maxmemory_below_data(finding: &mut Finding, workload: &Workload) {
+pub(crate) fn distrust_maxmemory_below_data(finding: &mut Violation, workload: &Workload) {
+    let finding = &mut **finding;
     let Some(fix) = finding.fix.as_mut() else { return };
     for edit in &fix.edits {
         let Edit::Directive { container, name, value, .. } = edit else { continue };

@@ -30,10 +30,12 @@ mod operators;
 mod parameters;
 mod probes;
 mod profile;
+mod public_rule;
 mod registry;
 #[cfg(test)]
 mod replication_fixtures;
 mod resource_fix;
+mod rule;
 mod rule_id;
 pub(crate) mod ruleset;
 mod same_cause;
@@ -46,6 +48,7 @@ mod testing;
 #[cfg(test)]
 mod tests;
 mod topology;
+mod violation;
 mod weak_points;
 mod withheld;
 
@@ -66,18 +69,21 @@ pub use self::maxmemory::headroom::{Demand, Peak, Writes};
 pub use self::maxmemory::ratio::Ratio;
 pub(crate) use self::maxmemory::resilient::Buffer;
 pub(crate) use self::measurement::{MEASURED, Measurement, SetMaxmemory};
-pub(crate) use self::memory::fork_headroom_thin::counts_replicas;
 pub(crate) use self::memory::memory_limit_missing::give_first_limit;
 pub use self::notice::{
     EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, IGNORE_UNUSED, NOTICES, Notice, UNKNOWN_FACT, notice,
 };
 pub use self::profile::{ProfileAction, ProfileSetting, Profiles};
-pub use self::registry::{Check, Described, Entry, ParamError, Rule};
+pub use self::public_rule::{Check, Rule};
+pub use self::registry::{Entry, ParamError};
 pub(crate) use self::resource_fix::ResourceFix;
+pub(crate) use self::rule::ConfiguredRule;
+pub use self::rule::Described;
 pub use self::rule_id::RuleId;
 pub(crate) use self::ruleset::Ruleset;
 pub(crate) use self::same_cause::SameCause;
 pub(crate) use self::scene::{Endpoint, MemoryScaler, Scene, exposes};
+pub(crate) use self::violation::{Message, Violation};
 pub use self::withheld::{ADOPT, Withheld};
 
 /// The rules of each group. The order is that of every table we print.

@@ -1,142 +1,17 @@
-//! What a rule is, and how the table of rules is made. A rule's doc comment is its page: `rule!` captures it.
+//! The table of rules. A rule's doc comment is its page: `rule!` captures it.
 
-use schemars::{JsonSchema, Schema, SchemaGenerator};
+use schemars::{Schema, SchemaGenerator};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::chart_fix::{Advice, ChartFix, InValues};
-use super::context::Context;
-use super::finding::{Finding, Identity};
 use super::harm::Harm;
 use super::info::RuleInfo;
 use super::input::Input;
-use super::resource_fix::ResourceFix;
+use super::public_rule::{Check, Exported, Imported, Rule};
+use super::rule::{ConfiguredRule, ModelRule, SceneCheck, SceneRule};
 use super::same_cause::SameCause;
-use super::scene::Scene;
-use crate::kubernetes::{ObjectRef, Place};
 use crate::operators::Feature;
-use crate::workload::Workload;
-
-/// What is known of a rule; `rule!` implements it.
-pub trait Described {
-    /// What is known of it.
-    const INFO: RuleInfo;
-}
-
-/// A rule. The implementing type holds its parameters, as a `RedisPolicy` writes them.
-pub trait Rule: Described + Default + DeserializeOwned + JsonSchema + std::fmt::Debug + Send + Sync + 'static {
-    /// Adds what is wrong with `workload`. What the model does not know is left alone: the engine reports it.
-    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload);
-
-    /// Adds what is wrong with an object of the kind in [`RuleInfo::fixes_kind`] that is created while no workload names it:
-    /// Helm sends Services first. A Safe fix is applied silently; other findings are reported.
-    fn check_unnamed(&self, _findings: &mut Vec<Finding>, _object: &Value) {}
-
-    /// Adds the findings on a workload in its surroundings. A rule that works without them may know better with them.
-    #[doc(hidden)]
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
-        Rule::check(self, scene.context(), findings, scene.workload());
-    }
-
-    /// Describes a fix to the user of an operator's resource; `None` if the usual description fits, followed by the field.
-    #[doc(hidden)]
-    fn describe_in_resource(&self, _fix: &ResourceFix) -> Option<String> {
-        None
-    }
-
-    /// A finding of this rule on a workload, with the rule's severity.
-    #[must_use]
-    fn finding(workload: &Workload, subject: &str, at: Place, message: String) -> Finding {
-        Self::finding_on(&workload.object, subject, at, message)
-    }
-
-    /// The same on an object that no workload names.
-    #[must_use]
-    fn finding_on(object: &ObjectRef, subject: &str, at: Place, message: String) -> Finding {
-        new_finding(&Self::INFO, object, subject, at, message)
-    }
-}
-
-/// A rule that reads more than the model: fields of the Pod, or the objects around it.
-pub(crate) trait SceneRule:
-    Described + Default + DeserializeOwned + JsonSchema + std::fmt::Debug + Send + Sync + 'static
-{
-    /// Adds the findings on the scene's workload. Unknown facts and unknown lists give none.
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>);
-
-    /// Returns a finding of this rule, with the rule's severity.
-    fn finding(workload: &Workload, subject: &str, at: Place, message: String) -> Finding {
-        new_finding(&Self::INFO, &workload.object, subject, at, message)
-    }
-}
-
-fn new_finding(info: &RuleInfo, object: &ObjectRef, subject: &str, at: Place, message: String) -> Finding {
-    let identity = Identity { rule: info.id.into(), workload: object.clone(), subject: subject.to_owned() };
-    Finding::new(identity, info.severity, at, message)
-}
-
-/// A rule with its parameters set.
-pub trait Check: std::fmt::Debug + Send + Sync {
-    /// See [`Rule::check`]. Rules that read more than the model find nothing here; [`judge`](crate::engine::judge) runs all.
-    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload);
-    /// See [`Rule::check_unnamed`].
-    fn check_unnamed(&self, findings: &mut Vec<Finding>, object: &Value);
-
-    /// Adds the findings on a workload in its surroundings.
-    #[doc(hidden)]
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
-        self.check(scene.context(), findings, scene.workload());
-    }
-
-    /// See [`Rule::describe_in_resource`].
-    #[doc(hidden)]
-    fn describe_in_resource(&self, _fix: &ResourceFix) -> Option<String> {
-        None
-    }
-}
-
-/// Returns false for a rule of Redis' on another server: that has the group of rules with its flavour's name.
-fn applies_to(rule: &RuleInfo, workload: &Workload) -> bool {
-    !workload.is_other_server() || rule.group == workload.flavour.name()
-}
-
-/// A [`SceneRule`] as a [`Check`].
-#[derive(Debug)]
-pub(super) struct SceneCheck<R>(pub(super) R);
-
-impl<R: SceneRule> Check for SceneCheck<R> {
-    fn check(&self, _: &Context, _: &mut Vec<Finding>, _: &Workload) {}
-
-    fn check_unnamed(&self, _: &mut Vec<Finding>, _: &Value) {}
-
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
-        if applies_to(&R::INFO, scene.workload()) {
-            self.0.check(scene, findings);
-        }
-    }
-}
-
-impl<R: Rule> Check for R {
-    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
-        if applies_to(&R::INFO, workload) {
-            Rule::check(self, context, findings, workload);
-        }
-    }
-
-    fn check_unnamed(&self, findings: &mut Vec<Finding>, object: &Value) {
-        Rule::check_unnamed(self, findings, object);
-    }
-
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
-        if applies_to(&R::INFO, scene.workload()) {
-            Rule::check_scene(self, scene, findings);
-        }
-    }
-
-    fn describe_in_resource(&self, fix: &ResourceFix) -> Option<String> {
-        Rule::describe_in_resource(self, fix)
-    }
-}
 
 /// Parameters that a rule does not take: the text says which, and what it takes.
 #[derive(Debug, thiserror::Error)]
@@ -159,44 +34,39 @@ pub struct Entry {
     pub(crate) input: Option<Input>,
     /// The findings with which its own are shown as one.
     pub(crate) same_cause: Option<SameCause>,
-    /// Tells further findings that ruleset 0.3 added, where no subject does.
-    is_added: Option<fn(&Finding) -> bool>,
     /// True if admission lists the namespace's Services for it, where a server has no password.
     pub(crate) lists_services: bool,
 }
 
-type Build = fn(Option<&Value>) -> Result<Box<dyn Check>, ParamError>;
+type Build = fn(Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError>;
 
 impl Entry {
     /// The line of a rule.
     #[must_use]
     pub const fn new<R: Rule>() -> Self {
-        Self {
-            info: &R::INFO,
-            build: build::<R>,
-            schema: R::json_schema,
-            in_values: None,
-            feature: None,
-            harm: None,
-            input: None,
-            same_cause: None,
-            is_added: None,
-            lists_services: false,
-        }
+        Self::with_builder(&R::INFO, build_public::<R>, R::json_schema)
     }
 
-    /// Returns the line of a rule that reads a [`Scene`].
+    /// Returns the line of a rule that needs only the model.
+    pub(crate) const fn with_model<R: ModelRule>() -> Self {
+        Self::with_builder(&R::INFO, build_with_model::<R>, R::json_schema)
+    }
+
+    /// Returns the line of a rule that reads a scene.
     pub(crate) const fn with_scene<R: SceneRule>() -> Self {
+        Self::with_builder(&R::INFO, build_with_scene::<R>, R::json_schema)
+    }
+
+    const fn with_builder(info: &'static RuleInfo, build: Build, schema: fn(&mut SchemaGenerator) -> Schema) -> Self {
         Self {
-            info: &R::INFO,
-            build: build_with_scene::<R>,
-            schema: R::json_schema,
+            info,
+            build,
+            schema,
             in_values: None,
             feature: None,
             harm: None,
             input: None,
             same_cause: None,
-            is_added: None,
             lists_services: false,
         }
     }
@@ -226,19 +96,9 @@ impl Entry {
         Self { same_cause: Some(same_cause), ..self }
     }
 
-    /// Names the findings that ruleset 0.3 added to an older rule. Until it is named, they warn at most and fail no run.
-    pub(crate) const fn widened_by(self, is_added: fn(&Finding) -> bool) -> Self {
-        Self { is_added: Some(is_added), ..self }
-    }
-
     /// Has admission list the namespace's Services where a server has no password.
     pub(crate) const fn listing_services(self) -> Self {
         Self { lists_services: true, ..self }
-    }
-
-    /// Returns true if [`Entry::widened_by`] names a finding.
-    pub(crate) fn is_added(&self, finding: &Finding) -> bool {
-        self.is_added.is_some_and(|is_added| is_added(finding))
     }
 
     /// Returns the values that fix a finding of this rule.
@@ -251,6 +111,11 @@ impl Entry {
     /// # Errors
     /// When a parameter is unknown or of the wrong type.
     pub fn build(&self, params: Option<&Value>) -> Result<Box<dyn Check>, ParamError> {
+        Ok(Box::new(Exported(self.configure(params)?)))
+    }
+
+    /// Returns the same rule as the engine runs it.
+    pub(crate) fn configure(&self, params: Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError> {
         (self.build)(params)
     }
 
@@ -261,11 +126,15 @@ impl Entry {
     }
 }
 
-fn build<R: Rule>(params: Option<&Value>) -> Result<Box<dyn Check>, ParamError> {
+fn build_public<R: Rule>(params: Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError> {
+    Ok(Box::new(Imported(Box::new(read_params::<R>(params)?))))
+}
+
+fn build_with_model<R: ModelRule>(params: Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError> {
     Ok(Box::new(read_params::<R>(params)?))
 }
 
-fn build_with_scene<R: SceneRule>(params: Option<&Value>) -> Result<Box<dyn Check>, ParamError> {
+fn build_with_scene<R: SceneRule>(params: Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError> {
     Ok(Box::new(SceneCheck(read_params::<R>(params)?)))
 }
 
@@ -306,7 +175,7 @@ macro_rules! rule {
             $($field:ident: $value:expr,)*
         }
     ) => {
-        impl $crate::rules::registry::Described for $type {
+        impl $crate::rules::rule::Described for $type {
             const INFO: $crate::rules::info::RuleInfo = $crate::rules::info::RuleInfo {
                 id: $id,
                 group: $group,

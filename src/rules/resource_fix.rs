@@ -1,14 +1,14 @@
 //! The names by which the user of an operator's resource knows a workload, for the rules that word a fix with them.
 
 use super::context::Context;
-use super::finding::Finding;
+use super::violation::Violation;
 use crate::workload::{Container, Workload};
 
 /// A finding on a component. The type is public for [`Check`](crate::rules::Check), but has no public path.
 pub struct ResourceFix<'a> {
     pub(crate) context: &'a Context<'a>,
     pub(crate) workload: &'a Workload,
-    pub(crate) finding: &'a Finding,
+    pub(crate) finding: &'a Violation,
     /// The field that holds the container's requests and limits: `spec.redis.resources`.
     pub(crate) resources: &'a str,
     /// The words that name the field which the fix sets: ` in spec.redis.resources.limits.memory`; empty for advice.
@@ -22,7 +22,7 @@ pub struct ResourceFix<'a> {
 impl ResourceFix<'_> {
     /// Returns the container that the finding is about.
     pub(super) fn container(&self) -> Option<&Container> {
-        let name = self.finding.subject.split('/').next()?;
+        let name = self.finding.container.as_deref()?;
         self.workload.redis_containers().find(|container| container.name == name)
     }
 }

@@ -29,6 +29,11 @@ impl Ruleset {
     /// The rulesets that have to be named before their rules deny or patch, oldest first.
     pub(crate) const AFTER_FIRST: [Self; 3] = [Self::V0_2, Self::V0_3, Self::V0_4];
 
+    /// Reads the `since` of a dated fact. A misspelt one counts as the newest, so that it denies nothing by surprise.
+    pub(crate) fn of_dated_fact(since: &str) -> Self {
+        since.parse().unwrap_or(Self::CURRENT)
+    }
+
     /// Returns the oldest ruleset that opens a gate.
     pub(crate) fn first_with(gate: RulesetGate) -> Self {
         Self::AFTER_FIRST.into_iter().find(|ruleset| gate(Some(*ruleset))).unwrap_or(Self::CURRENT)

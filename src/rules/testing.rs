@@ -9,8 +9,9 @@ use super::example::expand_fragment;
 use super::finding::{Applicability, Finding};
 use super::info::Door;
 use super::maxmemory::derivation::Derivation;
-use super::registry::{Check, Described, SceneCheck, SceneRule};
+use super::rule::{ConfiguredRule, Described, SceneCheck, SceneRule};
 use super::scene::Scene;
+use super::violation::Violation;
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity, Seen, Snapshot, index_clients, plain};
 use crate::workload::{Answers, Fields, LiveServer, Surroundings, Workload};
 use crate::{operators, patch};
@@ -43,7 +44,7 @@ impl Fixture {
 
     /// Runs a rule on all workloads of the fixture, as files; as a cluster if it holds a Namespace. Two fragments are one
     /// container before and after an update at admission.
-    pub(crate) fn findings(&self, rule: &dyn Check) -> Vec<Finding> {
+    pub(crate) fn findings(&self, rule: &dyn ConfiguredRule) -> Vec<Finding> {
         self.findings_among(rule, &self.inventory)
     }
 
@@ -53,7 +54,7 @@ impl Fixture {
     }
 
     /// Runs a rule that makes its look-ups in `inventory`.
-    pub(crate) fn findings_among(&self, rule: &dyn Check, inventory: &dyn Inventory) -> Vec<Finding> {
+    pub(crate) fn findings_among(&self, rule: &dyn ConfiguredRule, inventory: &dyn Inventory) -> Vec<Finding> {
         let mut workloads = Vec::new();
         for object in &self.objects {
             if let Some(mut workload) = Workload::read(object, &self.inventory) {
@@ -81,7 +82,7 @@ impl Fixture {
             let scene = Scene::new(&context, &workload, &component.object, &inventory);
             rule.check_scene(&scene.in_resource(&component), &mut findings);
         }
-        findings
+        findings.into_iter().map(Violation::into_finding).collect()
     }
 
     /// Tells servers which other workload's Sentinels watch them, as files and audits do.
@@ -159,7 +160,7 @@ fn read_live(said: &Value) -> LiveServer {
 }
 
 fn findings<R: Described>(fragment: &str) -> Vec<Finding> {
-    Fixture::new(fragment).findings(&*super::entry(R::INFO.id).unwrap().build(None).unwrap())
+    Fixture::new(fragment).findings(&*super::entry(R::INFO.id).unwrap().configure(None).unwrap())
 }
 
 #[track_caller]

@@ -127,7 +127,7 @@ fn may_be(safety: FixSafety, trust: Option<Applicability>) -> bool {
 #[test]
 fn failing_examples_fail_and_fixed_ones_are_silent() {
     for entry in entries() {
-        let rule = entry.build(None).unwrap();
+        let rule = entry.configure(None).unwrap();
         let fails = Fixture::new(&text(example(entry.info.page, "Fails"))).findings(&*rule);
         assert_eq!(fails.len(), 1, "{} fails: {fails:#?}", entry.info.id);
         let trust = fails[0].fix.as_ref().map(|fix| fix.applicability);
@@ -142,7 +142,7 @@ fn a_rule_lists_only_the_kinds_that_it_declares() {
     for entry in entries() {
         let fixture = Fixture::new(&text(example(entry.info.page, "Fails")));
         let recorder = Recorder::new(&fixture.inventory);
-        fixture.findings_among(&*entry.build(None).unwrap(), &recorder);
+        fixture.findings_among(&*entry.configure(None).unwrap(), &recorder);
         for lookup in recorder.references() {
             let kind = lookup.kind().filter(|kind| kind.role == KindRole::Neighbour && kind.listed);
             assert!(kind.is_none_or(|kind| entry.info.needs.contains(&kind.name)), "{}: {lookup:?}", entry.info.id);

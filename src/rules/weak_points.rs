@@ -1,7 +1,7 @@
 //! The bad moments that take a full server over its memory limit, and their cures: one description for the rules that share it.
 
 use super::context::Lifecycle;
-use super::finding::{Finding, Fix};
+use super::finding::Fix;
 use super::gap::share;
 use super::info::Door;
 use super::maxmemory::buffers::Bound;
@@ -10,6 +10,7 @@ use super::maxmemory::headroom::{BorneRate, Demand, Writes, floor_of_use, measur
 use super::maxmemory::resilient::Buffer;
 use super::maxmemory::size::{self, MAXMEMORY};
 use super::scene::Scene;
+use super::violation::{Message, Violation};
 use crate::workload::Container;
 
 const MIB: u64 = 1 << 20;
@@ -101,7 +102,7 @@ impl<'a, 's> FullServer<'a, 's> {
     }
 
     /// Builds the finding that names the weakest point and its cure; `None` if there is no weak point.
-    pub(crate) fn describe(&self, new_finding: impl FnOnce(String) -> Finding) -> Option<Finding> {
+    pub(crate) fn describe(&self, new_finding: impl FnOnce(Message) -> Violation) -> Option<Violation> {
         let points = self.weak_points();
         let (weakest, others) = points.split_first()?;
         let (cause, cure, gap) = match *weakest {
@@ -123,7 +124,7 @@ impl<'a, 's> FullServer<'a, 's> {
         };
         let others: Vec<&str> = others.iter().map(|point| point.name()).collect();
         let others = if others.is_empty() { String::new() } else { format!(", as can {}", others.join(" or ")) };
-        let message = format!("container {}: {cause}{others}", self.server.name);
+        let message = Message::in_container(&self.server.name, format!("{cause}{others}"));
         Some(new_finding(message).gap(gap).fix(Fix::display(&cure)))
     }
 

@@ -121,7 +121,8 @@ fn judge_workload(
         round.add_answers(&mut workload);
     }
     let part = ResourcePart { resource: object, component: None, workload: &workload, standing };
-    let judged = engine::judge_component(policies, part, cluster);
+    let decisions = engine::judge_component(policies, part, cluster);
+    let judged = decisions.into_iter().map(|decision| decision.judged).collect();
     Some(Found { peers, workloads: vec![workload], judged, queries })
 }
 
@@ -150,14 +151,14 @@ fn judge_resource(
         let own = engine::judge_component(policies, part, cluster);
         if component.is_twin {
             // A twin has findings of its own only from its running servers.
-            found.judged.extend(own.into_iter().filter(|judged| engine::is_of_running_server(&judged.finding)));
+            found.judged.extend(own.into_iter().map(|decision| decision.judged));
         } else {
             judged.push(own);
             found.workloads.push(workload);
         }
     }
     engine::merge_unused_ignores(&mut judged);
-    found.judged.extend(judged.into_iter().flatten());
+    found.judged.extend(judged.into_iter().flatten().map(|decision| decision.judged));
     found
 }
 

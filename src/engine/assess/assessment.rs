@@ -6,7 +6,7 @@ use crate::kubernetes::Pointer;
 use crate::operators::Field;
 use crate::policy::{Action, DeliveryMode, Exception, Mode, Policies, Policy, Replaces};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, Applicability, Derived, Edit, Finding, OwnedValues, Withheld};
+use crate::rules::{self, Applicability, Derived, Edit, Finding, OwnedValues, Violation, Withheld};
 use crate::workload::FactName;
 
 /// A finding on one component.
@@ -16,7 +16,7 @@ pub(crate) struct Assessment<'p> {
     /// The index of the component.
     pub(crate) part: usize,
     pub(crate) policy: &'p Policy,
-    pub(crate) finding: Finding,
+    pub(crate) finding: Violation,
     /// The fact that it assumes. Such a finding is never denied.
     pub(crate) assumed: Option<FactName>,
     /// True for a memory request that has run as it is. It is not denied.
@@ -67,7 +67,7 @@ impl Write {
 
 impl<'p> Assessment<'p> {
     /// Takes in the finding of a rule.
-    pub(crate) fn new(policy: &'p Policy, mut finding: Finding) -> Self {
+    pub(crate) fn new(policy: &'p Policy, mut finding: Violation) -> Self {
         Self {
             part: 0,
             policy,
@@ -86,9 +86,15 @@ impl<'p> Assessment<'p> {
         }
     }
 
-    /// Returns the finding as it is released: there a `fact` without `needs` means that it is assumed.
+    /// Returns the violation, in which a `fact` without `needs` means that it is assumed.
+    pub(crate) fn into_violation(mut self) -> Violation {
+        self.finding.fact = self.assumed.or(self.finding.fact);
+        self.finding
+    }
+
+    /// Returns the finding as it is released.
     pub(crate) fn into_finding(self) -> Finding {
-        Finding { fact: self.assumed.or(self.finding.fact), ..self.finding }
+        self.into_violation().into_finding()
     }
 
     /// Turns the fix into advice.
@@ -125,7 +131,7 @@ impl<'p> Assessment<'p> {
 
     /// Returns true if the policy says `mutate` for it.
     pub(crate) fn is_asked_for(&self) -> bool {
-        self.policy.action(&self.finding.rule, self.finding.severity).0 == Action::Mutate
+        self.policy.action_on(&self.finding).0 == Action::Mutate
     }
 
     pub(crate) fn edits(&self) -> &[Edit] {

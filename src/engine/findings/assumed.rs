@@ -2,14 +2,14 @@
 
 use crate::engine::assess::assessment::Assessment;
 use crate::policy::Policy;
-use crate::rules::Finding;
+use crate::rules::Violation;
 use crate::workload::{Workload, describe_assumptions};
 
 /// Runs `check` on a workload. A finding that the proven facts don't give is marked with the assumptions.
 pub(super) fn mark_assumed<'p>(
     policy: &'p Policy,
     workload: &Workload,
-    check: impl Fn(&Workload) -> Vec<Finding>,
+    check: impl Fn(&Workload) -> Vec<Violation>,
 ) -> Vec<Assessment<'p>> {
     let mut findings: Vec<_> = check(workload).into_iter().map(|finding| Assessment::new(policy, finding)).collect();
     let Some(proven) = workload.without_assumptions() else { return findings };

@@ -6,7 +6,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::resource::Resource;
 use crate::rules::maxmemory::size;
-use crate::rules::{self, Advice, Applicability, ChartFix, Context, Door, Finding, Harm, Severity};
+use crate::rules::{self, Advice, Applicability, ChartFix, Context, Door, Harm, Severity, Violation};
 use crate::workload::{ChartRelease, FactName, Workload};
 
 /// A workload with the chart that made it.
@@ -39,7 +39,7 @@ impl<'a> ChartWording<'a> {
     }
 
     /// Names the values to set in a finding that Plimsoll does not fix.
-    pub(crate) fn rewrite(&self, finding: &mut Finding) {
+    pub(crate) fn rewrite(&self, finding: &mut Violation) {
         if finding.fact == Some(FactName::MaxmemoryBytes)
             && let Some(hint) = self.hidden_maxmemory()
         {
@@ -54,7 +54,7 @@ impl<'a> ChartWording<'a> {
     }
 
     /// Names the values that do the same as a fix that admission applies, with that fix's reasons.
-    pub(crate) fn rewrite_applied(&self, finding: &mut Finding) {
+    pub(crate) fn rewrite_applied(&self, finding: &mut Violation) {
         self.name_preset(finding);
         if let (Some(Advice::Set(values)), Some(fix)) = (self.advice(finding), &mut finding.fix) {
             let is_applied = fix.applicability == Applicability::Safe;
@@ -63,7 +63,7 @@ impl<'a> ChartWording<'a> {
     }
 
     /// Says first that a server's size is the chart's default, since the advice would fit it to that size.
-    fn name_preset(&self, finding: &mut Finding) {
+    fn name_preset(&self, finding: &mut Violation) {
         let is_about_memory = rules::entry(&finding.rule)
             .is_some_and(|entry| entry.info.group == "memory" && entry.harm != Some(Harm::FailedStart));
         if is_about_memory
@@ -76,18 +76,18 @@ impl<'a> ChartWording<'a> {
     }
 
     /// Returns the values that do what the fix of a finding does; `None` if the chart has none.
-    pub(crate) fn values_for(&self, finding: &Finding) -> Option<String> {
+    pub(crate) fn values_for(&self, finding: &Violation) -> Option<String> {
         match self.advice(finding)? {
             Advice::Set(values) => Some(values),
             Advice::Note(_) => None,
         }
     }
 
-    fn advice(&self, finding: &Finding) -> Option<Advice> {
+    fn advice(&self, finding: &Violation) -> Option<Advice> {
         rules::entry(&finding.rule)?.in_values(&self.chart_fix(finding)?)
     }
 
-    fn chart_fix<'f>(&'f self, finding: &'f Finding) -> Option<ChartFix<'f>> {
+    fn chart_fix<'f>(&'f self, finding: &'f Violation) -> Option<ChartFix<'f>> {
         ChartFix::new(&self.context, self.object, self.workload, self.release, finding)
     }
 

@@ -8,7 +8,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::message::describe_unseen;
 use crate::kubernetes::{Place, text};
 use crate::policy::{Action, Facts, Policies, Policy, Target};
-use crate::rules::{Applicability, Door, Edit, Finding, Identity, Scene, Severity, UNKNOWN_FACT};
+use crate::rules::{Applicability, Door, Edit, Identity, Message, Scene, Severity, UNKNOWN_FACT, Violation};
 use crate::workload::{FactName, Needs, Workload};
 
 /// The rules to run.
@@ -55,14 +55,14 @@ pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> V
     found
 }
 
-fn custom_findings(policy: &Policy, workload: &Workload, object: &Value) -> Vec<Finding> {
+fn custom_findings(policy: &Policy, workload: &Workload, object: &Value) -> Vec<Violation> {
     let facts = Facts::of(workload).with_maps(workload, object, &policy.custom);
     let context = facts.context();
     let mut findings = Vec::new();
     for rule in policy.custom.iter().filter(|rule| rule.action() != Action::Off) {
         rule.check(&context, &mut findings, workload);
     }
-    findings
+    findings.into_iter().map(Violation::from).collect()
 }
 
 /// A request that a container reads may be what its maxmemory is made of: then it is for people to change.
@@ -90,7 +90,7 @@ pub(crate) fn unnamed_findings<'p>(policies: &'p Policies, namespace: &str, obje
 }
 
 /// Returns one finding for each cause of unknown facts. `found` is what the rules say.
-fn unknown_facts(policy: &Policy, scene: &Scene, found: &[Assessment]) -> Vec<Finding> {
+fn unknown_facts(policy: &Policy, scene: &Scene, found: &[Assessment]) -> Vec<Violation> {
     let workload = scene.workload();
     let mut findings = Vec::new();
     for (unknown, facts) in group_by_cause(workload) {
@@ -99,19 +99,22 @@ fn unknown_facts(policy: &Policy, scene: &Scene, found: &[Assessment]) -> Vec<Fi
         if !silent.is_empty() {
             message = format!("{message}; not checked, among others: {}", silent.join(", "));
         }
-        let mut finding = unknown_fact(workload, unknown.fact.field(), workload.place(unknown.at.clone()), message);
+        let mut finding =
+            unknown_fact(workload, unknown.fact.field(), workload.place(unknown.at.clone()), message.into());
         finding.fact = Some(unknown.fact);
-        findings.push(finding.needs(unknown.needs.clone()));
+        finding.needs = Some(unknown.needs.clone());
+        findings.push(finding);
     }
     for redis in workload.redis_containers() {
         let problems = redis.config.iter().flat_map(|config| &config.problems);
         for problem in problems.filter(|problem| !problem.certain) {
             let directive = problem.directive.as_deref().unwrap_or("configuration");
             let subject = format!("{}/{directive}", redis.name);
-            let message = format!("container {}: redis-server may refuse {}", redis.name, problem.message);
+            let message = Message::in_container(&redis.name, format!("redis-server may refuse {}", problem.message));
             let needs = Needs::thing("the redis-server version and the final text of this line");
-            let finding = unknown_fact(workload, &subject, problem.place.clone(), message);
-            findings.push(finding.quoting(problem.quoted()).needs(needs));
+            let mut finding = unknown_fact(workload, &subject, problem.place.clone(), message);
+            finding.needs = Some(needs);
+            findings.push(finding.quoting(problem.quoted()));
         }
     }
     findings
@@ -134,8 +137,8 @@ fn list_silent_rules(policy: &Policy, scene: &Scene, facts: &[FactName], found: 
     silent
 }
 
-fn unknown_fact(workload: &Workload, subject: &str, at: Place, message: String) -> Finding {
+fn unknown_fact(workload: &Workload, subject: &str, at: Place, message: Message) -> Violation {
     let identity =
         Identity { rule: UNKNOWN_FACT.into(), workload: workload.object.clone(), subject: subject.to_owned() };
-    Finding::new(identity, Severity::Info, at, message)
+    Violation::new(identity, Severity::Info, at, message)
 }

@@ -19,7 +19,7 @@ pub(crate) struct ChartValues<'a> {
 }
 
 /// Rewrites the findings on the server of a rendered workload.
-pub(crate) fn name_ignored_values(given: &ChartValues, object: &Value, workload: &Workload, judged: &mut [Judged]) {
+pub(crate) fn name_ignored_values(given: &ChartValues, object: &Value, workload: &Workload, judged: &mut [&mut Judged]) {
     let ChartValues { values, unread_keys, chart, prefix } = *given;
     let Some(server) = workload.servers().next() else { return };
     let Some(release) = ChartRelease::of(object, &server.name) else { return };

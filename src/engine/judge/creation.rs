@@ -77,7 +77,7 @@ impl Creation {
         let is_fixed = is_checked && action > Action::Off && finding.needs.is_none() && !self.mutated.patch.is_empty();
         let is_unpatched = self.mutated.judged.iter().all(|fixed| fixed.finding.rule != finding.rule);
         // Without the replicas the peak is lower, so the finding may be gone though nothing was done about it.
-        let is_unseen = one.has_followers && rules::counts_replicas(finding) && is_unpatched;
+        let is_unseen = one.has_followers && finding.rests_on_replicas && is_unpatched;
         if !is_fixed || is_unseen {
             return action.min(Action::Audit);
         }

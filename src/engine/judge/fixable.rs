@@ -37,6 +37,7 @@ impl Fixable {
         let Assessment { policy, finding, .. } = &one;
         let has_edits = finding.fix.as_ref()?.applicability != Applicability::Display && !one.edits().is_empty();
         let counts = policy.action(&finding.rule, finding.severity).0 != Action::Off
+            && policy.unnamed_widening(finding).is_none()
             && !is_ignored(object, &finding.rule)
             && one.exception(policies).is_none();
         let has_place = one.is_delivered || policy.delivery == DeliveryMode::ConfigMap;

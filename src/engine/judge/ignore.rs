@@ -20,6 +20,12 @@ const ALL: &str = "*";
 
 /// Marks the findings that the annotation of `object` suppresses, and adds one for each of its words that suppresses none.
 pub fn suppress(judged: &mut Vec<Judged>, workload: &Workload, object: &Value) {
+    let unused = mark_ignored(judged.iter_mut().collect(), workload, object);
+    judged.extend(unused.into_iter().map(|finding| Judged::new(finding, Action::Audit, None)));
+}
+
+/// Marks the findings that the annotation of `object` suppresses. Returns one for each of its words that suppresses none.
+pub(super) fn mark_ignored(mut judged: Vec<&mut Judged>, workload: &Workload, object: &Value) -> Vec<Finding> {
     let mut unused = Vec::new();
     for word in read_ignored_ids(object).filter(|word| is_rule_id(word)) {
         let mut is_used = false;
@@ -28,11 +34,10 @@ pub fn suppress(judged: &mut Vec<Judged>, workload: &Workload, object: &Value) {
             is_used = true;
         }
         if !is_used {
-            let finding = unused_word(word, workload);
-            unused.push(Judged::new(finding, Action::Audit, None));
+            unused.push(unused_word(word, workload));
         }
     }
-    judged.append(&mut unused);
+    unused
 }
 
 /// Names the annotation, with its reason on one line.

@@ -2,6 +2,7 @@
 
 mod at_rest;
 mod creation;
+pub(super) mod decision;
 pub(super) mod exceptions;
 pub(super) mod fixable;
 pub(super) mod ignore;

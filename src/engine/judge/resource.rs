@@ -3,14 +3,15 @@
 use serde_json::Value;
 
 use super::at_rest::with_assessor;
-use super::ignore::suppress;
-use super::workload::{judge, judge_first};
+use super::decision::{Decision, Weight};
+use super::ignore::mark_ignored;
+use super::workload::{judge_first, judge_plain};
 use crate::engine::children::Standing;
 use crate::engine::resource::{Part, Resource, expand_parts};
 use crate::engine::verdict::Judged;
 use crate::kubernetes::Inventory;
 use crate::operators::Component;
-use crate::policy::Policies;
+use crate::policy::{Action, Policies};
 use crate::rules::{self, Finding, IGNORE_UNUSED};
 use crate::workload::{FactName, Surroundings, Workload};
 
@@ -28,14 +29,33 @@ pub(crate) struct ResourcePart<'a> {
 /// Judges a component. The findings are on the resource, and those that its annotation ignores are marked.
 ///
 /// `inventory` is the one around the resource.
-pub(crate) fn judge_component(policies: &Policies, part: ResourcePart, inventory: &dyn Inventory) -> Vec<Judged> {
-    let ResourcePart { resource: object, component, workload, standing } = part;
-    let Some(component) = component else {
-        let mut judged = judge(policies, workload, object, inventory);
-        standing.keep_own_findings(&mut judged);
-        suppress(&mut judged, workload, object);
-        return judged;
+pub(crate) fn judge_component(policies: &Policies, part: ResourcePart, inventory: &dyn Inventory) -> Vec<Decision> {
+    let mut decisions = match part.component {
+        Some(component) => judge_in_resource(policies, part, component, inventory),
+        None => judge_plain(policies, part.workload, part.resource, inventory),
     };
+    decisions.retain(|decision| part.standing.reports(&decision.judged.finding.rule));
+    let judged = decisions.iter_mut().map(|decision| &mut decision.judged).collect();
+    for mut unused in mark_ignored(judged, part.workload, part.resource) {
+        if let Some(component) = part.component {
+            if component.is_twin {
+                break;
+            }
+            unused.at = component.locate(&unused.at);
+            unused.workload = component.resource.clone();
+        }
+        decisions.push(Decision { judged: Judged::new(unused, Action::Audit, None), weight: Weight::default() });
+    }
+    decisions
+}
+
+fn judge_in_resource(
+    policies: &Policies,
+    part: ResourcePart,
+    component: &Component,
+    inventory: &dyn Inventory,
+) -> Vec<Decision> {
+    let ResourcePart { resource: object, workload, .. } = part;
     if component.is_twin && workload.live.is_empty() {
         return Vec::new();
     }
@@ -45,24 +65,21 @@ pub(crate) fn judge_component(policies: &Policies, part: ResourcePart, inventory
         parts.extend(all.into_iter().filter(|other| other.name() != component.name));
     }
     let resource = Resource { object, parts: &parts };
-    let mut judged = with_assessor(policies, resource, inventory, |assessor| judge_first(&assessor, resource));
-    judged.retain(|judged| !component.is_twin || is_of_running_server(&judged.finding));
-    suppress(&mut judged, workload, object);
-    for unused in judged.iter_mut().filter(|judged| judged.finding.rule == IGNORE_UNUSED) {
-        unused.finding.at = component.locate(&unused.finding.at);
-        unused.finding.workload = component.resource.clone();
-    }
-    judged
+    let mut decisions = with_assessor(policies, resource, inventory, |assessor| judge_first(&assessor, resource));
+    decisions.retain(|decision| !component.is_twin || is_of_running_server(&decision.judged.finding));
+    decisions
 }
 
 /// Reports a word of the ignore annotation once, and only if it suppresses nothing in any component. `components` holds the
 /// findings on each component of one resource, without twins.
-pub(crate) fn merge_unused_ignores(components: &mut [Vec<Judged>]) {
+pub(crate) fn merge_unused_ignores(components: &mut [Vec<Decision>]) {
     let Some((first, others)) = components.split_first_mut() else { return };
     for other in others {
-        first
-            .retain(|one| one.finding.rule != IGNORE_UNUSED || other.iter().any(|it| it.finding.is_same(&one.finding)));
-        other.retain(|judged| judged.finding.rule != IGNORE_UNUSED);
+        first.retain(|Decision { judged, .. }| {
+            judged.finding.rule != IGNORE_UNUSED
+                || other.iter().any(|decision| decision.judged.finding.is_same(&judged.finding))
+        });
+        other.retain(|decision| decision.judged.finding.rule != IGNORE_UNUSED);
     }
 }
 

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::at_rest::with_assessor;
 use super::creation::Creation;
+use super::decision::{Decision, Weight};
 use super::unapplied::why_unapplied;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
@@ -26,6 +27,17 @@ use crate::workload::Workload;
 /// action is what admission does when it is created.
 #[must_use]
 pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<Judged> {
+    let decisions = judge_plain(policies, workload, object, inventory);
+    decisions.into_iter().map(|decision| decision.judged).collect()
+}
+
+/// Judges a workload that is no operator's resource.
+pub(super) fn judge_plain(
+    policies: &Policies,
+    workload: &Workload,
+    object: &Value,
+    inventory: &dyn Inventory,
+) -> Vec<Decision> {
     let part = Part::plain(Arc::new(as_its_maker_leaves_it(workload, object).into_owned()));
     let policy = Some(policies.of(&Target::workload(workload, object)));
     let resource = Resource { object, parts: &[part] };
@@ -33,7 +45,7 @@ pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory
 }
 
 /// Judges the first component of a resource. The others may share its fields.
-pub(super) fn judge_first(assessor: &Assessor, resource: Resource) -> Vec<Judged> {
+pub(super) fn judge_first(assessor: &Assessor, resource: Resource) -> Vec<Decision> {
     let (policies, object) = (assessor.policies, resource.object);
     let mut found = assessor.assess(resource);
     found.retain(|one| one.part == 0);
@@ -44,7 +56,7 @@ pub(super) fn judge_first(assessor: &Assessor, resource: Resource) -> Vec<Judged
         Creation::simulate(policies, object, part, assessor.surroundings, assessor.lifecycle)
     };
     let chart = ChartWording::of(assessor, resource);
-    let mut judged = Vec::with_capacity(found.len());
+    let mut decisions = Vec::with_capacity(found.len());
     for mut one in found {
         let action = creation.action_for(&one, part);
         if action == Action::Off {
@@ -58,15 +70,15 @@ pub(super) fn judge_first(assessor: &Assessor, resource: Resource) -> Vec<Judged
             None => {}
         }
         if maker_kind(object).is_some() {
-            one.finding.fix = one.finding.fix.map(|fix| Fix::display(&fix.description));
+            one.finding.fix = one.finding.fix.take().map(|fix| Fix::display(&fix.description));
         }
         let patches = build_patches(&one, &part.model, object, assessor.surroundings.inventory);
         let suppressed_by = one.exception(policies);
-        judged.push(
-            Judged { patches, unapplied, ..Judged::new(one.into_finding(), action, suppressed_by) }.warn_of_no_room(),
-        );
+        let weight = Weight::of(policies, &one, &part.model, action);
+        let judged = Judged { patches, unapplied, ..Judged::new(one.into_finding(), action, suppressed_by) };
+        decisions.push(Decision { judged: judged.warn_of_no_room(), weight });
     }
-    judged
+    decisions
 }
 
 /// The fix of a finding as one patch for each object that it touches, without a mark.

@@ -109,7 +109,7 @@ fn policy_lines(policies: &Policies, review: &Review, workload: &Workload, maxme
         if one.reported_with() != Some(size::MAXMEMORY) || !one.is_asked_for() {
             continue;
         }
-        for edit in one.finding.fix.into_iter().flat_map(|fix| fix.edits) {
+        for edit in one.edits().iter().cloned() {
             if let Edit::Directive { name, value, derived, .. } = edit {
                 lines.push(Line { key: maxmemory.key.clone(), name, value, derived });
             }

@@ -75,8 +75,9 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
     for one in left {
         retract_fixed(&mut verdict.warnings, &one, &fixed);
         if is_reported(policies, &one, &fixed) {
-            verdict.warnings.extend(message::warnings(&[&one.finding], &request.target));
-            verdict.judged.push(Judged::new(one.into_finding(), Action::Warn, None));
+            let finding = one.into_finding();
+            verdict.warnings.extend(message::warnings(&[&finding], &request.target));
+            verdict.judged.push(Judged::new(finding, Action::Warn, None));
         }
     }
     if may_warn {

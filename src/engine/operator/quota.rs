@@ -108,7 +108,7 @@ impl Assessor<'_, '_> {
         let assessor = Assessor { surroundings: self.surroundings.with(&inventory), stored: stored.as_ref(), ..*self };
         let mut one = one.clone();
         assessor.check_room(std::slice::from_mut(&mut one), &object, &part.model);
-        one.finding.fix?.no_room
+        one.finding.fix.take()?.no_room
     }
 }
 

@@ -8,7 +8,7 @@ use crate::engine::assess::assessor::Assessor;
 use crate::engine::resource::{Expanded, Part, Resource};
 use crate::kubernetes::{Place, Pointer, plain};
 use crate::operators::{CONTAINER, Component, Switch, field_name};
-use crate::rules::{self, ALSO_HERE, Door, Edit, Finding, Fix, ResourceFix};
+use crate::rules::{self, ALSO_HERE, Door, Edit, Finding, Fix, ResourceFix, Violation};
 
 impl Assessor<'_, '_> {
     /// Words a finding in the terms of its resource. The edits of its fix stay those of the component.
@@ -150,7 +150,7 @@ fn find_switch<'c>(finding: &Finding, component: &'c Component) -> Option<&'c Sw
 
 /// Moves a finding's identity and places to the resource. Its message then begins with the component and the field, in place
 /// of a container that the user never named.
-fn move_to_resource(finding: &mut Finding, component: &Component, names_field: bool) {
+fn move_to_resource(finding: &mut Violation, component: &Component, names_field: bool) {
     if finding.workload == component.resource {
         return; // A rule of the group `operators` speaks of the resource already.
     }
@@ -159,7 +159,8 @@ fn move_to_resource(finding: &mut Finding, component: &Component, names_field: b
         related.place = component.locate(&related.place);
     }
     // One field may decide several places of a component.
-    finding.related.retain(|related| related.label != ALSO_HERE || related.place != finding.at);
+    let Finding { related, at, .. } = &mut **finding;
+    related.retain(|related| related.label != ALSO_HERE || related.place != *at);
     let mut name = match component.twins.len() {
         0 => component.name.clone(),
         more => format!("{} and {more} more", component.name),
@@ -167,11 +168,7 @@ fn move_to_resource(finding: &mut Finding, component: &Component, names_field: b
     if names_field && finding.at.object == component.resource && !component.is_home(&finding.at) {
         name = format!("{name}, {}", field_name(&finding.at.at));
     }
-    finding.message = match finding.after_container(component.container_name()) {
-        Some(rest) if rest.starts_with(':') => format!("{name}{rest}"),
-        Some(rest) => format!("{name}: its container{rest}"),
-        None => format!("{name}: {}", finding.message),
-    };
+    finding.name_component(name, component.container_name());
     finding.subject = component.subject(&finding.subject);
     finding.workload = component.resource.clone();
 }

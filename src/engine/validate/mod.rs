@@ -83,9 +83,10 @@ fn judge_findings(policies: &Policies, review: &Review, findings: Findings) -> V
         {
             fix.withheld = None; // The policy does not ask for the fix.
         }
-        quotes.hide(&mut one.finding);
         let suppressed_by = one.exception(policies);
-        judged.push(Judged::new(one.into_finding(), action, suppressed_by));
+        let mut finding = one.into_finding();
+        quotes.hide(&mut finding);
+        judged.push(Judged::new(finding, action, suppressed_by));
     }
     judged
 }
@@ -181,7 +182,7 @@ fn find_before(policies: &Policies, review: &Review, now: &[Assessment]) -> Befo
         if is_added
             && before.found.iter().any(|old| old.rule == finding.rule && old.at == finding.at && finding.gap <= old.gap)
         {
-            before.returned.push(finding.clone());
+            before.returned.push(Finding::clone(finding));
         }
     }
     let denied: Vec<&Assessment> = now.iter().filter(|one| action_without_fix(one) == Action::Deny).collect();

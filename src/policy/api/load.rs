@@ -17,7 +17,7 @@ use crate::kubernetes::ObjectRef;
 use crate::policy::action::{Action, Mode};
 use crate::policy::custom_rules::{self, CustomRule};
 use crate::policy::profiles::{ALL_PROFILE_NAMES, PROFILES};
-use crate::rules::{self, Buffer, Check, Derivation, Door, Finding, RuleInfo, Ruleset, Severity, Writes};
+use crate::rules::{self, Buffer, ConfiguredRule, Derivation, Door, RuleInfo, Ruleset, Severity, Violation, Writes};
 use crate::yaml::{self, Diagnostic, Diagnostics, Path, hint};
 
 /// One policy, ready to judge.
@@ -52,7 +52,7 @@ pub struct Policy {
 #[derive(Debug, Clone)]
 pub(crate) struct RuleSetting {
     pub(crate) info: &'static RuleInfo,
-    pub(crate) check: Arc<dyn Check>,
+    pub(crate) check: Arc<dyn ConfiguredRule>,
     response: Response,
     severities: BTreeMap<Severity, Response>,
 }
@@ -109,7 +109,7 @@ impl Policy {
     }
 
     /// Returns the same for one finding. One that came after its rule warns at most, even if the rule is named.
-    pub(crate) fn action_on(&self, finding: &Finding) -> (Action, Action) {
+    pub(crate) fn action_on(&self, finding: &Violation) -> (Action, Action) {
         let (action, otherwise) = self.action(&finding.rule, finding.severity);
         if self.unnamed_widening(finding).is_none() {
             return (action, otherwise);
@@ -118,9 +118,8 @@ impl Policy {
     }
 
     /// Returns the ruleset that added a finding to an older rule, unless this policy names it or a later one.
-    fn unnamed_widening(&self, finding: &Finding) -> Option<Ruleset> {
-        const SINCE: Ruleset = Ruleset::V0_3;
-        (self.ruleset < Some(SINCE) && rules::entry(&finding.rule)?.is_added(finding)).then_some(SINCE)
+    pub(crate) fn unnamed_widening(&self, finding: &Violation) -> Option<Ruleset> {
+        finding.since.filter(|since| self.ruleset < Some(*since))
     }
 
     /// Whether a missing directive is written into the mounted ConfigMap.
@@ -164,7 +163,7 @@ impl Policy {
     }
 
     /// Returns the ruleset under which this policy has a stronger action for a finding.
-    pub(crate) fn ruleset_to_raise(&self, finding: &Finding) -> Option<Ruleset> {
+    pub(crate) fn ruleset_to_raise(&self, finding: &Violation) -> Option<Ruleset> {
         if let Some(ruleset) = self.unnamed_widening(finding) {
             return Some(ruleset);
         }
@@ -174,7 +173,7 @@ impl Policy {
     }
 
     /// Returns the ruleset that the user has to name before a finding changes an exit code; `None` if it counts already.
-    pub(crate) fn ruleset_to_count(&self, finding: &Finding) -> Option<Ruleset> {
+    pub(crate) fn ruleset_to_count(&self, finding: &Violation) -> Option<Ruleset> {
         let of_rule = self.uncapped.get(finding.rule.as_str()).map(|full| Ruleset(full.info.since));
         self.unnamed_widening(finding).or(of_rule).filter(|ruleset| *ruleset > Ruleset::LAST_COUNTED)
     }
@@ -417,7 +416,7 @@ fn set_rule(policy: &mut Policy, entry: &rules::Entry, rule: RawRule, at: &Path)
     }));
     let check = match (profile, &rule.params) {
         (Some(profile), None) => Ok(Arc::clone(&profile.check)),
-        (_, params) => entry.build(params.as_ref()).map(Arc::from),
+        (_, params) => entry.configure(params.as_ref()).map(Arc::from),
     };
     match check {
         Ok(check) => {

@@ -1,11 +1,13 @@
 //! A client that connects to a Sentinel-managed server directly.
 
 use crate::kubernetes::Purpose;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::Violation;
 
 rule! {
     /// A client connects to a server instead of asking Sentinel
@@ -91,7 +93,7 @@ rule! {
 }
 
 impl SceneRule for ClientBypassesSentinel {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         if workload.servers().next().is_none() || (workload.sentinels.is_none() && workload.watched_by.is_none()) {
             return;

@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 
 use crate::kubernetes::Purpose;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::Violation;
 use crate::workload::Topology;
 
 rule! {
@@ -87,7 +89,7 @@ rule! {
 }
 
 impl SceneRule for ClientSingleNodeOfCluster {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         if workload.topology != Topology::Cluster {
             return;

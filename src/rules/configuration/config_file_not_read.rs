@@ -4,11 +4,13 @@ use serde_json::Value;
 
 use crate::kubernetes::{json, list, text};
 use crate::redis::is_directive;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, Way};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, is_known_image};
 
 rule! {
@@ -56,13 +58,13 @@ rule! {
 const PRODUCTS: [&str; 3] = ["redis", "valkey", "keydb"];
 
 impl SceneRule for ConfigFileNotRead {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers().filter(|server| reads_no_file(scene, server)) {
             let Some((mount, path)) = find_unread(scene, scene.container(server)) else { continue };
-            let message = format!(
-                "container {}: {path} is mounted, but the server starts without it, so its settings have no effect",
-                server.name
+            let message = Message::in_container(
+                &server.name,
+                format!("{path} is mounted, but the server starts without it, so its settings have no effect"),
             );
             let fix = Fix::display(&describe_fix(scene, server, &path));
             let place = workload.place(server.at.join("volumeMounts").key(mount));

@@ -1,11 +1,13 @@
 //! An update to a server that refuses the files of its predecessor.
 
 use crate::redis::{Numbers, Product, release_of};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, Way, Written};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Persistence};
 
 rule! {
@@ -94,7 +96,7 @@ const VALKEY_FORMAT: u16 = 80;
 const SHARED_FORMAT: u16 = 11;
 
 impl SceneRule for ImageCannotReadData {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some((before, persistence)) = scene.predecessor_with_data(server) else { continue };
@@ -104,13 +106,15 @@ impl SceneRule for ImageCannotReadData {
             if (written <= newest && !is_foreign) || !writes_rdb(before, persistence) || may_be_relaxed(server, new) {
                 continue;
             }
-            let message = format!(
-                "container {}: {} {} refuses the files that {} {} has written (RDB format {written}), and will crash-loop",
-                server.name,
-                new.0.name(),
-                new.1,
-                old.0.name(),
-                old.1
+            let message = Message::in_container(
+                &server.name,
+                format!(
+                    "{} {} refuses the files that {} {} has written (RDB format {written}), and will crash-loop",
+                    new.0.name(),
+                    new.1,
+                    old.0.name(),
+                    old.1
+                ),
             );
             let fix = Fix::display("keep the image, or start the new one on an empty volume and copy the keys over");
             let severity = if scene.is_rolling_out() { Severity::Medium } else { Severity::High };

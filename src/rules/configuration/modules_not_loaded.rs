@@ -1,11 +1,13 @@
 //! A command that skips the script by which an image loads its modules.
 
 use crate::kubernetes::list;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Commands, Scene, Way};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, split_image};
 
 rule! {
@@ -50,7 +52,7 @@ rule! {
 }
 
 impl SceneRule for ModulesNotLoaded {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let field = if list(scene.container(server), "/command").is_empty() { "args" } else { "command" };
@@ -64,8 +66,10 @@ impl SceneRule for ModulesNotLoaded {
             if list(scene.container(server), &format!("/{field}")).is_empty() || may_load_modules(scene, server) {
                 continue;
             }
-            let message =
-                format!("container {}: `{field}` skips the start that loads the image's modules", server.name);
+            let message = Message::in_container(
+                &server.name,
+                format!("`{field}` skips the start that loads the image's modules"),
+            );
             let at = workload.place(server.at.join(field));
             findings.push(Self::finding(workload, &server.name, at, message).fix(Fix::display(remedy)));
         }

@@ -1,11 +1,13 @@
 //! An update that takes away a command which the append-only file may hold.
 
 use crate::redis::{Applied, has_placeholder};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, Way};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Persistence};
 
 rule! {
@@ -87,7 +89,7 @@ const LOGGED: &str = "append bitfield bitop copy decr decrby del exec flushall f
     zremrangebyscore zunionstore";
 
 impl SceneRule for RenameHidesAofCommand {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some((before, Persistence::Aof | Persistence::Both)) = scene.predecessor_with_data(server) else {
@@ -103,10 +105,12 @@ impl SceneRule for RenameHidesAofCommand {
             if hidden.is_empty() {
                 continue;
             }
-            let message = format!(
-                "container {}: the update renames {}; the server won't start if its append-only file holds the old name",
-                server.name,
-                hidden.join(", ")
+            let message = Message::in_container(
+                &server.name,
+                format!(
+                    "the update renames {}; the server won't start if its append-only file holds the old name",
+                    hidden.join(", ")
+                ),
             );
             let fix =
                 Fix::display("run BGREWRITEAOF on each server before the rollout, or forbid the command by an ACL");

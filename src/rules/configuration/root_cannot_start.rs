@@ -3,11 +3,13 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, json, list, text};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, mount_at};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, changes_user_blindly, keeps_capability, starts_as_root};
 
 rule! {
@@ -55,14 +57,14 @@ rule! {
 }
 
 impl SceneRule for RootCannotStart {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for redis in workload.redis_containers() {
             let Some(why) = find_fault(scene, redis) else { continue };
             if scene.operator_kind().is_some() || is_given_user(scene) {
                 return;
             }
-            let message = format!("container {} starts as root, but {why}: it never runs", redis.name);
+            let message = Message::of_container(&redis.name, format!("starts as root, but {why}: it never runs"));
             let fix =
                 Fix::display("set runAsUser: 999, and fsGroup: 999 on the Pod, unless the platform assigns a user");
             let own = redis.at.join("securityContext");

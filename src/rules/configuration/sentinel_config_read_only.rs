@@ -3,11 +3,13 @@
 use serde_json::Value;
 
 use crate::kubernetes::member;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, Way, mount_at};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::Role;
 
 rule! {
@@ -53,7 +55,7 @@ rule! {
 }
 
 impl SceneRule for SentinelConfigReadOnly {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         if scene.operator_kind().is_some() {
             return; // An operator copies the file itself.
@@ -62,9 +64,9 @@ impl SceneRule for SentinelConfigReadOnly {
             let mounts = Way::all(sentinel).map(|way| find_read_only_mount(scene, scene.container(sentinel), way));
             let Some(mounts) = mounts.collect::<Option<Vec<_>>>() else { continue };
             let Some((index, source)) = mounts.first() else { continue };
-            let message = format!(
-                "container {}: its configuration file is on {source}; a Sentinel exits unless it can write that file",
-                sentinel.name
+            let message = Message::in_container(
+                &sentinel.name,
+                format!("its configuration file is on {source}; a Sentinel exits unless it can write that file"),
             );
             let fix =
                 Fix::display("copy the file to a writable volume at the start, and start the Sentinel with the copy");

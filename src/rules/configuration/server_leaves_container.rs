@@ -3,11 +3,13 @@
 use serde_json::Value;
 
 use crate::kubernetes::said;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, Way};
+use crate::rules::violation::{Message, Violation};
 
 rule! {
     /// `daemonize yes` makes the container exit
@@ -50,7 +52,7 @@ rule! {
 }
 
 impl SceneRule for ServerLeavesContainer {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for redis in workload.redis_containers() {
             let Some(first) = Way::all(redis).next() else { continue };
@@ -59,9 +61,9 @@ impl SceneRule for ServerLeavesContainer {
             {
                 continue;
             }
-            let message = format!(
-                "container {}: with `daemonize yes` its process exits at once, and is restarted in a loop",
-                redis.name
+            let message = Message::in_container(
+                &redis.name,
+                "with `daemonize yes` its process exits at once, and is restarted in a loop",
             );
             let fix = Fix::display("write `daemonize no`, or remove the line");
             findings.push(Self::finding(workload, &redis.name, first.place_of("daemonize"), message).fix(fix));

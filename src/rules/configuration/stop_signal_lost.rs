@@ -4,11 +4,13 @@ use serde_json::Value;
 
 use crate::kubernetes::{text, words};
 use crate::redis::is_official_image;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Commands, Scene, Way, Written};
+use crate::rules::violation::{Message, Violation};
 use crate::shell::{Link, base_name, mentions_server, outline};
 use crate::workload::{Container, Persistence, split_image};
 
@@ -59,7 +61,7 @@ rule! {
 }
 
 impl SceneRule for StopSignalLost {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let (severity, harm) = match Scene::kept_persistence(server) {
@@ -72,7 +74,8 @@ impl SceneRule for StopSignalLost {
             if scene.operator_kind().is_some() || !keeps_shell(scene, server) || is_stopped_otherwise(scene, server) {
                 continue;
             }
-            let message = format!("container {}: its shell keeps SIGTERM from the server: {harm}", server.name);
+            let message =
+                Message::in_container(&server.name, format!("its shell keeps SIGTERM from the server: {harm}"));
             let fix = Fix::display("start the server with `exec`, as the last command of each script on the way");
             let field = if scene.container(server)["command"].is_null() { "args" } else { "command" };
             let finding = Self::finding(workload, &server.name, workload.place(server.at.join(field)), message);

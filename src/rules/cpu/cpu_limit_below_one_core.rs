@@ -3,12 +3,14 @@
 use std::fmt::Write as _;
 
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::{Message, Violation};
 
 const ONE_CORE: u64 = 1000;
 /// The limits of the presets nano, micro and small of Bitnami's charts: millicores, and memory in Mi.
@@ -55,7 +57,7 @@ rule! {
 }
 
 impl SceneRule for CpuLimitBelowOneCore {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some(limit) = scene.cpu(server).and_then(|cpu| cpu.limit) else { continue };
@@ -63,9 +65,8 @@ impl SceneRule for CpuLimitBelowOneCore {
                 continue;
             }
             let mut message = format!(
-                "container {}: the CPU limit {limit} is below one core: under load Redis is throttled for {} ms of every 100",
-                server.name,
-                (ONE_CORE - limit.0) / 10,
+                "the CPU limit {limit} is below one core: under load Redis is throttled for {} ms of every 100",
+                (ONE_CORE - limit.0) / 10
             );
             let memory = server.memory.limit_bytes().unwrap_or_default() >> 20;
             // No preset requests its whole limit.
@@ -76,6 +77,7 @@ impl SceneRule for CpuLimitBelowOneCore {
                     "; this and the memory limit {memory}Mi are the chart's resourcesPreset: your own resources are not set"
                 );
             }
+            let message = Message::in_container(&server.name, message);
             let own = server.at.join("resources/limits/cpu");
             let (at, fix) = match own.find(scene.object()) {
                 Some(_) => (own, "raise the CPU limit to 1, or remove it"),

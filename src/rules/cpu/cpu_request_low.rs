@@ -4,13 +4,15 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::parameters::CpuParam;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Millicores, Scene};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::FactName;
 
 const DEFAULT_MINIMUM: Millicores = Millicores(250);
@@ -74,7 +76,7 @@ rule! {
 }
 
 impl SceneRule for CpuRequestLow {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let (workload, CpuParam(minimum)) = (scene.workload(), self.minimum);
         for server in workload.servers() {
             let Some(cpu) = scene.cpu(server) else { continue };
@@ -86,7 +88,7 @@ impl SceneRule for CpuRequestLow {
                 Millicores(0) => "has no CPU request".to_owned(),
                 _ => format!("requests {request} of CPU, less than {minimum}"),
             };
-            let message = format!("container {} {fault}: on a busy node its clients wait", server.name);
+            let message = Message::of_container(&server.name, format!("{fault}: on a busy node its clients wait"));
             let at = server.at.join("resources/requests/cpu");
             let fix = match cpu.limit {
                 Some(limit) if limit < minimum => {
@@ -150,7 +152,7 @@ mod tests {
 
     #[test]
     fn a_missing_request_is_assumed_if_limit_ranges_are_unknown() {
-        let rule = crate::rules::entry("cpu-request-low").unwrap().build(None).unwrap();
+        let rule = crate::rules::entry("cpu-request-low").unwrap().configure(None).unwrap();
         for (fragment, is_assumed) in [("{}", true), ("resources: {requests: {cpu: 10m}}", false)] {
             let findings = Fixture::new(fragment).findings_among(&*rule, &Snapshot::new());
             assert_eq!(findings[0].is_assumed(), is_assumed, "{fragment}");

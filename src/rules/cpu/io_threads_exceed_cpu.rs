@@ -1,12 +1,14 @@
 //! A Redis server with more threads than cores.
 
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, Threads};
+use crate::rules::violation::{Message, Violation};
 
 rule! {
     /// A server runs more threads than its CPU limit has cores
@@ -50,7 +52,7 @@ rule! {
 }
 
 impl SceneRule for IoThreadsExceedCpu {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some(Threads { directive, count, origin }) = scene.most_threads(server) else { continue };
@@ -59,9 +61,11 @@ impl SceneRule for IoThreadsExceedCpu {
             if wanted <= limit.0 {
                 continue;
             }
-            let message = format!(
-                "container {}: {directive} {count} exceeds the CPU limit {limit}: the threads use up the quota, and all clients wait",
-                server.name
+            let message = Message::in_container(
+                &server.name,
+                format!(
+                    "{directive} {count} exceeds the CPU limit {limit}: the threads use up the quota, and all clients wait"
+                ),
             );
             let fewer = match limit.0 / 1000 {
                 0 => format!("to 1 with `{directive} 1`"),

@@ -1,10 +1,12 @@
 //! A Dragonfly that anybody may use without logging in.
 
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::{Message, Violation};
 
 rule! {
     /// Dragonfly requires no password
@@ -49,12 +51,14 @@ rule! {
 }
 
 impl SceneRule for DragonflyAuthMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in scene.dragonflies().iter().filter(|server| server.is_open() && server.port("").is_some()) {
             let name = &server.container.name;
-            let message =
-                format!("container {name} requires no password: anyone who can connect can read and delete all data");
+            let message = Message::of_container(
+                name,
+                "requires no password: anyone who can connect can read and delete all data",
+            );
             let finding = Self::finding(workload, name, workload.place(server.container.at.clone()), message);
             findings.push(finding.fix(server.advise(server.keys.password)));
         }

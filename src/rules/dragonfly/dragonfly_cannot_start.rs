@@ -1,13 +1,15 @@
 //! A Dragonfly that exits at its start.
 
 use crate::kubernetes::Place;
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Answer, Dragonfly, DragonflyMaxmemory as Maxmemory, DragonflyThreads as Threads, Scene};
+use crate::rules::violation::{Message, Violation};
 
 rule! {
     /// Dragonfly exits at its start
@@ -69,7 +71,7 @@ const REFUSES_OLD_PASSWORD: (u16, u16) = (1, 14);
 const REDIS_OPTIONS: [&str; 6] = ["appendfsync", "appendonly", "databases", "loglevel", "maxmemory_policy", "save"];
 
 impl SceneRule for DragonflyCannotStart {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         for server in scene.dragonflies() {
             findings.extend(check_threads(scene, &server));
             findings.extend(check_flags(scene, &server));
@@ -78,12 +80,12 @@ impl SceneRule for DragonflyCannotStart {
     }
 }
 
-fn new_finding(scene: &Scene, server: &Dragonfly, topic: &str, at: Place, why: &str) -> Finding {
+fn new_finding(scene: &Scene, server: &Dragonfly, topic: &str, at: Place, why: &str) -> Violation {
     let name = &server.container.name;
-    DragonflyCannotStart::finding(scene.workload(), &format!("{name}/{topic}"), at, format!("container {name}: {why}"))
+    DragonflyCannotStart::finding(scene.workload(), &format!("{name}/{topic}"), at, Message::in_container(name, why))
 }
 
-fn check_threads(scene: &Scene, server: &Dragonfly) -> Option<Finding> {
+fn check_threads(scene: &Scene, server: &Dragonfly) -> Option<Violation> {
     let maxmemory = server.maxmemory()?;
     let fitting = maxmemory.bytes / Dragonfly::THREAD_BYTES;
     let resources = scene.workload().place(server.container.at.key("resources"));
@@ -146,7 +148,7 @@ fn advise_memory(server: &Dragonfly, maxmemory: &Maxmemory, needed: u64) -> Stri
     }
 }
 
-fn check_flags(scene: &Scene, server: &Dragonfly) -> Option<Finding> {
+fn check_flags(scene: &Scene, server: &Dragonfly) -> Option<Violation> {
     if let Some(at) = server.refused_maxmemory() {
         let fix = server.advise("write a size such as `--maxmemory=512Mi`, or remove the flag to get 80% of the limit");
         return Some(
@@ -175,7 +177,7 @@ fn check_flags(scene: &Scene, server: &Dragonfly) -> Option<Finding> {
     None
 }
 
-fn check_password(scene: &Scene, server: &Dragonfly) -> Option<Finding> {
+fn check_password(scene: &Scene, server: &Dragonfly) -> Option<Violation> {
     let release = server.release();
     if server.flags.has_variable("PASSWORD") && release.is_none_or(|release| release >= REFUSES_OLD_PASSWORD) {
         let at = scene.workload().place(server.container.at.key("env"));

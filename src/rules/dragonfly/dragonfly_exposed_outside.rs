@@ -1,11 +1,13 @@
 //! A Dragonfly that can be reached from outside the cluster, without a password or without TLS.
 
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::network::exposed_outside::{DENY_UNLESS_PRIVATE, find_entrances};
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Answer, Dragonfly, Scene};
+use crate::rules::violation::Violation;
 
 rule! {
     /// Dragonfly's port is open outside the cluster without a password or TLS
@@ -53,7 +55,7 @@ rule! {
 }
 
 impl SceneRule for DragonflyExposedOutside {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let mut found = Vec::new();
         for server in scene.dragonflies() {
             add_exposures(&mut found, scene, &server, "");
@@ -64,7 +66,7 @@ impl SceneRule for DragonflyExposedOutside {
 }
 
 /// Adds a finding for each way to one port. `prefix` is that of the port's flags.
-fn add_exposures(found: &mut Vec<Finding>, scene: &Scene, server: &Dragonfly, prefix: &str) {
+fn add_exposures(found: &mut Vec<Violation>, scene: &Scene, server: &Dragonfly, prefix: &str) {
     let Some(port) = server.port(prefix) else { return };
     let is_admin = !prefix.is_empty();
     let is_open = server.is_open() || (is_admin && server.is_on("admin_nopass") == Answer::Yes);

@@ -1,10 +1,12 @@
 //! A Dragonfly without a memory limit.
 
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Answer, Dragonfly, Scene};
+use crate::rules::violation::{Message, Violation};
 
 rule! {
     /// Dragonfly has no memory limit
@@ -50,7 +52,7 @@ rule! {
 }
 
 impl SceneRule for DragonflyLimitMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in scene.dragonflies() {
             let (name, memory) = (&server.container.name, &server.container.memory);
@@ -73,7 +75,8 @@ impl SceneRule for DragonflyLimitMissing {
                 ),
             };
             let at = workload.place(server.container.at.key("resources"));
-            let finding = Self::finding(workload, name, at, format!("container {name} has no memory limit{effect}"));
+            let finding =
+                Self::finding(workload, name, at, Message::of_container(name, format!("has no memory limit{effect}")));
             findings.push(finding.fix(server.advise(&advice)).gap(1.0));
         }
     }

@@ -1,12 +1,14 @@
 //! A Dragonfly whose `--maxmemory` leaves no room below its memory limit.
 
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Dragonfly, DragonflyMaxmemory as Maxmemory, DragonflyThreads as Threads, Scene};
+use crate::rules::violation::{Message, Violation};
 
 rule! {
     /// Dragonfly's maxmemory leaves no room below the memory limit
@@ -55,7 +57,7 @@ rule! {
 }
 
 impl SceneRule for DragonflyMaxmemoryNearLimit {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         for server in scene.dragonflies() {
             let (name, memory) = (&server.container.name, &server.container.memory);
             let Some(Maxmemory { bytes, flag: Some(at) }) = server.maxmemory() else { continue };
@@ -70,9 +72,12 @@ impl SceneRule for DragonflyMaxmemoryNearLimit {
             } else {
                 (Severity::Medium, "leaves no room below", "may be")
             };
-            let message = format!(
-                "container {name}: maxmemory {} {relation} the memory limit {limit_text}, so a full Dragonfly {outcome} OOMKilled",
-                size::rounded_up(bytes)
+            let message = Message::in_container(
+                name,
+                format!(
+                    "maxmemory {} {relation} the memory limit {limit_text}, so a full Dragonfly {outcome} OOMKilled",
+                    size::rounded_up(bytes)
+                ),
             );
             let finding = Self::finding(scene.workload(), name, at, message).severity(severity);
             findings.push(

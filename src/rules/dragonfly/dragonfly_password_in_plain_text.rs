@@ -2,11 +2,13 @@
 
 use crate::kubernetes::Place;
 use crate::redis::is_password_placeholder;
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Dragonfly, Scene};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::Fact;
 
 rule! {
@@ -54,12 +56,13 @@ rule! {
 const PASSWORDS: [&str; 3] = ["requirepass", "masterauth", "PASSWORD"];
 
 impl SceneRule for DragonflyPasswordInPlainText {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         for server in scene.dragonflies() {
             let Some(at) = find_password(&server) else { continue };
             let name = &server.container.name;
-            let message = format!(
-                "container {name} gets a password in plain text: everybody who may view the namespace can read it"
+            let message = Message::of_container(
+                name,
+                "gets a password in plain text: everybody who may view the namespace can read it",
             );
             let fix = server.advise(&format!("remove it, choose a new one, and {}", server.keys.password));
             findings.push(Self::finding(scene.workload(), name, at, message).fix(fix));

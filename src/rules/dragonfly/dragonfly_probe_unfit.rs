@@ -1,11 +1,13 @@
 //! A Dragonfly without a readiness probe, or with a liveness probe that restarts a healthy server.
 
 use crate::kubernetes::{Pointer, list, words};
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Dragonfly, Scene};
+use crate::rules::violation::{Message, Violation};
 
 rule! {
     /// Dragonfly's probes are missing, or restart a healthy server
@@ -54,29 +56,38 @@ rule! {
 const TIMEOUT_SECONDS: i64 = 5;
 
 impl SceneRule for DragonflyProbeUnfit {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         for server in scene.dragonflies() {
             let (probes, prefix) = (&server.container.probes, server.keys.probes);
             if let Some(port) = server.port("")
                 && probes.readiness.is_none()
             {
-                let why = " has no readinessProbe: it gets clients before it can answer them";
+                let why = Message::of_container(
+                    &server.container.name,
+                    "has no readinessProbe: it gets clients before it can answer them",
+                );
                 let fix = server.advise(&format!("add {prefix}readinessProbe with a tcpSocket on port {port}"));
                 findings.push(new_finding(scene, &server, "readiness", &server.container.at, why).fix(fix));
             }
             let Some(probe) = probes.liveness.as_ref().filter(|probe| !probe.is_open) else { continue };
             if probe.timeout_seconds < TIMEOUT_SECONDS && probe.declared.get("tcpSocket").is_none() {
-                let why = format!(
-                    ": its livenessProbe times out after {} s, and can restart a busy server",
-                    probe.timeout_seconds
+                let why = Message::in_container(
+                    &server.container.name,
+                    format!(
+                        "its livenessProbe times out after {} s, and can restart a busy server",
+                        probe.timeout_seconds
+                    ),
                 );
                 let fix = server.advise(&format!("set {prefix}livenessProbe.timeoutSeconds to {TIMEOUT_SECONDS}"));
-                findings.push(new_finding(scene, &server, "timeout", &probe.at, &why).fix(fix));
+                findings.push(new_finding(scene, &server, "timeout", &probe.at, why).fix(fix));
             }
             let command = words(&probe.declared, "/exec/command").join(" ");
             if command.contains("PONG") && !command.contains("LOADING") && probes.startup.is_none() && has_claim(scene)
             {
-                let why = ": its livenessProbe demands PONG, and restarts a server that is still loading its snapshot";
+                let why = Message::in_container(
+                    &server.container.name,
+                    "its livenessProbe demands PONG, and restarts a server that is still loading its snapshot",
+                );
                 let fix = server.advise(&format!("accept LOADING too, or add {prefix}startupProbe"));
                 findings
                     .push(new_finding(scene, &server, "loading", &probe.at, why).severity(Severity::Medium).fix(fix));
@@ -85,9 +96,8 @@ impl SceneRule for DragonflyProbeUnfit {
     }
 }
 
-fn new_finding(scene: &Scene, server: &Dragonfly, topic: &str, at: &Pointer, why: &str) -> Finding {
+fn new_finding(scene: &Scene, server: &Dragonfly, topic: &str, at: &Pointer, message: Message) -> Violation {
     let (workload, name) = (scene.workload(), &server.container.name);
-    let message = format!("container {name}{why}");
     DragonflyProbeUnfit::finding(workload, &format!("{name}/{topic}"), workload.place(at.clone()), message)
 }
 

@@ -1,12 +1,14 @@
 //! A Dragonfly whose memory request is lower than its limit.
 
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::{Message, Violation};
 
 rule! {
     /// Dragonfly's memory request is below its limit
@@ -52,7 +54,7 @@ rule! {
 }
 
 impl SceneRule for DragonflyRequestBelowLimit {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         if !workload.pod_memory.is_unset() {
             return;
@@ -70,7 +72,7 @@ impl SceneRule for DragonflyRequestBelowLimit {
             if request >= limit {
                 continue;
             }
-            let message = format!("container {name}: memory request {text} is below the limit {limit_text}");
+            let message = Message::in_container(name, format!("memory request {text} is below the limit {limit_text}"));
             let fix = server.advise(&format!("set {}.requests.memory to {limit_text}", server.keys.resources));
             let finding = Self::finding(workload, name, workload.place(at), message);
             findings.push(finding.fix(fix).gap(share(limit - request, limit)));

@@ -1,12 +1,14 @@
 //! A running server that is about to run out of connections.
 
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{Wrong, check_running, percent};
 use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::Violation;
 use crate::workload::Workload;
 
 rule! {
@@ -52,8 +54,8 @@ rule! {
 
 const MAX_PERCENT: u64 = 80;
 
-impl Rule for LiveClientsSpike {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for LiveClientsSpike {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
             if server.answers.is_out_of_connections() {
                 return Some(Wrong {

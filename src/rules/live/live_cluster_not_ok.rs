@@ -1,11 +1,13 @@
 //! A node of a Redis Cluster that answers no client.
 
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{Wrong, check_running, uncovered_slots};
 use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::Violation;
 use crate::workload::Workload;
 
 rule! {
@@ -50,8 +52,8 @@ rule! {
     }
 }
 
-impl Rule for LiveClusterNotOk {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for LiveClusterNotOk {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
             let cluster = &server.answers.cluster;
             if server.answers.is_fresh() || cluster.text("cluster_state")? != "fail" || uncovered_slots(server)? > 0 {

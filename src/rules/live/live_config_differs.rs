@@ -2,12 +2,14 @@
 
 use crate::redis::{has_one_plain_value, is_start_only};
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{Wrong, check_running, config_set, quote, shown};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::Violation;
 use crate::workload::{LiveServer, Workload};
 
 rule! {
@@ -66,8 +68,8 @@ struct Difference {
     runs: String,
 }
 
-impl Rule for LiveConfigDiffers {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for LiveConfigDiffers {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
             let mut differences = find_differences(workload, server);
             // Directives that affect the data come first.

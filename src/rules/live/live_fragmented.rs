@@ -1,13 +1,15 @@
 //! A running server that holds much more memory than its data take.
 
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{Wrong, check_running, config_set, percent};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::Violation;
 use crate::workload::Workload;
 
 rule! {
@@ -59,8 +61,8 @@ const MIN_BYTES: u64 = 100 << 20;
 /// Of the memory limit.
 const NEAR: u64 = 90;
 
-impl Rule for LiveFragmented {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for LiveFragmented {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
             let (used, held) = (info.number("used_memory")?, info.number("used_memory_rss")?);

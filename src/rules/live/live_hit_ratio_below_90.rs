@@ -1,12 +1,14 @@
 //! A running server that is asked for keys which it does not have.
 
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{Wrong, check_running, percent};
 use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::Violation;
 use crate::workload::Workload;
 
 rule! {
@@ -52,8 +54,8 @@ rule! {
 const MIN_LOOKUPS: u64 = 10_000;
 const LEAST_HITS: u64 = 90;
 
-impl Rule for LiveHitRatioBelow90 {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for LiveHitRatioBelow90 {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
             let (hits, misses) = (info.number("keyspace_hits")?, info.number("keyspace_misses")?);

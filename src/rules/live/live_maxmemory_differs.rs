@@ -2,14 +2,16 @@
 
 use crate::kubernetes::Quantity;
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{Wrong, check_running, config_set, current_limit, outgrows_limit};
 use crate::rules::maxmemory::existing::Existing;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::Violation;
 use crate::workload::{Container, Fact, LiveServer, Workload};
 
 rule! {
@@ -60,8 +62,8 @@ rule! {
     }
 }
 
-impl Rule for LiveMaxmemoryDiffers {
-    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for LiveMaxmemoryDiffers {
+    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| check_server(context, workload, server));
     }
 }

@@ -1,13 +1,15 @@
 //! A running server that has used most of its maxmemory.
 
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{Wrong, check_running, make_room, percent};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::Violation;
 use crate::workload::Workload;
 
 rule! {
@@ -55,8 +57,8 @@ rule! {
 /// From so many percent on.
 const MAX_PERCENT: u64 = 80;
 
-impl Rule for LiveMemoryAbove80 {
-    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for LiveMemoryAbove80 {
+    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
             let (used, maxmemory) = (server.answers.counted_memory()?, info.number(MAXMEMORY)?);

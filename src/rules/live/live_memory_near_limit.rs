@@ -2,13 +2,15 @@
 
 use crate::kubernetes::Quantity;
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{Wrong, check_running, current_limit, outgrows_limit, percent};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::Violation;
 use crate::workload::{LiveServer, Workload};
 
 rule! {
@@ -66,8 +68,8 @@ const RSS_ALLOWANCE: u64 = 32 << 20;
 const UNBOUNDED_PERCENT: u64 = 75;
 const BOUNDED_PERCENT: u64 = 90;
 
-impl Rule for LiveMemoryNearLimit {
-    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for LiveMemoryNearLimit {
+    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| check_server(context, workload, server));
     }
 }

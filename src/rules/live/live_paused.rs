@@ -1,11 +1,13 @@
 //! A running server that was blocked for a second or longer.
 
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{Wrong, check_running, shown};
 use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::Violation;
 use crate::workload::{LiveServer, Workload};
 
 rule! {
@@ -52,8 +54,8 @@ rule! {
 /// In milliseconds.
 const LONG: u64 = 1000;
 
-impl Rule for LivePaused {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for LivePaused {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
             let (event, longest) = longest_pause(server).filter(|(_, longest)| *longest >= LONG)?;
             let fix = match event {

@@ -1,12 +1,14 @@
 //! Sentinels that could not agree on a failover now.
 
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{Wrong, check_running, quote, shown};
 use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::Violation;
 use crate::workload::Workload;
 
 rule! {
@@ -50,8 +52,8 @@ rule! {
     }
 }
 
-impl Rule for LiveQuorumUnreachable {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for LiveQuorumUnreachable {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
             if server.answers.is_fresh() {
                 return None;

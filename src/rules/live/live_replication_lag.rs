@@ -1,13 +1,15 @@
 //! A running replica that is behind its master, or has lost it.
 
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{Wrong, check_running};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::Violation;
 use crate::workload::{Answers, Workload};
 
 rule! {
@@ -57,8 +59,8 @@ rule! {
 /// A shorter interruption is a failover or a restart of the master.
 const MAX_DOWN_SECONDS: u64 = 10;
 
-impl Rule for LiveReplicationLag {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for LiveReplicationLag {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
             if server.answers.is_fresh() {
                 return None;

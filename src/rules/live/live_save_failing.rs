@@ -1,11 +1,13 @@
 //! A running server that can not write its data to disk.
 
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{Wrong, check_running};
 use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::Violation;
 use crate::workload::{Fields, Workload};
 
 rule! {
@@ -57,8 +59,8 @@ const STATES: [(&str, &str); 3] = [
 ];
 const MINUTE: u64 = 60;
 
-impl Rule for LiveSaveFailing {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for LiveSaveFailing {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
             let failed: Vec<&str> =

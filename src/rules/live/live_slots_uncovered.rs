@@ -1,12 +1,14 @@
 //! Slots of a running Redis Cluster that no master serves.
 
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{Wrong, check_running, uncovered_slots};
 use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::Violation;
 use crate::workload::{LiveServer, SLOTS, Workload};
 
 rule! {
@@ -55,8 +57,8 @@ rule! {
 /// Runs of slots that a message names.
 const MAX_NAMED: usize = 4;
 
-impl Rule for LiveSlotsUncovered {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for LiveSlotsUncovered {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
             let all = u64::from(SLOTS);
             let missing = uncovered_slots(server).filter(|missing| *missing > 0 && !server.answers.is_fresh())?;

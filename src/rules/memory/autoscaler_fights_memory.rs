@@ -1,12 +1,14 @@
 //! An autoscaler that may take away memory or Sentinels that Redis needs.
 
 use crate::kubernetes::{ObjectRef, Place, Pointer};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::Container;
 
 /// The fewest Sentinels of which one may be lost.
@@ -75,13 +77,13 @@ rule! {
 }
 
 impl SceneRule for AutoscalerFightsMemory {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         findings.extend(scene.workload().servers().filter_map(|server| check_memory(scene, server)));
         findings.extend(check_sentinels(scene));
     }
 }
 
-fn check_memory(scene: &Scene, server: &Container) -> Option<Finding> {
+fn check_memory(scene: &Scene, server: &Container) -> Option<Violation> {
     let scaler = scene.memory_scaler(server)?;
     let context = scene.context();
     let fixed = server.config.as_ref()?.maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);
@@ -96,9 +98,12 @@ fn check_memory(scene: &Scene, server: &Container) -> Option<Finding> {
     let beside =
         fixed.map_or(String::new(), |bytes| format!(", while maxmemory stays {}", size::as_written(server, bytes)));
     let autoscaler = ObjectRef::of(scaler.autoscaler);
-    let message = format!(
-        "container {}: VerticalPodAutoscaler {} may lower its memory {amount} {how_far}{beside}: it may be {outcome} as it fills",
-        server.name, autoscaler.name,
+    let message = Message::in_container(
+        &server.name,
+        format!(
+            "VerticalPodAutoscaler {} may lower its memory {amount} {how_far}{beside}: it may be {outcome} as it fills",
+            autoscaler.name
+        ),
     );
     let floor = needed.map_or_else(|| "what a full server needs".to_owned(), size::rounded_up);
     let fix = format!("set `controlledResources: [cpu]` for the container, or minAllowed.memory to {floor}");
@@ -106,7 +111,7 @@ fn check_memory(scene: &Scene, server: &Container) -> Option<Finding> {
     Some(AutoscalerFightsMemory::finding(scene.workload(), &server.name, place, message).fix(Fix::display(&fix)))
 }
 
-fn check_sentinels(scene: &Scene) -> Option<Finding> {
+fn check_sentinels(scene: &Scene) -> Option<Violation> {
     let workload = scene.workload();
     let sentinels = workload.sentinels.as_ref()?;
     let (autoscaler, fewest_pods) = scene.horizontal_autoscaler()?;

@@ -1,11 +1,13 @@
 //! A server that one slow reader, or a snapshot under its writes, takes over its memory limit.
 
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::Violation;
 use crate::rules::weak_points::FullServer;
 
 rule! {
@@ -64,7 +66,7 @@ rule! {
 }
 
 impl SceneRule for BurstExceedsHeadroom {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some(full) = FullServer::of(scene, server).filter(|full| !full.fails_its_policy()) else { continue };

@@ -2,11 +2,14 @@
 
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Strongest};
 use crate::rules::profile::{DENY, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Scene, Way};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Directives, Workload};
 
 /// The part of a subject that marks directives that are fatal together.
@@ -67,8 +70,8 @@ rule! {
     }
 }
 
-impl Rule for ConfigNotAccepted {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for ConfigNotAccepted {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         for redis in workload.redis_containers() {
             let Some(config) = &redis.config else { continue };
             // redis-server ends at the first; the rest would only repeat it. One finding a directive.
@@ -80,7 +83,7 @@ impl Rule for ConfigNotAccepted {
                 }
                 seen.push(directive);
                 let subject = format!("{}/{directive}", redis.name);
-                let message = format!("container {}: redis-server refuses {}", redis.name, problem.message);
+                let message = Message::in_container(&redis.name, format!("redis-server refuses {}", problem.message));
                 let fix = Fix::display("correct the line, or redis-server exits and the Pod crash-loops");
                 let finding = Self::finding(workload, &subject, problem.place.clone(), message);
                 findings.push(finding.quoting(problem.quoted()).fix(fix));
@@ -88,7 +91,7 @@ impl Rule for ConfigNotAccepted {
         }
     }
 
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         self.check(scene.context(), findings, scene.workload());
         // An operator adds directives that its resource does not show.
         if scene.operator_kind().is_none() {
@@ -99,17 +102,19 @@ impl Rule for ConfigNotAccepted {
     }
 }
 
-fn report_missing_variable(scene: &Scene, redis: &Container) -> Option<Finding> {
+fn report_missing_variable(scene: &Scene, redis: &Container) -> Option<Violation> {
     let (workload, name) = (scene.workload(), scene.missing_tls_variable(redis)?);
-    let message =
-        format!("container {}: Bitnami's entrypoint exits: TLS is enabled, but *_{name} is not set", redis.name);
+    let message = Message::in_container(
+        &redis.name,
+        format!("Bitnami's entrypoint exits: TLS is enabled, but *_{name} is not set"),
+    );
     let subject = format!("{}{CONFLICT}tls-port", redis.name);
     let finding = ConfigNotAccepted::finding(workload, &subject, workload.place(redis.at.join("env")), message);
-    Some(finding.fix(Fix::display("set the variable to the path of the mounted file")))
+    Some(finding.since(Ruleset::V0_3).fix(Fix::display("set the variable to the path of the mounted file")))
 }
 
 /// Reports a conflict if each way to start has one, and no script may mend it or start another server.
-fn report_conflict(scene: &Scene, redis: &Container) -> Option<Finding> {
+fn report_conflict(scene: &Scene, redis: &Container) -> Option<Violation> {
     let mut first = None;
     for way in Way::all(redis) {
         let conflict = way.conflict()?;
@@ -120,10 +125,11 @@ fn report_conflict(scene: &Scene, redis: &Container) -> Option<Finding> {
     }
     let (way, conflict) = first?;
     let directive = &conflict.line.name;
-    let message = format!("container {}: redis-server exits at its start: {directive} {}", redis.name, conflict.reason);
+    let message =
+        Message::in_container(&redis.name, format!("redis-server exits at its start: {directive} {}", conflict.reason));
     let subject = format!("{}{CONFLICT}{directive}", redis.name);
     let finding = ConfigNotAccepted::finding(scene.workload(), &subject, way.place(conflict.line), message);
-    Some(finding.fix(Fix::display(conflict.remedy)))
+    Some(finding.since(Ruleset::V0_3).fix(Fix::display(conflict.remedy)))
 }
 
 /// Names the value of a chart that holds the line.
@@ -133,11 +139,6 @@ pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
         keys => keys.key(chart.finding.subject.rsplit('/').next()?),
     };
     Some(chart.point_to(&key))
-}
-
-/// Returns true for the findings that ruleset 0.2 does not have.
-pub(super) fn is_added(finding: &Finding) -> bool {
-    finding.subject.contains(CONFLICT)
 }
 
 #[cfg(test)]

@@ -5,14 +5,16 @@ use serde::Deserialize;
 
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::directive::DirectiveValue;
-use crate::rules::finding::{Applicability, Finding, Fix, Severity};
+use crate::rules::finding::{Applicability, Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::headroom::{Demand, Writes};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, ProfileAction, Profiles, WARN};
-use crate::rules::registry::{Described, SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::{Message, Violation};
 use crate::rules::weak_points::FullServer;
 use crate::workload::Container;
 
@@ -78,7 +80,7 @@ rule! {
 }
 
 impl SceneRule for ForkHeadroomThin {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let severity = match scene.writes() {
             None => Severity::Info,
@@ -96,22 +98,18 @@ impl SceneRule for ForkHeadroomThin {
             let new_finding =
                 |message| Self::finding(workload, &server.name, setting.origin.clone(), message).severity(severity);
             let fix = make_room(scene, server, demand, (maxmemory, limit));
-            let finding = match full.describe(new_finding) {
+            let mut finding = match full.describe(new_finding) {
                 Some(fatal) if fix.applicability == Applicability::Display => fatal,
                 Some(fatal) => fatal.fix(fix),
                 None => new_finding(describe_sum(server, &full, scene.writes())).fix(fix),
             };
+            finding.rests_on_replicas = true;
             findings.push(finding.gap(share(demand.peak(maxmemory).saturating_sub(limit), limit)));
         }
     }
 }
 
-/// Returns true for a finding about a peak that is higher with replicas.
-pub(crate) fn counts_replicas(finding: &Finding) -> bool {
-    finding.rule == ForkHeadroomThin::INFO.id
-}
-
-fn describe_sum(server: &Container, full: &FullServer, writes: Option<Writes>) -> String {
+fn describe_sum(server: &Container, full: &FullServer, writes: Option<Writes>) -> Message {
     let (demand, parts) = (full.demand, full.demand.parts(full.maxmemory));
     let mut terms = vec![
         format!("maxmemory {}", size::as_written(server, full.maxmemory)),
@@ -127,12 +125,14 @@ fn describe_sum(server: &Container, full: &FullServer, writes: Option<Writes>) -
     }
     let note =
         if writes.is_none() { "; its maxmemory suffices while writes are light and readers keep up" } else { "" };
-    format!(
-        "container {}: its peak may reach {}, above the memory limit {}: {}{note}",
-        server.name,
-        size::rounded_up(demand.peak(full.maxmemory)),
-        server.memory.limit_text().unwrap_or_default(),
-        terms.join(" + "),
+    Message::in_container(
+        &server.name,
+        format!(
+            "its peak may reach {}, above the memory limit {}: {}{note}",
+            size::rounded_up(demand.peak(full.maxmemory)),
+            server.memory.limit_text().unwrap_or_default(),
+            terms.join(" + ")
+        ),
     )
 }
 

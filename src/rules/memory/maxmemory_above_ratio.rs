@@ -3,13 +3,15 @@
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::directive::DirectiveValue;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{AtResize, FixSafety, Stage, Strongest};
 use crate::rules::maxmemory::headroom::floor_of_use;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Workload};
 
 rule! {
@@ -56,8 +58,8 @@ rule! {
     }
 }
 
-impl Rule for MaxmemoryAboveRatio {
-    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for MaxmemoryAboveRatio {
+    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         for server in workload.servers() {
             let setting = server.config.as_ref().and_then(|config| config.maxmemory.value());
             let limits = server.memory.most_bytes().zip(server.memory.limit_text());
@@ -72,11 +74,13 @@ impl Rule for MaxmemoryAboveRatio {
             let written = server.memory.limit_written();
             let pod = server.memory.pod_limit.as_ref().map(|pod| &pod.amount);
             let whose = if written.is_some() && written == pod { " of the Pod" } else { "" };
-            let message = format!(
-                "container {}: maxmemory {} is above {} of the memory limit {text}{whose}",
-                server.name,
-                size::as_written(server, maxmemory),
-                context.derivation.ratio,
+            let message = Message::in_container(
+                &server.name,
+                format!(
+                    "maxmemory {} is above {} of the memory limit {text}{whose}",
+                    size::as_written(server, maxmemory),
+                    context.derivation.ratio
+                ),
             );
             let severity = if floor_of_use(maxmemory) > limit { Severity::High } else { Severity::Medium };
             let mut finding = Self::finding(workload, &server.name, setting.origin.clone(), message)

@@ -1,13 +1,15 @@
 //! A maxmemory that leaves most of the memory limit unused.
 
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::headroom::{Demand, Writes};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::Storage;
 
 /// So many writes that a fork copies the whole data set.
@@ -55,7 +57,7 @@ rule! {
 }
 
 impl SceneRule for MaxmemoryFarBelowLimit {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let (workload, derivation) = (scene.workload(), scene.context().derivation);
         for server in workload.servers() {
             let setting = server.config.as_ref().and_then(|config| config.maxmemory.value());
@@ -73,12 +75,14 @@ impl SceneRule for MaxmemoryFarBelowLimit {
             if heaviest.peak(maxmemory) > limit / 10 * 9 {
                 continue;
             }
-            let message = format!(
-                "container {}: maxmemory {} is {}% of the memory limit {}: much of the limit is never used",
-                server.name,
-                size::as_written(server, maxmemory),
-                u128::from(maxmemory) * 100 / u128::from(limit),
-                server.memory.limit_text().unwrap_or_default(),
+            let message = Message::in_container(
+                &server.name,
+                format!(
+                    "maxmemory {} is {}% of the memory limit {}: much of the limit is never used",
+                    size::as_written(server, maxmemory),
+                    u128::from(maxmemory) * 100 / u128::from(limit),
+                    server.memory.limit_text().unwrap_or_default()
+                ),
             );
             let demand = Demand::of(workload, server, scene.writes().unwrap_or(Writes::ASSUMED));
             let fix = Fix::display(&format!(

@@ -2,13 +2,15 @@
 
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{AtResize, Doors, FixSafety, Stage, Strongest};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
 use crate::rules::resource_fix::ResourceFix;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Workload};
 
 rule! {
@@ -64,8 +66,8 @@ rule! {
     }
 }
 
-impl Rule for MaxmemoryFixedWhileLimitChanges {
-    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for MaxmemoryFixedWhileLimitChanges {
+    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         let Some(old) = context.old else { return };
         for server in workload.servers() {
             let Some(before) = old.servers().find(|before| before.name == server.name) else { continue };
@@ -82,12 +84,14 @@ impl Rule for MaxmemoryFixedWhileLimitChanges {
             }
             // Without a record of the last rollout both values are read from today's ConfigMap, which may just have changed.
             let verb = if maxmemory_before.1.object == old.object { "stays" } else { "is" };
-            let message = format!(
-                "container {}: the memory limit changes from {} to {}, maxmemory {verb} {}",
-                server.name,
-                limit_before.1,
-                limit.1,
-                size::as_written(server, maxmemory.0)
+            let message = Message::in_container(
+                &server.name,
+                format!(
+                    "the memory limit changes from {} to {}, maxmemory {verb} {}",
+                    limit_before.1,
+                    limit.1,
+                    size::as_written(server, maxmemory.0)
+                ),
             );
             let derived = size::directive(derived);
             let fix = Fix::display(&if context.is_running_pod(workload) {

@@ -3,13 +3,15 @@
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::directive::DirectiveValue;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::live_check::measure_limit;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Fact, Workload, Wrong};
 
 rule! {
@@ -63,12 +65,12 @@ rule! {
     }
 }
 
-impl Rule for MaxmemoryMissing {
-    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for MaxmemoryMissing {
+    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         Self::find(context, findings, workload, false);
     }
 
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         // Admission sees no other workloads, so a name such as `cart-master` counts as a sign of replicas.
         let is_followed = scene.context().derivation.is_resilient() && scene.is_named_as_part();
         Self::find(scene.context(), findings, scene.workload(), is_followed);
@@ -77,7 +79,7 @@ impl Rule for MaxmemoryMissing {
 
 impl MaxmemoryMissing {
     /// `is_followed` says that syncs of another workload's replicas count as forks.
-    fn find(context: &Context, findings: &mut Vec<Finding>, workload: &Workload, is_followed: bool) {
+    fn find(context: &Context, findings: &mut Vec<Violation>, workload: &Workload, is_followed: bool) {
         for server in workload.servers() {
             let Some(config) = &server.config else { continue };
             let place = match &config.maxmemory {
@@ -90,7 +92,7 @@ impl MaxmemoryMissing {
             let zero = if is_zero { " (0 is unlimited)" } else { "" };
             let message = match describe_outdated(context, server) {
                 Some(outdated) if !is_zero => outdated,
-                _ => format!("container {} runs a Redis server without maxmemory{zero}", server.name),
+                _ => Message::of_container(&server.name, format!("runs a Redis server without maxmemory{zero}")),
             };
             let fix = derive(context, workload, server, is_followed);
             findings.push(Self::finding(workload, &server.name, place, message).fix(fix).gap(1.0));
@@ -99,12 +101,12 @@ impl MaxmemoryMissing {
 }
 
 /// Describes an owned maxmemory, which a rollout takes out to derive it from the new limit.
-fn describe_outdated(context: &Context, server: &Container) -> Option<String> {
+fn describe_outdated(context: &Context, server: &Container) -> Option<Message> {
     let owned = context.owned.maxmemory(&server.name)?;
     let is_outdated =
         context.owned.contains(&server.name, size::MAXMEMORY) && server.memory.limit_bytes()? != owned.limit_bytes;
     let (maxmemory, limit) = (size::directive(owned.bytes), size::quantity(owned.limit_bytes));
-    is_outdated.then(|| format!("container {}: maxmemory {maxmemory} was for the limit {limit}", server.name))
+    is_outdated.then(|| Message::in_container(&server.name, format!("maxmemory {maxmemory} was for the limit {limit}")))
 }
 
 fn derive(context: &Context, workload: &Workload, server: &Container, is_followed: bool) -> Fix {

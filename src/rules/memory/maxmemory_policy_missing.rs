@@ -5,12 +5,14 @@ use serde::Deserialize;
 
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
-use crate::rules::finding::{Edit, Finding, Fix, Severity};
+use crate::rules::finding::{Edit, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, MUTATE_OR_WARN, Profiles, WARN};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Persistence, Workload};
 
 const DIRECTIVE: &str = "maxmemory-policy";
@@ -101,8 +103,8 @@ rule! {
     }
 }
 
-impl Rule for MaxmemoryPolicyMissing {
-    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for MaxmemoryPolicyMissing {
+    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         for server in workload.servers() {
             let Some(config) = &server.config else { continue };
             if !config.directive(DIRECTIVE).is_unset() {
@@ -114,9 +116,9 @@ impl Rule for MaxmemoryPolicyMissing {
                     "write `maxmemory-policy allkeys-lru` for a cache, or `noeviction` where no key may be lost",
                 ),
             };
-            let message = format!(
-                "container {}: no maxmemory-policy is set: writes are refused once maxmemory is full",
-                server.name
+            let message = Message::in_container(
+                &server.name,
+                "no maxmemory-policy is set: writes are refused once maxmemory is full",
             );
             let place = workload.place(server.at.clone());
             findings.push(Self::finding(workload, &server.name, place, message).fix(fix));

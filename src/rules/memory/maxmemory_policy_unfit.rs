@@ -4,11 +4,13 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, DENY, ProfileAction, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Persistence, Topology};
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -71,7 +73,7 @@ rule! {
 const EVICT: &str = "set `maxmemory-policy allkeys-lru`";
 
 impl SceneRule for MaxmemoryPolicyUnfit {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers().filter(|server| !workload.is_plain_replica(server)) {
             let Some(config) = &server.config else { continue };
@@ -100,7 +102,7 @@ impl SceneRule for MaxmemoryPolicyUnfit {
                 ),
                 _ => continue,
             };
-            let message = format!("container {}: maxmemory-policy {fault}", server.name);
+            let message = Message::in_container(&server.name, format!("maxmemory-policy {fault}"));
             let finding = Self::finding(workload, &server.name, policy.origin.clone(), message);
             findings.push(finding.severity(severity).fix(Fix::display(fix)));
         }

@@ -1,13 +1,15 @@
 //! A memory limit that is lowered below the data that a server loads at its start.
 
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::maxmemory::headroom::{floor_of_use, most_data_under};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, StartsAs};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::Container;
 
 rule! {
@@ -90,7 +92,7 @@ rule! {
 }
 
 impl SceneRule for MemoryLimitBelowData {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         // A Pod that is resized in place loads nothing.
         if scene.workload().object.kind != "Pod" {
             findings.extend(scene.workload().servers().filter_map(|server| check_server(scene, server)));
@@ -98,7 +100,7 @@ impl SceneRule for MemoryLimitBelowData {
     }
 }
 
-fn check_server(scene: &Scene, server: &Container) -> Option<Finding> {
+fn check_server(scene: &Scene, server: &Container) -> Option<Violation> {
     let deleted = scene.deleted_predecessor(server);
     let (workload, before) = (scene.workload(), deleted.or_else(|| scene.predecessor(server))?);
     let (limit, old_limit) = (server.memory.most_bytes()?, before.memory.most_bytes());
@@ -119,11 +121,9 @@ fn check_server(scene: &Scene, server: &Container) -> Option<Finding> {
     if !has_master && !has_files {
         return None;
     }
-    let message = format!(
-        "container {}: up to {} of data can't be loaded under the limit {}",
-        server.name,
-        size::directive(data),
-        size::quantity(limit)
+    let message = Message::in_container(
+        &server.name,
+        format!("up to {} of data can't be loaded under the limit {}", size::directive(data), size::quantity(limit)),
     );
     let fix = Fix::display(&format!(
         "first lower maxmemory to {} in a rollout of its own, shrink the data to that and save it, then lower the limit",

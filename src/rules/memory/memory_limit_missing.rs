@@ -8,14 +8,16 @@ use serde::Deserialize;
 use crate::kubernetes::Quantity;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::live_check::measure_limit;
 use crate::rules::maxmemory::size;
 use crate::rules::parameters::QuantityParam;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
-use crate::rules::registry::{Check, Described as _, Rule, rule};
+use crate::rules::registry::rule;
 use crate::rules::resource_fix::ResourceFix;
+use crate::rules::rule::{ConfiguredRule, Described, ModelRule};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Persistence, Storage, Workload};
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -30,7 +32,7 @@ pub(crate) struct MemoryLimitMissing {
 }
 
 /// Returns the rule's id, and the rule that gives a server at least this limit and the same request.
-pub(crate) fn give_first_limit(bytes: u64) -> (&'static str, Arc<dyn Check>) {
+pub(crate) fn give_first_limit(bytes: u64) -> (&'static str, Arc<dyn ConfiguredRule>) {
     (MemoryLimitMissing::INFO.id, Arc::new(MemoryLimitMissing { default: None, given: Some(bytes) }))
 }
 
@@ -79,8 +81,8 @@ rule! {
     }
 }
 
-impl Rule for MemoryLimitMissing {
-    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for MemoryLimitMissing {
+    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         if workload.pod_memory.malformed.iter().any(|malformed| malformed.is_limit) {
             return; // A limit is written there, if wrong.
         }
@@ -91,7 +93,7 @@ impl Rule for MemoryLimitMissing {
             if memory.most_bytes().is_some() || memory.malformed_limit().is_some() || is_hidden {
                 continue;
             }
-            let message = format!("container {} runs a Redis server without a memory limit", server.name);
+            let message = Message::of_container(&server.name, "runs a Redis server without a memory limit");
             let place = workload.place(server.at.join("resources"));
             let fix = self.first_limit(context, workload, server, "resources");
             findings.push(Self::finding(workload, &server.name, place, message).fix(fix).gap(1.0));

@@ -3,10 +3,12 @@
 use crate::kubernetes::Quantity;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Malformed, Workload, Wrong};
 
 /// Longer texts are cut in messages.
@@ -51,23 +53,24 @@ rule! {
     }
 }
 
-impl Rule for MemoryQuantityInvalid {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for MemoryQuantityInvalid {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         for redis in workload.redis_containers() {
             for malformed in redis.memory.malformed.iter().filter(|malformed| is_wrong(malformed)) {
                 let subject = format!("{}/{}", redis.name, name_field(malformed));
-                findings.push(finding_for(workload, &format!("container {}", redis.name), &subject, malformed));
+                let message = Message::in_container(&redis.name, describe_malformed(malformed));
+                findings.push(finding_for(workload, message, &subject, malformed));
             }
         }
         for malformed in workload.pod_memory.malformed.iter().filter(|malformed| is_wrong(malformed)) {
-            findings.push(finding_for(workload, "the Pod", name_field(malformed), malformed));
+            let message = format!("the Pod: {}", describe_malformed(malformed));
+            findings.push(finding_for(workload, message.into(), name_field(malformed), malformed));
         }
     }
 }
 
-fn finding_for(workload: &Workload, whose: &str, subject: &str, malformed: &Malformed) -> Finding {
+fn finding_for(workload: &Workload, message: Message, subject: &str, malformed: &Malformed) -> Violation {
     let place = workload.place(malformed.at.clone());
-    let message = format!("{whose}: {}", describe_malformed(malformed));
     MemoryQuantityInvalid::finding(workload, subject, place, message).fix(correct_quantity(malformed)).gap(1.0)
 }
 

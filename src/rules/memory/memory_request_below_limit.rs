@@ -3,13 +3,15 @@
 use crate::kubernetes::Quantity;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
 use crate::rules::resource_fix::ResourceFix;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Role, Workload};
 
 rule! {
@@ -57,8 +59,8 @@ rule! {
     }
 }
 
-impl Rule for MemoryRequestBelowLimit {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for MemoryRequestBelowLimit {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         findings.extend(check_pod(workload));
         for redis in workload.redis_containers() {
             let limit = redis.memory.limit_bytes().zip(redis.memory.limit_text());
@@ -78,14 +80,19 @@ impl Rule for MemoryRequestBelowLimit {
             let name = &redis.name;
             let whose = if redis.memory.limit.is_some() { "" } else { " that a LimitRange gives" };
             let mut finding = if request.bytes > limit {
-                let message = format!(
-                    "container {name}: memory request {} is above the limit {text}{whose}, which Kubernetes refuses",
-                    request.text
+                let message = Message::in_container(
+                    name,
+                    format!(
+                        "memory request {} is above the limit {text}{whose}, which Kubernetes refuses",
+                        request.text
+                    ),
                 );
                 Self::finding(workload, name, place, message).fix(Fix::display("set the request to the limit"))
             } else {
-                let message =
-                    format!("container {name}: memory request {} is below the limit {text}{whose}", request.text);
+                let message = Message::in_container(
+                    name,
+                    format!("memory request {} is below the limit {text}{whose}", request.text),
+                );
                 let description = describe_raise(redis, workload.replicas.value().copied());
                 let fix = Fix::safe(&description).replace(request.at.clone(), text);
                 Self::finding(workload, name, place, message).fix(fix)
@@ -106,15 +113,17 @@ impl Rule for MemoryRequestBelowLimit {
 }
 
 /// A container without memory of its own, to which a LimitRange gives less than its limit.
-fn check_defaults(workload: &Workload, redis: &Container) -> Option<Finding> {
+fn check_defaults(workload: &Workload, redis: &Container) -> Option<Violation> {
     let (request, limit) = redis.memory.default_request.zip(redis.memory.default_limit)?;
     if redis.memory.limit.is_some() || request >= limit || request == 0 || !workload.pod_memory.is_unset() {
         return None;
     }
     let [asked, limited] = [request, limit].map(|bytes| Quantity::of_bytes(bytes).to_string());
     let name = &redis.name;
-    let message =
-        format!("container {name}: memory request {asked} is below the limit {limited}; a LimitRange gives both");
+    let message = Message::in_container(
+        name,
+        format!("memory request {asked} is below the limit {limited}; a LimitRange gives both"),
+    );
     let description = describe_raise(redis, workload.replicas.value().copied());
     let fix = Fix::safe(&description).add(redis.at.join("resources/requests/memory"), limited);
     let finding = MemoryRequestBelowLimit::finding(workload, name, workload.place(redis.at.clone()), message);
@@ -131,7 +140,7 @@ fn choose_severity(redis: &Container, request: u64, limit: u64) -> Severity {
 }
 
 /// What a Pod with memory of its own asks for, against what it can use.
-fn check_pod(workload: &Workload) -> Option<Finding> {
+fn check_pod(workload: &Workload) -> Option<Violation> {
     let (request, limit) = workload.pod_request_bytes().zip(workload.pod_limit_bytes())?;
     if request == limit || request == 0 {
         return None;

@@ -2,11 +2,13 @@
 
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
 use crate::rules::resource_fix::ResourceFix;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Role, Workload};
 
 rule! {
@@ -50,8 +52,8 @@ rule! {
     }
 }
 
-impl Rule for MemoryRequestMissing {
-    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for MemoryRequestMissing {
+    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         if workload.pod_request_bytes().is_some_and(|request| request > 0) || !workload.pod_memory.malformed.is_empty()
         {
             return;
@@ -72,7 +74,7 @@ impl Rule for MemoryRequestMissing {
                 }
                 (_, None) => Fix::display(&advise_both("resources")),
             };
-            let message = format!("container {} has no memory request", redis.name);
+            let message = Message::of_container(&redis.name, "has no memory request");
             let place = workload.place(redis.at.join("resources"));
             let severity = if redis.role == Role::Sentinel { Severity::Low } else { Severity::High };
             findings.push(Self::finding(workload, &redis.name, place, message).severity(severity).fix(fix).gap(1.0));

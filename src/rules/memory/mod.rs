@@ -21,41 +21,42 @@ mod subscriber_buffer_not_sized;
 
 use super::harm::Harm;
 use super::input::Input;
-use super::registry::{Described as _, Entry};
+use super::registry::Entry;
 use super::same_cause::SameCause;
+use crate::rules::rule::Described;
 use crate::workload::FactName;
 
 const NO_LIMIT: SameCause = SameCause::AsInContainer(memory_limit_missing::MemoryLimitMissing::INFO.id);
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::new::<memory_quantity_invalid::MemoryQuantityInvalid>().with_values(memory_quantity_invalid::in_values),
-    Entry::new::<memory_limit_missing::MemoryLimitMissing>()
+    Entry::with_model::<memory_quantity_invalid::MemoryQuantityInvalid>()
+        .with_values(memory_quantity_invalid::in_values),
+    Entry::with_model::<memory_limit_missing::MemoryLimitMissing>()
         .leads_to(Harm::OomKill)
         .with_values(memory_limit_missing::in_values),
-    Entry::new::<memory_request_missing::MemoryRequestMissing>()
+    Entry::with_model::<memory_request_missing::MemoryRequestMissing>()
         .with_cause(NO_LIMIT)
         .with_values(memory_request_missing::in_values),
-    Entry::new::<memory_request_below_limit::MemoryRequestBelowLimit>()
+    Entry::with_model::<memory_request_below_limit::MemoryRequestBelowLimit>()
         .with_values(memory_request_below_limit::in_values),
-    Entry::new::<maxmemory_missing::MaxmemoryMissing>()
+    Entry::with_model::<maxmemory_missing::MaxmemoryMissing>()
         .reads(Input::Fact(FactName::MaxmemoryBytes))
         .with_cause(NO_LIMIT)
         .leads_to(Harm::OomKill)
         .with_values(maxmemory_missing::in_values),
-    Entry::new::<maxmemory_policy_missing::MaxmemoryPolicyMissing>()
+    Entry::with_model::<maxmemory_policy_missing::MaxmemoryPolicyMissing>()
         .with_cause(SameCause::After(maxmemory_missing::MaxmemoryMissing::INFO.id))
         .with_values(maxmemory_policy_missing::in_values),
-    Entry::new::<maxmemory_above_ratio::MaxmemoryAboveRatio>()
+    Entry::with_model::<maxmemory_above_ratio::MaxmemoryAboveRatio>()
         .reads(Input::Fact(FactName::MaxmemoryBytes))
         .leads_to(Harm::OomKill)
         .with_values(maxmemory_above_ratio::in_values),
-    Entry::new::<maxmemory_fixed_while_limit_changes::MaxmemoryFixedWhileLimitChanges>()
+    Entry::with_model::<maxmemory_fixed_while_limit_changes::MaxmemoryFixedWhileLimitChanges>()
         .with_values(maxmemory_fixed_while_limit_changes::in_values),
     Entry::with_scene::<memory_limit_below_data::MemoryLimitBelowData>(),
-    Entry::new::<config_not_accepted::ConfigNotAccepted>()
+    Entry::with_model::<config_not_accepted::ConfigNotAccepted>()
         .reads(Input::Configuration)
-        .widened_by(config_not_accepted::is_added)
         .leads_to(Harm::FailedStart)
         .with_values(config_not_accepted::in_values),
     Entry::with_scene::<maxmemory_far_below_limit::MaxmemoryFarBelowLimit>(),

@@ -2,13 +2,15 @@
 
 use crate::redis::REPLICA_BUFFER;
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::resilient::{Buffer, has_room_for_buffers};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{OFF, Profiles};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::{Message, Violation};
 use crate::rules::weak_points::FullServer;
 use crate::workload::Container;
 
@@ -62,14 +64,16 @@ rule! {
 }
 
 impl SceneRule for ReplicaBufferNotSized {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers().filter(|server| has_room_for_buffers(server) && is_needed(scene, server)) {
             let Some(fix) = scene.size_buffer(server, Buffer::Replica) else { continue };
-            let message = format!(
-                "container {}: a replica's buffer is not sized to the limit {}",
-                server.name,
-                server.memory.limit_text().unwrap_or_default()
+            let message = Message::in_container(
+                &server.name,
+                format!(
+                    "a replica's buffer is not sized to the limit {}",
+                    server.memory.limit_text().unwrap_or_default()
+                ),
             );
             findings.push(Self::finding(workload, &server.name, workload.place(server.at.clone()), message).fix(fix));
         }

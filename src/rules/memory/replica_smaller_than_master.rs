@@ -4,14 +4,16 @@ use serde_json::Value;
 
 use crate::kubernetes::{Quantity, list, text};
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::maxmemory::headroom::floor_of_use;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, StartsAs};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Fact, Workload};
 
 rule! {
@@ -85,7 +87,7 @@ rule! {
 }
 
 impl SceneRule for ReplicaSmallerThanMaster {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(server) = workload.servers().next() else { return };
         let (Some(limit), Some(StartsAs::Replica(host))) = (server.memory.limit_bytes(), scene.starts_as()) else {
@@ -102,12 +104,14 @@ impl SceneRule for ReplicaSmallerThanMaster {
         if limit >= needed.min(master_limit.unwrap_or(u64::MAX)) {
             return;
         }
-        let message = format!(
-            "container {}: the memory limit {} can't hold the {} that master {} may keep, and a replica ignores maxmemory",
-            server.name,
-            server.memory.limit_text().unwrap_or_else(|| size::rounded_up(limit)),
-            size::about(data),
-            master.workload.object.name
+        let message = Message::in_container(
+            &server.name,
+            format!(
+                "the memory limit {} can't hold the {} that master {} may keep, and a replica ignores maxmemory",
+                server.memory.limit_text().unwrap_or_else(|| size::rounded_up(limit)),
+                size::about(data),
+                master.workload.object.name
+            ),
         );
         let fix = format!(
             "raise the memory limit and request to {}",

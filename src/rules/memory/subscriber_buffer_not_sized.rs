@@ -2,13 +2,15 @@
 
 use crate::redis::SUBSCRIBER_BUFFER;
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::resilient::{Buffer, DEFAULT_SUBSCRIBER_BYTES};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::{Message, Violation};
 
 rule! {
     /// A subscriber's output buffer is not sized to a small memory limit
@@ -61,15 +63,17 @@ rule! {
 }
 
 impl SceneRule for SubscriberBufferNotSized {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some(fix) = scene.size_buffer(server, Buffer::Subscriber) else { continue };
-            let message = format!(
-                "container {}: one slow subscriber may take {} of the limit {}",
-                server.name,
-                size::directive(DEFAULT_SUBSCRIBER_BYTES),
-                server.memory.limit_text().unwrap_or_default()
+            let message = Message::in_container(
+                &server.name,
+                format!(
+                    "one slow subscriber may take {} of the limit {}",
+                    size::directive(DEFAULT_SUBSCRIBER_BYTES),
+                    server.memory.limit_text().unwrap_or_default()
+                ),
             );
             findings.push(Self::finding(workload, &server.name, workload.place(server.at.clone()), message).fix(fix));
         }

@@ -1,11 +1,13 @@
 //! Metrics of a Redis on which nothing alerts.
 
 use crate::kubernetes::{Kind, json};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, Scraping};
+use crate::rules::violation::Violation;
 
 rule! {
     /// No alert uses the metrics of Redis
@@ -80,7 +82,7 @@ rule! {
 }
 
 impl SceneRule for AlertsMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let (workload, Some(exporter)) = (scene.workload(), scene.exporter()) else { return };
         let Some(rules) = scene.list_everywhere(&Kind::PROMETHEUS_RULE).filter(|_| scene.is_whole_cluster()) else {
             return;

@@ -5,11 +5,13 @@ use serde::Deserialize;
 
 use crate::kubernetes::Purpose;
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::Violation;
 use crate::workload::{Role, split_image};
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -78,7 +80,7 @@ rule! {
 }
 
 impl SceneRule for ExporterMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(server) = workload.servers().next() else { return };
         let may_export = workload.containers.iter().any(|other| matches!(other.role, Role::Exporter | Role::Unknown));

@@ -1,10 +1,12 @@
 //! An exporter that Prometheus does not scrape.
 
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, Scraping};
+use crate::rules::violation::Violation;
 
 rule! {
     /// Nothing scrapes the exporter
@@ -71,7 +73,7 @@ rule! {
 }
 
 impl SceneRule for MonitorMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let (workload, Some(exporter)) = (scene.workload(), scene.exporter()) else { return };
         let (place, message, fix) = match scene.scraping(exporter) {
             Scraping::WrongPort(place, right) => {

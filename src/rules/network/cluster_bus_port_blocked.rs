@@ -3,11 +3,13 @@
 use serde_json::{Value, json};
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, list};
-use crate::rules::finding::{Edit, Finding, Fix, Severity};
+use crate::rules::finding::{Edit, Fix, Severity};
 use crate::rules::info::{Doors, FixSafety, Stage};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Direction, Scene, Way, Written};
+use crate::rules::violation::Violation;
 use crate::workload::{Container, Role, Topology};
 
 rule! {
@@ -72,7 +74,7 @@ rule! {
 const BUS_OFFSET: u16 = 10000;
 
 impl SceneRule for ClusterBusPortBlocked {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         if matches!(scene.workload().topology, Topology::Cluster | Topology::Sentinel) && scene.has_network_policies() {
             let blocked =
                 find_blocked_peers(scene, Direction::Ingress).or_else(|| find_blocked_peers(scene, Direction::Egress));
@@ -81,7 +83,7 @@ impl SceneRule for ClusterBusPortBlocked {
     }
 }
 
-fn find_blocked_peers(scene: &Scene, direction: Direction) -> Option<Finding> {
+fn find_blocked_peers(scene: &Scene, direction: Direction) -> Option<Violation> {
     let workload = scene.workload();
     let (port, what, harm) = workload.redis_containers().find_map(|redis| peer_port(scene, redis))?;
     let policies = scene.policies(direction)?;
@@ -130,7 +132,7 @@ fn peer_port(scene: &Scene, redis: &Container) -> Option<(u16, &'static str, &'s
     Some((bus, "the Cluster bus", "the nodes mark each other as failed"))
 }
 
-fn find_blocked_clients(scene: &Scene) -> Option<Finding> {
+fn find_blocked_clients(scene: &Scene) -> Option<Violation> {
     let workload = scene.workload();
     let ports: Vec<u16> = workload.servers().flat_map(|server| scene.auth(server).ports()).collect();
     let policies = scene.ingress_policies()?;

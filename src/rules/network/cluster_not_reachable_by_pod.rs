@@ -5,11 +5,13 @@ use std::borrow::Cow;
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, is_external, json, said, text};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, Variable, Way, Written, is_internal_balancer};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Topology};
 
 rule! {
@@ -69,15 +71,17 @@ const HOSTNAME: &str = "cluster-announce-hostname";
 const IP: &str = "cluster-announce-ip";
 
 impl SceneRule for ClusterNotReachableByPod {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let is_judged = workload.topology == Topology::Cluster && scene.operator_kind().is_none();
         let Some(server) = workload.servers().next().filter(|_| is_judged) else { return };
         let problems: Option<Vec<_>> =
             Way::all(server).map(|way| Some((way, hostname_problem(scene, server, way)?))).collect();
         if let Some((way, problem)) = problems.as_ref().and_then(|problems| problems.first()) {
-            let message =
-                format!("container {}: Cluster clients are redirected by hostname, but {problem}", server.name);
+            let message = Message::in_container(
+                &server.name,
+                format!("Cluster clients are redirected by hostname, but {problem}"),
+            );
             let fix = Fix::display("announce <pod>.<governing Service>.<namespace>.svc as cluster-announce-hostname");
             let place = way.place_of("cluster-preferred-endpoint-type");
             findings.push(Self::finding(workload, "hostname", place, message).fix(fix));

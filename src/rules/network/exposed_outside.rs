@@ -3,11 +3,14 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, json, list, text};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, ProfileAction, ProfileSetting, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Answer, Auth, Scene, is_internal_balancer};
+use crate::rules::violation::Violation;
 use crate::workload::Container;
 
 /// A private load balancer in front of a password is only reported.
@@ -78,10 +81,10 @@ pub(crate) struct Entrance {
 }
 
 impl SceneRule for ExposedOutside {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let services = scene.external_services();
-        let mut worst: Option<Finding> = None;
+        let mut worst: Option<Violation> = None;
         for redis in workload.redis_containers() {
             let auth = scene.auth(redis);
             for port in auth.ports() {
@@ -104,12 +107,11 @@ impl SceneRule for ExposedOutside {
                     let fix = format!("keep the port inside (a ClusterIP Service), or {password}serve only TLS");
                     // The gap lets the ratchet tell an update that drops the password from one that changes nothing.
                     let gap = if severity == Severity::High { 1.0 } else { 0.0 };
-                    worst = Some(
-                        Self::finding(workload, "exposure", entrance.place, message)
-                            .severity(severity)
-                            .gap(gap)
-                            .fix(Fix::display(&fix)),
-                    );
+                    let mut finding = Self::finding(workload, "exposure", entrance.place, message);
+                    if scene.is_in_resource("ValkeyCluster") || is_opened_by_opstree(scene, &finding.at) {
+                        finding = finding.since(Ruleset::V0_3);
+                    }
+                    worst = Some(finding.severity(severity).gap(gap).fix(Fix::display(&fix)));
                 }
             }
         }
@@ -117,12 +119,9 @@ impl SceneRule for ExposedOutside {
     }
 }
 
-/// Returns true if the finding comes from a field of an operator's resource that ruleset 0.2 does not read.
-pub(super) fn is_added(finding: &Finding) -> bool {
-    let field = finding.at.at.as_str();
-    finding.workload.kind == "ValkeyCluster"
-        || field == "/spec/hostPort"
-        || field.starts_with("/spec/kubernetesConfig/")
+fn is_opened_by_opstree(scene: &Scene, entrance: &Place) -> bool {
+    let Some(field) = scene.field_of_resource(entrance) else { return false };
+    field.as_str() == "/spec/hostPort" || field.as_str().starts_with("/spec/kubernetesConfig/")
 }
 
 fn judge(auth: Auth, port: u16, entrance: &Entrance) -> Option<(Severity, &'static str)> {

@@ -2,10 +2,12 @@
 
 use crate::kubernetes::Pointer;
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Door, Doors, FixSafety};
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::Violation;
 use crate::workload::{Topology, Workload};
 
 rule! {
@@ -78,8 +80,8 @@ rule! {
     }
 }
 
-impl Rule for GoverningServiceMissing {
-    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for GoverningServiceMissing {
+    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         let Some(governing) = &workload.governing else { return };
         let mut severity = if workload.topology == Topology::Standalone { Severity::Medium } else { Severity::High };
         let (message, fix) = if governing.name.is_empty() {

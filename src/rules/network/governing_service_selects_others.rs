@@ -4,11 +4,13 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, json, plain, text};
 use crate::redis::has_placeholder;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, service_selects};
+use crate::rules::violation::Violation;
 
 rule! {
     /// The governing Service does not select the StatefulSet's Pods
@@ -61,7 +63,7 @@ rule! {
 }
 
 impl SceneRule for GoverningServiceSelectsOthers {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(service) = scene.governing_service().filter(|_| scene.operator_kind().is_none()) else { return };
         let is_only_pod = scene.selects_single_pod(service) && workload.replicas.value().is_none_or(|pods| *pods <= 1);

@@ -3,11 +3,13 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, text};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Obstacle, Scene};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Topology};
 
 rule! {
@@ -74,7 +76,7 @@ rule! {
 }
 
 impl SceneRule for MasterUnreachable {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         if workload.topology != Topology::Standalone && scene.operator_kind().is_none() {
             // The containers of a Pod share its network, so one finding speaks for all.
@@ -83,7 +85,7 @@ impl SceneRule for MasterUnreachable {
     }
 }
 
-fn check_container<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Finding> {
+fn check_container<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Violation> {
     let links = scene.links(redis);
     let (link, obstacle) = links.iter().find_map(|link| Some((link, scene.obstacle(link)?)))?;
     let (why, fix, at) = match obstacle {
@@ -120,15 +122,15 @@ fn check_container<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Findin
     };
     let harm = link.harm(redis.role);
     let unless = if at.object.kind == "NetworkPolicy" { ", unless a Cilium or Calico policy allows it" } else { "" };
-    let message = format!("container {}: {why}: {harm}{unless}", redis.name);
+    let message = Message::in_container(&redis.name, format!("{why}: {harm}{unless}"));
     Some(MasterUnreachable::finding(scene.workload(), "master", at, message).fix(Fix::display(&fix)))
 }
 
-fn report_namespace(scene: &Scene, redis: &Container, at: Place) -> Finding {
+fn report_namespace(scene: &Scene, redis: &Container, at: Place) -> Violation {
     let namespace = &scene.workload().object.namespace;
-    let message = format!(
-        "container {}: it looks for its master in another namespace, but the Service of that name is in {namespace}",
-        redis.name
+    let message = Message::in_container(
+        &redis.name,
+        format!("it looks for its master in another namespace, but the Service of that name is in {namespace}"),
     );
     let fix = Fix::display("leave the namespace out of the master's name, unless the master does run there");
     MasterUnreachable::finding(scene.workload(), "master", at, message).severity(Severity::Medium).fix(fix)

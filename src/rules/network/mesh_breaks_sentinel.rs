@@ -1,10 +1,12 @@
 //! A service mesh's proxy between Sentinels and the servers that they watch.
 
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, Way, Written};
+use crate::rules::violation::Violation;
 use crate::workload::{Container, Role, Topology};
 
 rule! {
@@ -56,7 +58,7 @@ rule! {
 }
 
 impl SceneRule for MeshBreaksSentinel {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         if workload.topology != Topology::Sentinel {
             return;

@@ -19,21 +19,18 @@ use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::new::<governing_service_missing::GoverningServiceMissing>(),
-    Entry::new::<governing_service_not_headless::GoverningServiceNotHeadless>(),
+    Entry::with_model::<governing_service_missing::GoverningServiceMissing>(),
+    Entry::with_model::<governing_service_not_headless::GoverningServiceNotHeadless>(),
     Entry::with_scene::<governing_service_selects_others::GoverningServiceSelectsOthers>(),
     Entry::with_scene::<not_ready_addresses_hidden::NotReadyAddressesHidden>()
         .with_values(not_ready_addresses_hidden::in_values),
-    Entry::with_scene::<unreachable_by_clients::UnreachableByClients>().widened_by(unreachable_by_clients::is_added),
+    Entry::with_scene::<unreachable_by_clients::UnreachableByClients>(),
     Entry::with_scene::<service_mixes_roles::ServiceMixesRoles>(),
     Entry::with_scene::<cluster_not_reachable_by_pod::ClusterNotReachableByPod>(),
     Entry::with_scene::<cluster_bus_port_blocked::ClusterBusPortBlocked>(),
     Entry::with_scene::<master_unreachable::MasterUnreachable>(),
     Entry::with_scene::<mesh_breaks_sentinel::MeshBreaksSentinel>(),
-    Entry::with_scene::<exposed_outside::ExposedOutside>()
-        .widened_by(exposed_outside::is_added)
-        .listing_services()
-        .leads_to(Harm::Intrusion),
+    Entry::with_scene::<exposed_outside::ExposedOutside>().listing_services().leads_to(Harm::Intrusion),
     Entry::with_scene::<network_policy_missing::NetworkPolicyMissing>().with_values(network_policy_missing::in_values),
     Entry::with_scene::<tls_off::TlsOff>(),
 ];

@@ -6,11 +6,13 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, list};
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Direction, Scene};
+use crate::rules::violation::Violation;
 
 /// The parameters, as a `RedisPolicy` writes them.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -78,7 +80,7 @@ rule! {
 }
 
 impl SceneRule for NetworkPolicyMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(policies) = scene.ingress_policies() else { return };
         if policies.is_empty() && (self.required || scene.is_whole_cluster() || scene.has_network_policies()) {

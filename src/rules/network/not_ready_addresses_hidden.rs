@@ -4,11 +4,13 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, list, said, text};
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Edit, Finding, Fix, Severity};
+use crate::rules::finding::{Edit, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, is_headless};
+use crate::rules::violation::Violation;
 use crate::workload::Topology;
 
 rule! {
@@ -81,7 +83,7 @@ const RESOLVES: [&str; 3] = ["getent ", "nslookup ", "dig "];
 const NODE_LISTS: [&str; 2] = ["REDIS_NODES=", "VALKEY_NODES="];
 
 impl SceneRule for NotReadyAddressesHidden {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let has_peers = matches!(workload.topology, Topology::Sentinel | Topology::Cluster)
             && workload.replicas.value().is_some_and(|pods| *pods > 1);

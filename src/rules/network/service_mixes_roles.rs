@@ -3,11 +3,13 @@
 use serde_json::Value;
 
 use crate::kubernetes::{Kind, ObjectRef, Place, Pointer, json, list, said, text};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, Way, Written, is_headless, service_selects};
+use crate::rules::violation::Violation;
 use crate::workload::{Config, Container, Role, Topology, Workload};
 
 rule! {
@@ -68,7 +70,7 @@ const FOR_READS: [&str; 10] =
 const FOR_WRITES: [&str; 6] = ["master", "primary", "leader", "write", "writer", "rw"];
 
 impl SceneRule for ServiceMixesRoles {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let has_roles =
             matches!(workload.topology, Topology::Replication | Topology::Sentinel) && scene.operator_kind().is_none();

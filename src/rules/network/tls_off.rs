@@ -1,10 +1,12 @@
 //! A server or Sentinel without TLS.
 
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{OFF, Profiles};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Answer, Scene};
+use crate::rules::violation::{Message, Violation};
 
 rule! {
     /// A server or Sentinel has no TLS port
@@ -46,12 +48,12 @@ rule! {
 }
 
 impl SceneRule for TlsOff {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         // The model of an operator's resource lacks its TLS settings.
         for redis in workload.redis_containers().filter(|_| scene.operator_kind().is_none()) {
             if scene.auth(redis).tls == Answer::No && scene.local_only(redis).is_none() {
-                let message = format!("container {} has no TLS port: its traffic is not encrypted", redis.name);
+                let message = Message::of_container(&redis.name, "has no TLS port: its traffic is not encrypted");
                 let fix = Fix::display("set tls-port with a certificate, and `port 0` once all clients use it");
                 findings.push(Self::finding(workload, &redis.name, workload.place(redis.at.clone()), message).fix(fix));
             }

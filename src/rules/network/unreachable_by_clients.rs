@@ -3,11 +3,14 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, list, text};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Auth, IpFamily, LocalOnly, Port, Scene, is_headless};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Role};
 
 rule! {
@@ -60,7 +63,7 @@ rule! {
 const IP_FAMILY: &str = "/ipFamilies";
 
 impl SceneRule for UnreachableByClients {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         for redis in scene.workload().redis_containers() {
             let finding = find_local_server(scene, redis).or_else(|| find_wrong_target(scene, redis));
             findings.extend(finding.or_else(|| find_wrong_family(scene, redis)));
@@ -68,7 +71,7 @@ impl SceneRule for UnreachableByClients {
     }
 }
 
-fn find_wrong_family(scene: &Scene, redis: &Container) -> Option<Finding> {
+fn find_wrong_family(scene: &Scene, redis: &Container) -> Option<Violation> {
     for service in scene.services() {
         let Some(family) = IpFamily::of_service(service) else { continue };
         let Some(place) = scene.bind_without(redis, family) else { continue };
@@ -78,18 +81,18 @@ fn find_wrong_family(scene: &Scene, redis: &Container) -> Option<Finding> {
             continue;
         }
         let (name, family) = (text(service, "/metadata/name"), family.name());
-        let message = format!(
-            "container {} binds no {family} address, but Service {name} is {family} only: its clients are refused",
-            redis.name
+        let message = Message::of_container(
+            &redis.name,
+            format!("binds no {family} address, but Service {name} is {family} only: its clients are refused"),
         );
         let finding =
             UnreachableByClients::finding(scene.workload(), &format!("{}{IP_FAMILY}", redis.name), place, message);
-        return Some(finding.fix(Fix::display("write `bind * -::*`")));
+        return Some(finding.since(Ruleset::V0_3).fix(Fix::display("write `bind * -::*`")));
     }
     None
 }
 
-fn find_local_server(scene: &Scene, redis: &Container) -> Option<Finding> {
+fn find_local_server(scene: &Scene, redis: &Container) -> Option<Violation> {
     let (reason, place) = scene.local_only(redis)?;
     let (cause, fix) = match reason {
         LocalOnly::Loopback => ("binds only loopback addresses", "write `bind * -::*`, and set a password"),
@@ -102,7 +105,7 @@ fn find_local_server(scene: &Scene, redis: &Container) -> Option<Finding> {
     if !has_service && may_have_local_clients(scene) {
         return None;
     }
-    let message = format!("container {} {cause}: it refuses every client outside its Pod", redis.name);
+    let message = Message::of_container(&redis.name, format!("{cause}: it refuses every client outside its Pod"));
     Some(UnreachableByClients::finding(scene.workload(), &redis.name, place, message).fix(Fix::display(fix)))
 }
 
@@ -124,7 +127,7 @@ fn declares(scene: &Scene, container: &Container, port: u16) -> bool {
     list(scene.container(container), "/ports").iter().any(|entry| entry["containerPort"] == port)
 }
 
-fn find_wrong_target(scene: &Scene, redis: &Container) -> Option<Finding> {
+fn find_wrong_target(scene: &Scene, redis: &Container) -> Option<Violation> {
     let workload = scene.workload();
     if scene.services().is_empty() || scene.operator_kind().is_some() {
         return None;
@@ -180,11 +183,6 @@ fn is_named_elsewhere(scene: &Scene, name: &str) -> bool {
     let others = scene.workloads_at_hand().iter().filter(|other| ObjectRef::of(other) != scene.workload().object);
     let containers = others.flat_map(|other| list(other, "/spec/template/spec/containers"));
     containers.flat_map(|container| list(container, "/ports")).any(|port| text(port, "/name") == name)
-}
-
-/// Returns true for the findings that ruleset 0.2 does not have.
-pub(super) fn is_added(finding: &Finding) -> bool {
-    finding.subject.ends_with(IP_FAMILY)
 }
 
 #[cfg(test)]

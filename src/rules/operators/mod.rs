@@ -8,5 +8,5 @@ use super::registry::Entry;
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<operator_refuses_resource::OperatorRefusesResource>(),
-    Entry::with_scene::<operator_field_ignored::OperatorFieldIgnored>().widened_by(operator_field_ignored::is_added),
+    Entry::with_scene::<operator_field_ignored::OperatorFieldIgnored>(),
 ];

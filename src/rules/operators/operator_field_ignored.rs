@@ -1,11 +1,14 @@
 //! A field of an operator's resource that has no effect.
 
 use crate::operators::NoteKind;
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::{Described, SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::{Described, SceneRule};
+use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::Scene;
+use crate::rules::violation::Violation;
 
 rule! {
     /// A field of an operator's resource has no effect
@@ -75,16 +78,17 @@ rule! {
 const TLS: &str = "spec.TLS";
 
 impl SceneRule for OperatorFieldIgnored {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         for finding in scene.note_findings(&Self::INFO, NoteKind::Ignored) {
-            findings.push(if finding.subject == TLS { finding.severity(Severity::High) } else { finding });
+            if finding.subject == TLS {
+                findings.push(finding.severity(Severity::High).since(Ruleset::V0_3));
+            } else if finding.at.at.segments().last().is_some_and(|field| field == "shutdown-on-sigterm") {
+                findings.push(finding.since(Ruleset::V0_3));
+            } else {
+                findings.push(finding);
+            }
         }
     }
-}
-
-/// Returns true for the fields that ruleset 0.2 does not know to be ignored.
-pub(super) fn is_added(finding: &Finding) -> bool {
-    finding.subject.ends_with("shutdown-on-sigterm") || finding.subject == TLS
 }
 
 #[cfg(test)]

@@ -1,11 +1,13 @@
 //! A resource that the API server accepts and its operator does not serve.
 
 use crate::operators::NoteKind;
-use crate::rules::finding::{Finding, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::{Described, SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::{Described, SceneRule};
 use crate::rules::scene::Scene;
+use crate::rules::violation::Violation;
 
 rule! {
     /// The operator makes no workloads of a resource, or rolls out no change
@@ -63,7 +65,7 @@ rule! {
 }
 
 impl SceneRule for OperatorRefusesResource {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         findings.extend(scene.note_findings(&Self::INFO, NoteKind::Refused));
     }
 }

@@ -2,11 +2,13 @@
 
 use crate::kubernetes::{said, text};
 use crate::rules::chart_fix::{Advice, ChartFix, to_flow_yaml};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Host, Scene};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Probe};
 
 const OTHER_HOST: &str = "connects to another host";
@@ -66,14 +68,14 @@ rule! {
 }
 
 impl SceneRule for LivenessDependsOnOthers {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for redis in workload.redis_containers() {
             let Some(liveness) = &redis.probes.liveness else { continue };
             let Some(dependency) = find_dependency(scene, redis, liveness) else { continue };
-            let message = format!(
-                "container {}: livenessProbe {dependency}: an outage elsewhere restarts this container in every Pod",
-                redis.name
+            let message = Message::in_container(
+                &redis.name,
+                format!("livenessProbe {dependency}: an outage elsewhere restarts this container in every Pod"),
             );
             let fix =
                 Fix::display("let the livenessProbe ping only its own server; ask about others in the readinessProbe");

@@ -5,13 +5,15 @@ use serde_json::{Value, json};
 use super::probe_cannot_pass::always_fails;
 use crate::redis::Redacted;
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, MUTATE_OR_WARN, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Persistence, Probe};
 
 const FIELD: &str = "startupProbe";
@@ -74,7 +76,7 @@ rule! {
 }
 
 impl SceneRule for LivenessFailsWhileLoading {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some(liveness) = server.probes.liveness.as_ref().filter(|probe| !probe.is_open) else { continue };
@@ -93,12 +95,14 @@ impl SceneRule for LivenessFailsWhileLoading {
             if always_fails(scene, server, liveness) {
                 continue; // That is the larger fault, and a copy of the command would fail too.
             }
-            let message = format!(
-                "container {}: livenessProbe expects PONG and fails after {allowed} s, but loading {} takes about {load} s{}: \
+            let message = Message::in_container(
+                &server.name,
+                format!(
+                    "livenessProbe expects PONG and fails after {allowed} s, but loading {} takes about {load} s{}: \
                  a full server is restarted again and again",
-                server.name,
-                size::about(bytes),
-                speed.describe_limit(),
+                    size::about(bytes),
+                    speed.describe_limit()
+                ),
             );
             let finding = Self::finding(workload, &server.name, workload.place(liveness.at.clone()), message);
             findings.push(finding.gap(share(load - allowed, load)).fix(wait_for_load(scene, server, liveness, load)));

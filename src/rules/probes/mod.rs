@@ -15,17 +15,15 @@ use super::same_cause::SameCause;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::new::<probe_timeout_short::ProbeTimeoutShort>()
+    Entry::with_model::<probe_timeout_short::ProbeTimeoutShort>()
         .with_cause(SameCause::AmongItself)
         .leads_to(Harm::ProbeKill)
         .with_values(probe_timeout_short::in_values),
-    Entry::new::<probe_delay_short::ProbeDelayShort>()
+    Entry::with_model::<probe_delay_short::ProbeDelayShort>()
         .leads_to(Harm::ProbeKill)
         .with_values(probe_delay_short::in_values),
     Entry::with_scene::<probe_missing::ProbeMissing>().with_values(probe_missing::in_values),
-    Entry::with_scene::<probe_cannot_pass::ProbeCannotPass>()
-        .widened_by(probe_cannot_pass::is_added)
-        .leads_to(Harm::ProbeKill),
+    Entry::with_scene::<probe_cannot_pass::ProbeCannotPass>().leads_to(Harm::ProbeKill),
     Entry::with_scene::<liveness_fails_while_loading::LivenessFailsWhileLoading>()
         .leads_to(Harm::ProbeKill)
         .with_values(liveness_fails_while_loading::in_values),

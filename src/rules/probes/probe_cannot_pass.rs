@@ -3,11 +3,14 @@
 use serde_json::Value;
 
 use crate::kubernetes::{json, list, member, text};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Answer, ClientCall, Host, Port, ProbeScript, Refusal, Scene, Variable, runs_bitnami_script};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Probe, Role, Topology};
 
 rule! {
@@ -82,7 +85,7 @@ impl Fault {
 const LOGIN: &str = "/login";
 
 impl SceneRule for ProbeCannotPass {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for redis in workload.redis_containers() {
             let mut failing = Vec::new();
@@ -96,10 +99,15 @@ impl SceneRule for ProbeCannotPass {
             let restarts = names != ["readinessProbe"] && fault != Fault::UndeclaredPortName;
             let outcome = if restarts { "the container is restarted in a loop" } else { "the Pod never gets ready" };
             let (reason, fix) = describe(scene, redis, fault);
-            let message =
-                format!("container {}: {} can never pass: {reason}, so {outcome}", redis.name, names.join(" and "));
+            let message = Message::in_container(
+                &redis.name,
+                format!("{} can never pass: {reason}, so {outcome}", names.join(" and ")),
+            );
             let subject = format!("{}{}", redis.name, if fault.is_of_login() { LOGIN } else { "" });
-            let finding = Self::finding(workload, &subject, workload.place(probe.at.clone()), message);
+            let mut finding = Self::finding(workload, &subject, workload.place(probe.at.clone()), message);
+            if fault.is_of_login() {
+                finding = finding.since(Ruleset::V0_3);
+            }
             findings.push(finding.fix(Fix::display(&fix)));
         }
     }
@@ -253,11 +261,6 @@ fn describe(scene: &Scene, redis: &Container, fault: Fault) -> (String, String) 
             "give redis-cli --user and the password of a user that has `on +ping`".to_owned(),
         ),
     }
-}
-
-/// Returns true for the findings that ruleset 0.2 does not have.
-pub(super) fn is_added(finding: &Finding) -> bool {
-    finding.subject.ends_with(LOGIN)
 }
 
 #[cfg(test)]

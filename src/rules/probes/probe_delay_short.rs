@@ -5,10 +5,12 @@ use serde::Deserialize;
 
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::Workload;
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -69,8 +71,8 @@ rule! {
     }
 }
 
-impl Rule for ProbeDelayShort {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for ProbeDelayShort {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         let minimum = i64::from(self.minimum);
         for redis in workload.redis_containers() {
             let Some(probe) = &redis.probes.liveness else { continue };
@@ -79,9 +81,9 @@ impl Rule for ProbeDelayShort {
                 continue;
             }
             let at = probe.at.join("initialDelaySeconds");
-            let message = format!(
-                "container {}: livenessProbe starts after {delay} s, below {minimum} s, and there is no startupProbe",
-                redis.name
+            let message = Message::in_container(
+                &redis.name,
+                format!("livenessProbe starts after {delay} s, below {minimum} s, and there is no startupProbe"),
             );
             let fix = Fix::safe(&format!("raise initialDelaySeconds to {minimum}"));
             let declared = probe.declared.get("initialDelaySeconds").is_some_and(|value| !value.is_null());

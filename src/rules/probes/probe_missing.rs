@@ -3,11 +3,13 @@
 use serde_json::json;
 
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{ChartRelease, Container, Fact, Role};
 
 rule! {
@@ -56,7 +58,7 @@ rule! {
 }
 
 impl SceneRule for ProbeMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         if scene.operator_kind().is_some() {
             return;
@@ -69,7 +71,7 @@ impl SceneRule for ProbeMissing {
                 None => Fix::display("add a readinessProbe that runs `redis-cli ping` and expects PONG"),
             };
             let message =
-                format!("container {} has no readinessProbe: it gets clients before it can answer them", redis.name);
+                Message::of_container(&redis.name, "has no readinessProbe: it gets clients before it can answer them");
             let section = ChartRelease::of(scene.object(), &redis.name).and_then(|release| release.section(false));
             let severity =
                 if section.is_some_and(|keys| keys.probes.is_none()) { Severity::Info } else { Severity::Low };

@@ -5,11 +5,13 @@ use serde::Deserialize;
 
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
 use crate::rules::resource_fix::ResourceFix;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{InnerTimeout, Probe, Workload};
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -81,8 +83,8 @@ rule! {
     }
 }
 
-impl Rule for ProbeTimeoutShort {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for ProbeTimeoutShort {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         let minimum = i64::from(self.minimum);
         for redis in workload.redis_containers() {
             for (kind, probe) in redis.probes.declared().filter(|(_, probe)| !probe.is_open) {
@@ -96,9 +98,9 @@ impl Rule for ProbeTimeoutShort {
                     Some(mesh) => format!(" in the sidecar of {mesh}"),
                     None => " in its own command".to_owned(),
                 };
-                let message = format!(
-                    "container {}: {kind} times out after {effective}s{by}; the minimum is {minimum}s",
-                    redis.name
+                let message = Message::in_container(
+                    &redis.name,
+                    format!("{kind} times out after {effective}s{by}; the minimum is {minimum}s"),
                 );
                 let subject = format!("{}/{kind}", redis.name);
                 #[expect(clippy::cast_precision_loss, reason = "timeouts are small")]

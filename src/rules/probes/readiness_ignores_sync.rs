@@ -2,11 +2,13 @@
 
 use crate::kubernetes::{json, text};
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{ProbeScript, Scene, runs_bitnami_script};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{ChartRelease, Container, Fact, Topology, tag_numbers};
 
 /// The shortest `minReadySeconds` that counts as a pause for the sync.
@@ -63,7 +65,7 @@ rule! {
 }
 
 impl SceneRule for ReadinessIgnoresSync {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let rolls_by_itself =
             scene.operator_kind().is_none() && text(scene.object(), "/spec/updateStrategy/type") != "OnDelete";
@@ -89,8 +91,10 @@ impl SceneRule for ReadinessIgnoresSync {
             } else {
                 "a rollout may stop the last Pod that has the data"
             };
-            let message =
-                format!("container {}: readinessProbe passes before a replica has synced: {outcome}", server.name);
+            let message = Message::in_container(
+                &server.name,
+                format!("readinessProbe passes before a replica has synced: {outcome}"),
+            );
             let or_stale =
                 if fails_on_stale_ping(server, &script) { ", or set `replica-serve-stale-data no`" } else { "" };
             let fix = Fix::display(&format!(

@@ -1,13 +1,15 @@
 //! A grace period that ends before the server has stopped.
 
 use crate::kubernetes::member;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::{disk, size};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Fact, Persistence};
 
 const FIELD: &str = "terminationGracePeriodSeconds";
@@ -54,7 +56,7 @@ rule! {
 }
 
 impl SceneRule for TerminationGraceShort {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let written = member(scene.pod_spec(), FIELD).filter(|seconds| !seconds.is_null());
         let Some(grace) = written.map_or(Some(disk::DEFAULT_GRACE_SECONDS), serde_json::Value::as_u64) else { return };
@@ -80,7 +82,7 @@ impl SceneRule for TerminationGraceShort {
                      writes since the last snapshot are at risk"
                 ),
             };
-            let message = format!("container {} gets {grace} s to stop, but {fault}", server.name);
+            let message = Message::of_container(&server.name, format!("gets {grace} s to stop, but {fault}"));
             let field = scene.resource_field(&format!("spec/{FIELD}")).unwrap_or_else(|| FIELD.to_owned());
             let fix = Fix::display(&format!("set {field} to {}", sleep.saturating_add(disk::grace_seconds_for(save))));
             let at = if written.is_some() { scene.pod_pointer("spec").key(FIELD) } else { server.at.clone() };

@@ -1,15 +1,26 @@
 //! The operator's resource that the workload is made from.
 
 use super::lists::Scene;
-use crate::kubernetes::Place;
+use crate::kubernetes::{Place, Pointer};
 use crate::operators::{Feature, NoteKind};
-use crate::rules::finding::{Finding, Fix, Identity};
+use crate::rules::finding::{Fix, Identity};
 use crate::rules::info::RuleInfo;
+use crate::rules::violation::Violation;
 
 impl Scene<'_> {
     /// Returns the kind of the resource that an operator makes the workload from.
     pub(crate) fn operator_kind(&self) -> Option<&str> {
         self.component.map(|component| component.resource.kind.as_str()).or(self.workload().operator.as_deref())
+    }
+
+    /// Returns true if the workload is a component of an operator's resource of this kind.
+    pub(crate) fn is_in_resource(&self, kind: &str) -> bool {
+        self.component.is_some_and(|component| component.resource.kind == kind)
+    }
+
+    /// Returns the field of the operator's resource that decides a place.
+    pub(crate) fn field_of_resource(&self, place: &Place) -> Option<Pointer> {
+        Some(self.component?.locate(place).at)
     }
 
     /// Returns true if the resource does not ask its operator for a feature.
@@ -25,14 +36,14 @@ impl Scene<'_> {
     }
 
     /// Returns the operator's notes of one kind as findings of a rule, on the resource.
-    pub(crate) fn note_findings(&self, rule: &RuleInfo, kind: NoteKind) -> Vec<Finding> {
+    pub(crate) fn note_findings(&self, rule: &RuleInfo, kind: NoteKind) -> Vec<Violation> {
         let Some(component) = self.component else { return Vec::new() };
         let mut findings = Vec::new();
         for note in component.notes.iter().filter(|note| note.kind == kind) {
             let resource = &component.resource;
             let identity = Identity { rule: rule.id.into(), workload: resource.clone(), subject: note.subject.clone() };
             let at = Place::new(resource.clone(), note.at.clone());
-            let finding = Finding::new(identity, rule.severity, at, note.message.clone());
+            let finding = Violation::new(identity, rule.severity, at, note.message.clone().into());
             findings.push(finding.fix(Fix::display(&note.advice)));
         }
         findings

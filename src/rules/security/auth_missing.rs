@@ -2,11 +2,14 @@
 
 use crate::redis::is_official_image;
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Answer, Port, Scene, Variable, Way, Written};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::Container;
 
 rule! {
@@ -52,7 +55,7 @@ rule! {
 }
 
 impl SceneRule for AuthMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let auth = scene.auth(server);
@@ -62,12 +65,15 @@ impl SceneRule for AuthMissing {
             }
             let Some(way) = Way::all(server).next() else { continue };
             let (directive, cause, fix) = explain(scene, server, way);
-            let message = format!(
-                "container {} requires no password{cause}: anyone who can connect can read and delete all data",
-                server.name
+            let message = Message::of_container(
+                &server.name,
+                format!("requires no password{cause}: anyone who can connect can read and delete all data"),
             );
-            findings
-                .push(Self::finding(workload, &server.name, way.place_of(directive), message).fix(Fix::display(fix)));
+            let mut finding = Self::finding(workload, &server.name, way.place_of(directive), message);
+            if scene.is_in_resource("ValkeyCluster") {
+                finding = finding.since(Ruleset::V0_3);
+            }
+            findings.push(finding.fix(Fix::display(fix)));
         }
     }
 }
@@ -115,11 +121,6 @@ fn explain(scene: &Scene, server: &Container, way: Way) -> (&'static str, &'stat
         return ("protected-mode", ", and protected-mode is off", BY_OPTION);
     }
     ("requirepass", "", BY_OPTION)
-}
-
-/// Returns true for a `ValkeyCluster`, whose users ruleset 0.2 does not read.
-pub(super) fn is_added(finding: &Finding) -> bool {
-    finding.workload.kind == "ValkeyCluster"
 }
 
 /// Names the values of a chart that fix it.

@@ -1,11 +1,13 @@
 //! Commands and settings that Redis 7 locks, opened to every client.
 
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
 use crate::rules::scene::Way;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::Workload;
 
 rule! {
@@ -53,8 +55,8 @@ const SWITCHES: [(&str, &str); 3] = [
     ("enable-debug-command", "crash the server"),
 ];
 
-impl Rule for DangerousCommandsOpen {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for DangerousCommandsOpen {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         for server in workload.servers() {
             let (mut names, mut harms, mut place) = (Vec::new(), Vec::new(), None);
             for (name, harm) in SWITCHES {
@@ -65,8 +67,10 @@ impl Rule for DangerousCommandsOpen {
                 }
             }
             let Some(place) = place else { continue };
-            let message =
-                format!("container {}: with {} a client can {}", server.name, names.join(", "), harms.join(", "));
+            let message = Message::in_container(
+                &server.name,
+                format!("with {} a client can {}", names.join(", "), harms.join(", ")),
+            );
             let fix = Fix::display("write `no`, or `local` for connections from the Pod itself");
             findings.push(Self::finding(workload, &server.name, place, message).fix(fix));
         }

@@ -3,11 +3,14 @@
 use crate::kubernetes::{list, text};
 use crate::redis::{DATED_FACTS, GoneFolder, has_placeholder};
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::Scene;
+use crate::rules::violation::Violation;
 use crate::workload::split_image;
 
 rule! {
@@ -54,13 +57,13 @@ rule! {
 const DOCKER_HUB: [&str; 4] = ["docker.io/", "index.docker.io/", "registry-1.docker.io/", "registry.hub.docker.com/"];
 
 impl SceneRule for ImageGone {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let mut finding: Option<Finding> = None;
+        let mut finding: Option<Violation> = None;
         for field in ["containers", "initContainers"] {
             for (index, container) in list(scene.pod_spec(), &format!("/{field}")).iter().enumerate() {
                 let image = text(container, "/image");
-                let Some(GoneFolder { registry, when, .. }) = find_gone_folder(image) else { continue };
+                let Some(GoneFolder { registry, when, since, .. }) = find_gone_folder(image) else { continue };
                 if text(container, "/imagePullPolicy") == "Never" {
                     continue;
                 }
@@ -71,7 +74,9 @@ impl SceneRule for ImageGone {
                     let message =
                         format!("{registry} stopped serving {image} in {when}: a Pod on a new node can't start");
                     let fix = "move to a maintained image; until then bitnamilegacy has the same tags, without updates";
-                    Self::finding(workload, "image", place, message).fix(Fix::display(fix))
+                    let mut first = Self::finding(workload, "image", place, message);
+                    first.since = since.as_deref().map(Ruleset::of_dated_fact);
+                    first.fix(Fix::display(fix))
                 });
             }
         }
@@ -88,11 +93,6 @@ fn find_gone_folder(image: &str) -> Option<&'static GoneFolder> {
     let is_versioned = tag.is_some_and(|tag| tag.starts_with(|first: char| first.is_ascii_digit()));
     let folder = DATED_FACTS.gone.iter().find(|folder| repository.starts_with(&folder.prefix))?;
     (!folder.keeps_latest || (is_versioned && !image.contains('@'))).then_some(folder)
-}
-
-/// Returns true if the finding is on a registry that ruleset 0.2 does not know.
-pub(super) fn is_added(finding: &Finding) -> bool {
-    DATED_FACTS.gone.iter().any(|folder| folder.added && finding.message.contains(&folder.registry))
 }
 
 /// Names the values of Bitnami's charts, which refuse another repository unless they are told.

@@ -2,11 +2,14 @@
 
 use crate::kubernetes::list;
 use crate::redis::{DATED_FACTS, Product, official_release};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Answer, Scene};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, split_image};
 
 rule! {
@@ -64,21 +67,20 @@ rule! {
     }
 }
 
-/// Begins the name of several releases in a message.
-const EVERY: &str = "every ";
-
 /// The flaws of an image.
 struct Exposure {
     /// The release or releases, as the subject of a sentence.
     what: String,
     /// The names of the flaws, oldest first.
     flaws: Vec<&'static str>,
+    /// The first ruleset that reports the image, if that came later than the rule.
+    since: Option<Ruleset>,
     remark: String,
     fix: String,
 }
 
 impl SceneRule for ImageKnownRce {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some(exposure) = judge_archived(&server.image).or_else(|| judge_official(&server.image)) else {
@@ -90,12 +92,15 @@ impl SceneRule for ImageKnownRce {
                 [first, second] => format!("{first}, {second}"),
                 [first, later @ ..] => format!("{first} and {} later flaws", later.len()),
             };
-            let Exposure { what, remark, fix, .. } = exposure;
-            let message =
-                format!("container {}: {what} lets a client run code on the server: {flaws}{remark}", server.name);
+            let Exposure { what, remark, fix, since, .. } = exposure;
+            let message = Message::in_container(
+                &server.name,
+                format!("{what} lets a client run code on the server: {flaws}{remark}"),
+            );
             let severity = if is_shielded(scene, server) { Severity::Info } else { Severity::Medium };
             let place = workload.place(server.at.join("image"));
-            let finding = Self::finding(workload, &server.name, place, message);
+            let mut finding = Self::finding(workload, &server.name, place, message);
+            finding.since = since;
             findings.push(finding.severity(severity).fix(Fix::display(&fix)));
         }
     }
@@ -103,9 +108,17 @@ impl SceneRule for ImageKnownRce {
 
 fn judge_official(image: &str) -> Option<Exposure> {
     let (product, numbers) = official_release(image)?;
-    let open = DATED_FACTS.flaws.iter().filter_map(|flaw| Some((flaw.name.as_str(), flaw.fix_for(product, numbers)?)));
-    let (flaws, fixes): (Vec<&str>, Vec<[u16; 3]>) = open.unzip();
-    let [major, minor, patch] = fixes.into_iter().max()?;
+    let mut open = Vec::new();
+    let mut first_safe = None;
+    for flaw in &DATED_FACTS.flaws {
+        if let Some(fixed_in) = flaw.fix_for(product, numbers) {
+            open.push(flaw);
+            first_safe = first_safe.max(Some(fixed_in));
+        }
+    }
+    let [major, minor, patch] = first_safe?;
+    let flaws = open.iter().map(|flaw| flaw.name.as_str()).collect();
+    let mut since = open.iter().map(|flaw| flaw.since.as_deref().map(Ruleset::of_dated_fact)).min()?;
     let release = [numbers.major, numbers.minor.unwrap_or(0), numbers.patch.unwrap_or(0)];
     let remark = if release < [major, minor, 0] {
         "; its release line gets no more fixes"
@@ -114,15 +127,19 @@ fn judge_official(image: &str) -> Option<Exposure> {
     } else {
         ""
     };
-    let what = if split_image(image).1.is_some_and(|tag| tag.contains("-rc")) {
-        format!("{EVERY}candidate for {} {numbers}", product.name())
+    let is_candidate = split_image(image).1.is_some_and(|tag| tag.contains("-rc"));
+    if is_candidate || numbers.patch.is_none() {
+        since = since.max(Some(Ruleset::V0_3));
+    }
+    let what = if is_candidate {
+        format!("every candidate for {} {numbers}", product.name())
     } else if numbers.patch.is_none() {
-        format!("{EVERY}release of {} {numbers}", product.name())
+        format!("every release of {} {numbers}", product.name())
     } else {
         format!("{} {numbers}", product.name())
     };
     let fix = format!("update to the latest patch of {major}.{minor}, at least {major}.{minor}.{patch}");
-    Some(Exposure { what, flaws, remark: remark.to_owned(), fix })
+    Some(Exposure { what, flaws, since, remark: remark.to_owned(), fix })
 }
 
 fn judge_archived(image: &str) -> Option<Exposure> {
@@ -134,17 +151,12 @@ fn judge_archived(image: &str) -> Option<Exposure> {
     };
     let flaws = DATED_FACTS.flaws.iter().filter(|flaw| !flaw.fixes.of(product).is_empty());
     Some(Exposure {
-        what: format!("{EVERY}{} in {}", product.name(), archive.folder),
+        what: format!("every {} in {}", product.name(), archive.folder),
         flaws: flaws.map(|flaw| flaw.name.as_str()).collect(),
+        since: Some(Ruleset::V0_3),
         remark: format!("; it has had no updates since {}", archive.when),
         fix: "move to a maintained image".to_owned(),
     })
-}
-
-/// Returns true unless the finding is on a single release whose oldest flaw ruleset 0.2 knows.
-pub(super) fn is_added(finding: &Finding) -> bool {
-    let mut known = DATED_FACTS.flaws.iter().filter(|flaw| !flaw.added);
-    finding.message.contains(&format!(": {EVERY}")) || !known.any(|flaw| finding.message.contains(&flaw.name))
 }
 
 /// Returns true if only named Pods can connect, and have to log in. `needs` omits the kind, so that admission lists nothing.
@@ -222,7 +234,7 @@ mod tests {
     #[test]
     fn the_page_shows_the_table() {
         for flaw in &DATED_FACTS.flaws {
-            let mut row = format!("| {} | {} |", flaw.name, if flaw.added { "0.3" } else { "0.2" });
+            let mut row = format!("| {} | {} |", flaw.name, flaw.since.as_deref().unwrap_or("0.2"));
             for product in [Product::Redis, Product::Valkey] {
                 let fixes = flaw.fixes.of(product).iter();
                 let fixes: Vec<String> =

@@ -2,10 +2,12 @@
 
 use crate::redis::{DATED_FACTS, has_placeholder};
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Workload, split_image};
 
 rule! {
@@ -48,8 +50,8 @@ rule! {
     }
 }
 
-impl Rule for ImageTagMutable {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for ImageTagMutable {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         let mut reported = Vec::new();
         for redis in workload.redis_containers() {
             let image = redis.image.as_str();
@@ -61,7 +63,8 @@ impl Rule for ImageTagMutable {
             }
             reported.push(image);
             let what = tag.map_or_else(|| "has no tag".to_owned(), |tag| format!("has the moving tag {tag}"));
-            let message = format!("container {}: the image {what}, so a restart may bring another release", redis.name);
+            let message =
+                Message::in_container(&redis.name, format!("the image {what}, so a restart may bring another release"));
             let fix = Fix::display("pin the release that runs now, by all three version numbers or by a digest");
             findings
                 .push(Self::finding(workload, &redis.name, workload.place(redis.at.join("image")), message).fix(fix));

@@ -4,11 +4,13 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, json, list, said, text};
 use crate::redis::{Applied, Origin, Password, is_password_placeholder};
-use crate::rules::finding::{ALSO_HERE, Finding, Fix, Severity};
+use crate::rules::finding::{ALSO_HERE, Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, Variable, Way};
+use crate::rules::violation::Violation;
 use crate::workload::{Container, Role};
 
 rule! {
@@ -57,7 +59,7 @@ const MAX_RELATED: usize = 4;
 const ASSUMED_PASSWORD: &str = "password";
 
 impl SceneRule for PasswordInPlainText {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let mut places = Vec::new();
         for container in &workload.containers {

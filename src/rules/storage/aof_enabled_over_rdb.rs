@@ -1,10 +1,12 @@
 //! An update that turns the append-only file on over existing snapshots.
 
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety, Strongest};
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, StartsAs, Way};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Persistence, VolumeSource};
 
 rule! {
@@ -75,7 +77,7 @@ rule! {
 }
 
 impl SceneRule for AofEnabledOverRdb {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let (workload, Some(old)) = (scene.workload(), scene.context().old) else { return };
         for server in workload.servers() {
             let Some(before) = old.servers().find(|before| before.name == server.name) else { continue };
@@ -84,9 +86,9 @@ impl SceneRule for AofEnabledOverRdb {
             if !is_turned_on || !has_lasting_volume(before) || matches!(scene.starts_as(), Some(StartsAs::Replica(_))) {
                 continue;
             }
-            let message = format!(
-                "container {}: appendonly is turned on, so the next start ignores the snapshot and the server comes up empty",
-                server.name
+            let message = Message::in_container(
+                &server.name,
+                "appendonly is turned on, so the next start ignores the snapshot and the server comes up empty",
             );
             let fix = "first run `CONFIG SET appendonly yes` on each server, and wait until INFO shows aof_rewrite_in_progress:0";
             let at = Way::all(server)

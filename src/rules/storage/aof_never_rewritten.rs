@@ -4,11 +4,13 @@ use serde_json::Value;
 
 use crate::kubernetes::{Client, Kind, NamedClient, json, list, text};
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Commands, Scene};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Fact, Persistence, VolumeSource};
 
 rule! {
@@ -65,7 +67,7 @@ rule! {
 const DIRECTIVE: &str = "auto-aof-rewrite-percentage";
 
 impl SceneRule for AofNeverRewritten {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers().filter(|server| appends_to_claim(server)) {
             let Some(Fact::Set(setting)) = server.config.as_ref().map(|config| config.directive(DIRECTIVE)) else {
@@ -74,9 +76,9 @@ impl SceneRule for AofNeverRewritten {
             if setting.value != "0" || may_be_rewritten(scene) {
                 continue;
             }
-            let message = format!(
-                "container {}: {DIRECTIVE} is 0, so the append-only file grows until the claim is full and writes fail",
-                server.name
+            let message = Message::in_container(
+                &server.name,
+                format!("{DIRECTIVE} is 0, so the append-only file grows until the claim is full and writes fail"),
             );
             let fix = Fix::display(&format!("set {DIRECTIVE} to 100, or run BGREWRITEAOF on a schedule"));
             findings.push(Self::finding(workload, &server.name, setting.origin, message).fix(fix));

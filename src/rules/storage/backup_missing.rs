@@ -3,11 +3,13 @@
 use serde_json::Value;
 
 use crate::kubernetes::{Kind, NamedClient, Purpose, find_purpose, list, text};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{OFF, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::Violation;
 use crate::workload::{Container, Persistence, Topology, VolumeSource};
 
 rule! {
@@ -90,7 +92,7 @@ rule! {
 }
 
 impl SceneRule for BackupMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some((server, claim)) = workload.servers().find_map(|server| Some((server, name_claims(scene, server)?)))
         else {

@@ -1,10 +1,12 @@
 //! Snapshots or an append-only file on a volume in memory.
 
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Persistence, Workload};
 
 rule! {
@@ -52,8 +54,8 @@ rule! {
     }
 }
 
-impl Rule for DataOnMemoryVolume {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for DataOnMemoryVolume {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         for server in workload.servers() {
             let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
             let Some(storage) = server.storage.as_ref().filter(|storage| storage.is_in_memory()) else { continue };
@@ -61,9 +63,12 @@ impl Rule for DataOnMemoryVolume {
             if *persistence == Persistence::None {
                 continue;
             }
-            let message = format!(
-                "container {}: volume {} is in memory, so the data files count against the limit and a save may be OOM-killed",
-                server.name, volume.name
+            let message = Message::in_container(
+                &server.name,
+                format!(
+                    "volume {} is in memory, so the data files count against the limit and a save may be OOM-killed",
+                    volume.name
+                ),
             );
             let fix = Fix::display("use a volume on disk, or turn persistence off (save \"\", appendonly no)");
             findings

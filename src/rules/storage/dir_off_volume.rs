@@ -1,10 +1,12 @@
 //! A data directory beside the volume that was mounted for it.
 
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Persistence, Workload};
 
 rule! {
@@ -72,8 +74,8 @@ rule! {
     }
 }
 
-impl Rule for DirOffVolume {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for DirOffVolume {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         for server in workload.servers() {
             let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
             let (Some(storage), Some(persistence)) = (&server.storage, persistence) else { continue };
@@ -82,8 +84,10 @@ impl Rule for DirOffVolume {
             };
             // Where the directory is in a volume, none is missed.
             let Some(mount) = storage.missed.first() else { continue };
-            let message =
-                format!("container {}: the data directory {directory} is not on a mounted volume", server.name);
+            let message = Message::in_container(
+                &server.name,
+                format!("the data directory {directory} is not on a mounted volume"),
+            );
             let fix = Fix::display(&format!("mount the volume at {directory}, or set dir to where it is mounted"));
             let finding = Self::finding(workload, &server.name, workload.place(mount.clone()), message);
             findings.push(finding.quoting(Some(directory.clone())).fix(fix));

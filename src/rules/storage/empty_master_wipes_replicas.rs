@@ -1,11 +1,13 @@
 //! A master without persistence, whose replicas copy its empty data set.
 
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, DENY, Profiles};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, StartsAs, Way, keeps_nothing};
+use crate::rules::violation::{Message, Violation};
 
 rule! {
     /// A master without persistence empties its replicas when it restarts
@@ -70,16 +72,16 @@ rule! {
 }
 
 impl SceneRule for EmptyMasterWipesReplicas {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(server) = workload.servers().find(|server| keeps_nothing(server)) else { return };
         if !scene.feeds_replicas() {
             return;
         }
         let when = if matches!(scene.starts_as(), Some(StartsAs::Replica(_))) { "once it is promoted, " } else { "" };
-        let message = format!(
-            "container {}: persistence is off, so {when}a restarted master is empty and its replicas drop their data too",
-            server.name
+        let message = Message::in_container(
+            &server.name,
+            format!("persistence is off, so {when}a restarted master is empty and its replicas drop their data too"),
         );
         let at = Way::all(server).next().map_or_else(|| workload.place(server.at.clone()), |way| way.place_of("save"));
         let fix = Fix::display("set `appendonly yes` or save points, with a claim at the data directory");

@@ -21,19 +21,19 @@ use crate::workload::FactName;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::new::<storage_ephemeral::StorageEphemeral>()
+    Entry::with_model::<storage_ephemeral::StorageEphemeral>()
         .reads(Input::Fact(FactName::Persistence))
         .with_values(storage_ephemeral::in_values)
         .fixed_by(Feature::Claim),
-    Entry::new::<dir_off_volume::DirOffVolume>(),
-    Entry::new::<volume_too_small::VolumeTooSmall>().with_values(volume_too_small::in_values),
-    Entry::new::<save_cannot_write::SaveCannotWrite>().leads_to(Harm::FailedStart),
+    Entry::with_model::<dir_off_volume::DirOffVolume>(),
+    Entry::with_model::<volume_too_small::VolumeTooSmall>().with_values(volume_too_small::in_values),
+    Entry::with_model::<save_cannot_write::SaveCannotWrite>().leads_to(Harm::FailedStart),
     Entry::with_scene::<volume_not_ssd::VolumeNotSsd>(),
     Entry::with_scene::<backup_missing::BackupMissing>(),
     Entry::with_scene::<empty_master_wipes_replicas::EmptyMasterWipesReplicas>()
         .with_values(empty_master_wipes_replicas::in_values),
     Entry::with_scene::<persistence_off::PersistenceOff>().with_values(persistence_off::in_values),
-    Entry::new::<data_on_memory_volume::DataOnMemoryVolume>().leads_to(Harm::OomKill),
+    Entry::with_model::<data_on_memory_volume::DataOnMemoryVolume>().leads_to(Harm::OomKill),
     Entry::with_scene::<aof_never_rewritten::AofNeverRewritten>().with_values(aof_never_rewritten::in_values),
     Entry::with_scene::<aof_enabled_over_rdb::AofEnabledOverRdb>(),
     Entry::with_scene::<snapshot_not_kept::SnapshotNotKept>().with_values(snapshot_not_kept::in_values),

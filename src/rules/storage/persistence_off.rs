@@ -1,11 +1,13 @@
 //! A server that writes its data set nowhere.
 
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{OFF, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, StartsAs, Way, keeps_nothing};
+use crate::rules::violation::{Message, Violation};
 
 rule! {
     /// The server writes neither snapshots nor an append-only file
@@ -52,14 +54,14 @@ rule! {
 }
 
 impl SceneRule for PersistenceOff {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers().filter(|server| keeps_nothing(server)) {
             let is_replica = matches!(scene.starts_as(), Some(StartsAs::Replica(_)));
             if is_replica || scene.server_count() == Some(0) || scene.feeds_replicas() {
                 return;
             }
-            let message = format!("container {}: persistence is off, so each restart loses all keys", server.name);
+            let message = Message::in_container(&server.name, "persistence is off, so each restart loses all keys");
             let at =
                 Way::all(server).next().map_or_else(|| workload.place(server.at.clone()), |way| way.place_of("save"));
             let fix =

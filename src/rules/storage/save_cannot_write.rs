@@ -1,10 +1,12 @@
 //! A server that has to save and can't.
 
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Obstacle, Persistence, Workload};
 
 rule! {
@@ -71,8 +73,8 @@ rule! {
     }
 }
 
-impl Rule for SaveCannotWrite {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for SaveCannotWrite {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         for server in workload.servers() {
             let syncs = workload.may_be_replica(server) && syncs_through_file(server);
             let Some(what_follows) = what_follows(server).or(syncs.then_some(SYNC_FAILS)) else { continue };
@@ -104,7 +106,7 @@ impl Rule for SaveCannotWrite {
                     hand_over_volume(server, user),
                 ),
             };
-            let message = format!("container {} {why}; {what_follows}", server.name);
+            let message = Message::of_container(&server.name, format!("{why}; {what_follows}"));
             let finding = Self::finding(workload, &server.name, workload.place(at), message);
             findings.push(finding.quoting(Some(directory.clone())).severity(severity).fix(fix));
         }

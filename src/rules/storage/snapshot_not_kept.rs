@@ -6,11 +6,13 @@ use crate::kubernetes::{json, list};
 use crate::redis::{EMPTY_WORD, Server};
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::directive::{SAVE, is_on_no_volume};
-use crate::rules::finding::{Applicability, Finding, Fix, Severity};
+use crate::rules::finding::{Applicability, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, OFF, ProfileAction, Profiles};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Delivery, Persistence, Topology, VolumeSource};
 
 /// The kinds of volumes to which no script can copy a snapshot for keeping.
@@ -68,7 +70,7 @@ rule! {
 }
 
 impl SceneRule for SnapshotNotKept {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers().filter(|server| saves_by_default(server) && !may_copy_snapshot(scene)) {
             let volume = server.storage.as_ref().and_then(|storage| storage.volume.value());
@@ -81,7 +83,8 @@ impl SceneRule for SnapshotNotKept {
             } else {
                 continue;
             };
-            let message = format!("container {}: it forks for default snapshots, and {lost_with}", server.name);
+            let message =
+                Message::in_container(&server.name, format!("it forks for default snapshots, and {lost_with}"));
             let finding = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
             findings.push(finding.severity(severity).fix(fix));
         }

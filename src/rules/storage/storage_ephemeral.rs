@@ -6,11 +6,13 @@ use serde::Deserialize;
 use crate::kubernetes::{Pointer, field};
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, OFF, ProfileAction, Profiles, WARN};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Fact, Persistence, Storage, VolumeSource, Workload};
 
 /// The parameters.
@@ -95,12 +97,12 @@ rule! {
     }
 }
 
-impl Rule for StorageEphemeral {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for StorageEphemeral {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         self.find(findings, workload, false);
     }
 
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         // An operator copies the labels of its own chart to the workloads that it makes.
         let has_label = field(scene.object(), "/metadata/labels", "helm.sh/chart").is_some();
         self.find(findings, scene.workload(), has_label && scene.operator_kind().is_none());
@@ -108,7 +110,7 @@ impl Rule for StorageEphemeral {
 }
 
 impl StorageEphemeral {
-    fn find(&self, findings: &mut Vec<Finding>, workload: &Workload, is_of_chart: bool) {
+    fn find(&self, findings: &mut Vec<Violation>, workload: &Workload, is_of_chart: bool) {
         for server in workload.servers() {
             let Some(storage) = server.storage.as_ref().filter(|_| self.is_to_be_kept(server)) else { continue };
             let Some((place, what)) = find_data_loss(storage) else { continue };
@@ -120,7 +122,7 @@ impl StorageEphemeral {
             } else {
                 (choose_severity(workload, server, is_of_chart && place.is_some()), "")
             };
-            let message = format!("container {}: {what}{note}", server.name);
+            let message = Message::in_container(&server.name, format!("{what}{note}"));
             let fix = Fix::display(
                 "mount a PersistentVolumeClaim at the data directory, or turn persistence off (save \"\", appendonly no)",
             );

@@ -7,11 +7,13 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::kubernetes::{Kind, field, json, text};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, OFF, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::Violation;
 use crate::workload::Persistence;
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -89,7 +91,7 @@ rule! {
 }
 
 impl SceneRule for VolumeNotSsd {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some((volume, claim)) = server.storage.as_ref().and_then(|storage| storage.claimed()) else { continue };

@@ -3,12 +3,14 @@
 use crate::kubernetes::{Place, Quantity};
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, OFF, Profiles, WARN};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Claim, Container, Persistence, VolumeSource, Workload};
 
 rule! {
@@ -80,8 +82,8 @@ rule! {
     }
 }
 
-impl Rule for VolumeTooSmall {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for VolumeTooSmall {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         for server in workload.servers() {
             let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
             if !persistence.is_some_and(|persistence| *persistence != Persistence::None) {
@@ -93,8 +95,10 @@ impl Rule for VolumeTooSmall {
             if storage.bytes >= needed {
                 continue;
             }
-            let message =
-                format!("container {}: its volume of {} is below 2 x {}", server.name, storage.text, data.text);
+            let message = Message::in_container(
+                &server.name,
+                format!("its volume of {} is below 2 x {}", storage.text, data.text),
+            );
             let place = Place::new(claim.object.clone(), storage.at.clone());
             let mut finding = Self::finding(workload, &server.name, place, message)
                 .gap(share(needed - storage.bytes, needed))

@@ -1,11 +1,14 @@
 //! Cluster nodes that don't find each other again after a restart.
 
 use crate::operators::Feature;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Commands, Scene, Scripts, Way, Written};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Topology};
 
 rule! {
@@ -83,14 +86,14 @@ const FILE_IS_LOST: &str =
 const MEETING: [&str; 3] = ["cluster meet", "add-node", "cluster_meet"];
 
 impl SceneRule for ClusterLosesPeers {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         if scene.lacks_feature(Feature::NodesFileClaim)
             && let Some(server) = workload.servers().next()
         {
-            let message = format!("container {}: {FILE_IS_LOST}", server.name);
+            let message = Message::in_container(&server.name, FILE_IS_LOST);
             let finding = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
-            findings.push(finding.fix(Fix::display("keep nodes.conf on a claim")));
+            findings.push(finding.since(Ruleset::V0_3).fix(Fix::display("keep nodes.conf on a claim")));
         }
         if workload.topology != Topology::Cluster || scene.operator_kind().is_some() {
             return;
@@ -126,15 +129,10 @@ impl SceneRule for ClusterLosesPeers {
         } else {
             return;
         };
-        let message = format!("container {}: {why}", server.name);
+        let message = Message::in_container(&server.name, why);
         let finding = Self::finding(workload, &server.name, way.place_of("cluster-enabled"), message);
         findings.push(finding.fix(Fix::display(fix)));
     }
-}
-
-/// Returns true for an operator's `RedisCluster`, which ruleset 0.2 excuses.
-pub(super) fn is_added(finding: &Finding) -> bool {
-    finding.workload.kind == "RedisCluster"
 }
 
 /// Returns whether the file ends with the Pod; `None` if its place is unknown.

@@ -2,12 +2,14 @@
 
 use crate::kubernetes::Pointer;
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{Door, Doors, FixSafety, Strongest};
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Commands, Scene};
+use crate::rules::violation::Violation;
 use crate::workload::Topology;
 
 rule! {
@@ -61,7 +63,7 @@ rule! {
 const MIN_MASTERS: u64 = 3;
 
 impl SceneRule for ClusterTooSmall {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(server) = workload.servers().next().filter(|_| workload.topology == Topology::Cluster) else { return };
         let Some(own) = scene.server_count().filter(|own| *own > 0) else { return };

@@ -3,11 +3,13 @@
 use crate::kubernetes::{Place, Pointer};
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
 use crate::rules::topology::servers_share_claim::shared_claim;
+use crate::rules::violation::Violation;
 use crate::workload::{Strategy, VolumeSource, Workload};
 
 rule! {
@@ -81,8 +83,8 @@ rule! {
     }
 }
 
-impl Rule for DeploymentSharesClaim {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for DeploymentSharesClaim {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         let Some(Strategy::Rolling { surges }) = workload.strategy else { return };
         let claimed = workload.servers().filter_map(|server| Some((server, server.storage.as_ref()?.claimed()?)));
         // Servers of one Pod may share a volume; an ephemeral claim is each Pod's own.

@@ -2,12 +2,14 @@
 
 use crate::kubernetes::Place;
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{Doors, FixSafety, Strongest};
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Commands, Scene, StartsAs};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Fact, Topology};
 
 rule! {
@@ -61,7 +63,7 @@ const DIRECTIVE: &str = "min-replicas-to-write";
 const CLUSTER_MASTERS: u64 = 3;
 
 impl SceneRule for MinReplicasUnreachable {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some((server, (wanted, at))) = workload.servers().find_map(|it| Some((it, read_wanted(it)?))) else {
             return;
@@ -73,9 +75,9 @@ impl SceneRule for MinReplicasUnreachable {
             (Severity::Medium, "writes fail whenever one of them is away")
         };
         let noun = if replicas == 1 { "replica" } else { "replicas" };
-        let message = format!(
-            "container {}: {DIRECTIVE} is {wanted} and the master has {replicas} {noun}, so {outcome} (NOREPLICAS)",
-            server.name
+        let message = Message::in_container(
+            &server.name,
+            format!("{DIRECTIVE} is {wanted} and the master has {replicas} {noun}, so {outcome} (NOREPLICAS)"),
         );
         let fix = format!("run {} replicas, or lower {DIRECTIVE} to {}", wanted + 1, replicas.saturating_sub(1));
         let finding = Self::finding(workload, &server.name, at, message).severity(severity);

@@ -24,23 +24,26 @@ pub(crate) mod too_few_sentinels;
 
 use super::harm::Harm;
 use super::input::Input;
-use super::registry::{Described as _, Entry};
+use super::registry::Entry;
 use super::same_cause::SameCause;
 use crate::operators::Feature;
+use crate::rules::rule::Described;
 use crate::workload::FactName;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::new::<too_few_sentinels::TooFewSentinels>().with_values(too_few_sentinels::in_values),
-    Entry::new::<quorum_not_majority::QuorumNotMajority>()
+    Entry::with_model::<too_few_sentinels::TooFewSentinels>().with_values(too_few_sentinels::in_values),
+    Entry::with_model::<quorum_not_majority::QuorumNotMajority>()
         .reads(Input::Fact(FactName::Quorum))
         .with_cause(SameCause::AsInWorkload(too_few_sentinels::TooFewSentinels::INFO.id))
         .with_values(quorum_not_majority::in_values),
-    Entry::new::<pdb_missing::PdbMissing>().with_values(pdb_missing::in_values).fixed_by(Feature::DisruptionBudget),
-    Entry::new::<deployment_shares_claim::DeploymentSharesClaim>().with_values(deployment_shares_claim::in_values),
-    Entry::new::<servers_share_claim::ServersShareClaim>(),
+    Entry::with_model::<pdb_missing::PdbMissing>()
+        .with_values(pdb_missing::in_values)
+        .fixed_by(Feature::DisruptionBudget),
+    Entry::with_model::<deployment_shares_claim::DeploymentSharesClaim>()
+        .with_values(deployment_shares_claim::in_values),
+    Entry::with_model::<servers_share_claim::ServersShareClaim>(),
     Entry::with_scene::<spread_missing::SpreadMissing>()
-        .widened_by(spread_missing::is_added)
         .fixed_by(Feature::ShardSpread)
         .leads_to(Harm::NodeLoss)
         .with_values(spread_missing::in_values),
@@ -51,11 +54,8 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<servers_split_data::ServersSplitData>(),
     Entry::with_scene::<parallel_start::ParallelStart>().with_values(parallel_start::in_values),
     Entry::with_scene::<ordered_start_deadlocks::OrderedStartDeadlocks>(),
-    Entry::with_scene::<replication_cannot_authenticate::ReplicationCannotAuthenticate>()
-        .widened_by(replication_cannot_authenticate::is_added),
-    Entry::with_scene::<cluster_loses_peers::ClusterLosesPeers>()
-        .widened_by(cluster_loses_peers::is_added)
-        .fixed_by(Feature::NodesFileClaim),
+    Entry::with_scene::<replication_cannot_authenticate::ReplicationCannotAuthenticate>(),
+    Entry::with_scene::<cluster_loses_peers::ClusterLosesPeers>().fixed_by(Feature::NodesFileClaim),
     Entry::with_scene::<min_replicas_unreachable::MinReplicasUnreachable>()
         .with_values(min_replicas_unreachable::in_values),
     Entry::with_scene::<no_promotable_replica::NoPromotableReplica>().with_values(no_promotable_replica::in_values),

@@ -1,11 +1,13 @@
 //! A master that no Sentinel and no Cluster replaces when it fails.
 
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{OFF, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Commands, Scene, StartsAs};
+use crate::rules::violation::Violation;
 use crate::workload::Topology;
 
 rule! {
@@ -57,7 +59,7 @@ rule! {
 const SMALLEST_CLUSTER: u64 = 3;
 
 impl SceneRule for NoFailover {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(server) = workload.servers().next() else { return };
         let (message, fix) = match workload.topology {

@@ -1,11 +1,13 @@
 //! A master that stops without handing over to a replica.
 
 use crate::kubernetes::json;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Commands, Scene};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::Topology;
 
 rule! {
@@ -82,7 +84,7 @@ const FAILOVER_SECONDS: u64 = 5;
 const DEFAULT_GRACE_SECONDS: u64 = 30;
 
 impl SceneRule for NoHandoverOnStop {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(server) = workload.servers().next() else { return };
         if workload.topology != Topology::Sentinel || scene.operator_kind().is_some() || !scene.feeds_replicas() {
@@ -101,9 +103,9 @@ impl SceneRule for NoHandoverOnStop {
             let fix = format!("set terminationGracePeriodSeconds to {}", needed.saturating_add(DEFAULT_GRACE_SECONDS));
             Self::finding(workload, &server.name, at, message).fix(Fix::display(&fix))
         } else if hooks.is_complete && !may_hand_over_otherwise(scene) {
-            let message = format!(
-                "container {}: the master stops without a failover, so writes fail at each rollout until the Sentinels notice",
-                server.name
+            let message = Message::in_container(
+                &server.name,
+                "the master stops without a failover, so writes fail at each rollout until the Sentinels notice",
             );
             let fix = "add a preStop hook that runs SENTINEL FAILOVER on the master, and waits until it is a replica";
             let at = workload.place(server.at.join("lifecycle"));

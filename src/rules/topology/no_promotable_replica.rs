@@ -2,11 +2,13 @@
 
 use crate::kubernetes::Place;
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, StartsAs, Way};
+use crate::rules::violation::Violation;
 use crate::workload::{Topology, Workload};
 
 rule! {
@@ -74,7 +76,7 @@ rule! {
 const DIRECTIVE: &str = "replica-priority";
 
 impl SceneRule for NoPromotableReplica {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(server) = workload.servers().next().filter(|_| workload.topology == Topology::Sentinel) else {
             return;

@@ -1,11 +1,13 @@
 //! A first Pod that gets ready only with the Pods that start after it.
 
 use crate::kubernetes::{Pointer, text};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Commands, MountedFile, Scene, runs_bitnami_script};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Probe, Role, Topology};
 
 rule! {
@@ -59,7 +61,7 @@ rule! {
 const WHOLE_SET: u64 = 3;
 
 impl SceneRule for OrderedStartDeadlocks {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let policy = text(scene.object(), "/spec/podManagementPolicy");
         let is_ordered = workload.object.kind == "StatefulSet" && matches!(policy, "" | "OrderedReady");
@@ -70,10 +72,12 @@ impl SceneRule for OrderedStartDeadlocks {
         for redis in workload.redis_containers() {
             for (name, probe) in redis.probes.declared().filter(|(name, _)| *name != "livenessProbe") {
                 let Some(demand) = find_demand(scene, redis, probe, pods) else { continue };
-                let message = format!(
-                    "container {}: {name} demands {demand}, but the other Pods start only when the first is ready: \
-                     the set stays at one Pod",
-                    redis.name
+                let message = Message::in_container(
+                    &redis.name,
+                    format!(
+                        "{name} demands {demand}, but the other Pods start only when the first is ready: \
+                     the set stays at one Pod"
+                    ),
                 );
                 let fix = Fix::display("set podManagementPolicy: Parallel, which requires recreating the StatefulSet");
                 let at = if policy.is_empty() { probe.at.clone() } else { Pointer::new("/spec/podManagementPolicy") };

@@ -2,11 +2,13 @@
 
 use crate::kubernetes::{Pointer, text};
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Commands, Scene, StartsAs};
+use crate::rules::violation::Violation;
 
 rule! {
     /// Pods that elect their master by script start in parallel
@@ -66,7 +68,7 @@ rule! {
 const BY_ORDINAL: [&str; 5] = ["##*-", "*-0", "s/.*-//", "ordinal", "pod_index"];
 
 impl SceneRule for ParallelStart {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let is_parallel = text(scene.object(), "/spec/podManagementPolicy") == "Parallel";
         let Some(pods) = workload.replicas.value().filter(|pods| is_parallel && **pods > 1) else { return };

@@ -1,11 +1,13 @@
 //! A PodDisruptionBudget that allows more evictions than the topology survives.
 
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::Violation;
 use crate::workload::{Sentinels, Topology, Workload};
 
 rule! {
@@ -64,7 +66,7 @@ rule! {
 }
 
 impl SceneRule for PdbAllowsQuorumLoss {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         if workload.topology == Topology::Standalone || workload.replicas.value().is_none_or(|replicas| *replicas < 2) {
             return;

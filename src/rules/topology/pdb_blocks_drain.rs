@@ -1,10 +1,12 @@
 //! A PodDisruptionBudget that never allows an eviction.
 
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{DisruptionBudget, Scene};
+use crate::rules::violation::Violation;
 
 rule! {
     /// A PodDisruptionBudget never allows an eviction
@@ -59,7 +61,7 @@ rule! {
 }
 
 impl SceneRule for PdbBlocksDrain {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         if workload.replicas.value() == Some(&0) {
             return;

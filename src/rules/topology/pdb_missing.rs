@@ -3,10 +3,12 @@
 use crate::kubernetes::Pointer;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::Violation;
 use crate::workload::Workload;
 
 rule! {
@@ -72,8 +74,8 @@ rule! {
     }
 }
 
-impl Rule for PdbMissing {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for PdbMissing {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         let Some(replicas) = workload.replicas.value().filter(|replicas| **replicas > 1) else { return };
         if !workload.disruption_budgets.is_unset() {
             return; // One covers them, or the engine reports what it would take to see it.

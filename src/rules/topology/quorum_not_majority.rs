@@ -2,11 +2,13 @@
 
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Strongest};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
 use crate::rules::sentinel_set::counts_on_others;
+use crate::rules::violation::Violation;
 use crate::workload::{Setting, Workload};
 
 rule! {
@@ -84,12 +86,12 @@ rule! {
     }
 }
 
-impl Rule for QuorumNotMajority {
-    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for QuorumNotMajority {
+    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         let Some(sentinels) = workload.sentinels.as_ref().filter(|sentinels| sentinels.quorum.is_known()) else {
             return;
         };
-        let mut worst: Option<Finding> = None;
+        let mut worst: Option<Violation> = None;
         for master in &sentinels.masters {
             let Some(count) = sentinels.known_for(master).filter(|count| *count > 0) else { continue };
             let finding = check_quorum(context, workload, &master.quorum, count);
@@ -101,12 +103,12 @@ impl Rule for QuorumNotMajority {
     }
 }
 
-fn severity_of(finding: &Finding) -> Severity {
+fn severity_of(finding: &Violation) -> Severity {
     finding.severity
 }
 
 /// What is wrong with the quorum of so many Sentinels for one master.
-fn check_quorum(context: &Context, workload: &Workload, quorum: &Setting<u64>, count: u64) -> Option<Finding> {
+fn check_quorum(context: &Context, workload: &Workload, quorum: &Setting<u64>, count: u64) -> Option<Violation> {
     let value = quorum.value;
     let majority = count / 2 + 1;
     let counts_on_others = workload.sentinels.as_ref().is_some_and(|sentinels| counts_on_others(context, sentinels));

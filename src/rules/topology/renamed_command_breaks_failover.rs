@@ -2,11 +2,13 @@
 
 use crate::kubernetes::Place;
 use crate::redis::has_placeholder;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Commands, Scene, Way};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Role, Topology};
 
 rule! {
@@ -86,7 +88,7 @@ struct Renamed<'a> {
 }
 
 impl SceneRule for RenamedCommandBreaksFailover {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let mut renamed = read_renamed(server);
@@ -104,7 +106,8 @@ impl SceneRule for RenamedCommandBreaksFailover {
             let Some(first) = renamed.first() else { continue };
             let commands: Vec<&str> = renamed.iter().map(|renamed| renamed.command).collect();
             let verb = if commands.len() == 1 { "is" } else { "are" };
-            let message = format!("container {}: {} {verb} renamed, so {sender}", server.name, commands.join(", "));
+            let message =
+                Message::in_container(&server.name, format!("{} {verb} renamed, so {sender}", commands.join(", ")));
             findings.push(Self::finding(workload, &server.name, first.at.clone(), message).fix(Fix::display(fix)));
         }
     }

@@ -4,11 +4,14 @@ use std::cell::OnceCell;
 
 use crate::kubernetes::Place;
 use crate::redis::Denial;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Answer, Commands, Refusal, Scene, StartsAs, Way, Written};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Config, Container, Role, Topology};
 
 rule! {
@@ -77,7 +80,7 @@ struct Fault {
 }
 
 impl SceneRule for ReplicationCannotAuthenticate {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         // An operator hands its password to all of them.
         if workload.topology == Topology::Standalone || scene.operator_kind().is_some() {
@@ -89,7 +92,7 @@ impl SceneRule for ReplicationCannotAuthenticate {
             match fault {
                 Some(_) if may_be_set_later(scene, redis) => {}
                 Some(Fault { at, why, fix }) => {
-                    let message = format!("container {}: {why}", redis.name);
+                    let message = Message::in_container(&redis.name, why);
                     findings.push(Self::finding(workload, &redis.name, at, message).fix(Fix::display(fix)));
                 }
                 None => findings.extend(check_login(scene, redis)),
@@ -99,7 +102,7 @@ impl SceneRule for ReplicationCannotAuthenticate {
 }
 
 /// Reports a container whose master refuses each of its links.
-fn check_login<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Finding> {
+fn check_login<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Violation> {
     let mut links = scene.links(redis);
     // A link that is made at the start says more than one after a failover.
     links.sort_by_key(|link| link.host.is_none());
@@ -113,9 +116,10 @@ fn check_login<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Finding> {
     }
     let (why, fix) = describe(refusal, redis.role)?;
     let harm = link.harm(redis.role);
-    let (subject, message) = (format!("{}{LOGIN}", redis.name), format!("container {}: {why}: {harm}", redis.name));
+    let subject = format!("{}{LOGIN}", redis.name);
+    let message = Message::in_container(&redis.name, format!("{why}: {harm}"));
     let finding = ReplicationCannotAuthenticate::finding(scene.workload(), &subject, link.at.clone(), message);
-    Some(finding.fix(Fix::display(&fix)))
+    Some(finding.since(Ruleset::V0_3).fix(Fix::display(&fix)))
 }
 
 /// Returns the reason and the fix. They name no user, since that may come from another object.
@@ -249,11 +253,6 @@ fn may_be_set_later(scene: &Scene, redis: &Container) -> bool {
         _ => &["auth-pass"],
     };
     !scene.scripts(Commands::All).lack(words)
-}
-
-/// Returns true for the findings that ruleset 0.2 does not have.
-pub(super) fn is_added(finding: &Finding) -> bool {
-    finding.subject.ends_with(LOGIN)
 }
 
 #[cfg(test)]

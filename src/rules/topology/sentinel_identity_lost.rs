@@ -1,10 +1,12 @@
 //! Sentinels that come back from a restart as strangers.
 
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Commands, Scene, Way};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Role, split_image};
 
 rule! {
@@ -63,7 +65,7 @@ rule! {
 }
 
 impl SceneRule for SentinelIdentityLost {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         if scene.operator_kind().is_some() || workload.replicas.value() == Some(&0) {
             return;
@@ -83,10 +85,10 @@ impl SceneRule for SentinelIdentityLost {
             if !is_stranger || scripts.mentions("sentinel reset") {
                 continue;
             }
-            let message = format!(
-                "container {}: each new Pod joins as a new Sentinel while the old one stays in the count, \
+            let message = Message::in_container(
+                &sentinel.name,
+                "each new Pod joins as a new Sentinel while the old one stays in the count, \
                  until no majority is left for a failover",
-                sentinel.name
             );
             let fix =
                 "in a StatefulSet, derive `sentinel myid` from the Pod's name or keep the Sentinel's file on a claim";

@@ -1,11 +1,13 @@
 //! Sentinels that watch a load-balanced address.
 
 use crate::kubernetes::text;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, count_pods, is_headless};
+use crate::rules::violation::{Message, Violation};
 use crate::workload::Role;
 
 rule! {
@@ -91,7 +93,7 @@ rule! {
 }
 
 impl SceneRule for SentinelMonitorsService {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(sentinels) = workload.sentinels.as_ref().filter(|_| scene.operator_kind().is_none()) else { return };
         let Some(sentinel) = workload.containers.iter().find(|it| it.role == Role::Sentinel) else { return };
@@ -105,10 +107,12 @@ impl SceneRule for SentinelMonitorsService {
             let pods = behind.filter_map(count_pods).fold(0, u64::saturating_add);
             if pods > 1 {
                 let name = text(service, "/metadata/name");
-                let message = format!(
-                    "container {}: the Sentinels monitor Service {name}, which routes to any of {pods} Pods, \
-                     so they can't tell which one is the master",
-                    sentinel.name
+                let message = Message::in_container(
+                    &sentinel.name,
+                    format!(
+                        "the Sentinels monitor Service {name}, which routes to any of {pods} Pods, \
+                     so they can't tell which one is the master"
+                    ),
                 );
                 let fix = Fix::display("monitor one Pod by its name under a headless Service, as in `cart-0.cart`");
                 findings.push(Self::finding(workload, &sentinel.name, master.quorum.origin.clone(), message).fix(fix));

@@ -1,10 +1,12 @@
 //! Several servers that write their data sets into one folder.
 
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Strongest};
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
+use crate::rules::violation::{Message, Violation};
 use crate::workload::{Config, Container, Persistence, Volume, VolumeSource, Workload};
 
 /// The directives that name the files of a data set, each with its folder.
@@ -76,8 +78,8 @@ rule! {
     }
 }
 
-impl Rule for ServersShareClaim {
-    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for ServersShareClaim {
+    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         let servers: Vec<&Container> = workload.servers().collect();
         for (at, server) in servers.iter().enumerate() {
             let mut earlier = servers.iter().take(at);
@@ -95,8 +97,10 @@ impl Rule for ServersShareClaim {
         let Some(replicas) = workload.replicas.value().filter(|replicas| **replicas > 1) else { return };
         for server in workload.servers() {
             let Some((volume, claim)) = shared_claim(server) else { continue };
-            let message =
-                format!("container {}: {replicas} servers write their data to one claim, {claim}", server.name);
+            let message = Message::in_container(
+                &server.name,
+                format!("{replicas} servers write their data to one claim, {claim}"),
+            );
             let fix = Fix::display("give each Pod a claim of its own: volumeClaimTemplates of a StatefulSet");
             findings
                 .push(Self::finding(workload, &server.name, workload.place(volume.mount.clone()), message).fix(fix));

@@ -3,11 +3,13 @@
 use serde_json::Value;
 
 use crate::kubernetes::{Pointer, text};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Strongest};
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Commands, Scene, is_headless};
+use crate::rules::violation::Violation;
 use crate::workload::Topology;
 
 rule! {
@@ -70,7 +72,7 @@ rule! {
 const JOINING: [&str; 3] = ["replicaof", "slaveof", "sentinel monitor"];
 
 impl SceneRule for ServersSplitData {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(pods) = workload.replicas.value().filter(|pods| **pods > 1) else { return };
         let Some(server) = workload.servers().next() else { return };

@@ -5,11 +5,14 @@ use serde_json::{Value, json};
 use crate::kubernetes::{json, list, selects, text};
 use crate::operators::Feature;
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::{SceneRule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::Scene;
+use crate::rules::violation::Violation;
 
 const PREFERRED: &str = "/affinity/podAntiAffinity/preferredDuringSchedulingIgnoredDuringExecution";
 const REQUIRED: &str = "/affinity/podAntiAffinity/requiredDuringSchedulingIgnoredDuringExecution";
@@ -65,7 +68,7 @@ rule! {
 }
 
 impl SceneRule for SpreadMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let (workload, spec) = (scene.workload(), scene.pod_spec());
         let Some(&pods) = workload.replicas.value() else { return };
         if scene.operator_kind().is_some() && scene.resource_field("spec/affinity").is_none() {
@@ -102,13 +105,12 @@ impl SceneRule for SpreadMissing {
             ),
         };
         let place = workload.place(scene.pod_pointer("spec"));
-        findings.push(Self::finding(workload, "replicas", place, message).fix(add_anti_affinity(scene, apart_from)));
+        let mut finding = Self::finding(workload, "replicas", place, message);
+        if scene.is_in_resource("ValkeyCluster") {
+            finding = finding.since(Ruleset::V0_3);
+        }
+        findings.push(finding.fix(add_anti_affinity(scene, apart_from)));
     }
-}
-
-/// Returns true for a `ValkeyCluster`, whose shards ruleset 0.2 does not judge.
-pub(super) fn is_added(finding: &Finding) -> bool {
-    finding.workload.kind == "ValkeyCluster"
 }
 
 /// Lists the label selectors of all anti-affinity terms and spread constraints.

@@ -3,11 +3,13 @@
 use crate::kubernetes::Pointer;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
-use crate::rules::finding::{Finding, Fix, Severity};
+use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage, Strongest};
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
 use crate::rules::sentinel_set::{ENOUGH, counts_on_others};
+use crate::rules::violation::Violation;
 use crate::workload::{Role, Workload};
 
 rule! {
@@ -74,8 +76,8 @@ rule! {
     }
 }
 
-impl Rule for TooFewSentinels {
-    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for TooFewSentinels {
+    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         let Some(sentinels) = &workload.sentinels else { return };
         let Some(count) = sentinels.known().filter(|count| (1..ENOUGH).contains(count)) else { return };
         let Some(own) = sentinels.count.filter(|own| *own > 0 && !counts_on_others(context, sentinels)) else { return };

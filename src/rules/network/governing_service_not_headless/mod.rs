@@ -6,11 +6,13 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, Purpose, json, shell_word};
 use crate::rules::context::Context;
-use crate::rules::finding::{Edit, Finding, Fix, Severity};
+use crate::rules::finding::{Edit, Fix, Severity};
 use crate::rules::info::{Door, FixSafety, Stage};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
-use crate::rules::registry::{Rule, rule};
+use crate::rules::registry::rule;
+use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
+use crate::rules::violation::Violation;
 use crate::workload::{GoverningService, Service, Topology, Workload};
 
 rule! {
@@ -94,8 +96,8 @@ rule! {
     }
 }
 
-impl Rule for GoverningServiceNotHeadless {
-    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+impl ModelRule for GoverningServiceNotHeadless {
+    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         let Some(governing) = &workload.governing else { return };
         let Some(service) = governing.service.value() else { return };
         let severity =
@@ -125,9 +127,9 @@ impl Rule for GoverningServiceNotHeadless {
         }
     }
 
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let first = findings.len();
-        Rule::check(self, scene.context(), findings, scene.workload());
+        ModelRule::check(self, scene.context(), findings, scene.workload());
         for finding in findings.iter_mut().skip(first) {
             if finding.severity == Severity::High && are_sentinels_without_names(scene) {
                 finding.severity = Severity::Low;
@@ -135,7 +137,7 @@ impl Rule for GoverningServiceNotHeadless {
         }
     }
 
-    fn check_unnamed(&self, findings: &mut Vec<Finding>, service: &Value) {
+    fn check_unnamed(&self, findings: &mut Vec<Violation>, service: &Value) {
         let (object, at) = (ObjectRef::of(service), Pointer::new("/spec/clusterIP"));
         let name = &object.name;
         let find = |message| Self::finding_on(&object, "clusterIP", Place::new(object.clone(), at.clone()), message);

@@ -1,0 +1,50 @@
+//! The engine's whole answer to a finding on a manifest or a stored object.
+
+use crate::engine::assess::assessment::Assessment;
+use crate::engine::request::related::is_in_unnamed_service;
+use crate::engine::verdict::Judged;
+use crate::policy::{Action, Policies};
+use crate::rules::{Ruleset, ruleset};
+use crate::workload::Workload;
+
+/// A judged finding, with the facts for which the released [`Judged`] has no field.
+#[derive(Debug, Clone)]
+pub(crate) struct Decision {
+    pub(crate) judged: Judged,
+    pub(crate) weight: Weight,
+}
+
+/// The ways in which a finding counts more or less than its severity and the webhook's action say.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Weight {
+    /// The action that `--fail-on` counts in place of the webhook's.
+    pub(crate) counted_action: Option<Action>,
+    /// The ruleset that has to be named before it fails a run.
+    pub(crate) ruleset_to_count: Option<Ruleset>,
+    /// The ruleset under which its policy has a stronger action for it.
+    pub(crate) ruleset_to_raise: Option<Ruleset>,
+}
+
+impl Weight {
+    /// Weighs a finding on a workload, for which the webhook takes `action`.
+    pub(super) fn of(policies: &Policies, assessment: &Assessment, workload: &Workload, action: Action) -> Self {
+        let Assessment { policy, finding, .. } = assessment;
+        let mut weight = Self {
+            counted_action: None,
+            ruleset_to_count: policy.ruleset_to_count(finding),
+            ruleset_to_raise: policy.ruleset_to_raise(finding),
+        };
+        let is_proven = finding.needs.is_none() && assessment.assumed.is_none();
+        let is_denied = policy.action_on(finding).0 == Action::Deny && policies.mode(policy).cap() == Action::Deny;
+        if ruleset::counts_denials_in_files(policy.ruleset) && is_denied && is_proven && action != Action::Mutate {
+            weight.counted_action = Some(Action::Deny);
+        } else if !ruleset::counts_unnamed_services(policy.ruleset) && is_in_unnamed_service(finding, workload) {
+            weight.counted_action = Some(Action::Audit);
+        }
+        let gate = ruleset::counts_unknown_facts_of_other_servers;
+        if finding.needs.is_some() && workload.is_other_server() && !gate(policy.ruleset) {
+            weight.ruleset_to_count = Some(Ruleset::first_with(gate));
+        }
+        weight
+    }
+}
