@@ -95,6 +95,11 @@ impl Judged {
         Self { finding, action, suppressed_by, patches: Vec::new(), unapplied: None }
     }
 
+    /// Lowers the action in a namespace for which the webhook is never called.
+    pub(crate) fn pass_unreviewed(&mut self) {
+        self.action = self.action.min(Action::Audit);
+    }
+
     /// Reports a fix that the namespace has no room for as unsafe, with the reason: applying it by hand loses Pods too.
     pub(crate) fn warn_of_no_room(mut self) -> Self {
         let Some(fix) = &mut self.finding.fix else { return self };

@@ -17,11 +17,11 @@ use super::parallel::map_in_parallel;
 use super::resource::{Part, has_resource, read_parts};
 use super::set::{DocumentId, ManifestSet};
 use crate::engine::{
-    self, Decision, Fixable, IGNORE, IGNORE_REASON, Judged, ResourcePart, Standing, as_its_maker_leaves_it,
+    self, Decision, Fixable, IGNORE, IGNORE_REASON, Judged, Provenance, ResourcePart, Standing, as_its_maker_leaves_it,
 };
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Place};
 use crate::operators::{Component, Note};
-use crate::policy::{Action, Ignored, Policies, labels_of};
+use crate::policy::{Ignored, Policies, labels_of};
 use crate::workload::{Peer, Surroundings, Workload, find_ties};
 use crate::yaml::{Diagnostic, Location};
 
@@ -253,8 +253,14 @@ impl<'a> ManifestWorkload<'a> {
     }
 
     fn decide(&self, policies: &Policies) -> Vec<Decision> {
-        let (resource, component) = (self.resource(), self.component());
-        let part = ResourcePart { resource, component, workload: &self.workload, standing: self.standing };
+        let ignored = self.list_ignored(policies);
+        let part = ResourcePart {
+            resource: self.resource(),
+            component: self.component(),
+            workload: &self.workload,
+            standing: self.standing,
+            provenance: self.provenance(&ignored),
+        };
         let mut decisions = engine::judge_component(policies, part, &self.inventory);
         let mut judged: Vec<&mut Judged> = decisions.iter_mut().map(|decision| &mut decision.judged).collect();
         if let Some(origin) = self.inventory.set().origin() {
@@ -269,24 +275,15 @@ impl<'a> ManifestWorkload<'a> {
                 &mut judged,
             );
         }
-        for judged in judged.iter_mut().filter(|judged| !self.document.is_served && judged.action == Action::Mutate) {
-            judged.action = Action::Warn;
-            judged.unapplied = Some(format!("it is applied once the apiVersion is {}", self.document.name.api_version));
-        }
-        for ignored in self.list_ignored(policies) {
-            for judged in judged.iter_mut().filter(|judged| engine::names_rule(&ignored.rule, &judged.finding.rule)) {
-                judged.suppressed_by.get_or_insert_with(|| ignored.by.clone());
-            }
-        }
-        if let Some(assuming) = &self.inventory.set().assuming {
-            for judged in &mut judged {
-                judged.finding.message = format!("{} ({assuming})", judged.finding.message);
-                if judged.action == Action::Deny {
-                    judged.action = Action::Warn;
-                }
-            }
-        }
         decisions
+    }
+
+    fn provenance<'b>(&'b self, ignored: &'b [&'b Ignored]) -> Provenance<'b> {
+        Provenance {
+            needed_version: if self.document.is_served { None } else { Some(&self.document.name.api_version) },
+            assuming: self.inventory.set().assuming.as_deref(),
+            ignored,
+        }
     }
 
     /// Lists the rules that its release or the repository switches off for it.
@@ -309,10 +306,14 @@ impl<'a> ManifestWorkload<'a> {
         if !self.is_first() {
             return Vec::new();
         }
-        let mut found = engine::find_fixable(policies, &self.workload, self.resource(), &self.inventory);
-        for ignored in self.list_ignored(policies) {
-            found.retain(|fixable| !engine::names_rule(&ignored.rule, &fixable.finding.rule));
-        }
+        let ignored = self.list_ignored(policies);
+        let mut found = engine::find_fixable(
+            policies,
+            &self.workload,
+            self.resource(),
+            &self.inventory,
+            &self.provenance(&ignored),
+        );
         if self.is_rendered() {
             self.document.complete_keys(found.iter_mut().filter_map(|fixable| fixable.values.as_mut()));
         }

@@ -253,7 +253,7 @@ impl Report {
         for reported in &mut self.workloads {
             if self.excluded.contains_key(&reported.workload.object.namespace) {
                 for found in &mut reported.findings {
-                    found.judged.action = found.judged.action.min(Action::Audit);
+                    found.judged.pass_unreviewed();
                     self.gate_actions.remove(&found.judged.finding.fingerprint());
                 }
             }

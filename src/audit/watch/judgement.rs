@@ -10,12 +10,12 @@ use super::changes::{Changes, Ground, grounds_of};
 use super::live_findings::LiveFindings;
 use super::live_rounds::Round;
 use super::report_object::ReportObject;
-use crate::engine::{self, Judged, Quotes, ResourcePart, Standing};
+use crate::engine::{self, Judged, Provenance, Quotes, ResourcePart, Standing};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Recorder};
 use crate::live::WorkloadQuery;
 use crate::manifests::has_resource;
 use crate::operators::{self, Expansion};
-use crate::policy::{Action, Policies, Reach, Target};
+use crate::policy::{Policies, Reach, Target};
 use crate::report::ObjectReport;
 use crate::rules::{RuleId, Severity};
 use crate::workload::{Peer, Surroundings, Ties, Workload};
@@ -77,7 +77,7 @@ impl Judgement {
         let name = ObjectRef::of(object);
         if reach.why_excluded(policies, &name.namespace).is_some() {
             for judged in &mut found.judged {
-                judged.action = judged.action.min(Action::Audit);
+                judged.pass_unreviewed();
             }
         }
         let policy_of = |workload| policies.of(&Target::workload(workload, object));
@@ -120,7 +120,13 @@ fn judge_workload(
         queries.push(WorkloadQuery::new(&workload, object, cluster));
         round.add_answers(&mut workload);
     }
-    let part = ResourcePart { resource: object, component: None, workload: &workload, standing };
+    let part = ResourcePart {
+        resource: object,
+        component: None,
+        workload: &workload,
+        standing,
+        provenance: Provenance::default(),
+    };
     let decisions = engine::judge_component(policies, part, cluster);
     let judged = decisions.into_iter().map(|decision| decision.judged).collect();
     Some(Found { peers, workloads: vec![workload], judged, queries })
@@ -147,7 +153,13 @@ fn judge_resource(
             round.add_answers(&mut workload);
         }
         let standing = Standing::Alone;
-        let part = ResourcePart { resource, component: Some(&component), workload: &workload, standing };
+        let part = ResourcePart {
+            resource,
+            component: Some(&component),
+            workload: &workload,
+            standing,
+            provenance: Provenance::default(),
+        };
         let own = engine::judge_component(policies, part, cluster);
         if component.is_twin {
             // A twin has findings of its own only from its running servers.

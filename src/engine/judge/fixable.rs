@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::at_rest::with_assessor;
 use super::ignore::is_ignored;
+use super::provenance::Provenance;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::charts::ChartWording;
@@ -61,6 +62,7 @@ pub(crate) fn find_fixable(
     workload: &Workload,
     object: &Value,
     inventory: &dyn Inventory,
+    provenance: &Provenance,
 ) -> Vec<Fixable> {
     let mut parts = expand_parts(object, Surroundings::from(inventory).with_aliases(policies.image_aliases()));
     if parts.is_empty() {
@@ -69,8 +71,9 @@ pub(crate) fn find_fixable(
     let resource = Resource { object, parts: &parts };
     with_assessor(policies, resource, inventory, |assessor| {
         let chart = ChartWording::of(&assessor, resource);
-        let found = Assessor { scope: Scope::Staged, ..assessor }.assess(resource);
-        found.into_iter().filter_map(|one| Fixable::new(policies, object, one, chart.as_ref())).collect()
+        let mut assessments = Assessor { scope: Scope::Staged, ..assessor }.assess(resource);
+        assessments.retain(|assessment| provenance.find_ignored(&assessment.finding.rule).is_none());
+        assessments.into_iter().filter_map(|one| Fixable::new(policies, object, one, chart.as_ref())).collect()
     })
 }
 

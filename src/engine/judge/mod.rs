@@ -6,6 +6,7 @@ pub(super) mod decision;
 pub(super) mod exceptions;
 pub(super) mod fixable;
 pub(super) mod ignore;
+pub(super) mod provenance;
 pub(super) mod resource;
 mod unapplied;
 pub(super) mod workload;

@@ -5,6 +5,7 @@ use serde_json::Value;
 use super::at_rest::with_assessor;
 use super::decision::{Decision, Weight};
 use super::ignore::mark_ignored;
+use super::provenance::Provenance;
 use super::workload::{judge_first, judge_plain};
 use crate::engine::children::Standing;
 use crate::engine::resource::{Part, Resource, expand_parts};
@@ -24,6 +25,7 @@ pub(crate) struct ResourcePart<'a> {
     pub(crate) component: Option<&'a Component>,
     pub(crate) workload: &'a Workload,
     pub(crate) standing: Standing,
+    pub(crate) provenance: Provenance<'a>,
 }
 
 /// Judges a component. The findings are on the resource, and those that its annotation ignores are marked.
@@ -32,7 +34,7 @@ pub(crate) struct ResourcePart<'a> {
 pub(crate) fn judge_component(policies: &Policies, part: ResourcePart, inventory: &dyn Inventory) -> Vec<Decision> {
     let mut decisions = match part.component {
         Some(component) => judge_in_resource(policies, part, component, inventory),
-        None => judge_plain(policies, part.workload, part.resource, inventory),
+        None => judge_plain(policies, part.workload, part.resource, inventory, &part.provenance),
     };
     decisions.retain(|decision| part.standing.reports(&decision.judged.finding.rule));
     let judged = decisions.iter_mut().map(|decision| &mut decision.judged).collect();
@@ -45,6 +47,9 @@ pub(crate) fn judge_component(policies: &Policies, part: ResourcePart, inventory
             unused.workload = component.resource.clone();
         }
         decisions.push(Decision { judged: Judged::new(unused, Action::Audit, None), weight: Weight::default() });
+    }
+    for decision in &mut decisions {
+        part.provenance.suppress(&mut decision.judged);
     }
     decisions
 }
@@ -65,7 +70,8 @@ fn judge_in_resource(
         parts.extend(all.into_iter().filter(|other| other.name() != component.name));
     }
     let resource = Resource { object, parts: &parts };
-    let mut decisions = with_assessor(policies, resource, inventory, |assessor| judge_first(&assessor, resource));
+    let mut decisions =
+        with_assessor(policies, resource, inventory, |assessor| judge_first(&assessor, resource, &part.provenance));
     decisions.retain(|decision| !component.is_twin || is_of_running_server(&decision.judged.finding));
     decisions
 }

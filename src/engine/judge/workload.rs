@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::at_rest::with_assessor;
 use super::creation::Creation;
 use super::decision::{Decision, Weight};
+use super::provenance::Provenance;
 use super::unapplied::why_unapplied;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
@@ -27,7 +28,7 @@ use crate::workload::Workload;
 /// action is what admission does when it is created.
 #[must_use]
 pub fn judge(policies: &Policies, workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<Judged> {
-    let decisions = judge_plain(policies, workload, object, inventory);
+    let decisions = judge_plain(policies, workload, object, inventory, &Provenance::default());
     decisions.into_iter().map(|decision| decision.judged).collect()
 }
 
@@ -37,15 +38,18 @@ pub(super) fn judge_plain(
     workload: &Workload,
     object: &Value,
     inventory: &dyn Inventory,
+    provenance: &Provenance,
 ) -> Vec<Decision> {
     let part = Part::plain(Arc::new(as_its_maker_leaves_it(workload, object).into_owned()));
     let policy = Some(policies.of(&Target::workload(workload, object)));
     let resource = Resource { object, parts: &[part] };
-    with_assessor(policies, resource, inventory, |assessor| judge_first(&Assessor { policy, ..assessor }, resource))
+    with_assessor(policies, resource, inventory, |assessor| {
+        judge_first(&Assessor { policy, ..assessor }, resource, provenance)
+    })
 }
 
 /// Judges the first component of a resource. The others may share its fields.
-pub(super) fn judge_first(assessor: &Assessor, resource: Resource) -> Vec<Decision> {
+pub(super) fn judge_first(assessor: &Assessor, resource: Resource, provenance: &Provenance) -> Vec<Decision> {
     let (policies, object) = (assessor.policies, resource.object);
     let mut found = assessor.assess(resource);
     found.retain(|one| one.part == 0);
@@ -62,8 +66,13 @@ pub(super) fn judge_first(assessor: &Assessor, resource: Resource) -> Vec<Decisi
         if action == Action::Off {
             continue;
         }
-        let is_explained = action != Action::Mutate && assessor.stored.is_none();
-        let unapplied = if is_explained { why_unapplied(policies, &one, object) } else { None };
+        let unapplied = if action == Action::Mutate {
+            provenance.needed_version.map(|version| format!("it is applied once the apiVersion is {version}"))
+        } else if assessor.stored.is_none() {
+            why_unapplied(policies, &one, object)
+        } else {
+            None
+        };
         match &chart {
             Some(chart) if action == Action::Mutate => chart.rewrite_applied(&mut one.finding),
             Some(chart) => chart.rewrite(&mut one.finding),
@@ -74,6 +83,10 @@ pub(super) fn judge_first(assessor: &Assessor, resource: Resource) -> Vec<Decisi
         }
         let patches = build_patches(&one, &part.model, object, assessor.surroundings.inventory);
         let suppressed_by = one.exception(policies);
+        if let Some(assuming) = provenance.assuming {
+            one.finding.message = format!("{} ({assuming})", one.finding.message);
+        }
+        let action = provenance.cap(action);
         let weight = Weight::of(policies, &one, &part.model, action);
         let judged = Judged { patches, unapplied, ..Judged::new(one.into_finding(), action, suppressed_by) };
         decisions.push(Decision { judged: judged.warn_of_no_room(), weight });
