@@ -42,7 +42,6 @@ mod verdict;
 
 pub(crate) use self::changes::changed_paths;
 pub(crate) use self::children::Standing;
-pub(crate) use self::findings::ignored_values::{ChartValues, name_ignored_values};
 pub(crate) use self::judge::decision::Decision;
 pub use self::judge::exceptions::exception_findings;
 pub(crate) use self::judge::fixable::{Fixable, find_fixable, find_fixable_in_service};

@@ -11,7 +11,6 @@ mod definitions;
 mod document;
 mod excludes;
 mod files;
-mod ignored_values;
 mod keep;
 mod labels;
 mod locate;

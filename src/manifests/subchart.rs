@@ -1,8 +1,20 @@
 //! The subchart that Helm made an object from. Its values are below its name in those of the release.
 
+use serde_json::Value;
+
 use super::document::Document;
 use super::set::ManifestSet;
-use crate::workload::prefix_keys;
+use crate::workload::ParentChart;
+
+/// The chart that has made an object.
+#[derive(Default)]
+pub(super) struct RenderedChart {
+    /// `None` unless it is a subchart.
+    pub(super) parent: Option<ParentChart>,
+    /// Those of the whole release.
+    pub(super) values: Option<Value>,
+    pub(super) unread_keys: Vec<&'static str>,
+}
 
 /// The top keys under which users write the values of a server.
 const SERVER_KEYS: [&str; 10] = [
@@ -41,15 +53,15 @@ impl Document {
         text.lines().find_map(|line| line.strip_prefix("# Source: ")).map(|path| path.trim().to_owned())
     }
 
-    /// Completes the keys in texts that name values of the object's subchart.
-    pub(super) fn complete_keys<'a>(&self, texts: impl Iterator<Item = &'a mut String>) {
-        let Some(template) = self.find_template() else { return };
-        let (prefix, chart) = (list_subcharts(&template).join("."), template.split('/').next().unwrap_or_default());
-        for text in texts.filter(|_| !prefix.is_empty()) {
-            if let Some(whole) = prefix_keys(text, &prefix, chart) {
-                *text = whole;
-            }
+    /// Finds the place of a rendered object's chart in its release, whose merged values are given.
+    pub(super) fn find_chart(&self, values: Option<Value>, unread_keys: Vec<&'static str>) -> RenderedChart {
+        let template = self.find_template().unwrap_or_default();
+        let subcharts = list_subcharts(&template);
+        if subcharts.is_empty() {
+            return RenderedChart { parent: None, values, unread_keys };
         }
+        let name = template.split('/').next().unwrap_or_default().to_owned();
+        RenderedChart { parent: Some(ParentChart { name, prefix: subcharts.join(".") + "." }), values, unread_keys }
     }
 }
 

@@ -9,13 +9,13 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::document::{Document, Source};
-use super::ignored_values::name_ignored_values;
 use super::labels::find_missing_labels;
 use super::locate::{locate_places, locate_values};
 use super::nearest::NearestFirst;
 use super::parallel::map_in_parallel;
 use super::resource::{Part, has_resource, read_parts};
 use super::set::{DocumentId, ManifestSet};
+use super::subchart::RenderedChart;
 use crate::engine::{
     self, Decision, Fixable, IGNORE, IGNORE_REASON, Judged, Provenance, ResourcePart, Standing, as_its_maker_leaves_it,
 };
@@ -254,35 +254,32 @@ impl<'a> ManifestWorkload<'a> {
 
     fn decide(&self, policies: &Policies) -> Vec<Decision> {
         let ignored = self.list_ignored(policies);
+        let chart = self.find_chart();
         let part = ResourcePart {
             resource: self.resource(),
             component: self.component(),
             workload: &self.workload,
             standing: self.standing,
-            provenance: self.provenance(&ignored),
+            provenance: self.provenance(&ignored, &chart),
         };
-        let mut decisions = engine::judge_component(policies, part, &self.inventory);
-        let mut judged: Vec<&mut Judged> = decisions.iter_mut().map(|decision| &mut decision.judged).collect();
-        if let Some(origin) = self.inventory.set().origin() {
-            self.document.complete_keys(judged.iter_mut().flat_map(|Judged { finding, .. }| {
-                finding.fix.iter_mut().map(|fix| &mut fix.description).chain([&mut finding.message])
-            }));
-            name_ignored_values(
-                origin,
-                &self.inventory.set().list_unread_keys(),
-                self.document,
-                &self.workload,
-                &mut judged,
-            );
-        }
-        decisions
+        engine::judge_component(policies, part, &self.inventory)
     }
 
-    fn provenance<'b>(&'b self, ignored: &'b [&'b Ignored]) -> Provenance<'b> {
+    fn find_chart(&self) -> RenderedChart {
+        match self.inventory.set().origin() {
+            Some(origin) => self.document.find_chart(origin.merge_values(), self.inventory.set().list_unread_keys()),
+            None => RenderedChart::default(),
+        }
+    }
+
+    fn provenance<'b>(&'b self, ignored: &'b [&'b Ignored], chart: &'b RenderedChart) -> Provenance<'b> {
         Provenance {
             needed_version: if self.document.is_served { None } else { Some(&self.document.name.api_version) },
             assuming: self.inventory.set().assuming.as_deref(),
             ignored,
+            parent_chart: chart.parent.as_ref(),
+            values: chart.values.as_ref(),
+            unread_keys: &chart.unread_keys,
         }
     }
 
@@ -307,17 +304,14 @@ impl<'a> ManifestWorkload<'a> {
             return Vec::new();
         }
         let ignored = self.list_ignored(policies);
-        let mut found = engine::find_fixable(
+        let chart = self.find_chart();
+        engine::find_fixable(
             policies,
             &self.workload,
             self.resource(),
             &self.inventory,
-            &self.provenance(&ignored),
-        );
-        if self.is_rendered() {
-            self.document.complete_keys(found.iter_mut().filter_map(|fixable| fixable.values.as_mut()));
-        }
-        found
+            &self.provenance(&ignored, &chart),
+        )
     }
 
     /// The words in its annotation that are not rule ids.

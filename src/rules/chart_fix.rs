@@ -6,9 +6,13 @@ use serde_json::{Value, json};
 use super::context::Context;
 use super::finding::{Edit, Fix};
 use super::info::Door;
+use super::maxmemory::size::{self, MAXMEMORY};
+use super::remedy::{IMMUTABLE_TEMPLATES, Remedy, word_for_fields};
 use super::violation::Violation;
 use crate::kubernetes::{Place, plain};
-use crate::workload::{ChartRelease, Container, Directives, Role, Section, Topology, Workload, find_preset};
+use crate::workload::{
+    ChartRelease, Container, Directives, ParentChart, Role, Section, Topology, ValueSetting, Workload, find_preset,
+};
 
 /// Advice for the user of a chart.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,6 +41,7 @@ pub(crate) struct ChartFix<'a> {
     pub(super) container: &'a Container,
     /// The keys of that container.
     pub(super) keys: &'static Section,
+    parent: Option<&'a ParentChart>,
 }
 
 impl<'a> ChartFix<'a> {
@@ -46,6 +51,7 @@ impl<'a> ChartFix<'a> {
         object: &'a Value,
         workload: &'a Workload,
         release: ChartRelease,
+        parent: Option<&'a ParentChart>,
         finding: &'a Violation,
     ) -> Option<Self> {
         let named = workload.redis_containers().find(|container| finding.container.as_ref() == Some(&container.name));
@@ -54,22 +60,57 @@ impl<'a> ChartFix<'a> {
             return None;
         }
         let keys = release.section(container.role == Role::Sentinel)?;
-        Some(Self { context, object, workload, finding, fix: finding.fix.as_ref()?, release, container, keys })
+        Some(Self { context, object, workload, finding, fix: finding.fix.as_ref()?, release, container, keys, parent })
     }
 
-    /// Names the chart after the text: as a subchart its keys are below that name.
+    /// Returns a key of the chart as the user writes it. Every key in advice goes through here, except those below `global`.
+    pub(super) fn key(&self, key: &str) -> String {
+        format!("{}{key}", self.prefix())
+    }
+
+    fn prefix(&self) -> &str {
+        self.parent.map_or("", |parent| &parent.prefix)
+    }
+
+    fn installed_chart(&self) -> &str {
+        self.parent.map_or(self.release.chart.name, |parent| &parent.name)
+    }
+
+    /// Lists keys with their values, as the object of "set".
+    pub(super) fn list_settings(&self, settings: &[ValueSetting]) -> String {
+        let mut parts = Vec::new();
+        for (index, setting) in settings.iter().enumerate() {
+            let separator = match index {
+                0 => "",
+                _ if index + 1 == settings.len() => " and ",
+                _ => ", ",
+            };
+            parts.push(match setting {
+                ValueSetting::To(key, value) => format!("{separator}{} to {value}", self.key(key)),
+                ValueSetting::With(words, key) => format!("{words}{}", self.key(key)),
+            });
+        }
+        parts.concat()
+    }
+
+    /// Names the chart after the text.
     pub(super) fn advise(&self, text: &str) -> Advice {
-        Advice::Set(format!("{text} (Helm values of {})", self.release.chart.name))
+        Advice::Set(format!("{text} (Helm values of {})", self.installed_chart()))
     }
 
     /// Adds what the user has to know before setting the values.
     pub(super) fn advise_with(&self, text: &str, remark: &str) -> Advice {
-        Advice::Set(format!("{text} (Helm values of {}); {remark}", self.release.chart.name))
+        Advice::Set(format!("{text} (Helm values of {}); {remark}", self.installed_chart()))
     }
 
     /// Keeps the description, and adds the key that it is about.
     pub(super) fn point_to(&self, key: &str) -> Advice {
-        Advice::Note(format!("see {key} (Helm values of {})", self.release.chart.name))
+        self.point_to_all(&self.key(key))
+    }
+
+    /// Does the same for a phrase that names whole keys.
+    pub(super) fn point_to_all(&self, keys: &str) -> Advice {
+        Advice::Note(format!("see {keys} (Helm values of {})", self.installed_chart()))
     }
 
     pub(super) fn no_value(&self) -> Advice {
@@ -81,8 +122,8 @@ impl<'a> ChartFix<'a> {
         self.keys.directives.is_none().then(|| self.no_value())
     }
 
-    pub(super) fn limit_key(&self) -> String {
-        format!("{}.limits.memory", self.keys.resources)
+    pub(super) fn resources_key(&self) -> String {
+        self.key(self.keys.resources)
     }
 
     /// Names the preset of Bitnami's charts that the container's resources come from.
@@ -100,7 +141,7 @@ impl<'a> ChartFix<'a> {
 
     /// Names both request and limit, since a difference between them is a finding.
     fn memory_values(&self, amount: &str) -> String {
-        let key = self.keys.resources;
+        let key = self.resources_key();
         if self.context.door == Door::Admission && self.preset().is_some() {
             // A warning has no room for the whole preset.
             return format!("copy the preset to {key}, with a memory request and limit of {amount}");
@@ -132,45 +173,72 @@ impl<'a> ChartFix<'a> {
                 }
             }
         }
-        format!(", and keep the preset's `{}` in {}", to_flow_yaml(&kept), self.keys.resources)
+        format!(", and keep the preset's `{}` in {}", to_flow_yaml(&kept), self.resources_key())
     }
 
-    /// Puts each way to make room in memory, as `weak_points` words them, into values.
+    /// Words the remedies of the fix as Helm values; `None` if the chart has a value for none of them.
+    pub(super) fn word_remedies(&self) -> Option<Advice> {
+        let mut choices = Vec::new();
+        let mut notes = Vec::new();
+        for remedy in &self.finding.remedies {
+            choices.extend(self.word_remedy(remedy));
+            match remedy {
+                Remedy::SetDirectiveWithMaster { .. } => notes.push("its master needs the same line".to_owned()),
+                Remedy::SetClaimSize { is_template: true, .. } => notes.push(IMMUTABLE_TEMPLATES.to_owned()),
+                Remedy::Text(text) => notes.push(format!("or {text}")),
+                _ => {}
+            }
+        }
+        if choices.is_empty() {
+            return None;
+        }
+        let choices = choices.join(", or ");
+        Some(if notes.is_empty() { self.advise(&choices) } else { self.advise_with(&choices, &notes.join("; ")) })
+    }
+
+    pub(super) fn word_remedy(&self, remedy: &Remedy) -> Option<String> {
+        let resources = self.resources_key();
+        Some(match remedy {
+            Remedy::SetDirective { name, value, needs: None } | Remedy::SetDirectiveWithMaster { name, value } => {
+                format!("set {}", self.assignment(name, value)?)
+            }
+            Remedy::SetDirective { name, value, needs: Some(needs) } => {
+                format!("set {} ({needs})", self.assignment(name, value)?)
+            }
+            Remedy::LowerMaxmemory(bytes) => format!("set {}", self.assignment(MAXMEMORY, &size::directive(*bytes))?),
+            Remedy::RaiseLimit(amount) | Remedy::RaiseMemory(amount) => self.raise_memory(amount),
+            Remedy::ChooseLimit { .. } | Remedy::EqualMemory => {
+                word_for_fields(std::slice::from_ref(remedy), &resources)
+            }
+            Remedy::MendLimit { verb, explanation } => format!("first {verb} {resources}.limits.memory{explanation}"),
+            Remedy::SetCpuRequest { request, low_limit: None } => {
+                format!("set {resources}.requests.cpu to {request}{}", self.keep_preset(&["requests.cpu"]))
+            }
+            Remedy::SetCpuRequest { request, low_limit: Some(_) } => {
+                let limit = if request.0 > 1000 { request.to_string() } else { "1".to_owned() };
+                let kept = self.keep_preset(&["requests.cpu", "limits.cpu"]);
+                format!("set {resources}.requests.cpu to {request} and {resources}.limits.cpu to {limit}{kept}")
+            }
+            Remedy::SetCpuLimit(cores) => {
+                format!("set {resources}.limits.cpu to {cores}{}", self.keep_preset(&["limits.cpu"]))
+            }
+            Remedy::SetClaimSize { size, .. } => format!("set {} to {size} or more", self.key(self.keys.claim_size?)),
+            Remedy::Text(_) => return None,
+        })
+    }
+
+    /// Words the remedies of a finding on memory, or else points to the container's resources.
     pub(super) fn make_room(&self) -> Advice {
-        let description = &self.fix.description;
-        let (cures, is_replica) = match description.strip_suffix(" here and on its master") {
-            Some(cures) => (cures, true),
-            None => (description.as_str(), false),
-        };
-        let values: Vec<String> = cures.split(", or ").filter_map(|cure| self.cure_in_values(cure)).collect();
-        if values.is_empty() {
-            self.point_to(self.keys.resources)
-        } else if is_replica {
-            self.advise_with(&values.join(", or "), "its master needs the same line")
-        } else {
-            self.advise(&values.join(", or "))
-        }
-    }
-
-    fn cure_in_values(&self, cure: &str) -> Option<String> {
-        if let Some(quoted) = cure.strip_prefix("set `") {
-            let (line, condition) = quoted.split_once('`')?;
-            let (name, value) = crate::redis::split_directive(line)?;
-            return Some(format!("set {}{condition}", self.assignment(name, value)?));
-        }
-        let (change, rest) = cure.split_once(" to ")?;
-        let amount = rest.split([' ', ';', ',']).next()?;
-        match change {
-            "lower maxmemory" => Some(format!("set {}", self.assignment("maxmemory", amount)?)),
-            "raise the limit" | "raise the memory request and limit" => Some(self.raise_memory(amount)),
-            _ => None,
-        }
+        self.word_remedies().unwrap_or_else(|| self.point_to(self.keys.resources))
     }
 
     /// Returns the values that give the server a claim. Two Pods of a Deployment must not overlap on it.
     pub(super) fn claim_values(&self) -> Option<String> {
-        let claim = self.keys.persistence?;
-        Some(self.keys.strategy.map_or_else(|| claim.to_owned(), |key| format!("{claim}, and {key} to Recreate")))
+        let claim = self.list_settings(self.keys.persistence?);
+        match self.keys.strategy {
+            Some(key) => Some(format!("{claim}, and {} to Recreate", self.key(key))),
+            None => Some(claim),
+        }
     }
 
     /// Sets save points, and a claim where the data directory has none. `appendonly yes` is a boolean in some values.
@@ -215,17 +283,19 @@ impl<'a> ChartFix<'a> {
         let current = config.directive(name);
         let Some(current) = current.value().filter(|_| !is_owned) else {
             let keys = self.keys.directives.filter(|_| self.reads_charts_files())?;
-            return Some(keys.assignment(name, value) + &self.keep_lines(keys, name));
+            return Some(keys.assignment(self.prefix(), name, value) + &self.keep_lines(keys, name));
         };
         let keys = self.source_of(&current.origin)?;
         let is_default = self.keys.default_lines.iter().any(|line| line.split(' ').next() == Some(name));
         Some(match (keys, self.keys.later_lines) {
             (Directives::Named { others, .. }, _) if keys.key(name) != others => {
-                format!("{} (or its line in {others}) to {value}", keys.key(name))
+                format!("{} (or its line in {}) to {value}", self.key(&keys.key(name)), self.key(others))
             }
-            _ if is_default => keys.assignment(name, value) + &self.keep_lines(keys, name),
-            (_, Some(later)) => format!("{} (or its line in {later})", keys.assignment(name, value)),
-            _ => keys.assignment(name, value),
+            _ if is_default => keys.assignment(self.prefix(), name, value) + &self.keep_lines(keys, name),
+            (_, Some(later)) => {
+                format!("{} (or its line in {})", keys.assignment(self.prefix(), name, value), self.key(later))
+            }
+            _ => keys.assignment(self.prefix(), name, value),
         })
     }
 

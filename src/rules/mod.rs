@@ -30,8 +30,11 @@ mod operators;
 mod parameters;
 mod probes;
 mod profile;
+mod proposal;
 mod public_rule;
 mod registry;
+mod remark;
+mod remedy;
 #[cfg(test)]
 mod replication_fixtures;
 mod resource_fix;
@@ -76,6 +79,8 @@ pub use self::notice::{
 pub use self::profile::{ProfileAction, ProfileSetting, Profiles};
 pub use self::public_rule::{Check, Rule};
 pub use self::registry::{Entry, ParamError};
+pub(crate) use self::remark::Remark;
+pub(crate) use self::remedy::word_for_fields;
 pub(crate) use self::resource_fix::ResourceFix;
 pub(crate) use self::rule::ConfiguredRule;
 pub use self::rule::Described;

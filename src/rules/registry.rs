@@ -36,6 +36,8 @@ pub struct Entry {
     pub(crate) same_cause: Option<SameCause>,
     /// True if admission lists the namespace's Services for it, where a server has no password.
     pub(crate) lists_services: bool,
+    /// True if its advice is about the container's requests and limits, or derived from them.
+    pub(crate) follows_resources: bool,
 }
 
 type Build = fn(Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError>;
@@ -68,6 +70,7 @@ impl Entry {
             input: None,
             same_cause: None,
             lists_services: false,
+            follows_resources: false,
         }
     }
 
@@ -94,6 +97,11 @@ impl Entry {
     /// Names the findings with which the rule's own are shown as one.
     pub(crate) const fn with_cause(self, same_cause: SameCause) -> Self {
         Self { same_cause: Some(same_cause), ..self }
+    }
+
+    /// Says that the rule's advice is about the container's requests and limits, or derived from them.
+    pub(crate) const fn following_resources(self) -> Self {
+        Self { follows_resources: true, ..self }
     }
 
     /// Has admission list the namespace's Services where a server has no password.

@@ -9,8 +9,6 @@ pub struct ResourceFix<'a> {
     pub(crate) context: &'a Context<'a>,
     pub(crate) workload: &'a Workload,
     pub(crate) finding: &'a Violation,
-    /// The field that holds the container's requests and limits: `spec.redis.resources`.
-    pub(crate) resources: &'a str,
     /// The words that name the field which the fix sets: ` in spec.redis.resources.limits.memory`; empty for advice.
     pub(crate) place: &'a str,
     /// The Pods of the component and of its twins; `None` if that is unknown.

@@ -2,8 +2,11 @@
 
 use std::ops::{Deref, DerefMut};
 
-use super::finding::{Finding, Fix, Identity, Severity};
+use super::finding::{Finding, Identity, Severity};
 use super::info::RuleInfo;
+use super::proposal::Proposal;
+use super::remark::{Remark, word_message};
+use super::remedy::Remedy;
 use super::ruleset::Ruleset;
 use crate::kubernetes::{ObjectRef, Place};
 
@@ -22,6 +25,9 @@ pub(crate) struct Violation {
     component: Option<String>,
     /// True if it would be milder without the server's replicas.
     pub(crate) rests_on_replicas: bool,
+    /// The choices that its fix offers; empty if that is plain text.
+    pub(crate) remedies: Vec<Remedy>,
+    pub(crate) remarks: Vec<Remark>,
     opening: Opening,
 }
 
@@ -76,9 +82,21 @@ impl Violation {
         self
     }
 
-    pub(crate) fn fix(mut self, fix: Fix) -> Self {
-        self.finding.fix = Some(fix);
+    pub(crate) fn fix(mut self, fix: impl Into<Proposal>) -> Self {
+        self.set_fix(fix.into());
         self
+    }
+
+    pub(crate) fn set_fix(&mut self, proposal: Proposal) {
+        self.finding.fix = Some(proposal.fix);
+        self.remedies = proposal.remedies;
+    }
+
+    /// Gives other advice than the rule's.
+    pub(crate) fn replace_advice(&mut self, advice: String) {
+        if let Some(fix) = &mut self.finding.fix {
+            fix.description = advice;
+        }
     }
 
     /// Adds another place.
@@ -107,7 +125,7 @@ impl Violation {
 
     /// Words it.
     pub(crate) fn into_finding(self) -> Finding {
-        Finding { message: self.open_message(), ..self.finding }
+        Finding { message: word_message(self.open_message(), &self.remarks), ..self.finding }
     }
 
     fn open_message(&self) -> String {
@@ -140,6 +158,8 @@ impl From<Finding> for Violation {
             container: None,
             component: None,
             rests_on_replicas: false,
+            remedies: Vec::new(),
+            remarks: Vec::new(),
             opening: Opening::Absent,
         }
     }

@@ -1,7 +1,6 @@
 //! The bad moments that take a full server over its memory limit, and their cures: one description for the rules that share it.
 
 use super::context::Lifecycle;
-use super::finding::Fix;
 use super::gap::share;
 use super::info::Door;
 use super::maxmemory::buffers::Bound;
@@ -9,6 +8,8 @@ use super::maxmemory::disk::Speed;
 use super::maxmemory::headroom::{BorneRate, Demand, Writes, floor_of_use, measure_write_rate};
 use super::maxmemory::resilient::Buffer;
 use super::maxmemory::size::{self, MAXMEMORY};
+use super::proposal::Proposal;
+use super::remedy::Remedy;
 use super::scene::Scene;
 use super::violation::{Message, Violation};
 use crate::workload::Container;
@@ -125,7 +126,7 @@ impl<'a, 's> FullServer<'a, 's> {
         let others: Vec<&str> = others.iter().map(|point| point.name()).collect();
         let others = if others.is_empty() { String::new() } else { format!(", as can {}", others.join(" or ")) };
         let message = Message::in_container(&self.server.name, format!("{cause}{others}"));
-        Some(new_finding(message).gap(gap).fix(Fix::display(&cure)))
+        Some(new_finding(message).gap(gap).fix(Proposal::by_hand(cure)))
     }
 
     fn left(&self) -> u64 {
@@ -150,7 +151,7 @@ impl<'a, 's> FullServer<'a, 's> {
         Some(WeakPoint::Snapshot { rate, borne, is_measured: stated.is_none() })
     }
 
-    fn cure_snapshot(&self, rate: u64) -> String {
+    fn cure_snapshot(&self, rate: u64) -> Vec<Remedy> {
         // A power of two, so that the advice stays the same while a measured rate wavers.
         let is_stated = self.scene.writes().is_some_and(|writes| u64::from(writes.per_second) == rate);
         let rate = if is_stated { Some(rate) } else { rate.checked_next_power_of_two() };
@@ -158,31 +159,34 @@ impl<'a, 's> FullServer<'a, 's> {
         let writes = Writes { per_second, ..self.scene.writes().unwrap_or(Writes::ASSUMED) };
         let demand = Demand::of(self.scene.workload(), self.server, writes);
         let ratio = self.scene.context().derivation.ratio;
-        let mut cures = vec![format!("lower maxmemory to {}", size::directive(demand.maxmemory(self.limit, ratio)))];
+        let mut cures = vec![Remedy::LowerMaxmemory(demand.maxmemory(self.limit, ratio))];
         if !self.follows_limit() {
-            cures.push(format!("raise the limit to {}", size::quantity(demand.limit_for(self.maxmemory, ratio))));
+            cures.push(Remedy::RaiseLimit(size::quantity(demand.limit_for(self.maxmemory, ratio))));
         }
         if demand.speed() != Speed::FULL && writes.snapshot_seconds == 0 {
-            cures.push("give it a whole core".to_owned());
+            cures.push(Remedy::Text("give it a whole core".to_owned()));
         }
-        cures.join(", or ")
+        cures
     }
 
-    fn cure_buffer(&self, reader: Reader, bytes: Option<u64>) -> String {
+    fn cure_buffer(&self, reader: Reader, bytes: Option<u64>) -> Vec<Remedy> {
         // These shares of the room held in the runs. A replica needs all it can get, or it never finishes a sync.
         let bound = if reader == Reader::Replica { self.left() / 3 * 2 } else { (self.left() / 5 * 2).min(32 * MIB) };
         let for_subscriber = Buffer::Subscriber.value_within(self.limit, bound);
         let bound = size::directive((bound / MIB).max(1) * MIB);
         let set = match reader {
-            Reader::Replica => format!("set `client-output-buffer-limit replica {bound} 0 0`"),
-            Reader::Subscriber => format!("set `client-output-buffer-limit pubsub {for_subscriber}`"),
-            Reader::Pipelines => format!("set `maxmemory-clients {bound}` (Redis 7 or later)"),
+            // The webhook does not see that a master has replicas in another workload, so the replica speaks for it.
+            Reader::Replica if self.scene.workload().is_plain_replica(self.server) => {
+                let name = Buffer::Replica.directive();
+                return vec![Remedy::SetDirectiveWithMaster { name, value: format!("{bound} 0 0") }];
+            }
+            Reader::Replica => Remedy::directive(Buffer::Replica.directive(), format!("{bound} 0 0")),
+            Reader::Subscriber => Remedy::directive(Buffer::Subscriber.directive(), for_subscriber),
+            Reader::Pipelines => {
+                Remedy::SetDirective { name: "maxmemory-clients", value: bound, needs: Some("Redis 7 or later") }
+            }
         };
-        // The webhook does not see that a master has replicas in another workload, so the replica speaks for it.
-        if reader == Reader::Replica && self.scene.workload().is_plain_replica(self.server) {
-            return format!("{set} here and on its master");
-        }
-        let Some(bytes) = bytes else { return set };
+        let Some(bytes) = bytes else { return vec![set] };
         let ratio = self.scene.context().derivation.ratio;
         let limit = if self.follows_limit() {
             let with_waste = bytes.saturating_add(bytes / 4);
@@ -191,7 +195,7 @@ impl<'a, 's> FullServer<'a, 's> {
         } else {
             self.demand.limit_for(self.maxmemory, ratio).max(self.maxmemory.saturating_add(reader.takes(bytes)))
         };
-        format!("{set}, or raise the limit to {}", size::rounded_up(limit))
+        vec![set, Remedy::RaiseLimit(size::rounded_up(limit))]
     }
 }
 

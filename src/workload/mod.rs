@@ -52,7 +52,7 @@ mod unknown_fact;
 mod view;
 
 pub(crate) use self::assumption::describe_assumptions;
-pub(crate) use self::charts::{Chart, ChartRelease, Directives, Section, find_preset, prefix_keys};
+pub(crate) use self::charts::{Chart, ChartRelease, Directives, ParentChart, Section, ValueSetting, find_preset};
 pub(crate) use self::config::LastWord;
 pub(crate) use self::config::load::LoadedWay;
 pub use self::config::{Config, ConfigProblem, Persistence};

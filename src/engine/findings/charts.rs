@@ -6,8 +6,8 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::resource::Resource;
 use crate::rules::maxmemory::size;
-use crate::rules::{self, Advice, Applicability, ChartFix, Context, Door, Harm, Severity, Violation};
-use crate::workload::{ChartRelease, FactName, Workload};
+use crate::rules::{self, Advice, Applicability, ChartFix, Context, Door, Harm, Remark, Severity, Violation};
+use crate::workload::{ChartRelease, FactName, ParentChart, Workload};
 
 /// A workload with the chart that made it.
 pub(crate) struct ChartWording<'a> {
@@ -15,22 +15,27 @@ pub(crate) struct ChartWording<'a> {
     object: &'a Value,
     workload: &'a Workload,
     release: ChartRelease,
+    parent: Option<&'a ParentChart>,
 }
 
 impl<'a> ChartWording<'a> {
     /// Returns `None` unless the resource is a workload of a known chart.
-    pub(crate) fn of(assessor: &Assessor<'_, 'a>, resource: Resource<'a>) -> Option<Self> {
+    pub(crate) fn of(
+        assessor: &Assessor<'_, 'a>,
+        resource: Resource<'a>,
+        parent: Option<&'a ParentChart>,
+    ) -> Option<Self> {
         // An operator copies the labels of its own chart to the workloads that it makes.
         let part = resource.parts.first().filter(|part| part.expanded.is_none() && part.model.operator.is_none())?;
         let release = ChartRelease::of(resource.object, &part.model.servers().next()?.name)?;
         let context = assessor.context(resource.object, part);
-        Some(Self { context, object: resource.object, workload: &part.model, release })
+        Some(Self { context, object: resource.object, workload: &part.model, release, parent })
     }
 
     /// Rewrites all findings on a resource, if it is of a known chart.
     pub(crate) fn rewrite_all(assessor: &Assessor<'_, 'a>, resource: Resource<'a>, found: &mut [Assessment]) {
         if !found.is_empty()
-            && let Some(chart) = Self::of(assessor, resource)
+            && let Some(chart) = Self::of(assessor, resource, None)
         {
             for one in found {
                 chart.rewrite(&mut one.finding);
@@ -71,7 +76,7 @@ impl<'a> ChartWording<'a> {
             && self.context.door != Door::Admission
             && let Some(preset) = self.chart_fix(finding).and_then(|fix| fix.preset())
         {
-            finding.message = format!("the chart's resourcesPreset {preset} applies: {}", finding.message);
+            finding.remarks.push(Remark::Preset(preset));
         }
     }
 
@@ -88,7 +93,7 @@ impl<'a> ChartWording<'a> {
     }
 
     fn chart_fix<'f>(&'f self, finding: &'f Violation) -> Option<ChartFix<'f>> {
-        ChartFix::new(&self.context, self.object, self.workload, self.release, finding)
+        ChartFix::new(&self.context, self.object, self.workload, self.release, self.parent, finding)
     }
 
     /// Says how to set maxmemory in a chart whose configuration can never be read.
@@ -96,8 +101,42 @@ impl<'a> ChartWording<'a> {
         let release = Some(self.release).filter(|release| release.chart.hides_config)?;
         let server = self.workload.servers().next()?;
         let bytes = self.context.maxmemory_for(self.workload, server, server.memory.limit_bytes()?)?;
-        let assignment = release.section(false)?.directives?.assignment(size::MAXMEMORY, &size::directive(bytes));
-        Some(format!("; if it has no maxmemory, set {assignment} (Helm values of {})", release.chart.name))
+        let assignment =
+            release.section(false)?.directives?.assignment(self.prefix(), size::MAXMEMORY, &size::directive(bytes));
+        Some(format!("; if it has no maxmemory, set {assignment} (Helm values of {})", self.installed_chart()))
+    }
+
+    /// Names the values of a release that its chart ignores, in a finding that they were meant to prevent.
+    pub(crate) fn name_ignored_values(&self, finding: &mut Violation, values: &Value, unread_keys: &[&str]) {
+        let Some(entry) = rules::entry(&finding.rule) else { return };
+        if finding.container.as_ref() != self.workload.servers().next().map(|server| &server.name) {
+            return;
+        }
+        let prefix = self.prefix();
+        let own = prefix.split_terminator('.').fold(values, |values, key| &values[key]);
+        if let Some(directive) = entry.info.adds_directive
+            && let Some(ignored) = self.release.find_ignored_directive(own, directive)
+        {
+            finding.remarks.push(Remark::IgnoredValue(format!("{prefix}{ignored}")));
+        }
+        if !entry.follows_resources {
+            return;
+        }
+        let Some(ignored) = self.release.find_ignored_size(values, prefix, unread_keys) else { return };
+        if finding.severity == Severity::High {
+            finding.remarks.push(Remark::IgnoredValue(ignored.key.clone()));
+        }
+        // Amounts that fit the chart's default would shrink the server.
+        let chart = self.installed_chart();
+        finding.replace_advice(format!("first move `{}` to {} (Helm values of {chart})", ignored.key, ignored.home));
+    }
+
+    fn prefix(&self) -> &str {
+        self.parent.map_or("", |parent| &parent.prefix)
+    }
+
+    fn installed_chart(&self) -> &str {
+        self.parent.map_or(self.release.chart.name, |parent| &parent.name)
     }
 }
 

@@ -70,7 +70,7 @@ pub(crate) fn find_fixable(
     }
     let resource = Resource { object, parts: &parts };
     with_assessor(policies, resource, inventory, |assessor| {
-        let chart = ChartWording::of(&assessor, resource);
+        let chart = ChartWording::of(&assessor, resource, provenance.parent_chart);
         let mut assessments = Assessor { scope: Scope::Staged, ..assessor }.assess(resource);
         assessments.retain(|assessment| provenance.find_ignored(&assessment.finding.rule).is_none());
         assessments.into_iter().filter_map(|one| Fixable::new(policies, object, one, chart.as_ref())).collect()

@@ -1,8 +1,11 @@
 //! The facts about a manifest that only its door knows, and their effect on its findings.
 
+use serde_json::Value;
+
 use super::ignore::names_rule;
 use crate::engine::verdict::Judged;
 use crate::policy::{Action, Ignored};
+use crate::workload::ParentChart;
 
 /// The origin of a manifest. A stored object has the default.
 #[derive(Clone, Copy, Default)]
@@ -13,6 +16,12 @@ pub(crate) struct Provenance<'a> {
     pub(crate) assuming: Option<&'a str>,
     /// The rules that its release or its repository switches off.
     pub(crate) ignored: &'a [&'a Ignored],
+    /// The chart that the user installs, if a subchart has made it.
+    pub(crate) parent_chart: Option<&'a ParentChart>,
+    /// The values that its release was rendered with.
+    pub(crate) values: Option<&'a Value>,
+    /// The top keys of the values that may be meant for a server, and reach none.
+    pub(crate) unread_keys: &'a [&'static str],
 }
 
 impl Provenance<'_> {

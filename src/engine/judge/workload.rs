@@ -59,7 +59,7 @@ pub(super) fn judge_first(assessor: &Assessor, resource: Resource, provenance: &
     } else {
         Creation::simulate(policies, object, part, assessor.surroundings, assessor.lifecycle)
     };
-    let chart = ChartWording::of(assessor, resource);
+    let chart = ChartWording::of(assessor, resource, provenance.parent_chart);
     let mut decisions = Vec::with_capacity(found.len());
     for mut one in found {
         let action = creation.action_for(&one, part);
@@ -77,6 +77,9 @@ pub(super) fn judge_first(assessor: &Assessor, resource: Resource, provenance: &
             Some(chart) if action == Action::Mutate => chart.rewrite_applied(&mut one.finding),
             Some(chart) => chart.rewrite(&mut one.finding),
             None => {}
+        }
+        if let (Some(chart), Some(values)) = (&chart, provenance.values) {
+            chart.name_ignored_values(&mut one.finding, values, provenance.unread_keys);
         }
         if maker_kind(object).is_some() {
             one.finding.fix = one.finding.fix.take().map(|fix| Fix::display(&fix.description));

@@ -120,7 +120,7 @@ impl Bound {
             value = value.derived(limit, by);
         }
         let trusted = Context::new(Door::Admission, Lifecycle::Creating, one.policy.derivation);
-        one.finding.fix = Some(Fix::directive(&trusted, server, MAXMEMORY, value));
+        one.finding.set_fix(Fix::directive(&trusted, server, MAXMEMORY, value).into());
     }
 }
 

@@ -86,18 +86,23 @@ impl Assessor<'_, '_> {
     fn describe(&self, one: &Assessment, place: &str, resource: Resource, part: &Part) -> Option<String> {
         let fix = one.finding.fix.as_ref()?;
         let resources = part.component()?.field_of(&Pointer::new(CONTAINER).key("resources"));
+        let resources = resources.map_or_else(|| "resources".to_owned(), |field| field_name(&field));
         let terms = ResourceFix {
             context: &self.context(resource.object, part),
             workload: &part.model,
             finding: &one.finding,
-            resources: &resources.map_or_else(|| "resources".to_owned(), |field| field_name(&field)),
+
             place,
             pods: part.pods(),
             is_early: self.is_early(one, resource),
         };
         let setting = one.policy.active_at(self.door).find(|setting| one.finding.rule == *setting.info.id);
         let own = setting.and_then(|setting| setting.check.describe_in_resource(&terms));
-        let description = own.unwrap_or_else(|| format!("{}{place}", fix.description));
+        let description = match (own, one.finding.remedies.as_slice()) {
+            (Some(own), _) => own,
+            (None, []) => format!("{}{place}", fix.description),
+            (None, remedies) => rules::word_for_fields(remedies, &resources) + place,
+        };
         Some(match one.caveat {
             Some(caveat) => format!("{description}; {caveat}"),
             None => description,

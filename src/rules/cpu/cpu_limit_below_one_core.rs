@@ -8,6 +8,7 @@ use crate::rules::gap::share;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
+use crate::rules::remedy::Remedy;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Message, Violation};
@@ -95,8 +96,7 @@ impl SceneRule for CpuLimitBelowOneCore {
 /// Names the values of a chart that fix it.
 #[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let kept = chart.keep_preset(&["limits.cpu"]);
-    Some(chart.advise(&format!("set {}.limits.cpu to 1{kept}", chart.keys.resources)))
+    Some(chart.advise(&chart.word_remedy(&Remedy::SetCpuLimit(1))?))
 }
 
 #[cfg(test)]

@@ -9,7 +9,9 @@ use crate::rules::gap::share;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::parameters::CpuParam;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
+use crate::rules::remedy::Remedy;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Millicores, Scene};
 use crate::rules::violation::{Message, Violation};
@@ -90,34 +92,25 @@ impl SceneRule for CpuRequestLow {
             };
             let message = Message::of_container(&server.name, format!("{fault}: on a busy node its clients wait"));
             let at = server.at.join("resources/requests/cpu");
-            let fix = match cpu.limit {
-                Some(limit) if limit < minimum => {
-                    Fix::display(&format!("request {minimum} of CPU, and raise or remove the CPU limit of {limit}"))
-                }
-                _ => Fix::unsafe_(&format!("request {minimum} of CPU")).replace(at.clone(), minimum.to_string()),
-            };
+            let low_limit = cpu.limit.filter(|limit| *limit < minimum);
+            let mut proposal = Proposal::from(Remedy::SetCpuRequest { request: minimum, low_limit });
+            if low_limit.is_none() {
+                proposal.fix = Fix::unsafe_(&proposal.fix.description).replace(at.clone(), minimum.to_string());
+            }
             let mut finding = Self::finding(workload, &server.name, workload.place(at), message);
             if request >= SMALL && minimum <= DEFAULT_MINIMUM {
                 finding.severity = Severity::Info;
             }
             // It then rests on the assumption that the namespace has no default, and is never denied.
             finding.fact = cpu.may_get_default.then_some(FactName::Memory);
-            findings.push(finding.gap(share(minimum.0 - request.0, minimum.0)).fix(fix));
+            findings.push(finding.gap(share(minimum.0 - request.0, minimum.0)).fix(proposal));
         }
     }
 }
 
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let (key, minimum) = (chart.keys.resources, chart.fix.description.split(' ').nth(1)?);
-    if !chart.fix.description.contains("CPU limit") {
-        return Some(
-            chart.advise(&format!("set {key}.requests.cpu to {minimum}{}", chart.keep_preset(&["requests.cpu"]))),
-        );
-    }
-    let limit = if Millicores::parse(minimum)?.0 > 1000 { minimum } else { "1" };
-    let kept = chart.keep_preset(&["requests.cpu", "limits.cpu"]);
-    Some(chart.advise(&format!("set {key}.requests.cpu to {minimum} and {key}.limits.cpu to {limit}{kept}")))
+    chart.word_remedies()
 }
 
 #[cfg(test)]

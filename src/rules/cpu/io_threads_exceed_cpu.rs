@@ -1,11 +1,13 @@
 //! A Redis server with more threads than cores.
 
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
+use crate::rules::remedy::Remedy;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, Threads};
 use crate::rules::violation::{Message, Violation};
@@ -71,7 +73,7 @@ impl SceneRule for IoThreadsExceedCpu {
                 0 => format!("to 1 with `{directive} 1`"),
                 cores => format!("set `{directive} {cores}`"),
             };
-            let fix = Fix::display(&format!("raise the CPU limit to {count}, or {fewer}"));
+            let fix = Proposal::by_hand(vec![Remedy::SetCpuLimit(count), Remedy::Text(fewer)]);
             findings.push(
                 Self::finding(workload, &server.name, origin, message).gap(share(wanted - limit.0, wanted)).fix(fix),
             );
@@ -81,11 +83,7 @@ impl SceneRule for IoThreadsExceedCpu {
 
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let (raise, fewer) = chart.fix.description.split_once(", or ")?;
-    let (cores, kept) = (raise.rsplit(' ').next()?, chart.keep_preset(&["limits.cpu"]));
-    Some(
-        chart.advise_with(&format!("set {}.limits.cpu to {cores}{kept}", chart.keys.resources), &format!("or {fewer}")),
-    )
+    chart.word_remedies()
 }
 
 #[cfg(test)]

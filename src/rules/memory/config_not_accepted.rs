@@ -134,9 +134,12 @@ fn report_conflict(scene: &Scene, redis: &Container) -> Option<Violation> {
 
 /// Names the value of a chart that holds the line.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let problems = &chart.container.config.as_ref()?.problems;
+    let problem = problems.iter().find(|problem| problem.place == chart.finding.at);
+    let directive = problem.and_then(|problem| problem.directive.as_deref());
     let key = match chart.source_of(&chart.finding.at)? {
         Directives::Map(key) => key.to_owned(),
-        keys => keys.key(chart.finding.subject.rsplit('/').next()?),
+        keys => keys.key(directive.unwrap_or_default()),
     };
     Some(chart.point_to(&key))
 }

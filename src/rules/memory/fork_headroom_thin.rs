@@ -11,7 +11,9 @@ use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::headroom::{Demand, Writes};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, ProfileAction, Profiles, WARN};
+use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
+use crate::rules::remedy::Remedy;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Message, Violation};
@@ -97,11 +99,11 @@ impl SceneRule for ForkHeadroomThin {
             let FullServer { demand, maxmemory, limit, .. } = full;
             let new_finding =
                 |message| Self::finding(workload, &server.name, setting.origin.clone(), message).severity(severity);
-            let fix = make_room(scene, server, demand, (maxmemory, limit));
+            let proposal = make_room(scene, server, demand, (maxmemory, limit));
             let mut finding = match full.describe(new_finding) {
-                Some(fatal) if fix.applicability == Applicability::Display => fatal,
-                Some(fatal) => fatal.fix(fix),
-                None => new_finding(describe_sum(server, &full, scene.writes())).fix(fix),
+                Some(fatal) if proposal.fix.applicability == Applicability::Display => fatal,
+                Some(fatal) => fatal.fix(proposal),
+                None => new_finding(describe_sum(server, &full, scene.writes())).fix(proposal),
             };
             finding.rests_on_replicas = true;
             findings.push(finding.gap(share(demand.peak(maxmemory).saturating_sub(limit), limit)));
@@ -136,24 +138,23 @@ fn describe_sum(server: &Container, full: &FullServer, writes: Option<Writes>) -
     )
 }
 
-fn make_room(scene: &Scene, server: &Container, demand: Demand, (maxmemory, limit): (u64, u64)) -> Fix {
+fn make_room(scene: &Scene, server: &Container, demand: Demand, (maxmemory, limit): (u64, u64)) -> Proposal {
     let context = scene.context();
     let enough = size::quantity(demand.limit_for(maxmemory, context.derivation.ratio));
-    let raise = format!("raise the memory request and limit to {enough}");
+    let raise = Remedy::RaiseMemory(enough);
     let lower = demand.maxmemory(limit, context.derivation.ratio);
     if lower == 0 || demand.peak(lower) > limit {
-        return Fix::display(&raise);
+        return raise.into();
     }
-    let description = format!("{raise}, or lower maxmemory to {}", size::directive(lower));
     // An owned maxmemory is never lowered while its limit stays.
     let is_derived = context.maxmemory_for(scene.workload(), server, limit) == Some(lower);
     match server.memory.limit_text() {
         Some(text) if is_derived && context.derivation.headroom.is_some() => {
             let value = DirectiveValue::from(size::directive(lower)).derived(text, context.derivation.name());
             let fix = Fix::directive(context, server, size::MAXMEMORY, value);
-            fix.described(&format!("lower maxmemory to {}, or {raise}", size::directive(lower)))
+            Proposal::from(fix).offering(vec![Remedy::LowerMaxmemory(lower), raise])
         }
-        _ => Fix::display(&description),
+        _ => Proposal::by_hand(vec![raise, Remedy::LowerMaxmemory(lower)]),
     }
 }
 

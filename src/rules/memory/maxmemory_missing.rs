@@ -8,7 +8,9 @@ use crate::rules::info::{FixSafety, Stage};
 use crate::rules::live_check::measure_limit;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
+use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
+use crate::rules::remedy::Remedy;
 use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Message, Violation};
@@ -109,7 +111,7 @@ fn describe_outdated(context: &Context, server: &Container) -> Option<Message> {
     is_outdated.then(|| Message::in_container(&server.name, format!("maxmemory {maxmemory} was for the limit {limit}")))
 }
 
-fn derive(context: &Context, workload: &Workload, server: &Container, is_followed: bool) -> Fix {
+fn derive(context: &Context, workload: &Workload, server: &Container, is_followed: bool) -> Proposal {
     let Some((limit, text)) = server.memory.limit_bytes().zip(server.memory.limit_text()) else {
         let request =
             server.memory.request.as_ref().filter(|request| context.derivation.maxmemory(request.bytes).is_some());
@@ -127,7 +129,7 @@ fn derive(context: &Context, workload: &Workload, server: &Container, is_followe
             }
             _ => example,
         };
-        return Fix::display(&format!("{}: {example}", first_step(workload, server)));
+        return first_step(workload, server, &example).into();
     };
     let bytes = if is_followed {
         context.derivation.maxmemory(limit).map(|bytes| context.not_below_owned(&server.name, limit, bytes))
@@ -135,31 +137,33 @@ fn derive(context: &Context, workload: &Workload, server: &Container, is_followe
         context.maxmemory_for(workload, server, limit)
     };
     let Some(bytes) = bytes else {
-        return Fix::display(&format!(
-            "first raise the memory limit: {text} leaves no room for a data set, {}",
-            context.derivation.example()
-        ));
+        let explanation = format!(": {text} leaves no room for a data set, {}", context.derivation.example());
+        return Remedy::MendLimit { verb: "raise", explanation }.into();
     };
     let share = context.derivation.sum(workload, server, bytes, &text);
     let value = DirectiveValue::from(size::directive(bytes)).because(share).derived(text, context.derivation.name());
-    Fix::directive(context, server, size::MAXMEMORY, value)
+    Fix::directive(context, server, size::MAXMEMORY, value).into()
 }
 
-/// What has to be done before a maxmemory can be derived.
-fn first_step(workload: &Workload, server: &Container) -> String {
+/// Returns the step that has to come before a maxmemory can be derived.
+fn first_step(workload: &Workload, server: &Container, example: &str) -> Remedy {
     if let Some(pod) = &server.memory.pod_limit {
         let limit = &pod.amount.text;
-        return format!("first give each container a memory limit, since they share the Pod's {limit}");
+        return Remedy::Text(format!(
+            "first give each container a memory limit, since they share the Pod's {limit}: {example}"
+        ));
     }
     if server.memory.default_unseen.is_some() {
-        return "first set the memory limit (a LimitRange may set one, but none was read)".to_owned();
+        let explanation = format!(" (a LimitRange may set one, but none was read): {example}");
+        return Remedy::MendLimit { verb: "set", explanation };
     }
     let mut malformed = server.memory.malformed.iter().chain(&workload.pod_memory.malformed);
-    match malformed.find(|malformed| malformed.is_limit).map(|limit| limit.wrong) {
-        Some(Wrong::Open) => "first replace the placeholder in the memory limit".to_owned(),
-        Some(_) => "first correct the memory limit".to_owned(),
-        None => "first set the memory limit".to_owned(),
-    }
+    let verb = match malformed.find(|malformed| malformed.is_limit).map(|limit| limit.wrong) {
+        Some(Wrong::Open) => "replace the placeholder in",
+        Some(_) => "correct",
+        None => "set",
+    };
+    Remedy::MendLimit { verb, explanation: format!(": {example}") }
 }
 
 /// Names the values of a chart that fix it.
@@ -167,9 +171,7 @@ pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     let (context, server) = (chart.context, chart.container);
     let limit = server.memory.limit_bytes();
     let Some(bytes) = limit.and_then(|limit| context.maxmemory_for(chart.workload, server, limit)) else {
-        const LIMIT: &str = "the memory limit";
-        let description = &chart.fix.description;
-        return description.contains(LIMIT).then(|| chart.advise(&description.replacen(LIMIT, &chart.limit_key(), 1)));
+        return chart.word_remedies();
     };
     if chart.context.derivation.is_resilient() && !chart.fix.edits.is_empty() {
         return chart.set_directive(); // Only the fix knows of replicas in other workloads.

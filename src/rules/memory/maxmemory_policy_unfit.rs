@@ -7,7 +7,9 @@ use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, DENY, ProfileAction, Profiles, WARN};
+use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
+use crate::rules::remedy::Remedy;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Message, Violation};
@@ -70,8 +72,6 @@ rule! {
     }
 }
 
-const EVICT: &str = "set `maxmemory-policy allkeys-lru`";
-
 impl SceneRule for MaxmemoryPolicyUnfit {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
@@ -82,37 +82,38 @@ impl SceneRule for MaxmemoryPolicyUnfit {
             let keeps_nothing =
                 config.persistence.value() == Some(&Persistence::None) && workload.topology == Topology::Standalone;
             let (severity, fault, fix) = match (self.purpose, policy.value.split('-').next().unwrap_or_default()) {
-                (Some(Purpose::Cache), "noeviction") => {
-                    (Severity::Medium, "noeviction on a cache: once it is full, every write is refused", EVICT)
-                }
+                (Some(Purpose::Cache), "noeviction") => (
+                    Severity::Medium,
+                    "noeviction on a cache: once it is full, every write is refused",
+                    Proposal::from(Remedy::directive("maxmemory-policy", "allkeys-lru")),
+                ),
                 (Some(Purpose::Cache), "volatile") => (
                     Severity::Info,
                     "volatile-* on a cache: keys without a TTL are never evicted, and once they fill it, writes are refused",
-                    "set `maxmemory-policy allkeys-lru`, unless every key has a TTL",
+                    Fix::display("set `maxmemory-policy allkeys-lru`, unless every key has a TTL").into(),
                 ),
                 (Some(Purpose::Store), "allkeys") if persists => (
                     Severity::Info,
                     "allkeys-* on a server that persists its data: once it is full, any key may be dropped",
-                    "set `maxmemory-policy noeviction`, unless this is a cache",
+                    Fix::display("set `maxmemory-policy noeviction`, unless this is a cache").into(),
                 ),
                 (None, "noeviction") if keeps_nothing => (
                     Severity::Info,
                     "noeviction on a server without persistence: once it is full, every write is refused",
-                    "set `maxmemory-policy allkeys-lru` if this is a cache",
+                    Fix::display("set `maxmemory-policy allkeys-lru` if this is a cache").into(),
                 ),
                 _ => continue,
             };
             let message = Message::in_container(&server.name, format!("maxmemory-policy {fault}"));
             let finding = Self::finding(workload, &server.name, policy.origin.clone(), message);
-            findings.push(finding.severity(severity).fix(Fix::display(fix)));
+            findings.push(finding.severity(severity).fix(fix));
         }
     }
 }
 
 /// Names the values of a chart that fix it, if there is only one way.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let assignment = chart.assignment("maxmemory-policy", "allkeys-lru").filter(|_| chart.fix.description == EVICT)?;
-    Some(chart.advise(&format!("set {assignment}")))
+    chart.word_remedies()
 }
 
 #[cfg(test)]

@@ -14,8 +14,9 @@ use crate::rules::live_check::measure_limit;
 use crate::rules::maxmemory::size;
 use crate::rules::parameters::QuantityParam;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
+use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
-use crate::rules::resource_fix::ResourceFix;
+use crate::rules::remedy::Remedy;
 use crate::rules::rule::{ConfiguredRule, Described, ModelRule};
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Persistence, Storage, Workload};
@@ -95,14 +96,9 @@ impl ModelRule for MemoryLimitMissing {
             }
             let message = Message::of_container(&server.name, "runs a Redis server without a memory limit");
             let place = workload.place(server.at.join("resources"));
-            let fix = self.first_limit(context, workload, server, "resources");
+            let fix = self.first_limit(context, workload, server);
             findings.push(Self::finding(workload, &server.name, place, message).fix(fix).gap(1.0));
         }
-    }
-
-    fn describe_in_resource(&self, fix: &ResourceFix) -> Option<String> {
-        let first = self.first_limit(fix.context, fix.workload, fix.container()?, fix.resources);
-        Some(format!("{}{}", first.description, fix.place))
     }
 }
 
@@ -114,11 +110,13 @@ const ABSURD: u64 = 1 << 60;
 
 impl MemoryLimitMissing {
     /// What gives the server its first limit. One below what its configuration may use would kill it.
-    fn first_limit(&self, context: &Context, workload: &Workload, server: &Container, resources: &str) -> Fix {
+    fn first_limit(&self, context: &Context, workload: &Workload, server: &Container) -> Proposal {
         let maxmemory = server.config.as_ref().map(|config| &config.maxmemory);
         if let Some(needs) = maxmemory.and_then(|maxmemory| maxmemory.needs()) {
-            let what = format!("set {resources}.limits.memory to at least a third more than maxmemory, which");
-            return Fix::waiting_for(&what, needs);
+            let mut proposal =
+                choose_limit(format!("at least a third more than maxmemory, which is unknown: {}", needs.reason()));
+            proposal.fix.needs = Some(needs.clone());
+            return proposal;
         }
         let maxmemory = maxmemory.and_then(|maxmemory| maxmemory.value()).map_or(0, |setting| setting.value);
         let needed = if maxmemory > 0 { context.derivation.limit_for(maxmemory) } else { 0 };
@@ -129,37 +127,33 @@ impl MemoryLimitMissing {
             _ => (needed, needs),
         };
         let Some((bytes, text)) = self.number(server).filter(|_| needed < ABSURD) else {
-            return Fix::display(&match needed {
-                0 => format!(
-                    "first set {resources}.limits.memory to what the data set needs and a third more: {}",
-                    context.derivation.example()
-                ),
-                _ => format!("set {resources}.limits.memory to {} or more: {needs}", size::quantity(needed)),
-            });
+            if needed > 0 {
+                return choose_limit(format!("{} or more: {needs}", size::quantity(needed)));
+            }
+            let amount = format!("what the data set needs and a third more: {}", context.derivation.example());
+            return Remedy::ChooseLimit { amount, is_first: true }.into();
         };
         if needed == 0 && context.derivation.maxmemory(bytes).is_none() {
             return Fix::display(&format!(
                 "set the memory limit and the request to what the data set needs and a third more: {text} is too small for a server"
-            ));
+            )).into();
         }
         let is_short = needed > bytes;
         let (number, reason) =
             if is_short { (size::quantity(needed), format!(" ({needs})")) } else { (text, String::new()) };
         if !workload.pod_memory.is_unset() {
-            return Fix::display(&format!(
-                "set {resources}.limits.memory to {number}{reason}, and the Pod's own request to no less than its containers ask for"
+            return choose_limit(format!(
+                "{number}{reason}, and the Pod's own request to no less than its containers ask for"
             ));
         }
         let saves = server.config.as_ref().is_some_and(|config| config.persistence.value() != Some(&Persistence::None));
         if saves && server.storage.as_ref().is_some_and(Storage::is_in_memory) {
-            return Fix::display(&format!(
-                "set {resources}.limits.memory to {number}{reason} and what its data files take: their volume is in memory"
-            ));
+            return choose_limit(format!("{number}{reason} and what its data files take: their volume is in memory"));
         }
         let trust = context.safe_on_create(&server.name, LIMIT);
         let at = server.at.join("resources/limits/memory");
         let both = Fix::new(trust, &format!("set the memory limit and the request to {number}{reason}"));
-        match &server.memory.request {
+        let fix = match &server.memory.request {
             // Else the limit that we set would be the reason for a request below it.
             Some(request) if request.bytes > 0 && request.bytes < bytes.max(needed) => {
                 both.add(at, number.clone()).replace(request.at.clone(), number)
@@ -168,7 +162,8 @@ impl MemoryLimitMissing {
                 both.add(at, number.clone()).add(server.at.join("resources/requests/memory"), number)
             }
             _ => Fix::new(trust, &format!("set the memory limit to {number}{reason}")).add(at, number),
-        }
+        };
+        fix.into()
     }
 
     /// What the user gives as a number, in bytes and as it is written: the request, else the parameter; or `given`, if more.
@@ -187,17 +182,16 @@ impl MemoryLimitMissing {
     }
 }
 
+fn choose_limit(amount: String) -> Proposal {
+    Remedy::ChooseLimit { amount, is_first: false }.into()
+}
+
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     if let Some(limit) = chart.edited("/limits/memory") {
         return Some(chart.set_memory(limit.as_str()?));
     }
-    let description = &chart.fix.description;
-    Some(if description.contains(LIMIT) {
-        chart.advise(&description.replacen(LIMIT, &chart.limit_key(), 1))
-    } else {
-        chart.point_to(chart.keys.resources)
-    })
+    Some(chart.make_room())
 }
 
 #[cfg(test)]

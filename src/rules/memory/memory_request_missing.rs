@@ -5,8 +5,9 @@ use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
+use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
-use crate::rules::resource_fix::ResourceFix;
+use crate::rules::remedy::Remedy;
 use crate::rules::rule::ModelRule;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Role, Workload};
@@ -70,9 +71,9 @@ impl ModelRule for MemoryRequestMissing {
                 (None, None) if redis.memory.default_limit.or(redis.memory.default_request) > Some(0) => continue,
                 (Some(_), Some(limit)) => {
                     let trust = context.safe_on_create(&redis.name, "resources.requests.memory");
-                    Fix::new(trust, "raise the request to the limit").replace(at.clone(), limit.text.clone())
+                    Fix::new(trust, "raise the request to the limit").replace(at.clone(), limit.text.clone()).into()
                 }
-                (_, None) => Fix::display(&advise_both("resources")),
+                (_, None) => Proposal::from(Remedy::EqualMemory),
             };
             let message = Message::of_container(&redis.name, "has no memory request");
             let place = workload.place(redis.at.join("resources"));
@@ -80,14 +81,6 @@ impl ModelRule for MemoryRequestMissing {
             findings.push(Self::finding(workload, &redis.name, place, message).severity(severity).fix(fix).gap(1.0));
         }
     }
-
-    fn describe_in_resource(&self, fix: &ResourceFix) -> Option<String> {
-        fix.container()?.memory.limit.is_none().then(|| advise_both(fix.resources))
-    }
-}
-
-fn advise_both(resources: &str) -> String {
-    format!("set {resources}.requests.memory and {resources}.limits.memory to the same amount")
 }
 
 /// Names the values of a chart that fix it.

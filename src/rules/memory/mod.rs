@@ -31,27 +31,33 @@ const NO_LIMIT: SameCause = SameCause::AsInContainer(memory_limit_missing::Memor
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
     Entry::with_model::<memory_quantity_invalid::MemoryQuantityInvalid>()
-        .with_values(memory_quantity_invalid::in_values),
+        .with_values(memory_quantity_invalid::in_values)
+        .following_resources(),
     Entry::with_model::<memory_limit_missing::MemoryLimitMissing>()
         .leads_to(Harm::OomKill)
-        .with_values(memory_limit_missing::in_values),
+        .with_values(memory_limit_missing::in_values)
+        .following_resources(),
     Entry::with_model::<memory_request_missing::MemoryRequestMissing>()
         .with_cause(NO_LIMIT)
-        .with_values(memory_request_missing::in_values),
+        .with_values(memory_request_missing::in_values)
+        .following_resources(),
     Entry::with_model::<memory_request_below_limit::MemoryRequestBelowLimit>()
-        .with_values(memory_request_below_limit::in_values),
+        .with_values(memory_request_below_limit::in_values)
+        .following_resources(),
     Entry::with_model::<maxmemory_missing::MaxmemoryMissing>()
         .reads(Input::Fact(FactName::MaxmemoryBytes))
         .with_cause(NO_LIMIT)
         .leads_to(Harm::OomKill)
-        .with_values(maxmemory_missing::in_values),
+        .with_values(maxmemory_missing::in_values)
+        .following_resources(),
     Entry::with_model::<maxmemory_policy_missing::MaxmemoryPolicyMissing>()
         .with_cause(SameCause::After(maxmemory_missing::MaxmemoryMissing::INFO.id))
         .with_values(maxmemory_policy_missing::in_values),
     Entry::with_model::<maxmemory_above_ratio::MaxmemoryAboveRatio>()
         .reads(Input::Fact(FactName::MaxmemoryBytes))
         .leads_to(Harm::OomKill)
-        .with_values(maxmemory_above_ratio::in_values),
+        .with_values(maxmemory_above_ratio::in_values)
+        .following_resources(),
     Entry::with_model::<maxmemory_fixed_while_limit_changes::MaxmemoryFixedWhileLimitChanges>()
         .with_values(maxmemory_fixed_while_limit_changes::in_values),
     Entry::with_scene::<memory_limit_below_data::MemoryLimitBelowData>(),
@@ -63,16 +69,21 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<maxmemory_policy_unfit::MaxmemoryPolicyUnfit>().with_values(maxmemory_policy_unfit::in_values),
     Entry::with_scene::<fork_headroom_thin::ForkHeadroomThin>()
         .leads_to(Harm::OomKill)
-        .with_values(fork_headroom_thin::in_values),
+        .with_values(fork_headroom_thin::in_values)
+        .following_resources(),
     Entry::with_scene::<burst_exceeds_headroom::BurstExceedsHeadroom>()
         .with_values(burst_exceeds_headroom::in_values)
+        .following_resources()
         .leads_to(Harm::OomKill),
     Entry::with_scene::<autoscaler_fights_memory::AutoscalerFightsMemory>().leads_to(Harm::OomKill),
     Entry::with_scene::<replica_smaller_than_master::ReplicaSmallerThanMaster>()
         .leads_to(Harm::OomKill)
-        .with_values(replica_smaller_than_master::in_values),
+        .with_values(replica_smaller_than_master::in_values)
+        .following_resources(),
     Entry::with_scene::<replica_buffer_not_sized::ReplicaBufferNotSized>()
-        .with_values(replica_buffer_not_sized::in_values),
+        .with_values(replica_buffer_not_sized::in_values)
+        .following_resources(),
     Entry::with_scene::<subscriber_buffer_not_sized::SubscriberBufferNotSized>()
-        .with_values(subscriber_buffer_not_sized::in_values),
+        .with_values(subscriber_buffer_not_sized::in_values)
+        .following_resources(),
 ];

@@ -4,13 +4,14 @@ use serde_json::Value;
 
 use crate::kubernetes::{Quantity, list, text};
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::maxmemory::headroom::floor_of_use;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
+use crate::rules::remedy::Remedy;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, StartsAs};
 use crate::rules::violation::{Message, Violation};
@@ -113,13 +114,10 @@ impl SceneRule for ReplicaSmallerThanMaster {
                 master.workload.object.name
             ),
         );
-        let fix = format!(
-            "raise the memory limit and request to {}",
-            size::rounded_up(needed.max(master_limit.unwrap_or(0)))
-        );
+        let fix = Remedy::RaiseMemory(size::rounded_up(needed.max(master_limit.unwrap_or(0))));
         let at = server.memory.limit_written().map_or_else(|| server.at.clone(), |written| written.at.clone());
         let finding = Self::finding(workload, &server.name, workload.place(at), message);
-        findings.push(finding.fix(Fix::display(&fix)).gap(share(needed - limit, needed)));
+        findings.push(finding.fix(fix).gap(share(needed - limit, needed)));
     }
 }
 
@@ -159,7 +157,7 @@ fn sync_buffer(replica: &Container) -> u64 {
 
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    Some(chart.set_memory(chart.fix.description.rsplit(' ').next()?))
+    chart.word_remedies()
 }
 
 #[cfg(test)]

@@ -100,15 +100,16 @@ impl SceneRule for ExporterMissing {
 
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let switch = chart.release.chart.exporter?;
+    let switch = chart.key(chart.release.chart.exporter?);
     // The exporter's default image is gone if the server's is.
     let (repository, tag) = split_image(&chart.container.image);
     let repository = repository.trim_start_matches("docker.io/");
     let is_gone = repository.starts_with("bitnamilegacy/")
         || (repository.starts_with("bitnami/") && tag.is_some_and(|tag| tag != "latest"));
+    let image = chart.key("metrics.image.repository");
     Some(chart.advise(&if chart.release.chart.is_bitnamis() && is_gone {
         format!(
-            "set {switch} to true, metrics.image.repository to bitnamilegacy/redis-exporter and \
+            "set {switch} to true, {image} to bitnamilegacy/redis-exporter and \
              global.security.allowInsecureImages to true"
         )
     } else {

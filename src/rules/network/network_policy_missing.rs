@@ -118,7 +118,8 @@ fn find_open_port(scene: &Scene, policies: &[&Value]) -> Option<(Place, u16)> {
 
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let (section, name) = (chart.keys.network_policy?, &chart.workload.object.name);
+    let section = chart.key(chart.keys.network_policy?);
+    let name = &chart.workload.object.name;
     let endings = ["-master", "-primary", "-replicas", "-replica", "-slave", "-node"];
     let release = endings.iter().find_map(|ending| name.strip_suffix(ending)).unwrap_or(name);
     let open = &chart.finding.at.object;

@@ -101,6 +101,7 @@ impl ModelRule for ProbeDelayShort {
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     let Some(prefix) = chart.keys.probes else { return Some(chart.no_value()) };
+    let prefix = chart.key(prefix);
     let delay = chart.edited("/initialDelaySeconds")?;
     Some(chart.advise(&format!("set {prefix}livenessProbe.initialDelaySeconds to {delay}")))
 }

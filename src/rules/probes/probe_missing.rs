@@ -93,7 +93,7 @@ fn binds_pod_address(redis: &Container) -> bool {
 /// Names the values of a chart that fix it.
 #[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    Some(match chart.keys.probes {
+    Some(match chart.keys.probes.map(|prefix| chart.key(prefix)) {
         Some(prefix) => chart.advise(&format!(
             "set {prefix}readinessProbe.enabled to true and {prefix}readinessProbe.timeoutSeconds to 5"
         )),

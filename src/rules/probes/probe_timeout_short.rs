@@ -174,6 +174,7 @@ fn set_timeout(fix: Fix, probe: &Probe, seconds: i64) -> Fix {
 /// Names the value of a chart that fixes it. Charts derive both limits of a probe from that one value.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     let Some(prefix) = chart.keys.probes else { return Some(chart.no_value()) };
+    let prefix = chart.key(prefix);
     let (kind, probe) =
         chart.container.probes.declared().find(|(_, probe)| chart.finding.at.at.is_within(&probe.at))?;
     let timeout = chart.edited("/timeoutSeconds")?.as_i64()?;

@@ -2,10 +2,12 @@
 
 use crate::kubernetes::{json, text};
 use crate::rules::chart_fix::{Advice, ChartFix};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
+use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
+use crate::rules::remedy::Remedy;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{ProbeScript, Scene, runs_bitnami_script};
 use crate::rules::violation::{Message, Violation};
@@ -64,6 +66,9 @@ rule! {
     }
 }
 
+const CHECK_LINK: &str =
+    "make the readinessProbe check for `role:master` or `master_link_status:up` in `redis-cli info replication`";
+
 impl SceneRule for ReadinessIgnoresSync {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
@@ -95,11 +100,11 @@ impl SceneRule for ReadinessIgnoresSync {
                 &server.name,
                 format!("readinessProbe passes before a replica has synced: {outcome}"),
             );
-            let or_stale =
-                if fails_on_stale_ping(server, &script) { ", or set `replica-serve-stale-data no`" } else { "" };
-            let fix = Fix::display(&format!(
-                "make the readinessProbe check for `role:master` or `master_link_status:up` in `redis-cli info replication`{or_stale}"
-            ));
+            let mut remedies = vec![Remedy::Text(CHECK_LINK.to_owned())];
+            if fails_on_stale_ping(server, &script) {
+                remedies.push(Remedy::directive("replica-serve-stale-data", "no"));
+            }
+            let fix = Proposal::by_hand(remedies);
             let is_of_chart =
                 runs_bitnami_script(readiness) || ChartRelease::of(scene.object(), &server.name).is_some();
             let finding = Self::finding(workload, &server.name, workload.place(readiness.at.clone()), message);
@@ -146,12 +151,8 @@ pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
         return None;
     }
     // Bitnami's livenessProbe accepts the reply MASTERDOWN, which would restart the replicas of other charts.
-    if chart.fix.description.contains("replica-serve-stale-data")
-        && let Some(assignment) = chart.assignment("replica-serve-stale-data", "no")
-    {
-        return Some(
-            chart.advise_with(&format!("set {assignment}"), "a replica without its master then refuses reads"),
-        );
+    if let Some(values) = chart.finding.remedies.iter().find_map(|remedy| chart.word_remedy(remedy)) {
+        return Some(chart.advise_with(&values, "a replica without its master then refuses reads"));
     }
     Some(chart.point_to(&format!("{}customReadinessProbe", chart.keys.probes?)))
 }

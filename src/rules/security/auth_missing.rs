@@ -125,8 +125,8 @@ fn explain(scene: &Scene, server: &Container, way: Way) -> (&'static str, &'stat
 
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let keys = chart.release.chart.password.map(|keys| chart.advise(&format!("set {keys}")));
-    keys.or_else(|| chart.lacks_directives())
+    let Some(settings) = chart.release.chart.password else { return chart.lacks_directives() };
+    Some(chart.advise(&format!("set {}", chart.list_settings(settings))))
 }
 
 #[cfg(test)]

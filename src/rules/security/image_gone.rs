@@ -106,9 +106,12 @@ pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
         let (name, image) = (text(container, "/name"), text(container, "/image"));
         let own = chart.release.chart.images.iter().find(|(container, _)| *container == name);
         let key = match own {
-            Some((_, key)) => *key,
-            None if image == chart.container.image => "image",
-            None => return Some(chart.point_to("each image.repository, and global.security.allowInsecureImages")),
+            Some((_, key)) => chart.key(key),
+            None if image == chart.container.image => chart.key("image"),
+            None => {
+                let key = chart.key("image.repository");
+                return Some(chart.point_to_all(&format!("each {key}, and global.security.allowInsecureImages")));
+            }
         };
         let (registry, product) = split_image(image).0.rsplit_once("bitnami/")?;
         if !registry.is_empty() && !DOCKER_HUB.contains(&registry) {

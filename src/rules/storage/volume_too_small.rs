@@ -3,12 +3,13 @@
 use crate::kubernetes::{Place, Quantity};
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, OFF, Profiles, WARN};
 use crate::rules::registry::rule;
+use crate::rules::remedy::Remedy;
 use crate::rules::rule::ModelRule;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Claim, Container, Persistence, VolumeSource, Workload};
@@ -134,32 +135,22 @@ impl DataSet {
     }
 }
 
-fn grow_claim(source: &VolumeSource, claim: &Claim, needed: u64) -> Fix {
+fn grow_claim(source: &VolumeSource, claim: &Claim, needed: u64) -> Remedy {
     const MIB: u64 = 1 << 20;
     let enough = Quantity::of_bytes(needed.div_ceil(MIB).saturating_mul(MIB));
-    let is_live = claim.object.kind == "PersistentVolumeClaim";
-    Fix::display(&match source {
-        VolumeSource::ClaimTemplate(_) if is_live => {
-            format!("expand each PersistentVolumeClaim of the StatefulSet to {enough} or more")
-        }
-        VolumeSource::ClaimTemplate(_) => format!("request {enough} or more now; volumeClaimTemplates are immutable"),
-        _ if is_live => format!("expand the PersistentVolumeClaim to {enough} or more"),
-        _ => format!("request {enough} or more"),
-    })
+    let is_template = matches!(source, VolumeSource::ClaimTemplate(_));
+    if claim.object.kind != "PersistentVolumeClaim" {
+        return Remedy::SetClaimSize { size: enough.to_string(), is_template };
+    }
+    let claims =
+        if is_template { "each PersistentVolumeClaim of the StatefulSet" } else { "the PersistentVolumeClaim" };
+    Remedy::Text(format!("expand {claims} to {enough} or more"))
 }
 
 /// Names the value of a chart that holds the size.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     let key = chart.keys.claim_size?;
-    let Some((size, rest)) = chart.fix.description.strip_prefix("request ").and_then(|it| it.split_once(" or more"))
-    else {
-        return Some(chart.point_to(key));
-    };
-    let values = format!("set {key} to {size} or more");
-    Some(match rest.split_once("; ") {
-        Some((_, remark)) => chart.advise_with(&values, remark),
-        None => chart.advise(&values),
-    })
+    Some(chart.word_remedies().unwrap_or_else(|| chart.point_to(key)))
 }
 
 #[cfg(test)]

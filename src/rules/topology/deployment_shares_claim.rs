@@ -118,7 +118,7 @@ impl ModelRule for DeploymentSharesClaim {
 
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    Some(chart.advise(&format!("set {} to Recreate", chart.keys.strategy?)))
+    Some(chart.advise(&format!("set {} to Recreate", chart.key(chart.keys.strategy?))))
 }
 
 #[cfg(test)]

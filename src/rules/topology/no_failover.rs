@@ -115,7 +115,7 @@ pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     } else {
         "do so if that is too long; clients must then ask a Sentinel, and the servers may get other keys and new claims"
     };
-    Some(chart.advise_with(&format!("set {}", chart.release.chart.failover?), remark))
+    Some(chart.advise_with(&format!("set {}", chart.list_settings(chart.release.chart.failover?)), remark))
 }
 
 #[cfg(test)]

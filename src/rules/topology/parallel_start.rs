@@ -92,9 +92,9 @@ fn elects_itself(scene: &Scene) -> bool {
 
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let values = "set replica.podManagementPolicy to OrderedReady";
+    let values = format!("set {} to OrderedReady", chart.key("replica.podManagementPolicy"));
     (chart.keys.resources == "replica.resources")
-        .then(|| chart.advise_with(values, "that requires recreating the StatefulSet"))
+        .then(|| chart.advise_with(&values, "that requires recreating the StatefulSet"))
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
-use crate::workload::{Sentinels, Topology, Workload};
+use crate::workload::{Sentinels, Topology, ValueSetting, Workload};
 
 rule! {
     /// A PodDisruptionBudget allows more evictions than Redis survives
@@ -111,9 +111,12 @@ fn loses_quorum(sentinels: &Sentinels, evicted: u64, pods: u64) -> bool {
 
 /// Names the values of a chart whose own budget has a `minAvailable` by default.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let values = chart.keys.disruption_budget.filter(|values| values.contains("minAvailable"))?;
-    let is_of_chart = chart.workload.object.name.starts_with(&chart.finding.at.object.name);
-    is_of_chart.then(|| chart.advise(&format!("set {values}")))
+    let settings = chart.keys.disruption_budget?;
+    let resets_minimum = settings.iter().any(|setting| matches!(setting, ValueSetting::To("pdb.minAvailable", _)));
+    if !resets_minimum || !chart.workload.object.name.starts_with(&chart.finding.at.object.name) {
+        return None;
+    }
+    Some(chart.advise(&format!("set {}", chart.list_settings(settings))))
 }
 
 #[cfg(test)]

@@ -90,7 +90,7 @@ impl ModelRule for PdbMissing {
 
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    Some(chart.advise(&format!("set {}", chart.keys.disruption_budget?)))
+    Some(chart.advise(&format!("set {}", chart.list_settings(chart.keys.disruption_budget?))))
 }
 
 #[cfg(test)]

@@ -138,7 +138,8 @@ fn check_quorum(context: &Context, workload: &Workload, quorum: &Setting<u64>, c
 
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
-    let (quorum, pods) = chart.release.chart.quorum.zip(chart.release.chart.sentinel_pods)?;
+    let quorum = chart.key(chart.release.chart.quorum?);
+    let pods = chart.key(chart.release.chart.sentinel_pods?);
     let count = chart.workload.sentinels.as_ref()?.known()?;
     let majority = count / 2 + 1;
     Some(chart.advise(&if majority < count {

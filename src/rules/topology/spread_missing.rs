@@ -157,7 +157,7 @@ fn add_anti_affinity(scene: &Scene, apart_from: &Value) -> Fix {
 #[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     let section = chart.keys.resources.strip_suffix("resources").filter(|_| chart.release.chart.name != "redis-ha");
-    let key = format!("{}affinity", section.unwrap_or_default());
+    let key = format!("{}affinity", chart.key(section.unwrap_or_default()));
     Some(chart.advise(&format!("set a preferred `podAntiAffinity` by `kubernetes.io/hostname` in {key}")))
 }
 

@@ -100,5 +100,5 @@ impl ModelRule for TooFewSentinels {
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     let replicas = chart.edited("/spec/replicas")?;
-    Some(chart.advise(&format!("set {} to {replicas}", chart.release.chart.sentinel_pods?)))
+    Some(chart.advise(&format!("set {} to {replicas}", chart.key(chart.release.chart.sentinel_pods?))))
 }

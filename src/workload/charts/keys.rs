@@ -22,13 +22,13 @@ pub(crate) struct Chart {
     /// The keys of its Sentinel containers.
     pub(super) sentinel: Option<Section>,
     /// Turns a password on: keys with their values.
-    pub(crate) password: Option<&'static str>,
+    pub(crate) password: Option<&'static [ValueSetting]>,
     /// The key of the Sentinels' quorum.
     pub(crate) quorum: Option<&'static str>,
     /// The key of the number of Pods that run a Sentinel.
     pub(crate) sentinel_pods: Option<&'static str>,
     /// Adds Sentinels, or replicas to a Cluster: keys with their values.
-    pub(crate) failover: Option<&'static str>,
+    pub(crate) failover: Option<&'static [ValueSetting]>,
     /// The key that turns `redis_exporter` on.
     pub(crate) exporter: Option<&'static str>,
     /// The keys of Bitnami's images, by the name of their container. The server's is `image`.
@@ -62,11 +62,11 @@ pub(crate) struct Section {
     /// The prefix of `livenessProbe.timeoutSeconds` and the like.
     pub(crate) probes: Option<&'static str>,
     /// Gives the server a claim: keys with their values.
-    pub(crate) persistence: Option<&'static str>,
+    pub(crate) persistence: Option<&'static [ValueSetting]>,
     /// The size of that claim.
     pub(crate) claim_size: Option<&'static str>,
     /// Creates a PodDisruptionBudget: keys with their values.
-    pub(crate) disruption_budget: Option<&'static str>,
+    pub(crate) disruption_budget: Option<&'static [ValueSetting]>,
     /// Takes a Deployment's strategy type.
     pub(crate) strategy: Option<&'static str>,
     /// The section with `enabled` and `allowExternal` of a NetworkPolicy that admits clients by a label.
@@ -78,6 +78,23 @@ impl Section {
     pub(crate) fn lines_replaced_by(&self, key: &str) -> &'static [&'static str] {
         if self.shared_lines == Some(key) { self.default_lines } else { &[] }
     }
+}
+
+/// A value that the user has to set.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum ValueSetting {
+    /// A key, and its value.
+    To(&'static str, &'static str),
+    /// The words before a key, and that key. Only the user knows its value.
+    With(&'static str, &'static str),
+}
+
+/// The chart that the user installs, where the server's is one of its subcharts.
+#[derive(Debug)]
+pub(crate) struct ParentChart {
+    pub(crate) name: String,
+    /// The start of the subchart's keys, such as `redis.`.
+    pub(crate) prefix: String,
 }
 
 /// Selects the workloads of a section.
@@ -125,16 +142,18 @@ impl Directives {
         }
     }
 
-    /// Returns the key and the value that set a directive, as the object of "set".
-    pub(crate) fn assignment(self, name: &str, value: &str) -> String {
-        let key = self.key(name);
+    /// Returns the key and the value that set a directive, as the object of "set". `prefix` comes before each key.
+    pub(crate) fn assignment(self, prefix: &str, name: &str, value: &str) -> String {
+        let key = format!("{prefix}{}", self.key(name));
         match self {
             Self::Lines(_) => format!("`{name} {value}` in {key}"),
             Self::Map(map) if name.contains(' ') || value.contains([' ', '"']) => {
-                format!("`{{{name}: {value}}}` in {map}")
+                format!("`{{{name}: {value}}}` in {prefix}{map}")
             }
             Self::Map(_) => format!("{key} to {value}"),
-            Self::Named { policy, .. } if name == "maxmemory" => format!("{key} to {value} and choose {policy}"),
+            Self::Named { policy, .. } if name == "maxmemory" => {
+                format!("{key} to {value} and choose {prefix}{policy}")
+            }
             Self::LineList(_) | Self::Named { .. } => format!("`[{name} {value}]` in {key}"),
             Self::MapList(_) => format!("`[{name}: {value}]` in {key}"),
             // An argument is one word, and YAML must not take it for a number.

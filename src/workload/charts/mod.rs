@@ -3,7 +3,6 @@
 mod ignored;
 mod keys;
 mod named;
-mod prefix;
 mod presets;
 mod table;
 #[cfg(test)]
@@ -12,8 +11,7 @@ mod tests;
 use serde_json::Value;
 
 use self::keys::Selector;
-pub(crate) use self::keys::{Chart, Directives, Section};
-pub(crate) use self::prefix::prefix_keys;
+pub(crate) use self::keys::{Chart, Directives, ParentChart, Section, ValueSetting};
 pub(crate) use self::presets::find_preset;
 use self::table::CHARTS;
 use crate::kubernetes::{field, json, text};

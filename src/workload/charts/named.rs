@@ -1,6 +1,6 @@
 //! Charts by the names that `plimsoll size --chart` takes.
 
-use super::keys::{Chart, Section, Selector};
+use super::keys::{Chart, Section, Selector, ValueSetting};
 use super::table::CHARTS;
 use crate::workload::topology::Topology;
 
@@ -40,6 +40,9 @@ impl Chart {
 impl Section {
     /// Lists the keys that have to be true for a claim.
     pub(crate) fn persistence_switches(&self) -> impl Iterator<Item = &'static str> {
-        self.persistence.unwrap_or_default().split(" and ").filter_map(|setting| setting.strip_suffix(" to true"))
+        self.persistence.unwrap_or_default().iter().filter_map(|setting| match setting {
+            ValueSetting::To(key, "true") => Some(*key),
+            _ => None,
+        })
     }
 }

@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::table::CHARTS;
-use super::{Chart, ChartRelease, Section, prefix_keys};
+use super::{Chart, ChartRelease, Section, ValueSetting};
 
 const PAGE: &str = include_str!("../../../docs/reference/helm-values.md");
 
@@ -65,32 +65,23 @@ fn assert_keys(chart: &Chart, heading: &str, key_of: fn(&Section) -> Option<Stri
 
 /// Lists the keys of a chart that have no column of their own.
 fn list_other_keys(chart: &Chart) -> BTreeSet<String> {
-    let mut texts = vec![chart.password, chart.quorum, chart.sentinel_pods, chart.failover, chart.exporter];
+    let mut texts = vec![chart.quorum, chart.sentinel_pods, chart.exporter];
+    let mut settings = vec![chart.password, chart.failover];
     let mut keys: BTreeSet<String> = chart.images.iter().map(|(_, key)| (*key).to_owned()).collect();
     for section in chart.servers {
-        texts.extend([section.shared_lines, section.later_lines, section.options, section.persistence]);
-        texts.extend([section.claim_size, section.disruption_budget, section.strategy, section.network_policy]);
+        texts.extend([section.shared_lines, section.later_lines, section.options]);
+        settings.extend([section.persistence, section.disruption_budget]);
+        texts.extend([section.claim_size, section.strategy, section.network_policy]);
         keys.extend(section.directives.map(|keys| keys.key("save").replace(".save", "")));
     }
-    for text in texts.into_iter().flatten() {
-        let marked = prefix_keys(&format!("set {text} to it (Helm values of a)"), "@", "a").unwrap();
-        let words = marked.split(' ').filter_map(|word| word.strip_prefix("@."));
-        keys.extend(words.map(|word| word.trim_end_matches(',').to_owned()));
+    keys.extend(texts.into_iter().flatten().map(str::to_owned));
+    for ValueSetting::To(key, _) | ValueSetting::With(_, key) in settings.into_iter().flatten().flatten() {
+        keys.insert((*key).to_owned());
     }
     for key in chart.servers.iter().filter_map(|section| section.directives) {
         keys.remove(&key.key("maxmemory").replace(".maxmemory", ""));
     }
     keys
-}
-
-#[test]
-fn a_subcharts_keys_get_its_name_and_global_ones_do_not() {
-    let advice = "set `save 1 1` in configmap (keep `appendonly yes` there), or set a.b to 1 and global.c to true";
-    assert_eq!(
-        prefix_keys(&format!("{advice} (Helm values of redis); see d.e"), "cache", "shop").unwrap(),
-        "set `save 1 1` in cache.configmap (keep `appendonly yes` there), or set cache.a.b to 1 and global.c to true \
-         (Helm values of shop); see d.e"
-    );
 }
 
 /// `tests/charts/advice.py` demands a proof for each key of the page.

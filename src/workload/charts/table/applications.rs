@@ -1,6 +1,7 @@
 //! Charts of applications that bring their own Redis.
 
 use super::{CHART, SECTION};
+use crate::workload::charts::keys::ValueSetting::{To, With};
 use crate::workload::charts::keys::{Chart, Directives, Section, Selector};
 
 pub(super) const ARGO_CD: Chart = Chart {
@@ -27,7 +28,7 @@ pub(super) const HARBOR: Chart = Chart {
         selector: Selector::Component("redis"),
         resources: "redis.internal.resources",
         probes: Some("redis.internal."),
-        persistence: Some("persistence.enabled to true"),
+        persistence: Some(&[To("persistence.enabled", "true")]),
         claim_size: Some("persistence.persistentVolumeClaim.redis.size"),
         ..SECTION
     }],
@@ -41,7 +42,7 @@ pub(super) const AIRFLOW: Chart = Chart {
     servers: &[Section {
         selector: Selector::Component("redis"),
         resources: "redis.resources",
-        persistence: Some("redis.persistence.enabled to true"),
+        persistence: Some(&[To("redis.persistence.enabled", "true")]),
         claim_size: Some("redis.persistence.size"),
         ..SECTION
     }],
@@ -51,12 +52,12 @@ pub(super) const AIRFLOW: Chart = Chart {
 pub(super) const FALCOSIDEKICK: Chart = Chart {
     documented: ("Falcosidekick", "0.14.0"),
     name: "falcosidekick",
-    password: Some("webui.redis.password or webui.redis.existingSecret"),
+    password: Some(&[With("", "webui.redis.password"), With(" or ", "webui.redis.existingSecret")]),
     servers: &[Section {
         selector: Selector::Component("ui-redis"),
         directives: Some(Directives::LineList("webui.redis.customConfig")),
         resources: "webui.redis.resources",
-        persistence: Some("webui.redis.storageEnabled to true"),
+        persistence: Some(&[To("webui.redis.storageEnabled", "true")]),
         claim_size: Some("webui.redis.storageSize"),
         ..SECTION
     }],

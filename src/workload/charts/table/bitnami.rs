@@ -1,6 +1,7 @@
 //! Bitnami's charts.
 
 use super::{ADD_SENTINELS, CHART, SECTION, SENTINEL};
+use crate::workload::charts::keys::ValueSetting::{self, To};
 use crate::workload::charts::keys::{Chart, Directives, Section, Selector};
 
 /// A section of Bitnami's `redis`, `valkey` or `keydb`, for the workloads of one component.
@@ -14,9 +15,9 @@ macro_rules! bitnami {
             options: Some(concat!($section, ".extraFlags")),
             resources: concat!($section, ".resources"),
             probes: Some(concat!($section, ".")),
-            persistence: Some(concat!($section, ".persistence.enabled to true")),
+            persistence: Some(&[To(concat!($section, ".persistence.enabled"), "true")]),
             claim_size: Some(concat!($section, ".persistence.size")),
-            disruption_budget: Some(concat!($section, ".pdb.create to true")),
+            disruption_budget: Some(&[To(concat!($section, ".pdb.create"), "true")]),
             network_policy: Some("networkPolicy"),
             ..SECTION
         }
@@ -34,7 +35,7 @@ const NODE: Section = bitnami!("node", "replica");
 pub(super) const REDIS: Chart = Chart {
     documented: ("Bitnami redis, from 19.5", "19.6.4, 20.6.3, 23.1.1"),
     name: "redis",
-    password: Some("auth.enabled to true"),
+    password: Some(&[To("auth.enabled", "true")]),
     since: (19, 5),
     signs: &["bitnami"],
     config_map: Some("-configuration"),
@@ -54,7 +55,8 @@ pub(super) const REDIS: Chart = Chart {
 };
 
 /// The default of `minAvailable` is 1, which keeps no quorum.
-const PDB_CREATE: Option<&str> = Some("pdb.create to true, pdb.minAvailable to 0 and pdb.maxUnavailable to 1");
+const PDB_CREATE: Option<&[ValueSetting]> =
+    Some(&[To("pdb.create", "true"), To("pdb.minAvailable", "0"), To("pdb.maxUnavailable", "1")]);
 
 pub(super) const REDIS_16: Chart = Chart {
     documented: ("Bitnami redis, 16.3 to 19.4", "16.13.2, 17.9.4"),
@@ -88,7 +90,7 @@ pub(super) const REDIS_14: Chart = Chart {
 pub(super) const REDIS_10: Chart = Chart {
     documented: ("Bitnami redis, 10 to 13", "10.5.7, 12.10.1"),
     name: "redis",
-    password: Some("usePassword to true"),
+    password: Some(&[To("usePassword", "true")]),
     since: (10, 0),
     signs: &["/opt/bitnami/redis/mounted-etc"],
     exporter: Some("metrics.enabled"),
@@ -145,7 +147,7 @@ macro_rules! keydb {
 pub(super) const KEYDB: Chart = Chart {
     documented: ("Bitnami keydb", "0.5.23"),
     name: "keydb",
-    password: Some("auth.enabled to true"),
+    password: Some(&[To("auth.enabled", "true")]),
     signs: &["bitnami"],
     config_map: Some("-config"),
     takes_whole_probes: true,
@@ -162,7 +164,7 @@ macro_rules! bitnami_cluster {
             directives: Some(Directives::Lines(concat!($section, ".configmap"))),
             resources: concat!($section, ".resources"),
             probes: Some(concat!($section, ".")),
-            persistence: Some("persistence.enabled to true"),
+            persistence: Some(&[To("persistence.enabled", "true")]),
             claim_size: Some("persistence.size"),
             disruption_budget: PDB_CREATE,
             network_policy: Some("networkPolicy"),
@@ -174,11 +176,11 @@ macro_rules! bitnami_cluster {
 pub(super) const REDIS_CLUSTER: Chart = Chart {
     documented: ("Bitnami redis-cluster", "10.3.0, 13.0.5"),
     name: "redis-cluster",
-    password: Some("usePassword to true"),
+    password: Some(&[To("usePassword", "true")]),
     signs: &["bitnami"],
     takes_whole_probes: true,
     servers: &[bitnami_cluster!("redis")],
-    failover: Some("cluster.nodes to 6 and cluster.replicas to 1"),
+    failover: Some(&[To("cluster.nodes", "6"), To("cluster.replicas", "1")]),
     exporter: Some("metrics.enabled"),
     images: IMAGES,
     ..CHART

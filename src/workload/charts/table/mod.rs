@@ -6,6 +6,7 @@ mod bitnami;
 mod servers;
 
 use super::keys::{Chart, Section, Selector};
+use crate::workload::charts::keys::ValueSetting::{self, To};
 
 /// The first entry that matches holds, so newer versions of a chart come first.
 pub(super) const CHARTS: &[Chart] = &[
@@ -70,4 +71,5 @@ const SECTION: Section = Section {
 
 const SENTINEL: Section = Section { resources: "sentinel.resources", probes: Some("sentinel."), ..SECTION };
 
-const ADD_SENTINELS: Option<&str> = Some("architecture to replication and sentinel.enabled to true");
+const ADD_SENTINELS: Option<&[ValueSetting]> =
+    Some(&[To("architecture", "replication"), To("sentinel.enabled", "true")]);

@@ -1,21 +1,22 @@
 //! Charts of other publishers that install only a server.
 
 use super::{ADD_SENTINELS, CHART, SECTION, SENTINEL};
+use crate::workload::charts::keys::ValueSetting::{To, With};
 use crate::workload::charts::keys::{Chart, Directives, Section, Selector};
 
 pub(super) const REDIS_HA: Chart = Chart {
     documented: ("redis-ha, also in Argo CD", "4.39.0"),
     name: "redis-ha",
-    password: Some("auth to true, with existingSecret"),
+    password: Some(&[To("auth", "true"), With(", with ", "existingSecret")]),
     since: (4, 0),
     signs: &["/readonly-config"],
     servers: &[Section {
         directives: Some(Directives::Map("redis.config")),
         resources: "redis.resources",
         probes: Some("redis."),
-        persistence: Some("persistentVolume.enabled to true"),
+        persistence: Some(&[To("persistentVolume.enabled", "true")]),
         claim_size: Some("persistentVolume.size"),
-        disruption_budget: Some("podDisruptionBudget.maxUnavailable to 1"),
+        disruption_budget: Some(&[To("podDisruptionBudget.maxUnavailable", "1")]),
         ..SECTION
     }],
     sentinel: Some(SENTINEL),
@@ -27,17 +28,21 @@ pub(super) const REDIS_HA: Chart = Chart {
 
 const CLOUDPIRATES: Section = Section {
     probes: Some(""),
-    persistence: Some("persistence.enabled to true"),
+    persistence: Some(&[To("persistence.enabled", "true")]),
     claim_size: Some("persistence.size"),
     // The schema of `valkey` takes only a string.
-    disruption_budget: Some("pdb.enabled to true, pdb.minAvailable to 0 and pdb.maxUnavailable to `\"1\"`"),
+    disruption_budget: Some(&[
+        To("pdb.enabled", "true"),
+        To("pdb.minAvailable", "0"),
+        To("pdb.maxUnavailable", "`\"1\"`"),
+    ]),
     ..SECTION
 };
 
 pub(super) const CLOUDPIRATES_REDIS: Chart = Chart {
     documented: ("CloudPirates redis", "0.34.18"),
     name: "redis",
-    password: Some("auth.enabled to true"),
+    password: Some(&[To("auth.enabled", "true")]),
     signs: &["redis-server \"$CONFIG_FILE\""],
     config_map: Some("-config"),
     servers: &[Section {
@@ -73,16 +78,16 @@ pub(super) const CLOUDPIRATES_VALKEY: Chart = Chart {
 const GROUNDHOG2K: Section = Section {
     options: Some("args"),
     probes: Some(""),
-    persistence: Some("storage.requestedSize to a size"),
+    persistence: Some(&[To("storage.requestedSize", "a size")]),
     claim_size: Some("storage.requestedSize"),
-    disruption_budget: Some("podDisruptionBudget.maxUnavailable to 1"),
+    disruption_budget: Some(&[To("podDisruptionBudget.maxUnavailable", "1")]),
     ..SECTION
 };
 
 pub(super) const GROUNDHOG2K_REDIS: Chart = Chart {
     documented: ("groundhog2k redis", "2.4.4"),
     name: "redis",
-    password: Some("extraSecretRedisConfigs to a Secret with `requirepass` and `masterauth`"),
+    password: Some(&[To("extraSecretRedisConfigs", "a Secret with `requirepass` and `masterauth`")]),
     signs: &["redis-init", "/scripts/init.sh"],
     servers: &[Section {
         selector: Selector::Container("redis-server"),
@@ -92,7 +97,7 @@ pub(super) const GROUNDHOG2K_REDIS: Chart = Chart {
     sentinel: Some(Section { resources: "sentinelResources", probes: Some(""), ..SECTION }),
     quorum: Some("haMode.quorum"),
     sentinel_pods: Some("haMode.replicas"),
-    failover: Some("haMode.enabled to true"),
+    failover: Some(&[To("haMode.enabled", "true")]),
     exporter: Some("metrics.enabled"),
     ..CHART
 };
@@ -100,7 +105,7 @@ pub(super) const GROUNDHOG2K_REDIS: Chart = Chart {
 pub(super) const GROUNDHOG2K_VALKEY: Chart = Chart {
     documented: ("groundhog2k valkey", "2.3.3"),
     name: "valkey",
-    password: Some("extraSecretValkeyConfigs to a Secret with `requirepass` and `masterauth`"),
+    password: Some(&[To("extraSecretValkeyConfigs", "a Secret with `requirepass` and `masterauth`")]),
     signs: &["valkey-init", "/scripts/init.sh"],
     servers: &[Section {
         selector: Selector::Container("valkey-server"),
@@ -116,19 +121,19 @@ const VALKEY_HELM_SERVER: Section =
 pub(super) const VALKEY_HELM: Chart = Chart {
     documented: ("valkey-helm", "0.11.0"),
     name: "valkey",
-    password: Some("auth.enabled to true, with the user default in auth.aclUsers"),
+    password: Some(&[To("auth.enabled", "true"), With(", with the user default in ", "auth.aclUsers")]),
     signs: &["-init-scripts", "/data/conf/valkey.conf"],
     exporter: Some("metrics.enabled"),
     servers: &[
         Section {
             selector: Selector::Kind("StatefulSet"),
             claim_size: Some("replica.persistence.size"),
-            disruption_budget: Some("podDisruptionBudget.enabled to true"),
+            disruption_budget: Some(&[To("podDisruptionBudget.enabled", "true")]),
             ..VALKEY_HELM_SERVER
         },
         Section {
             selector: Selector::Kind("Deployment"),
-            persistence: Some("dataStorage.enabled to true and dataStorage.requestedSize to a size"),
+            persistence: Some(&[To("dataStorage.enabled", "true"), To("dataStorage.requestedSize", "a size")]),
             claim_size: Some("dataStorage.requestedSize"),
             strategy: Some("deploymentStrategy"),
             ..VALKEY_HELM_SERVER
@@ -161,9 +166,9 @@ pub(super) const ENAPTER_KEYDB: Chart = Chart {
     servers: &[Section {
         directives: Some(Directives::MapList("configExtraArgs")),
         probes: Some(""),
-        persistence: Some("persistentVolume.enabled to true"),
+        persistence: Some(&[To("persistentVolume.enabled", "true")]),
         claim_size: Some("persistentVolume.size"),
-        disruption_budget: Some("podDisruptionBudget.enabled to true"),
+        disruption_budget: Some(&[To("podDisruptionBudget.enabled", "true")]),
         ..SECTION
     }],
     ..CHART

@@ -1,0 +1,38 @@
+//! A fix with the facts for which the released [`Fix`] has no field.
+
+use super::finding::Fix;
+use super::remedy::{Remedy, word_for_manifest};
+
+/// A fix as a rule proposes it.
+#[derive(Debug, Clone)]
+pub(crate) struct Proposal {
+    pub(crate) fix: Fix,
+    /// The choices that its description offers; empty if that is plain text.
+    pub(super) remedies: Vec<Remedy>,
+}
+
+impl Proposal {
+    /// Returns remedies among which a person has to choose.
+    pub(crate) fn by_hand(remedies: Vec<Remedy>) -> Self {
+        Self { fix: Fix::display(&word_for_manifest(&remedies)), remedies }
+    }
+
+    /// Describes it by remedies, of which its edits apply the first.
+    pub(crate) fn offering(mut self, remedies: Vec<Remedy>) -> Self {
+        self.fix = self.fix.described(&word_for_manifest(&remedies));
+        self.remedies = remedies;
+        self
+    }
+}
+
+impl From<Fix> for Proposal {
+    fn from(fix: Fix) -> Self {
+        Self { fix, remedies: Vec::new() }
+    }
+}
+
+impl From<Remedy> for Proposal {
+    fn from(remedy: Remedy) -> Self {
+        Self::by_hand(vec![remedy])
+    }
+}
