@@ -49,7 +49,7 @@ pub(crate) fn report_workloads(
     let decisions = judge_workloads(policies, &workloads);
     let newer = find_newer_actions(policies, &workloads, &decisions);
     let mut report = Report::default();
-    let judged = record_weights(&mut report, decisions);
+    let judged = record_decisions(&mut report, decisions);
     let namespaces = if matches!(detail, Detail::Edits | Detail::All) {
         measure_creation(policies, &workloads, &judged)
     } else {
@@ -89,13 +89,16 @@ pub(crate) fn report_workloads(
     Report { objects, workloads: reported, namespaces, writes, excerpts, rendered, newer, ..report }
 }
 
-/// Notes in the report how each finding counts for the exit code, and returns the findings of each workload.
-fn record_weights(report: &mut Report, decisions: Vec<Vec<Decision>>) -> Vec<Vec<Judged>> {
+/// Notes in the report what each finding assumes and how it counts for the exit code, and returns the findings of each workload.
+fn record_decisions(report: &mut Report, decisions: Vec<Vec<Decision>>) -> Vec<Vec<Judged>> {
     let mut counted = BTreeSet::new();
     let mut all = Vec::with_capacity(decisions.len());
     for of_workload in decisions {
         let mut findings = Vec::with_capacity(of_workload.len());
-        for Decision { judged, weight } in of_workload {
+        for Decision { judged, weight, assumed } in of_workload {
+            if let Some(assumed) = assumed {
+                report.assumed.insert(judged.finding.message.clone(), assumed);
+            }
             let fingerprint = judged.finding.fingerprint();
             if let Some(action) = weight.counted_action {
                 report.gate_actions.insert(fingerprint.clone(), action);

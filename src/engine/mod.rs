@@ -42,7 +42,7 @@ mod verdict;
 
 pub(crate) use self::changes::changed_paths;
 pub(crate) use self::children::Standing;
-pub(crate) use self::judge::decision::Decision;
+pub(crate) use self::judge::decision::{AssumedFault, Decision};
 pub use self::judge::exceptions::exception_findings;
 pub(crate) use self::judge::fixable::{Fixable, find_fixable, find_fixable_in_service};
 pub use self::judge::ignore::{IGNORE, suppress, unknown_words};

@@ -5,6 +5,7 @@
 use serde_json::Value;
 
 use super::message;
+use super::message::warning::warn_of_worded;
 use super::request::kind::{RequestKind, is_by_operator};
 use super::verdict::{Request, Verdict};
 use crate::kubernetes::printable;
@@ -38,7 +39,9 @@ impl Notices {
         }
         let new = new_values(request);
         let mut warnings = verdict.warnings.clone();
-        warnings.extend(message::warnings(&reported_with(&new, verdict), &request.target));
+        for finding in reported_with(&new, verdict) {
+            warnings.extend(warn_of_worded(finding, &request.target));
+        }
         let values: Vec<String> = new.entries.iter().map(|(key, entry)| describe_value(key, entry)).collect();
         let fixed = (!values.is_empty()).then(|| printable(&format!("Plimsoll set {}", values.join("; "))));
         Self { fixed, warnings: message::fit(warnings) }

@@ -8,11 +8,12 @@ use super::plan::Applied;
 use super::run::Outcome;
 use super::waiting::Waiting;
 use super::withheld::{Risk, Withheld};
+use crate::engine::Fixable;
 use crate::kubernetes::printable;
 use crate::patch::stages::stage_of;
 use crate::report::{Page, counted};
 use crate::rules::maxmemory::size;
-use crate::rules::{Applicability, Stage};
+use crate::rules::{self, Applicability, Cost, EVICTION_POLICY, Stage};
 
 const BOLD: Style = Style::new().bold();
 
@@ -139,9 +140,25 @@ fn write_workload(page: &mut Page<'_>, fixes: &[Applied], label: &str) -> io::Re
         if let Some(values) = &fixable.values {
             page.wrapped(&format!("or {values}"), 4)?;
         }
+        for cost in list_costs(fixable, fixes) {
+            page.wrapped(&format!("cost: {}", cost.word_for_file()), 4)?;
+        }
         if let Some(note) = note {
             page.wrapped(&format!("note: {note}"), 4)?;
         }
     }
     writeln!(page.out)
+}
+
+/// Lists the costs of one of a workload's fixes. An eviction policy that is written too decides what a maxmemory costs.
+fn list_costs<'a>(fixable: &'a Fixable, all: &[Applied]) -> Vec<&'a Cost> {
+    let mut costs: Vec<&Cost> = fixable.costs.iter().collect();
+    for other in all.iter().map(|applied| &applied.fixable.finding) {
+        let adds_policy =
+            rules::entry(&other.rule).is_some_and(|entry| entry.info.adds_directive == Some(EVICTION_POLICY));
+        if adds_policy && other.subject == fixable.finding.subject && other.rule != fixable.finding.rule {
+            costs.retain(|cost| **cost != Cost::RefusesWrites);
+        }
+    }
+    costs
 }

@@ -1,5 +1,6 @@
 //! Writes fixes into an object and its Pod template, and records them in the mark.
 
+use std::borrow::Borrow;
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -42,14 +43,33 @@ pub fn apply_to_fixpoint(
     carried: &Mark,
     evaluate: &mut dyn FnMut(&Value, &[Finding]) -> Evaluation,
 ) -> Fixed {
+    let mut applied = Vec::new();
+    let converged = apply_until_settled(object, mark, carried, &mut applied, &mut |object, fixed| {
+        let Evaluation { workload, findings } = evaluate(object, fixed);
+        (workload, findings)
+    });
+    Fixed { applied, converged }
+}
+
+/// A function that returns the model of the working copy, and the findings to fix in it.
+type Evaluate<'a, F> = dyn FnMut(&Value, &[F]) -> (Option<Arc<Workload>>, Vec<F>) + 'a;
+
+/// Does the same for anything that holds a finding, and adds the fixed ones to `applied`. Returns true if the fixes settle.
+pub(crate) fn apply_until_settled<F: Borrow<Finding>>(
+    object: &mut Value,
+    mark: &mut Mark,
+    carried: &Mark,
+    applied: &mut Vec<F>,
+    evaluate: &mut Evaluate<F>,
+) -> bool {
     let mut record = Record { mark: std::mem::take(mark), carried };
-    let (mut applied, mut evaluated) = (Vec::new(), 0);
+    let mut evaluated = applied.len();
     let converged = settle(|_| {
-        let Evaluation { workload, findings } = evaluate(object, applied.get(evaluated..).unwrap_or_default());
+        let (workload, findings) = evaluate(object, applied.get(evaluated..).unwrap_or_default());
         evaluated = applied.len();
-        by_stage(findings, stage_of).any(|findings| {
+        by_stage(findings, |finding: &F| stage_of(finding.borrow())).any(|findings| {
             for finding in findings {
-                if record.apply_fix(object, workload.as_deref(), &finding) == Ok(true) {
+                if record.apply_fix(object, workload.as_deref(), finding.borrow()) == Ok(true) {
                     applied.push(finding);
                 }
             }
@@ -57,7 +77,7 @@ pub fn apply_to_fixpoint(
         })
     });
     *mark = record.mark;
-    Fixed { applied, converged }
+    converged
 }
 
 /// Applies the fix of one finding to `object`, without a mark. Edits of other objects are left out. Returns whether the

@@ -22,7 +22,7 @@ pub use self::delivery::config_map::{Line, keep_lines, lines, put_line, take_out
 pub use self::delivery::path::DeliveryPath;
 pub use self::diff::diff;
 pub use self::edit::TreeError;
-pub(crate) use self::fixpoint::deliver_directive;
 pub use self::fixpoint::{Evaluation, Fixed, apply_fix, apply_to_fixpoint};
+pub(crate) use self::fixpoint::{apply_until_settled, deliver_directive};
 pub use self::ownership::mark::{ANNOTATION as MARK_ANNOTATION, Entry, Key, Mark};
 pub use self::ownership::report::{AppliedValue, applied_values};

@@ -1,18 +1,19 @@
 //! Findings with one cause: those that follow from another, and the same fault in a master and its replicas. The text and
 //! Markdown show the first, and name the others with it.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::saved::{SavedFinding, introduce_fix};
 use super::{LocatedFinding, ReportedWorkload};
+use crate::engine::AssumedFault;
 use crate::kubernetes::ObjectRef;
 use crate::policy::Action;
 use crate::rules::{self, Applicability, SameCause, Severity};
 
 /// The last words of the names of workloads that make one server.
 const ROLES: [&str; 8] = ["master", "primary", "leader", "replica", "slave", "secondary", "follower", "sentinel"];
-/// The start of a message's last part, which the findings of a rendering share.
-const ASSUMING: &str = " (assuming ";
+/// The parts of the messages that end with assumptions.
+type AssumedFaults = BTreeMap<String, AssumedFault>;
 
 /// A workload in a file, with the findings that are shown.
 pub(super) struct Member<'a> {
@@ -152,7 +153,7 @@ impl Group<'_> {
     }
 
     /// Says where else the fault is, with only what differs from the first finding.
-    fn describe(&self, member: &Member, finding: &Shown) -> String {
+    fn describe(&self, member: &Member, finding: &Shown, assumed: &AssumedFaults) -> String {
         let mut parts = vec!["also".to_owned()];
         if self.head != self.first.address {
             parts.push(finding.rule.to_owned());
@@ -168,14 +169,15 @@ impl Group<'_> {
         }
         let mut sentence = parts.join(" ");
         if finding.message != self.first.message {
-            sentence = format!("{sentence}: {}", without_shared_assumptions(finding.message, self.first.message));
+            sentence =
+                format!("{sentence}: {}", without_shared_assumptions(finding.message, self.first.message, assumed));
         }
         if finding.fix == self.first.fix { sentence } else { finding.with_fix(sentence) }
     }
 }
 
 /// Merges the findings of workloads, which are in the order in which they are shown.
-pub(super) fn merge<'a>(members: &'a [Member<'a>]) -> Merged {
+pub(super) fn merge<'a>(members: &'a [Member<'a>], assumed: &AssumedFaults) -> Merged {
     let mut merged = Merged::default();
     let mut groups: HashMap<GroupKey, Group> = HashMap::new();
     for member in members {
@@ -188,14 +190,14 @@ pub(super) fn merge<'a>(members: &'a [Member<'a>]) -> Merged {
             }
             let key = GroupKey::new(member, finding);
             let head = if let Some(group) = groups.get_mut(&key).filter(|group| group.takes(member, finding)) {
-                merged.add(group.head, finding, group.describe(member, finding));
+                merged.add(group.head, finding, group.describe(member, finding, assumed));
                 group.members.push(member);
                 group.head
             } else {
                 let mut head = finding.address;
                 if let Some((earlier, its_head)) = placed.iter().find(|(earlier, _)| finding.comes_after(earlier)) {
                     head = *its_head;
-                    let message = without_shared_assumptions(finding.message, earlier.message);
+                    let message = without_shared_assumptions(finding.message, earlier.message, assumed);
                     merged.add(head, finding, finding.with_fix(format!("then {}: {message}", finding.rule)));
                 }
                 groups.insert(key, Group { head, first: finding, members: vec![member] });
@@ -243,9 +245,9 @@ fn without_role(name: &str) -> &str {
     }
 }
 
-fn without_shared_assumptions<'a>(message: &'a str, first: &str) -> &'a str {
-    match message.split_once(ASSUMING) {
-        Some((fault, assumptions)) if first.ends_with(assumptions) => fault,
+fn without_shared_assumptions<'a>(message: &'a str, first: &str, assumed: &'a AssumedFaults) -> &'a str {
+    match (assumed.get(message), assumed.get(first)) {
+        (Some(own), Some(first)) if first.assumptions.ends_with(&own.assumptions) => &own.fault,
         _ => message,
     }
 }

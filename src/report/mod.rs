@@ -68,7 +68,7 @@ pub use self::trial::{
 };
 
 use self::triage::Triage;
-use crate::engine::Judged;
+use crate::engine::{AssumedFault, Judged};
 use crate::impact::{NamespaceMemory, NamespaceMode, SideEffects};
 use crate::kubernetes::capacity::NodeMemory;
 use crate::kubernetes::{ObjectRef, Place};
@@ -132,6 +132,8 @@ pub struct Report {
     pub(crate) advisory: BTreeMap<String, Ruleset>,
     /// By fingerprint, the actions that `--fail-on` counts in place of the webhook's.
     pub(crate) gate_actions: BTreeMap<String, Action>,
+    /// By message, the parts of those that end with assumptions.
+    pub(crate) assumed: BTreeMap<String, AssumedFault>,
 }
 
 /// Counts of the objects that are not judged.

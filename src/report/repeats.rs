@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use super::causes::{Member, Merged, Shown, merge};
-use super::saved::{SavedFinding, WorkloadFindings};
+use super::saved::{SavedFinding, SavedReport, WorkloadFindings};
 use super::{LocatedFinding, Report};
 use crate::kubernetes::ObjectRef;
 use crate::policy::Action;
@@ -76,11 +76,11 @@ impl Repeats {
             }
             members.push(member);
         }
-        self.with_merged(merge(&members))
+        self.with_merged(merge(&members, &report.assumed))
     }
 
     /// The same for a saved report.
-    pub(super) fn with_saved_causes(self, workloads: &[WorkloadFindings]) -> Self {
+    pub(super) fn with_saved_causes(self, report: &SavedReport, workloads: &[WorkloadFindings]) -> Self {
         let mut members = Vec::new();
         for WorkloadFindings { workload, findings } in workloads {
             let (Some(file), Some(line)) = (workload.file.as_deref(), workload.line) else { continue };
@@ -92,7 +92,7 @@ impl Repeats {
             }
             members.push(Member { title: workload.title(), object: &workload.object, file, line, findings: shown });
         }
-        self.with_merged(merge(&members))
+        self.with_merged(merge(&members, &report.assumed))
     }
 
     fn with_merged(mut self, merged: Merged) -> Self {

@@ -1,7 +1,10 @@
 //! Fixes that give a server a directive: where it is written, how far that may be trusted, and how it is said.
 
 use super::context::Context;
+use super::cost::Cost;
 use super::finding::{Applicability, Derived, Edit, Fix};
+use super::proposal::Proposal;
+use super::remark::{ReasonStyle, Remark, word_advice};
 use crate::workload::{Container, Delivery, Fact, describe_assumptions};
 
 /// The directive of save points.
@@ -49,37 +52,59 @@ impl Fix {
     /// Plimsoll may write. It replaces what somebody else has set.
     #[must_use]
     pub fn directive(context: &Context, server: &Container, name: &str, value: impl Into<DirectiveValue>) -> Self {
-        let DirectiveValue { text, reason, derived } = value.into();
-        let reason = reason.or_else(|| describe_cost(&text)).map_or(String::new(), |reason| format!(" ({reason})"));
-        let mut description = match &*server.delivery_of(name) {
-            _ if server.delivers_in_script(name) => format!("add `--{name} {text}` to the start script{reason}"),
-            Delivery::Args => match server.config.as_ref().and_then(|config| config.image_command) {
-                Some(command) => format!("set args to `{} --{name} {text}`{reason}", command.join(" ")),
-                None => format!("add `--{name} {text}` to args{reason}"),
-            },
-            Delivery::Env(variable) => format!("add `--{name} {text}` to env {variable}{reason}"),
-            Delivery::Overlay(overlay) => format!("append `{name} {text}` to {}{reason}", overlay.key),
-            Delivery::Display(why) => return Self::display(&format!("set `{name} {text}`{reason}; {why}")),
-            Delivery::Unknown(needs) => {
-                return Self::waiting_for(&format!("set `{name} {text}`{reason}; where it takes effect"), needs);
-            }
-        };
-        if !server.delivery_assumptions().is_empty() {
-            description = format!("{description}, {}", describe_assumptions(server.delivery_assumptions()));
-        }
-        let withheld = context.check_data(server, name, &text).err();
-        let trust = if withheld.is_none() { Applicability::Safe } else { Applicability::Unsafe };
-        let mut fix = Self::new(trust, &description);
-        fix.withheld = withheld;
-        fix.by_hand = Some(by_hand(server, &format!("{name} {text}"), &reason));
-        fix.replaces = is_set(server, name);
-        fix.edit(Edit::Directive { container: server.name.clone(), name: name.to_owned(), value: text, derived })
+        let Proposal { fix, mut remarks, .. } = Proposal::directive(context, server, name, value.into(), Vec::new());
+        remarks.retain(Remark::is_shown_with_advice);
+        Self { description: word_advice(fix.description, &remarks, ReasonStyle::Parenthesis), ..fix }
     }
 }
 
-/// Says what users may lose by a value.
-pub(crate) fn describe_cost(value: &str) -> Option<String> {
-    value.starts_with("allkeys-").then(|| "evicts any key: queues can lose jobs".to_owned())
+impl Proposal {
+    /// Returns [`Fix::directive`] with its reasons, its cost and its assumptions as remarks. `remarks` explain the value.
+    pub(crate) fn directive(
+        context: &Context,
+        server: &Container,
+        name: &str,
+        value: DirectiveValue,
+        mut remarks: Vec<Remark>,
+    ) -> Self {
+        let DirectiveValue { text, reason, derived } = value;
+        remarks.extend(reason.map(Remark::Reason));
+        // The user heard the cost when the server first got the directive.
+        if !context.owned.contains(&server.name, name) {
+            remarks.extend(Cost::of_directive(server, name, &text).map(Remark::Cost));
+        }
+        let line = format!("{name} {text}");
+        let by_hand = by_hand(server, &line, remarks.clone());
+        let description = match &*server.delivery_of(name) {
+            _ if server.delivers_in_script(name) => format!("add `--{line}` to the start script"),
+            Delivery::Args => match server.config.as_ref().and_then(|config| config.image_command) {
+                Some(command) => format!("set args to `{} --{line}`", command.join(" ")),
+                None => format!("add `--{line}` to args"),
+            },
+            Delivery::Env(variable) => format!("add `--{line}` to env {variable}"),
+            Delivery::Overlay(overlay) => format!("append `{line}` to {}", overlay.key),
+            Delivery::Display(why) => {
+                remarks.push(Remark::Caveat(why.to_string()));
+                return Self { remarks, ..Fix::display(&format!("set `{line}`")).into() };
+            }
+            Delivery::Unknown(needs) => {
+                remarks.push(Remark::Caveat(format!("where it takes effect is unknown: {}", needs.reason())));
+                let fix = Fix { needs: Some(needs.clone()), ..Fix::display(&format!("set `{line}`")) };
+                return Self { remarks, ..fix.into() };
+            }
+        };
+        if !server.delivery_assumptions().is_empty() {
+            remarks.push(Remark::FixAssumption(describe_assumptions(server.delivery_assumptions())));
+        }
+        let withheld = context.check_data(server, name, &text).err();
+        let trust = if withheld.is_none() { Applicability::Safe } else { Applicability::Unsafe };
+        let mut fix = Fix::new(trust, &description);
+        fix.withheld = withheld;
+        fix.by_hand = Some(by_hand);
+        fix.replaces = is_set(server, name);
+        fix.edits.push(Edit::Directive { container: server.name.clone(), name: name.to_owned(), value: text, derived });
+        Self { remarks, ..fix.into() }
+    }
 }
 
 /// Returns true if a server's data directory is known to be on no volume.
@@ -88,12 +113,18 @@ pub(crate) fn is_on_no_volume(server: &Container) -> bool {
 }
 
 /// Where a human writes the line.
-fn by_hand(server: &Container, line: &str, reason: &str) -> String {
+fn by_hand(server: &Container, line: &str, mut remarks: Vec<Remark>) -> String {
+    remarks.retain(Remark::is_shown_with_advice);
     let file = server.config.as_ref().and_then(|config| config.files.last());
-    match file.and_then(|file| Some((file, file.at.segments().last()?))) {
-        Some((file, key)) => format!("write `{line}` into {key} of {}{reason}", file.object),
-        None => format!("set `{line}`{reason}; the policy's `delivery` leaves that to you"),
-    }
+    let advice = if let Some(file) = file
+        && let Some(key) = file.at.segments().last()
+    {
+        format!("write `{line}` into {key} of {}", file.object)
+    } else {
+        remarks.push(Remark::Caveat("the policy's `delivery` leaves that to you".to_owned()));
+        format!("set `{line}`")
+    };
+    word_advice(advice, &remarks, ReasonStyle::Parenthesis)
 }
 
 fn is_set(server: &Container, name: &str) -> bool {

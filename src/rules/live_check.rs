@@ -8,6 +8,7 @@ use super::finding::{Applicability, Edit, Fix, Severity};
 use super::info::Door;
 use super::maxmemory::headroom::floor_of_use;
 use super::maxmemory::size::{self, MAXMEMORY};
+use super::remark::Remark;
 use super::rule::ModelRule;
 use super::violation::Violation;
 use crate::workload::{LiveServer, SLOTS, Workload};
@@ -69,20 +70,22 @@ fn mention_others(others: &[&str]) -> String {
 ///
 /// The text names no measurement, so that a continuous audit's report stays the same while the data grow.
 pub(crate) fn distrust_maxmemory_below_data(finding: &mut Violation, workload: &Workload) {
-    let finding = &mut **finding;
+    let mut remarks = Vec::new();
     let Some(fix) = finding.fix.as_mut() else { return };
     for edit in &fix.edits {
         let Edit::Directive { container, name, value, .. } = edit else { continue };
         let Some(bytes) = size::of_directive(value).filter(|_| name == MAXMEMORY) else { continue };
         let mut servers = workload.live.iter().filter(|server| server.container == *container);
         let Some(server) = servers.find(|server| server.answers.counted_memory() > Some(bytes)) else { continue };
-        finding.message =
-            format!("{}; {} already holds more than the derived maxmemory {value}", finding.message, server.name);
-        fix.description.push_str("; raise the memory limit first, or the server will evict keys or refuse writes");
+        remarks.push(Remark::Detail(format!("{} already holds more than the derived maxmemory {value}", server.name)));
+        remarks.push(Remark::Caveat(
+            "raise the memory limit first, or the server will evict keys or refuse writes".to_owned(),
+        ));
         if fix.applicability == Applicability::Safe {
             fix.applicability = Applicability::Unsafe;
         }
     }
+    finding.remarks.extend(remarks);
 }
 
 /// The memory limit that the data of running servers need.

@@ -8,6 +8,7 @@ mod chart_fix;
 mod clients;
 mod configuration;
 mod context;
+mod cost;
 mod cpu;
 mod directive;
 mod dragonfly;
@@ -57,8 +58,9 @@ mod withheld;
 
 pub(crate) use self::chart_fix::{Advice, ChartFix};
 pub use self::context::{Context, Lifecycle, OwnedMaxmemory, OwnedValue, OwnedValues};
+pub(crate) use self::cost::{Cost, EVICTION_POLICY};
 pub use self::directive::DirectiveValue;
-pub(crate) use self::directive::{SAVE, describe_cost, is_on_no_volume};
+pub(crate) use self::directive::{SAVE, is_on_no_volume};
 pub(crate) use self::example::expand_fragment;
 pub(crate) use self::existing_data::is_unbounded;
 pub(crate) use self::finding::ALSO_HERE;
@@ -77,6 +79,7 @@ pub use self::notice::{
     EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, IGNORE_UNUSED, NOTICES, Notice, UNKNOWN_FACT, notice,
 };
 pub use self::profile::{ProfileAction, ProfileSetting, Profiles};
+pub(crate) use self::proposal::Proposal;
 pub use self::public_rule::{Check, Rule};
 pub use self::registry::{Entry, ParamError};
 pub(crate) use self::remark::Remark;

@@ -1,4 +1,10 @@
-//! The facts that a finding mentions beside its fault and its advice.
+//! The facts that a finding mentions beside its fault and its advice, and the one place that joins them into sentences.
+
+use std::fmt;
+
+use super::cost::Cost;
+use super::maxmemory::headroom::BorneRate;
+use super::maxmemory::size;
 
 /// A fact that the engine or a rule adds to a finding.
 #[derive(Debug, Clone, PartialEq)]
@@ -7,15 +13,127 @@ pub(crate) enum Remark {
     IgnoredValue(String),
     /// The chart's preset that the server's size comes from.
     Preset(&'static str),
+    /// The assumptions on which the fault rests, as a clause.
+    Assumption(String),
+    /// A further clause on the fault.
+    Detail(String),
+    /// The origin of the value that the fix writes.
+    Reason(String),
+    /// The bytes that the fix adds to the request of each Pod.
+    MoreToSchedule {
+        bytes: u64,
+        pods: Option<u64>,
+    },
+    /// The writes that a snapshot bears with the fix.
+    WriteRate(BorneRate),
+    Cost(Cost),
+    /// The assumptions on which the fix rests, as a clause.
+    FixAssumption(String),
+    /// A fact that the user needs before applying the fix.
+    Caveat(String),
+}
+
+/// The position of a remark.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Position {
+    Message,
+    Parenthesis,
+    AfterAdvice,
+}
+
+impl Remark {
+    fn position(&self) -> Position {
+        match self {
+            Self::IgnoredValue(_) | Self::Preset(_) | Self::Assumption(_) | Self::Detail(_) => Position::Message,
+            Self::Reason(_) | Self::MoreToSchedule { .. } | Self::WriteRate(_) | Self::Cost(_) => Position::Parenthesis,
+            Self::FixAssumption(_) | Self::Caveat(_) => Position::AfterAdvice,
+        }
+    }
+
+    pub(crate) fn is_about_fix(&self) -> bool {
+        self.position() != Position::Message
+    }
+
+    /// Returns true if a finding whose fix is only advice shows it.
+    pub(crate) fn is_shown_with_advice(&self) -> bool {
+        self.cost().is_none_or(Cost::is_silent_loss)
+    }
+
+    pub(crate) fn cost(&self) -> Option<&Cost> {
+        match self {
+            Self::Cost(cost) => Some(cost),
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for Remark {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::IgnoredValue(key) => write!(formatter, "the chart ignores your value `{key}`"),
+            Self::Preset(preset) => write!(formatter, "the chart's resourcesPreset {preset} applies"),
+            Self::MoreToSchedule { bytes, pods } => match pods {
+                Some(0) => write!(formatter, "{} more to schedule for each replica", size::rounded_up(*bytes)),
+                None | Some(1) => write!(formatter, "{} more to schedule", size::rounded_up(*bytes)),
+                Some(pods) => {
+                    let all = size::rounded_up(bytes.saturating_mul(*pods));
+                    write!(formatter, "{all} more to schedule over {pods} replicas")
+                }
+            },
+            Self::WriteRate(rate) => write!(formatter, "a snapshot bears {rate}"),
+            Self::Cost(cost) => cost.fmt(formatter),
+            Self::Assumption(text)
+            | Self::Detail(text)
+            | Self::Reason(text)
+            | Self::FixAssumption(text)
+            | Self::Caveat(text) => formatter.write_str(text),
+        }
+    }
+}
+
+/// The way in which reasons and costs follow a piece of advice.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ReasonStyle {
+    Parenthesis,
+    /// For advice that ends with a parenthesis of its own.
+    Clause,
 }
 
 /// Joins the description of a fault with its remarks.
 pub(super) fn word_message(mut message: String, remarks: &[Remark]) -> String {
     for remark in remarks {
         message = match remark {
-            Remark::IgnoredValue(key) => format!("the chart ignores your value `{key}`; {message}"),
-            Remark::Preset(preset) => format!("the chart's resourcesPreset {preset} applies: {message}"),
+            Remark::IgnoredValue(_) => format!("{remark}; {message}"),
+            Remark::Preset(_) => format!("{remark}: {message}"),
+            Remark::Assumption(_) => format!("{message} ({remark})"),
+            Remark::Detail(_) => format!("{message}; {remark}"),
+            _ => message,
         };
     }
     message
+}
+
+/// Joins a piece of advice with its remarks.
+pub(super) fn word_advice(mut advice: String, remarks: &[Remark], style: ReasonStyle) -> String {
+    let reasons = word_reasons(remarks);
+    if !reasons.is_empty() {
+        advice = match style {
+            ReasonStyle::Parenthesis => format!("{advice} ({reasons})"),
+            ReasonStyle::Clause => format!("{advice}; {reasons}"),
+        };
+    }
+    for remark in remarks {
+        advice = match remark {
+            Remark::FixAssumption(_) => format!("{advice}, {remark}"),
+            Remark::Caveat(_) => format!("{advice}; {remark}"),
+            _ => advice,
+        };
+    }
+    advice
+}
+
+/// Lists the reasons and costs of a fix.
+pub(super) fn word_reasons(remarks: &[Remark]) -> String {
+    let reasons = remarks.iter().filter(|remark| remark.position() == Position::Parenthesis);
+    reasons.map(Remark::to_string).collect::<Vec<String>>().join("; ")
 }

@@ -9,10 +9,6 @@ pub struct ResourceFix<'a> {
     pub(crate) context: &'a Context<'a>,
     pub(crate) workload: &'a Workload,
     pub(crate) finding: &'a Violation,
-    /// The words that name the field which the fix sets: ` in spec.redis.resources.limits.memory`; empty for advice.
-    pub(crate) place: &'a str,
-    /// The Pods of the component and of its twins; `None` if that is unknown.
-    pub(crate) pods: Option<u64>,
     /// True if a new maxmemory would reach the old Pods before their higher limit does.
     pub(crate) is_early: bool,
 }

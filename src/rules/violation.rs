@@ -1,11 +1,13 @@
 //! A finding with its facts, as rules return it. The released [`Finding`] is made from it where it leaves the engine.
 
+use std::borrow::Borrow;
 use std::ops::{Deref, DerefMut};
 
-use super::finding::{Finding, Identity, Severity};
+use super::cost::Cost;
+use super::finding::{Finding, Fix, Identity, Severity};
 use super::info::RuleInfo;
 use super::proposal::Proposal;
-use super::remark::{Remark, word_message};
+use super::remark::{ReasonStyle, Remark, word_advice, word_message};
 use super::remedy::Remedy;
 use super::ruleset::Ruleset;
 use crate::kubernetes::{ObjectRef, Place};
@@ -29,6 +31,7 @@ pub(crate) struct Violation {
     pub(crate) remedies: Vec<Remedy>,
     pub(crate) remarks: Vec<Remark>,
     opening: Opening,
+    reason_style: ReasonStyle,
 }
 
 /// A rule's description of a fault.
@@ -90,13 +93,37 @@ impl Violation {
     pub(crate) fn set_fix(&mut self, proposal: Proposal) {
         self.finding.fix = Some(proposal.fix);
         self.remedies = proposal.remedies;
+        self.remarks.retain(|remark| !remark.is_about_fix());
+        self.remarks.extend(proposal.remarks);
     }
 
-    /// Gives other advice than the rule's.
-    pub(crate) fn replace_advice(&mut self, advice: String) {
+    /// Gives the advice as Helm values.
+    pub(crate) fn advise_values(&mut self, values: String) {
         if let Some(fix) = &mut self.finding.fix {
-            fix.description = advice;
+            fix.description = values;
         }
+        self.reason_style = ReasonStyle::Clause;
+    }
+
+    /// Drops the remarks that explain the rule's own wording of the fix. Its costs hold in any wording.
+    pub(crate) fn drop_explanations(&mut self) {
+        self.remarks.retain(|remark| !remark.is_about_fix() || remark.cost().is_some());
+    }
+
+    /// Takes the costs out of its remarks, for a caller that shows them by themselves.
+    pub(crate) fn take_costs(&mut self) -> Vec<Cost> {
+        let costs = self.remarks.iter().filter_map(Remark::cost).cloned().collect();
+        self.remarks.retain(|remark| remark.cost().is_none());
+        costs
+    }
+
+    /// Leaves the fix to a person, in the words for that if it has any.
+    pub(crate) fn leave_to_user(&mut self) {
+        let Some(fix) = &mut self.finding.fix else { return };
+        if fix.by_hand.is_some() {
+            self.remarks.retain(|remark| !remark.is_about_fix()); // Those words give the reasons already.
+        }
+        *fix = Fix::display(fix.by_hand.as_ref().unwrap_or(&fix.description));
     }
 
     /// Adds another place.
@@ -123,9 +150,19 @@ impl Violation {
         self
     }
 
-    /// Words it.
-    pub(crate) fn into_finding(self) -> Finding {
-        Finding { message: word_message(self.open_message(), &self.remarks), ..self.finding }
+    /// Words it, with its fix as advice.
+    pub(crate) fn into_finding(mut self) -> Finding {
+        self.remarks.retain(Remark::is_shown_with_advice);
+        self.into_fixed_finding()
+    }
+
+    /// Words it with all its remarks, as is due when its fix is applied.
+    pub(crate) fn into_fixed_finding(mut self) -> Finding {
+        self.finding.message = word_message(self.open_message(), &self.remarks);
+        if let Some(fix) = &mut self.finding.fix {
+            fix.description = word_advice(std::mem::take(&mut fix.description), &self.remarks, self.reason_style);
+        }
+        self.finding
     }
 
     fn open_message(&self) -> String {
@@ -160,8 +197,15 @@ impl From<Finding> for Violation {
             rests_on_replicas: false,
             remedies: Vec::new(),
             remarks: Vec::new(),
+            reason_style: ReasonStyle::Parenthesis,
             opening: Opening::Absent,
         }
+    }
+}
+
+impl Borrow<Finding> for Violation {
+    fn borrow(&self) -> &Finding {
+        &self.finding
     }
 }
 

@@ -16,6 +16,8 @@ pub(crate) struct AppliedObject {
     /// As it is after the webhook's patch.
     pub(crate) patched: Value,
     pub(crate) warnings: Vec<String>,
+    /// True if the patch fixes a finding.
+    pub(crate) is_fixed: bool,
     /// Why it is refused; nothing where it is stored.
     pub(crate) refusal: Option<Refusal>,
     /// Why no webhook is called for it; it is stored as it is.

@@ -15,7 +15,7 @@ use super::error::SandboxError;
 use super::merge::apply_over;
 use super::registrations::{Asking, Called, Hooks, Stage, resource};
 use crate::admission::{Certificate, Config, Handle, Limits, Server};
-use crate::engine::usual_user;
+use crate::engine::{FIXED, usual_user};
 use crate::kubernetes::{Lookup, Lookups as _, MemoryLookups, ObjectRef};
 use crate::policy::{Labels, Policies};
 
@@ -91,6 +91,7 @@ impl Cluster {
             old,
             received,
             warnings: Vec::new(),
+            is_fixed: false,
             refusal: None,
             kept_away: None,
             notes: Vec::new(),
@@ -129,6 +130,7 @@ impl Cluster {
         applied.notes.extend(note);
         let answer = self.review(stage, &asking).await?;
         applied.warnings.extend(list_warnings(&answer));
+        applied.is_fixed |= answer["auditAnnotations"].get(FIXED).is_some();
         let refusal = denial_message(&answer).map(|message| Refusal { webhook, message });
         applied.refusal = applied.refusal.take().or(refusal);
         Ok(Some(answer))

@@ -17,7 +17,7 @@ pub(crate) fn describe(file: &str, applied: &AppliedObject) -> TriedObject {
     object.denial = describe_denial(file, applied);
     if object.denial.is_none() {
         object.change = ObjectChange::between(&applied.received, &applied.patched);
-    } else if applied.warnings.iter().any(|warning| warning.contains("; fixed: ")) {
+    } else if applied.is_fixed {
         object.remark = Some(Remark::FixNotStored);
     }
     object
@@ -29,7 +29,7 @@ pub(crate) fn describe_without_repeats(file: &str, applied: &AppliedObject, earl
     let before = earlier.iter().find(|other| other.object == applied.object);
     let known = before.map_or(&[][..], |before| &before.warnings);
     for warning in &applied.warnings {
-        if !known.iter().any(|other| what_is_wrong(other) == what_is_wrong(warning)) {
+        if !known.contains(warning) {
             object.warnings.push(warning.clone());
         }
     }
@@ -94,11 +94,6 @@ fn stored_as(applied: &AppliedObject) -> StoredAs {
 fn describe_denial(file: &str, applied: &AppliedObject) -> Option<Denial> {
     let refusal = applied.refusal.as_ref()?;
     Some(Denial { file: file.to_owned(), webhook: refusal.webhook.clone(), message: refusal.message.clone() })
-}
-
-/// What is wrong comes first in a warning; how it was fixed may count the replicas.
-fn what_is_wrong(warning: &str) -> Option<&str> {
-    warning.split("; ").next()
 }
 
 /// How much of an earlier stage's output would be repeated.

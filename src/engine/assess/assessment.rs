@@ -31,8 +31,8 @@ pub(crate) struct Assessment<'p> {
     pub(crate) is_delivered: bool,
     /// True for a master whose replicas are in another workload. Admission does not see them.
     pub(crate) has_followers: bool,
-    /// A remark that follows the description of its fix.
-    pub(crate) caveat: Option<&'static str>,
+    /// True if its fix changes a request that the container reads.
+    pub(crate) is_request_read: bool,
     /// The fields of an operator's resource that its fix sets; empty if that is advice, and for a plain workload.
     pub(crate) writes: Vec<Write>,
     /// The reason why an operator's resource gets advice instead.
@@ -79,7 +79,7 @@ impl<'p> Assessment<'p> {
             is_opted_out: false,
             is_delivered: true,
             has_followers: false,
-            caveat: None,
+            is_request_read: false,
             writes: Vec::new(),
             obstacle: None,
             held_back: None,

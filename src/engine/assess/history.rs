@@ -19,7 +19,7 @@ impl Assessor<'_, '_> {
     /// Trusts the fixes that give a server over its old data what it ran with before its workload was deleted.
     pub(super) fn give_back(&self, one: &mut Assessment, part: &Part) {
         let Some(ran) = self.find_last_run(part, &one.finding.subject) else { return };
-        if one.is_safe() || one.caveat.is_some() {
+        if one.is_safe() || one.is_request_read {
             return;
         }
         if one.added_directive() == Some(MAXMEMORY) {

@@ -10,7 +10,7 @@ use crate::kubernetes::{field, shell_word};
 use crate::patch::ownership;
 use crate::policy::Mode;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{ADOPT, Edit, Finding, Measurement, is_unbounded};
+use crate::rules::{ADOPT, Edit, Finding, Measurement, Violation, is_unbounded};
 
 impl Assessor<'_, '_> {
     /// Withholds a first maxmemory that is below the measured data.
@@ -28,7 +28,7 @@ impl Assessor<'_, '_> {
     }
 
     /// Warns of each first maxmemory that an adopted workload gets without a recent measurement.
-    pub(crate) fn warn_of_unmeasured(&self, fixed: &[Finding], resource: &Value) -> Vec<String> {
+    pub(crate) fn warn_of_unmeasured(&self, fixed: &[Violation], resource: &Value) -> Vec<String> {
         let (Some(old), true) = (self.old.first(), is_adopted(resource) && self.revision.is_none()) else {
             return Vec::new();
         };

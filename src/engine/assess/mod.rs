@@ -14,7 +14,7 @@ use self::assessment::Assessment;
 use self::assessor::Assessor;
 use super::findings::evaluate::{Scope, evaluate};
 use super::resource::{Part, Resource};
-use crate::rules::{Fix, Scene};
+use crate::rules::Scene;
 use crate::workload::Workload;
 
 impl<'p> Assessor<'p, '_> {
@@ -72,17 +72,13 @@ impl<'p> Assessor<'p, '_> {
         found
     }
 
-    /// Checks the room for the fixes of a plain workload, and words them.
+    /// Checks the room for the fixes of a plain workload.
     fn fit_to_template(&self, found: &mut [Assessment], object: &Value, model: &Workload) {
         self.check_room(found, object, model);
         for one in found {
-            let Some(fix) = &mut one.finding.fix else { continue };
-            if let Some(caveat) = one.caveat {
-                fix.description = format!("{}; {caveat}", fix.description);
-            }
             // `fix` may still write the directive into a ConfigMap.
             if !one.is_delivered && self.scope == Scope::All {
-                *fix = Fix::display(fix.by_hand.as_ref().unwrap_or(&fix.description));
+                one.finding.leave_to_user();
             }
         }
     }

@@ -11,7 +11,7 @@ use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::{Pointer, json, plain};
 use crate::patch::ownership::{self, REQUEST};
 use crate::patch::{self, Key, Mark};
-use crate::rules::{Edit, Existing, Finding};
+use crate::rules::{Edit, Existing, Finding, Remark, Violation};
 
 impl Assessor<'_, '_> {
     /// Makes the fixes Unsafe that raise a request which has to stay. A rollback is raised no further than its revision was. A
@@ -69,13 +69,14 @@ impl Assessor<'_, '_> {
     }
 }
 
-fn raise_at_most(finding: &mut Finding, most: &Value) {
+fn raise_at_most(finding: &mut Violation, most: &Value) {
     if let Some(fix) = &mut finding.fix
         && let [Edit::Set { value, .. }] = fix.edits.as_mut_slice()
         && bytes(most) < bytes(value)
     {
         value.clone_from(most);
         fix.description = format!("raise the request to {}, with which this revision ran", plain(most));
+        finding.remarks.retain(|remark| !matches!(remark, Remark::MoreToSchedule { .. }));
     }
 }
 

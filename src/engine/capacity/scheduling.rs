@@ -14,7 +14,7 @@ use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, plain, text};
 use crate::patch::ownership::REQUEST;
 use crate::patch::{self, Mark};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{Edit, Existing, MemoryScaler};
+use crate::rules::{Edit, Existing, MemoryScaler, Remark};
 
 pub(crate) fn autoscaler_lookup(namespace: &str) -> Lookup {
     Lookup::All(&Kind::VERTICAL_POD_AUTOSCALER, namespace.to_owned())
@@ -125,6 +125,7 @@ impl<'a> Assessor<'_, 'a> {
         {
             value.clone_from(stored);
             fix.description = format!("raise the request to {}, with which it ran", plain(stored));
+            as_stored.finding.remarks.retain(|remark| !matches!(remark, Remark::MoreToSchedule { .. }));
             if try_fix(&as_stored, held, nodes, is_applied).is_none() {
                 *one = as_stored;
                 return None;

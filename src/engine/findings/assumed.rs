@@ -2,7 +2,7 @@
 
 use crate::engine::assess::assessment::Assessment;
 use crate::policy::Policy;
-use crate::rules::Violation;
+use crate::rules::{Remark, Violation};
 use crate::workload::{Workload, describe_assumptions};
 
 /// Runs `check` on a workload. A finding that the proven facts don't give is marked with the assumptions.
@@ -21,7 +21,7 @@ pub(super) fn mark_assumed<'p>(
             .iter()
             .any(|other| other.needs.is_none() && other.is_same(finding) && other.severity >= finding.severity)
         {
-            finding.message = format!("{} ({assuming})", finding.message);
+            finding.remarks.push(Remark::Assumption(assuming.clone()));
             *assumed = workload.assumed_facts().next().map(|assumed| assumed.unknown.fact);
         }
     }

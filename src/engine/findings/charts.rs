@@ -6,7 +6,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::resource::Resource;
 use crate::rules::maxmemory::size;
-use crate::rules::{self, Advice, Applicability, ChartFix, Context, Door, Harm, Remark, Severity, Violation};
+use crate::rules::{self, Advice, Applicability, ChartFix, Context, Harm, Remark, Severity, Violation};
 use crate::workload::{ChartRelease, FactName, ParentChart, Workload};
 
 /// A workload with the chart that made it.
@@ -48,23 +48,27 @@ impl<'a> ChartWording<'a> {
         if finding.fact == Some(FactName::MaxmemoryBytes)
             && let Some(hint) = self.hidden_maxmemory()
         {
-            finding.message.push_str(&hint);
+            finding.remarks.push(Remark::Detail(hint));
         }
         self.name_preset(finding);
-        let (Some(advice), Some(fix)) = (self.advice(finding), &mut finding.fix) else { return };
-        fix.description = match advice {
-            Advice::Set(values) => values,
-            Advice::Note(note) => format!("{}; {note}", fix.description),
-        };
+        match self.advice(finding) {
+            Some(Advice::Set(values)) => {
+                finding.drop_explanations();
+                finding.advise_values(values);
+            }
+            Some(Advice::Note(note)) => finding.remarks.push(Remark::Caveat(note)),
+            None => {}
+        }
     }
 
     /// Names the values that do the same as a fix that admission applies, with that fix's reasons.
     pub(crate) fn rewrite_applied(&self, finding: &mut Violation) {
         self.name_preset(finding);
-        if let (Some(Advice::Set(values)), Some(fix)) = (self.advice(finding), &mut finding.fix) {
-            let is_applied = fix.applicability == Applicability::Safe;
-            fix.description = if is_applied { values + &extract_reasons(&fix.description) } else { values };
+        let Some(Advice::Set(values)) = self.advice(finding) else { return };
+        if finding.fix.as_ref().is_some_and(|fix| fix.applicability != Applicability::Safe) {
+            finding.drop_explanations();
         }
+        finding.advise_values(values);
     }
 
     /// Says first that a server's size is the chart's default, since the advice would fit it to that size.
@@ -73,7 +77,6 @@ impl<'a> ChartWording<'a> {
             .is_some_and(|entry| entry.info.group == "memory" && entry.harm != Some(Harm::FailedStart));
         if is_about_memory
             && finding.severity == Severity::High
-            && self.context.door != Door::Admission
             && let Some(preset) = self.chart_fix(finding).and_then(|fix| fix.preset())
         {
             finding.remarks.push(Remark::Preset(preset));
@@ -103,7 +106,7 @@ impl<'a> ChartWording<'a> {
         let bytes = self.context.maxmemory_for(self.workload, server, server.memory.limit_bytes()?)?;
         let assignment =
             release.section(false)?.directives?.assignment(self.prefix(), size::MAXMEMORY, &size::directive(bytes));
-        Some(format!("; if it has no maxmemory, set {assignment} (Helm values of {})", self.installed_chart()))
+        Some(format!("if it has no maxmemory, set {assignment} (Helm values of {})", self.installed_chart()))
     }
 
     /// Names the values of a release that its chart ignores, in a finding that they were meant to prevent.
@@ -128,7 +131,8 @@ impl<'a> ChartWording<'a> {
         }
         // Amounts that fit the chart's default would shrink the server.
         let chart = self.installed_chart();
-        finding.replace_advice(format!("first move `{}` to {} (Helm values of {chart})", ignored.key, ignored.home));
+        finding.remarks.retain(|remark| !remark.is_about_fix());
+        finding.advise_values(format!("first move `{}` to {} (Helm values of {chart})", ignored.key, ignored.home));
     }
 
     fn prefix(&self) -> &str {
@@ -137,15 +141,5 @@ impl<'a> ChartWording<'a> {
 
     fn installed_chart(&self) -> &str {
         self.parent.map_or(self.release.chart.name, |parent| &parent.name)
-    }
-}
-
-/// Returns the reasons and assumptions that follow the change in a description, as clauses that can follow another.
-fn extract_reasons(description: &str) -> String {
-    let start = [" (", ", assuming", "; "].iter().filter_map(|opening| description.find(opening)).min();
-    let reasons = start.and_then(|start| description.get(start..)).unwrap_or_default();
-    match reasons.strip_prefix(" (") {
-        Some(inner) => format!("; {}", inner.replacen(')', "", 1)),
-        None => reasons.to_owned(),
     }
 }

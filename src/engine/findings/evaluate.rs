@@ -8,7 +8,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::message::describe_unseen;
 use crate::kubernetes::{Place, text};
 use crate::policy::{Action, Facts, Policies, Policy, Target};
-use crate::rules::{Applicability, Door, Edit, Identity, Message, Scene, Severity, UNKNOWN_FACT, Violation};
+use crate::rules::{Applicability, Door, Edit, Identity, Message, Remark, Scene, Severity, UNKNOWN_FACT, Violation};
 use crate::workload::{FactName, Needs, Workload};
 
 /// The rules to run.
@@ -73,8 +73,12 @@ fn distrust_read_request(one: &mut Assessment, workload: &Workload) {
         let changes_request = fix.edits.iter().any(|edit| matches!(edit, Edit::Set { at, .. } if *at == request));
         if changes_request && container.memory.is_request_read {
             fix.applicability = Applicability::Unsafe;
-            one.caveat = Some("a resourceFieldRef passes the request to the container, so check its use first");
+            one.is_request_read = true;
         }
+    }
+    if one.is_request_read {
+        let caveat = "a resourceFieldRef passes the request to the container, so check its use first";
+        one.finding.remarks.push(Remark::Caveat(caveat.to_owned()));
     }
 }
 

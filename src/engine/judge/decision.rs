@@ -4,7 +4,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::request::related::is_in_unnamed_service;
 use crate::engine::verdict::Judged;
 use crate::policy::{Action, Policies};
-use crate::rules::{Ruleset, ruleset};
+use crate::rules::{Remark, Ruleset, Violation, ruleset};
 use crate::workload::Workload;
 
 /// A judged finding, with the facts for which the released [`Judged`] has no field.
@@ -12,6 +12,26 @@ use crate::workload::Workload;
 pub(crate) struct Decision {
     pub(crate) judged: Judged,
     pub(crate) weight: Weight,
+    pub(crate) assumed: Option<AssumedFault>,
+}
+
+/// The parts of a message that ends with assumptions. A report says those once for findings that it shows together.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct AssumedFault {
+    pub(crate) fault: String,
+    pub(crate) assumptions: Vec<Remark>,
+}
+
+impl AssumedFault {
+    pub(super) fn of(violation: &Violation) -> Option<Self> {
+        let is_assumption = |remark: &Remark| matches!(remark, Remark::Assumption(_));
+        if !violation.remarks.iter().any(is_assumption) {
+            return None;
+        }
+        let mut bare = violation.clone();
+        let assumptions = bare.remarks.extract_if(.., |remark| is_assumption(remark)).collect();
+        Some(Self { fault: bare.into_finding().message, assumptions })
+    }
 }
 
 /// The ways in which a finding counts more or less than its severity and the webhook's action say.

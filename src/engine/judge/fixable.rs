@@ -17,13 +17,17 @@ use crate::kubernetes::{Inventory, text};
 use crate::operators::Field;
 use crate::patch::resource::write_fields;
 use crate::policy::{Action, DeliveryMode, Policies};
-use crate::rules::{Applicability, Finding};
+use crate::rules::{Applicability, Cost, Finding};
 use crate::workload::{Surroundings, Workload};
 
 /// A finding that counts, with a Safe or Unsafe fix.
 #[derive(Debug, Clone)]
 pub(crate) struct Fixable {
     pub(crate) finding: Finding,
+    /// The name of the container that it is about.
+    pub(crate) container: Option<String>,
+    /// The costs of the fix, which its description leaves out.
+    pub(crate) costs: Vec<Cost>,
     /// The values of a known chart that do the same, as a sentence.
     pub(crate) values: Option<String>,
     /// True if the policy allows the fix's directive only in a ConfigMap.
@@ -46,6 +50,8 @@ impl Fixable {
             values: chart.and_then(|chart| chart.values_for(&one.finding)),
             needs_config_map: !one.is_delivered,
             fields: one.writes.drain(..).map(|write| (write.field, write.value)).collect(),
+            container: one.finding.container.clone(),
+            costs: one.finding.take_costs(),
             finding: one.into_finding(),
         })
     }

@@ -46,7 +46,11 @@ pub(crate) fn judge_component(policies: &Policies, part: ResourcePart, inventory
             unused.at = component.locate(&unused.at);
             unused.workload = component.resource.clone();
         }
-        decisions.push(Decision { judged: Judged::new(unused, Action::Audit, None), weight: Weight::default() });
+        decisions.push(Decision {
+            judged: Judged::new(unused, Action::Audit, None),
+            weight: Weight::default(),
+            assumed: None,
+        });
     }
     for decision in &mut decisions {
         part.provenance.suppress(&mut decision.judged);

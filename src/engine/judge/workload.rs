@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::at_rest::with_assessor;
 use super::creation::Creation;
-use super::decision::{Decision, Weight};
+use super::decision::{AssumedFault, Decision, Weight};
 use super::provenance::Provenance;
 use super::unapplied::why_unapplied;
 use crate::engine::assess::assessment::Assessment;
@@ -20,7 +20,7 @@ use crate::kubernetes::{Inventory, ObjectRef};
 use crate::patch;
 use crate::patch::resource::write_fields;
 use crate::policy::{Action, Policies, Target};
-use crate::rules::{Applicability, Edit, Fix};
+use crate::rules::{Applicability, Edit, Fix, Remark};
 use crate::workload::Workload;
 
 /// Judges a workload that nobody is applying: a manifest as its CREATE would be, an object that a cluster has stored
@@ -87,12 +87,13 @@ pub(super) fn judge_first(assessor: &Assessor, resource: Resource, provenance: &
         let patches = build_patches(&one, &part.model, object, assessor.surroundings.inventory);
         let suppressed_by = one.exception(policies);
         if let Some(assuming) = provenance.assuming {
-            one.finding.message = format!("{} ({assuming})", one.finding.message);
+            one.finding.remarks.push(Remark::Assumption(assuming.to_owned()));
         }
         let action = provenance.cap(action);
+        let assumed = AssumedFault::of(&one.finding);
         let weight = Weight::of(policies, &one, &part.model, action);
         let judged = Judged { patches, unapplied, ..Judged::new(one.into_finding(), action, suppressed_by) };
-        decisions.push(Decision { judged: judged.warn_of_no_room(), weight });
+        decisions.push(Decision { judged: judged.warn_of_no_room(), weight, assumed });
     }
     decisions
 }

@@ -7,7 +7,7 @@ use crate::patch::{Entry, Key, Mark};
 use crate::policy::{Action, Policy};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{
-    Buffer, Context, Derivation, Derived, DirectiveValue, Door, Existing, Finding, Fix, Lifecycle, SAVE,
+    Buffer, Context, Derivation, Derived, DirectiveValue, Door, Existing, Finding, Lifecycle, Proposal, SAVE,
 };
 use crate::workload::{Container, Workload};
 
@@ -120,7 +120,8 @@ impl Bound {
             value = value.derived(limit, by);
         }
         let trusted = Context::new(Door::Admission, Lifecycle::Creating, one.policy.derivation);
-        one.finding.set_fix(Fix::directive(&trusted, server, MAXMEMORY, value).into());
+        one.finding.set_fix(Proposal::directive(&trusted, server, MAXMEMORY, value, Vec::new()));
+        one.finding.take_costs(); // The server has run with a maxmemory.
     }
 }
 

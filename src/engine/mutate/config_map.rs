@@ -18,7 +18,7 @@ use crate::kubernetes::{Layered, ObjectRef, Pointer, json};
 use crate::patch::{self, Line, Mark};
 use crate::policy::{Mode, Policies, Policy, Target};
 use crate::rules::maxmemory::size;
-use crate::rules::{Context, Derived, Door, Edit, Lifecycle, OwnedValues};
+use crate::rules::{Context, Cost, Derived, Door, EVICTION_POLICY, Edit, Lifecycle, OwnedValues};
 use crate::workload::{Container, ExternalSetting, Workload};
 
 /// The directive that is written.
@@ -59,7 +59,30 @@ pub(crate) fn patch_config_map(policies: &Policies, review: &Review) -> Verdict 
     if !is_created && patch::lines(&object).is_empty() {
         Mark::of(stored).write(&mut object); // The lines wait until the user's maxmemory goes.
     }
-    Verdict { patch: patch::diff(&request.object, &object), ..Verdict::default() }
+    let warnings = if earlier.lines.is_empty() { warn_of_costs(review, &wanted) } else { Vec::new() };
+    Verdict { patch: patch::diff(&request.object, &object), warnings, ..Verdict::default() }
+}
+
+/// Says what the first lines cost the server that reads them.
+fn warn_of_costs(review: &Review, lines: &[Line]) -> Vec<String> {
+    let Some(related) = review.related.first() else { return Vec::new() };
+    let with_object = Layered::with(review.surroundings.inventory, Arc::clone(&review.request.object));
+    let Some(workload) = review.surroundings.with(&with_object).read_workload(&related.object) else {
+        return Vec::new();
+    };
+    let Some(server) = workload.servers().next() else { return Vec::new() };
+    let writes_policy = lines.iter().any(|line| line.name == EVICTION_POLICY);
+    let mut warnings = Vec::new();
+    for Line { name, value, .. } in lines {
+        // A new eviction policy decides what the maxmemory costs.
+        if name == MAXMEMORY && writes_policy {
+            continue;
+        }
+        if let Some(cost) = Cost::of_directive(server, name, value) {
+            warnings.push(format!("`{name} {value}` is added; cost: {cost}"));
+        }
+    }
+    warnings
 }
 
 /// The policy of the one workload that reads the ConfigMap; of the namespace where none is seen.

@@ -9,14 +9,14 @@ use crate::operators::operator_of;
 use crate::patch::ownership::{self, OverwrittenRequest, REQUEST};
 use crate::patch::stages::stage_of;
 use crate::patch::{Mark, resource};
-use crate::rules::{Edit, Finding, Fix, Stage};
+use crate::rules::{Edit, Fix, Stage, Violation};
 
 /// Says which values stay against the update's wish. `patched` is the object to store, and `fixed` its reported fixes.
 pub(super) fn warn_of_overridden(
     request: &Request,
     intent: &Intent,
     patched: &Value,
-    fixed: &[Finding],
+    fixed: &[Violation],
 ) -> Vec<String> {
     let (Some(stored), received) = (request.old.as_deref(), &*request.object) else { return Vec::new() };
     let is_resource = operator_of(&request.target).is_some();

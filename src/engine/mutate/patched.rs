@@ -4,10 +4,9 @@ use json_patch::PatchOperation;
 use serde_json::Value;
 
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::message;
 use crate::engine::verdict::{FIXED, Judged, Verdict};
 use crate::policy::Action;
-use crate::rules::Finding;
+use crate::rules::Violation;
 
 /// The changes to a workload or an operator's resource; none by default.
 #[derive(Default)]
@@ -15,7 +14,7 @@ pub(crate) struct Mutation<'p> {
     /// The object to store; `None` for the one that was received.
     pub(crate) object: Option<Value>,
     /// The findings whose fixes are news to the user.
-    pub(crate) fixed: Vec<Finding>,
+    pub(crate) fixed: Vec<Violation>,
     /// The findings that are left after the fixes.
     pub(crate) left: Vec<Assessment<'p>>,
     pub(crate) warnings: Vec<String>,
@@ -28,11 +27,12 @@ impl Mutation<'_> {
     }
 }
 
-/// The verdict of a patch that applies the fixes of these findings.
-pub(crate) fn patched(patch: Vec<PatchOperation>, applied: &[Finding], gitops: Option<&str>) -> Verdict {
-    let judged = applied.iter().map(|finding| Judged::new(finding.clone(), Action::Mutate, None)).collect();
-    let mut verdict = Verdict { patch, judged, ..Verdict::default() };
-    verdict.warnings = message::fit(applied.iter().map(|finding| message::fixed_warning(finding, gitops)).collect());
+/// The verdict of a patch that applies the fixes of these findings. It has no warnings yet.
+pub(crate) fn patched(patch: Vec<PatchOperation>, applied: &[Violation]) -> Verdict {
+    let mut verdict = Verdict { patch, ..Verdict::default() };
+    for violation in applied {
+        verdict.judged.push(Judged::new(violation.clone().into_fixed_finding(), Action::Mutate, None));
+    }
     if !applied.is_empty() {
         let mut ids: Vec<&str> = applied.iter().map(|finding| finding.rule.as_str()).collect();
         ids.sort_unstable();

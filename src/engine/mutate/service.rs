@@ -4,6 +4,8 @@ use super::patched::patched;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::evaluate::{Scope, unnamed_findings};
+use crate::engine::message::fit;
+use crate::engine::message::warning::{Applied, warn_of_fixed};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Verdict;
 use crate::kubernetes::ObjectRef;
@@ -25,10 +27,11 @@ pub(crate) fn patch_service(policies: &Policies, review: &Review) -> Verdict {
         found.extend(unnamed_findings(policies, &request.target.namespace, &request.object));
     }
     let wanted = found.into_iter().find(|one| policies.mode(one.policy) == Mode::Enforce && one.is_allowed(policies));
-    let Some(finding) = wanted.map(Assessment::into_finding) else { return Verdict::default() };
+    let Some(finding) = wanted.map(Assessment::into_violation) else { return Verdict::default() };
     let mut object = (*request.object).clone();
     if patch::apply_fix(&mut object, None, &finding).is_err() {
         return Verdict::default();
     }
-    patched(patch::diff(&request.object, &object), &[finding], None)
+    let warnings = fit(warn_of_fixed(&finding, Applied::default()));
+    Verdict { warnings, ..patched(patch::diff(&request.object, &object), &[finding]) }
 }

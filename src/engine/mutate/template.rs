@@ -21,9 +21,9 @@ use crate::engine::resource::{Part, Resource};
 use crate::engine::validate::ratchet::part_at_last_rollout;
 use crate::kubernetes::{Inventory, KindRole, Lookup, field, is_updated_in_place, json};
 use crate::patch::ownership::{self, ObjectStates, REQUEST, Record, Rollout, Update};
-use crate::patch::{self, Entry, Evaluation, Key, MARK_ANNOTATION, Mark};
+use crate::patch::{self, Entry, Key, MARK_ANNOTATION, Mark};
 use crate::policy::{Mode, Policies, Policy};
-use crate::rules::{Door, Edit, Finding, Lifecycle, SAVE};
+use crate::rules::{Door, Edit, Lifecycle, SAVE, Violation};
 use crate::workload::{Surroundings, Workload};
 
 /// Returns the changes to a workload; `None` if the fixes do not settle.
@@ -132,23 +132,23 @@ fn apply_fixes<'p>(
 ) -> Option<Mutation<'p>> {
     let mut left = Vec::new();
     let Rollout { object, carried, mark, .. } = &mut rollout;
-    let fixed = patch::apply_to_fixpoint(object, mark, carried, &mut |object, fixed| {
+    let mut fixed: Vec<Violation> = Vec::new();
+    let is_settled = patch::apply_until_settled(object, mark, carried, &mut fixed, &mut |object, fixed| {
         if !fixed.is_empty() {
             model = model.take().and_then(|model| model_after_fixes(model, fixed, object, assessor.surroundings));
         }
         let parts = Vec::from_iter(model.clone().map(Part::plain));
         let resource = Resource { object, parts: &parts };
         left = assessor.assess(resource);
-        let due = left.extract_if(.., |one| one.is_due(assessor.policies)).map(Assessment::into_finding).collect();
+        let due = left.extract_if(.., |one| one.is_due(assessor.policies)).map(Assessment::into_violation).collect();
         left.retain(|one| one.reported_with().is_some());
         ChartWording::rewrite_all(assessor, resource, &mut left);
-        Evaluation { workload: model.clone(), findings: due }
+        (model.clone(), due)
     });
-    if !fixed.converged {
+    if !is_settled {
         return None;
     }
     let mark = write_mark(&mut rollout, model.as_deref(), review)?;
-    let mut fixed = fixed.applied;
     fixed.retain(|finding| !restores_previous(finding, &rollout.object, &rollout.carried, &mark));
     let warnings = assessor.warn_of_unmeasured(&fixed, &review.request.object);
     Some(Mutation { fixed, left, warnings, ..Mutation::storing(rollout.object) })
@@ -157,7 +157,7 @@ fn apply_fixes<'p>(
 /// The model once these findings were fixed. Most fixes change what no configuration depends on: then nothing is read again.
 fn model_after_fixes(
     mut model: Arc<Workload>,
-    fixed: &[Finding],
+    fixed: &[Violation],
     object: &Value,
     surroundings: Surroundings,
 ) -> Option<Arc<Workload>> {

@@ -13,13 +13,15 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::message;
+use crate::engine::message::warning::{Applied, warn_of_fixed, warn_of_unfixed};
 use crate::engine::operator::rollout::Plan;
 use crate::engine::request::review::{Earlier, Review};
 use crate::engine::verdict::{Hook, Judged, Request, Verdict};
 use crate::patch::ownership;
 use crate::patch::{self, resource};
 use crate::policy::{Action, Mode, Policies};
-use crate::rules::{self, Finding};
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::{self, Cost, EVICTION_POLICY, Remark, Violation};
 
 /// The patch of a workload, which may hold that patch already.
 pub(crate) fn patch_once(policies: &Policies, review: Review) -> Verdict {
@@ -66,18 +68,21 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
         }
         None => patch_template(policies, review),
     };
-    let Some(Mutation { object, fixed, left, warnings }) = mutation else {
+    let Some(Mutation { object, mut fixed, left, warnings }) = mutation else {
         return Verdict { unsettled: true, ..Verdict::default() };
     };
     let Some(object) = object else { return Verdict::default() };
-    let mut verdict = patched(patch::diff(&request.object, &object), &fixed, gitops);
+    drop_repeated_cost(policies, &mut fixed, &left);
+    let mut verdict = patched(patch::diff(&request.object, &object), &fixed);
+    for violation in &fixed {
+        let leaves_finding = left.iter().any(|other| other.added_directive().is_none() && comes_with(other, violation));
+        verdict.warnings.extend(warn_of_fixed(violation, Applied { gitops, leaves_finding }));
+    }
     verdict.warnings.extend(warnings);
-    for one in left {
-        retract_fixed(&mut verdict.warnings, &one, &fixed);
-        if is_reported(policies, &one, &fixed) {
-            let finding = one.into_finding();
-            verdict.warnings.extend(message::warnings(&[&finding], &request.target));
-            verdict.judged.push(Judged::new(finding, Action::Warn, None));
+    for assessment in left {
+        if is_reported(policies, &assessment, &fixed) {
+            verdict.warnings.extend(warn_of_unfixed(&assessment.finding, &request.target, &|_| {}));
+            verdict.judged.push(Judged::new(assessment.into_finding(), Action::Warn, None));
         }
     }
     if may_warn {
@@ -86,24 +91,36 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
     Verdict { warnings: message::fit(verdict.warnings), ..verdict }
 }
 
-/// A directive is not called a fix beside a finding that comes with it and that no directive mends.
-fn retract_fixed(warnings: &mut [String], one: &Assessment, fixed: &[Finding]) {
-    let (Some(directive), None) = (one.reported_with(), one.added_directive()) else { return };
-    for finding in fixed.iter().filter(|fixed| fixed.subject == one.finding.subject) {
-        if rules::entry(&finding.rule).is_some_and(|entry| entry.info.adds_directive == Some(directive)) {
-            let start = format!("{}: {}; ", finding.rule, finding.message);
-            for warning in warnings.iter_mut().filter(|warning| warning.starts_with(&start)) {
-                *warning = warning.replacen("; fixed: ", "; changed: ", 1);
-            }
+/// Leaves it to the finding on a missing eviction policy to say what a full server does, where the user hears of that one.
+fn drop_repeated_cost(policies: &Policies, fixed: &mut [Violation], left: &[Assessment]) {
+    let mut told = Vec::new();
+    for assessment in left {
+        if assessment.added_directive() == Some(EVICTION_POLICY) && assessment.exception(policies).is_none() {
+            told.push(assessment.finding.subject.clone());
+        }
+    }
+    for violation in fixed.iter().filter(|violation| adds(violation, EVICTION_POLICY)) {
+        told.push(violation.subject.clone());
+    }
+    for violation in fixed.iter_mut().filter(|violation| told.contains(&violation.subject)) {
+        if adds(violation, MAXMEMORY) || adds(violation, EVICTION_POLICY) {
+            violation.remarks.retain(|remark| *remark != Remark::Cost(Cost::RefusesWrites));
         }
     }
 }
 
-/// Whether a finding that the policy only audits matters with a directive that a fix has added.
-fn is_reported(policies: &Policies, one: &Assessment, fixed: &[Finding]) -> bool {
-    let (Some(directive), finding) = (one.reported_with(), &one.finding) else { return false };
-    let mut own = fixed.iter().filter(|fixed| fixed.subject == finding.subject);
-    own.any(|fixed| rules::entry(&fixed.rule).is_some_and(|entry| entry.info.adds_directive == Some(directive)))
-        && one.policy.action(&finding.rule, finding.severity).0 == Action::Audit
-        && one.exception(policies).is_none()
+fn adds(fixed: &Violation, directive: &str) -> bool {
+    rules::entry(&fixed.rule).is_some_and(|entry| entry.info.adds_directive == Some(directive))
+}
+
+/// Returns true if a finding matters with the directive that a fix has added.
+fn comes_with(left: &Assessment, fixed: &Violation) -> bool {
+    left.finding.subject == fixed.subject && left.reported_with().is_some_and(|directive| adds(fixed, directive))
+}
+
+/// Returns true for such a finding if the policy only audits it.
+fn is_reported(policies: &Policies, left: &Assessment, fixed: &[Violation]) -> bool {
+    fixed.iter().any(|violation| comes_with(left, violation))
+        && left.policy.action_on(&left.finding).0 == Action::Audit
+        && left.exception(policies).is_none()
 }

@@ -64,7 +64,7 @@ impl<'p> Plan<'p> {
                 fixed.push(one);
             }
         }
-        let fixed = fixed.into_iter().map(Assessment::into_finding).collect();
+        let fixed = fixed.into_iter().map(Assessment::into_violation).collect();
         Mutation { object: Some(self.object), fixed, left: self.left, warnings }
     }
 }

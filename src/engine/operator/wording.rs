@@ -8,15 +8,20 @@ use crate::engine::assess::assessor::Assessor;
 use crate::engine::resource::{Expanded, Part, Resource};
 use crate::kubernetes::{Place, Pointer, plain};
 use crate::operators::{CONTAINER, Component, Switch, field_name};
-use crate::rules::{self, ALSO_HERE, Door, Edit, Finding, Fix, ResourceFix, Violation};
+use crate::rules::{self, ALSO_HERE, Door, Edit, Finding, Fix, Remark, ResourceFix, Violation};
 
 impl Assessor<'_, '_> {
     /// Words a finding in the terms of its resource. The edits of its fix stay those of the component.
     pub(super) fn word_for_resource(&self, one: &mut Assessment, resource: Resource) {
         let Some(part) = resource.parts.get(one.part) else { return };
         let Some(expanded) = part.expanded.as_deref() else { return };
-        let description = match one.writes.first() {
-            Some(write) => self.describe_write(one, write, resource, part),
+        for remark in &mut one.finding.remarks {
+            if let Remark::MoreToSchedule { pods, .. } = remark {
+                *pods = part.pods();
+            }
+        }
+        let description = match one.writes.first().cloned() {
+            Some(write) => self.describe_write(one, &write, resource, part),
             None => self.advise(one, resource, part),
         };
         if !one.is_delivered {
@@ -34,52 +39,62 @@ impl Assessor<'_, '_> {
         move_to_resource(&mut one.finding, &expanded.component, names_field);
     }
 
-    /// Describes a fix that sets a field.
-    fn describe_write(&self, one: &Assessment, write: &Write, resource: Resource, part: &Part) -> Option<String> {
-        let (fix, Expanded { operator, component, .. }) = (one.finding.fix.as_ref()?, part.expanded.as_deref()?);
-        if !one.is_delivered && fix.by_hand.is_some() && reads_own_file_last(part, component) {
-            return fix.by_hand.clone();
+    /// Describes a fix that sets a field, and keeps the remarks that hold there.
+    fn describe_write(
+        &self,
+        assessment: &mut Assessment,
+        write: &Write,
+        resource: Resource,
+        part: &Part,
+    ) -> Option<String> {
+        let fix = assessment.finding.fix.as_ref()?;
+        let Expanded { operator, component, .. } = part.expanded.as_deref()?;
+        if !assessment.is_delivered && fix.by_hand.is_some() && reads_own_file_last(part, component) {
+            assessment.finding.leave_to_user();
+            return None;
         }
-        let (field, path) = (&write.field, write.field.path());
-        let description = match (&write.value, one.added_directive()) {
+        let field = &write.field;
+        let path = field.path();
+        let description = match (&write.value, assessment.added_directive()) {
             (Value::String(value), Some(name)) => {
-                let sum = explain_sum(one, write, part)
-                    .or_else(|| rules::describe_cost(value))
-                    .map_or(String::new(), |sum| format!(" ({sum})"));
+                // The field may take another value than the component would.
+                let reasons = explain_sum(assessment, write, part).unwrap_or_default();
+                assessment.finding.drop_explanations();
+                assessment.finding.remarks.splice(..0, reasons);
                 let option = if field.is_live() { "" } else { "--" };
-                format!("add `{option}{name} {value}` to {path}{sum}")
+                format!("add `{option}{name} {value}` to {path}")
             }
             _ if field.via().is_some() => format!("in {path}, {}", fix.description),
-            _ => self.describe(one, &format!(" in {path}"), resource, part)?,
+            _ => self.describe(assessment, &format!(" in {path}"), resource, part)?,
         };
-        Some(match operator.condition(resource.object, field) {
-            Some(condition) => format!("{description}, but {condition}"),
-            None => description,
-        })
+        if let Some(condition) = operator.condition(resource.object, field) {
+            assessment.finding.remarks.push(Remark::FixAssumption(format!("but {condition}")));
+        }
+        Some(description)
     }
 
-    /// Describes a fix that a person has to make.
-    fn advise(&self, one: &Assessment, resource: Resource, part: &Part) -> Option<String> {
-        let (edits, component) = (&one.finding.fix.as_ref()?.edits, part.component()?);
-        match (&one.obstacle, edits.as_slice()) {
+    /// Describes a fix that a person has to make, and keeps the remarks that hold for it.
+    fn advise(&self, assessment: &mut Assessment, resource: Resource, part: &Part) -> Option<String> {
+        let in_fields = match (&assessment.obstacle, assessment.edits()) {
             (Some(Obstacle::RefusedLine(line)), _) => {
-                Some(format!("first correct {}: it is refused, and no later line is sent", field_name(line)))
+                assessment.finding.remarks.retain(|remark| !remark.is_about_fix());
+                return Some(format!("first correct {}: it is refused, and no later line is sent", field_name(line)));
             }
-            (Some(Obstacle::Other(why)), [Edit::Directive { name, value, .. }]) if one.added_directive().is_some() => {
-                Some(format!("set `{name} {value}`; {why}"))
+            (Some(Obstacle::Other(_)), [Edit::Directive { name, value, .. }])
+                if assessment.added_directive().is_some() =>
+            {
+                Some(format!("set `{name} {value}`"))
             }
-            (Some(Obstacle::Other(why)), _) => Some(format!("{}; {why}", self.describe(one, "", resource, part)?)),
-            (None, _) => {
-                if let Some(Switch { field, value, .. }) = find_switch(&one.finding, component) {
-                    return Some(format!("set {} to {value}", field_name(field)));
-                }
-                let steps: Option<Vec<String>> = edits.iter().map(|edit| describe_edit(edit, component)).collect();
-                match steps {
-                    Some(steps) if !steps.is_empty() => Some(steps.join(", and ")),
-                    _ => self.describe(one, "", resource, part),
-                }
-            }
+            (Some(Obstacle::Other(_)), _) => None,
+            (None, _) => list_steps(assessment, part.component()?),
+        };
+        if in_fields.is_some() {
+            assessment.finding.drop_explanations();
         }
+        if let Some(Obstacle::Other(why)) = &assessment.obstacle {
+            assessment.finding.remarks.push(Remark::Caveat(why.clone()));
+        }
+        in_fields.or_else(|| self.describe(assessment, "", resource, part))
     }
 
     /// Returns the rule's own description, with `place` naming the field that is set.
@@ -92,20 +107,14 @@ impl Assessor<'_, '_> {
             workload: &part.model,
             finding: &one.finding,
 
-            place,
-            pods: part.pods(),
             is_early: self.is_early(one, resource),
         };
         let setting = one.policy.active_at(self.door).find(|setting| one.finding.rule == *setting.info.id);
         let own = setting.and_then(|setting| setting.check.describe_in_resource(&terms));
-        let description = match (own, one.finding.remedies.as_slice()) {
+        Some(match (own, one.finding.remedies.as_slice()) {
             (Some(own), _) => own,
             (None, []) => format!("{}{place}", fix.description),
             (None, remedies) => rules::word_for_fields(remedies, &resources) + place,
-        };
-        Some(match one.caveat {
-            Some(caveat) => format!("{description}; {caveat}"),
-            None => description,
         })
     }
 }
@@ -116,9 +125,21 @@ fn reads_own_file_last(part: &Part, component: &Component) -> bool {
     last.is_some_and(|file| file.object.kind == "ConfigMap" && !component.makes(&file.object))
 }
 
-fn explain_sum(one: &Assessment, write: &Write, part: &Part) -> Option<String> {
+fn explain_sum(one: &Assessment, write: &Write, part: &Part) -> Option<Vec<Remark>> {
     let limit = &write.derived.as_ref()?.limit;
-    Some(one.policy.derivation.sum(&part.model, part.server()?, write.maxmemory()?, limit))
+    Some(one.policy.derivation.explain(&part.model, part.server()?, write.maxmemory()?, limit))
+}
+
+/// Names the fields to set; `None` if the resource lacks one for an edit.
+fn list_steps(assessment: &Assessment, component: &Component) -> Option<String> {
+    if let Some(Switch { field, value, .. }) = find_switch(&assessment.finding, component) {
+        return Some(format!("set {} to {value}", field_name(field)));
+    }
+    let mut steps = Vec::new();
+    for edit in assessment.edits() {
+        steps.push(describe_edit(edit, component)?);
+    }
+    if steps.is_empty() { None } else { Some(steps.join(", and ")) }
 }
 
 fn describe_edit(edit: &Edit, component: &Component) -> Option<String> {

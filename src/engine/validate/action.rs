@@ -54,3 +54,31 @@ fn action_of_policy(one: &Assessment) -> Action {
     let replaces = finding.fix.as_ref().is_some_and(|fix| fix.replaces) && one.is_safe();
     if replaces && policy.replaces == Replaces::Deny { Action::Deny } else { otherwise }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::kubernetes::{ObjectRef, Place, Pointer};
+    use crate::policy::{Policies, Target};
+    use crate::rules::{Identity, Ruleset, Severity, Violation};
+
+    #[test]
+    fn a_case_of_a_later_ruleset_warns_until_that_is_named() {
+        let workload = ObjectRef::new("apps/v1", "StatefulSet", "shop", "cart");
+        let at = Place::new(workload.clone(), Pointer::root());
+        let identity = Identity { rule: "config-not-accepted".into(), workload, subject: "redis".to_owned() };
+        let violation = Violation::new(identity, Severity::High, at, String::new().into());
+        for (since, named, action, waits_for) in [
+            (Ruleset::V0_4, None, Action::Warn, Some(Ruleset::V0_4)),
+            (Ruleset::V0_4, Some(Ruleset::V0_3), Action::Warn, Some(Ruleset::V0_4)),
+            (Ruleset::V0_4, Some(Ruleset::V0_4), Action::Deny, None),
+            (Ruleset::V0_3, Some(Ruleset::V0_3), Action::Deny, None),
+        ] {
+            let policies = Policies::pinned_profile("baseline", named).unwrap();
+            let policy = policies.of(&Target::namespace("shop"));
+            let assessment = Assessment::new(policy, violation.clone().since(since));
+            assert_eq!(action_without_fix(&assessment), action, "{since} under {named:?}");
+            assert_eq!(policy.ruleset_to_count(&assessment.finding), waits_for, "{since} under {named:?}");
+        }
+    }
+}

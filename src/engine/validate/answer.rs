@@ -3,20 +3,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::engine::message;
+use crate::engine::message::quotes::Quotes;
+use crate::engine::message::warning::{warn_of_unfixed, warn_of_worded};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Judged, Verdict};
 use crate::kubernetes::ObjectRef;
 use crate::policy::Action;
-use crate::rules::Finding;
+use crate::rules::{Finding, UNKNOWN_FACT, Violation};
 
 /// Findings that one denial lists.
 const MAX_DENIAL_LINES: usize = 50;
 
-/// The verdict on a request. `more_warnings` come after those of the findings.
-pub(super) fn build_verdict(judged: Vec<Judged>, more_warnings: Vec<String>, review: &Review) -> Verdict {
+/// The verdict on a request.
+pub(super) fn build_verdict(judged: Vec<Judged>, warnings: Vec<String>, review: &Review) -> Verdict {
     let target = &review.request.target;
-    let mut warnings = message::warnings(&select_findings(&judged, Action::Warn, review), target);
-    warnings.extend(more_warnings);
+
     Verdict {
         denial: write_denial(&select_findings(&judged, Action::Deny, review), target),
         warnings: message::fit(warnings),
@@ -24,6 +25,31 @@ pub(super) fn build_verdict(judged: Vec<Judged>, more_warnings: Vec<String>, rev
         judged,
         ..Verdict::default()
     }
+}
+
+/// Words the warnings of the findings. `violations` holds those that have remarks.
+pub(super) fn warn_of_findings(
+    review: &Review,
+    quotes: &Quotes,
+    judged: &[Judged],
+    violations: &[Violation],
+) -> Vec<String> {
+    let target = &review.request.target;
+    let mut warnings = Vec::new();
+    for reported in message::group_findings(&select_findings(judged, Action::Warn, review)) {
+        match reported {
+            message::ReportedFinding::Unseen(text) => warnings.push(format!("{UNKNOWN_FACT}: {text}")),
+            message::ReportedFinding::Finding(finding) => {
+                warnings.extend(
+                    match violations.iter().find(|violation| violation.is_same(finding) && violation.at == finding.at) {
+                        Some(violation) => warn_of_unfixed(violation, target, &|finding| quotes.hide(finding)),
+                        None => warn_of_worded(finding, target),
+                    },
+                );
+            }
+        }
+    }
+    warnings
 }
 
 /// The findings with this action that no exception covers.

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use self::action::{action_at_admission, action_when_new, action_without_fix};
-use self::answer::build_verdict;
+use self::answer::{build_verdict, warn_of_findings};
 use self::dry_run::defer_denials;
 use self::missed_mutation::explain_unmutated;
 use self::missed_update::refuse_dropped_values;
@@ -39,7 +39,7 @@ use super::resource::{Part, Resource, find_part};
 use super::verdict::{Hook, Judged, Verdict};
 use crate::patch::ownership::{self, Record};
 use crate::policy::{Action, Mode, Policies, Replaces, Target};
-use crate::rules::Finding;
+use crate::rules::{Finding, Violation};
 
 pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
     let findings = match review.kind {
@@ -50,10 +50,13 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
         RequestKind::Other => return Verdict::default(),
     };
     let waiver = explain_waived_denial(policies, review, &findings);
-    let mut judged = judge_findings(policies, review, findings);
+    let quotes = Quotes::of(review);
+    let mut violations = Vec::new();
+    let mut judged = judge_findings(policies, review, &quotes, findings, &mut violations);
     let deferred = defer_denials(policies, review, &mut judged);
     let existing = review.past.leftover.clone().filter(|_| waiver.is_some() || judged.iter().any(is_withheld));
-    let mut warnings = warn_of_side_effects(policies, review, &judged);
+    let mut warnings = warn_of_findings(review, &quotes, &judged, &violations);
+    warnings.extend(warn_of_side_effects(policies, review, &judged));
     warnings.extend(waiver.into_iter().chain(deferred));
     let mut verdict = build_verdict(judged, warnings, review);
     if let Some(denial) = &mut verdict.denial
@@ -68,9 +71,14 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
     refuse_dropped_values(policies, review, verdict)
 }
 
-/// The findings that are not off, each with its action.
-fn judge_findings(policies: &Policies, review: &Review, findings: Findings) -> Vec<Judged> {
-    let quotes = Quotes::of(review);
+/// The findings that are not off, each with its action. `violations` gets those whose warnings can be shortened.
+fn judge_findings(
+    policies: &Policies,
+    review: &Review,
+    quotes: &Quotes,
+    findings: Findings,
+    violations: &mut Vec<Violation>,
+) -> Vec<Judged> {
     let mut judged = Vec::new();
     for mut one in findings.now {
         let mode = policies.mode(one.policy);
@@ -84,6 +92,9 @@ fn judge_findings(policies: &Policies, review: &Review, findings: Findings) -> V
             fix.withheld = None; // The policy does not ask for the fix.
         }
         let suppressed_by = one.exception(policies);
+        if action >= Action::Warn && !one.finding.remarks.is_empty() {
+            violations.push(one.finding.clone());
+        }
         let mut finding = one.into_finding();
         quotes.hide(&mut finding);
         judged.push(Judged::new(finding, action, suppressed_by));

@@ -111,7 +111,7 @@ impl State {
             let Some(applied) = plan.applied.get(&change.key) else { continue };
             let source = set.document(change.document).and_then(Document::find_template).unwrap_or_default();
             let subcharts = list_subcharts(&source);
-            let name = applied.fixable.finding.subject.split('/').next().unwrap_or_default().to_owned();
+            let name = applied.fixable.container.clone().unwrap_or_default();
             let container = containers.get(&(applied.owner, name)).cloned();
             steps.push(Rc::new(Step {
                 id: FindingId::of(&applied.fixable.finding),

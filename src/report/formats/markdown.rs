@@ -58,7 +58,7 @@ impl Room {
 
 pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Forecast) -> io::Result<()> {
     let (workloads, others) = report.by_workload();
-    let repeats = Repeats::of_saved(report.counted()).with_saved_causes(&workloads);
+    let repeats = Repeats::of_saved(report.counted()).with_saved_causes(report, &workloads);
     writeln!(out, "## Plimsoll: {}", format_headline(report, &repeats))?;
     let sections = workloads.into_iter().map(|reported| (reported.workload.title(), reported.findings));
     let mut room = Room::new(MAX_BYTES);

@@ -36,6 +36,7 @@ use self::rollout::SavedSideEffects;
 use self::snapshot::list_snapshots;
 use super::gate::Gate;
 use super::{Repair, Report};
+use crate::engine::AssumedFault;
 use crate::impact::NamespaceMode;
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
@@ -109,6 +110,9 @@ pub struct SavedReport {
     /// By fingerprint, the actions that `--fail-on` counts in place of the webhook's. They are not saved.
     #[serde(skip)]
     pub(crate) gate_actions: BTreeMap<String, Action>,
+    /// By message, the parts of those that end with assumptions. They are not saved.
+    #[serde(skip)]
+    pub(crate) assumed: BTreeMap<String, AssumedFault>,
 }
 
 /// Counts. Suppressed findings are counted as such and nowhere else; unknown facts count as the `info` that they are, too.
@@ -205,6 +209,7 @@ impl SavedReport {
             excluded_namespaces: report.excluded.iter().map(|(name, why)| SavedExclusion::new(name, why)).collect(),
             gaps: Some(list_gaps(report)),
             advisory: report.advisory.keys().cloned().collect(),
+            assumed: report.assumed.clone(),
             gate_actions: report.gate_actions.clone(),
         }
     }
@@ -251,6 +256,7 @@ impl SavedReport {
             gaps: None,
             snapshots: Vec::new(),
             advisory: BTreeSet::new(),
+            assumed: BTreeMap::new(),
             gate_actions: BTreeMap::new(),
         }
     }

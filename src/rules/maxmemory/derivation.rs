@@ -5,6 +5,7 @@ use super::headroom::{Demand, Writes, floor_of_use};
 use super::ratio::Ratio;
 use super::resilient::{Forks, SMALLEST_LIMIT};
 use super::size;
+use crate::rules::remark::{Remark, word_reasons};
 use crate::workload::{Container, Workload};
 
 /// How maxmemory is derived from the memory limit.
@@ -27,8 +28,6 @@ impl Default for Derivation {
 }
 
 const MIB: u64 = 1 << 20;
-/// The words before the write rate in [`Derivation::sum`].
-pub(crate) const SNAPSHOT_BEARS: &str = "a snapshot bears";
 const RESILIENT: &str = "resilient";
 
 impl Derivation {
@@ -109,6 +108,11 @@ impl Derivation {
     /// How a message says where a maxmemory comes from; `limit` as it is written.
     #[must_use]
     pub fn sum(&self, workload: &Workload, server: &Container, maxmemory: u64, limit: &str) -> String {
+        word_reasons(&self.explain(workload, server, maxmemory, limit))
+    }
+
+    /// Returns the same as remarks.
+    pub(crate) fn explain(&self, workload: &Workload, server: &Container, maxmemory: u64, limit: &str) -> Vec<Remark> {
         let demand = Demand::of(workload, server, self.headroom.unwrap_or(Writes::ASSUMED));
         let (peak, limit_bytes) = (demand.peak(maxmemory), server.memory.limit_bytes().unwrap_or(u64::MAX));
         let origin = match self.headroom {
@@ -125,10 +129,9 @@ impl Derivation {
             }
             Some(_) => format!("a peak of {} within the limit {limit}", size::rounded_up(peak)),
         };
-        match demand.borne_rate(maxmemory, limit_bytes) {
-            Some(borne) => format!("{origin}; {SNAPSHOT_BEARS} {borne}"),
-            None => origin,
-        }
+        let mut remarks = vec![Remark::Reason(origin)];
+        remarks.extend(demand.borne_rate(maxmemory, limit_bytes).map(Remark::WriteRate));
+        remarks
     }
 }
 

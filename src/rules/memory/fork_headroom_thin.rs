@@ -5,7 +5,7 @@ use serde::Deserialize;
 
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::directive::DirectiveValue;
-use crate::rules::finding::{Applicability, Fix, Severity};
+use crate::rules::finding::{Applicability, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::headroom::{Demand, Writes};
@@ -151,8 +151,8 @@ fn make_room(scene: &Scene, server: &Container, demand: Demand, (maxmemory, limi
     match server.memory.limit_text() {
         Some(text) if is_derived && context.derivation.headroom.is_some() => {
             let value = DirectiveValue::from(size::directive(lower)).derived(text, context.derivation.name());
-            let fix = Fix::directive(context, server, size::MAXMEMORY, value);
-            Proposal::from(fix).offering(vec![Remedy::LowerMaxmemory(lower), raise])
+            Proposal::directive(context, server, size::MAXMEMORY, value, Vec::new())
+                .offering(vec![Remedy::LowerMaxmemory(lower), raise])
         }
         _ => Proposal::by_hand(vec![raise, Remedy::LowerMaxmemory(lower)]),
     }

@@ -3,13 +3,15 @@
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::directive::DirectiveValue;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::gap::share;
 use crate::rules::info::{AtResize, FixSafety, Stage, Strongest};
 use crate::rules::maxmemory::headroom::floor_of_use;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{DENY, Profiles, WARN};
+use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
+use crate::rules::remedy::Remedy;
 use crate::rules::rule::ModelRule;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Workload};
@@ -95,22 +97,27 @@ impl ModelRule for MaxmemoryAboveRatio {
     }
 }
 
-fn lower_maxmemory(context: &Context, workload: &Workload, server: &Container, maxmemory: u64) -> Fix {
+fn lower_maxmemory(context: &Context, workload: &Workload, server: &Container, maxmemory: u64) -> Proposal {
     let enough = size::quantity(context.derivation.limit_for(maxmemory));
     let limit = server.memory.limit_bytes().zip(server.memory.limit_text());
     let derived =
         limit.and_then(|(limit, text)| Some((context.derivation.maxmemory_for(workload, server, limit)?, text)));
     let Some((bytes, limit)) = derived else {
-        return Fix::display(&format!("raise the limit to {enough}"));
+        return Remedy::RaiseLimit(enough).into();
     };
     let lower = size::directive(bytes);
     if context.is_running_pod(workload) {
-        return Fix::display(&format!("run `CONFIG SET maxmemory {lower}`, or raise the limit to {enough}"));
+        return Proposal::by_hand(vec![
+            Remedy::Text(format!("run `CONFIG SET maxmemory {lower}`")),
+            Remedy::RaiseLimit(enough),
+        ]);
     }
-    let description = format!("lower maxmemory to {lower}, or raise the limit to {enough}");
     let value = DirectiveValue::from(lower).derived(limit, context.derivation.name());
-    let fix = Fix::directive(context, server, size::MAXMEMORY, value).described(&description);
-    if context.derivation.override_ { fix } else { fix.at_most_unsafe() }
+    let mut proposal = Proposal::directive(context, server, size::MAXMEMORY, value, Vec::new());
+    if !context.derivation.override_ {
+        proposal.fix = proposal.fix.at_most_unsafe();
+    }
+    proposal.offering(vec![Remedy::LowerMaxmemory(bytes), Remedy::RaiseLimit(enough)])
 }
 
 /// Names the values of a chart that fix it.

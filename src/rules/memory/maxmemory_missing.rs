@@ -3,7 +3,7 @@
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::directive::DirectiveValue;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Severity;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::live_check::measure_limit;
 use crate::rules::maxmemory::size;
@@ -140,9 +140,9 @@ fn derive(context: &Context, workload: &Workload, server: &Container, is_followe
         let explanation = format!(": {text} leaves no room for a data set, {}", context.derivation.example());
         return Remedy::MendLimit { verb: "raise", explanation }.into();
     };
-    let share = context.derivation.sum(workload, server, bytes, &text);
-    let value = DirectiveValue::from(size::directive(bytes)).because(share).derived(text, context.derivation.name());
-    Fix::directive(context, server, size::MAXMEMORY, value).into()
+    let reasons = context.derivation.explain(workload, server, bytes, &text);
+    let value = DirectiveValue::from(size::directive(bytes)).derived(text, context.derivation.name());
+    Proposal::directive(context, server, size::MAXMEMORY, value, reasons)
 }
 
 /// Returns the step that has to come before a maxmemory can be derived.

@@ -5,10 +5,12 @@ use serde::Deserialize;
 
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
+use crate::rules::cost::Cost;
 use crate::rules::finding::{Edit, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, MUTATE_OR_WARN, Profiles, WARN};
+use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
@@ -111,15 +113,14 @@ impl ModelRule for MaxmemoryPolicyMissing {
                 continue; // It is set, or the engine reports what it would take to see it.
             }
             let fix = match self.default {
-                Some(policy) => Fix::directive(context, server, DIRECTIVE, policy.name()),
+                Some(policy) => Proposal::directive(context, server, DIRECTIVE, policy.name().into(), Vec::new()),
                 None => Fix::display(
                     "write `maxmemory-policy allkeys-lru` for a cache, or `noeviction` where no key may be lost",
-                ),
+                )
+                .into(),
             };
-            let message = Message::in_container(
-                &server.name,
-                "no maxmemory-policy is set: writes are refused once maxmemory is full",
-            );
+            let message =
+                Message::in_container(&server.name, format!("no maxmemory-policy is set: {}", Cost::RefusesWrites));
             let place = workload.place(server.at.clone());
             findings.push(Self::finding(workload, &server.name, place, message).fix(fix));
         }
@@ -131,7 +132,6 @@ pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     let (value, choice) = match chart.fix.edits.first() {
         Some(Edit::Directive { value, .. }) => (value.as_str(), ""),
         _ if Scene::kept_persistence(chart.container).is_some_and(|kept| kept != Persistence::None) => {
-            // Short: a list of default lines may come before it, and a long warning is cut.
             ("noeviction", ", or allkeys-lru for a cache")
         }
         _ => ("allkeys-lru", " for a cache, or noeviction to lose no key"),

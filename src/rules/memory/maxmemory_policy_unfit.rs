@@ -4,11 +4,13 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::cost::{Cost, Keys};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, DENY, ProfileAction, Profiles, WARN};
 use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
+use crate::rules::remark::Remark;
 use crate::rules::remedy::Remedy;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
@@ -85,7 +87,7 @@ impl SceneRule for MaxmemoryPolicyUnfit {
                 (Some(Purpose::Cache), "noeviction") => (
                     Severity::Medium,
                     "noeviction on a cache: once it is full, every write is refused",
-                    Proposal::from(Remedy::directive("maxmemory-policy", "allkeys-lru")),
+                    propose_eviction(),
                 ),
                 (Some(Purpose::Cache), "volatile") => (
                     Severity::Info,
@@ -109,6 +111,12 @@ impl SceneRule for MaxmemoryPolicyUnfit {
             findings.push(finding.severity(severity).fix(fix));
         }
     }
+}
+
+fn propose_eviction() -> Proposal {
+    Proposal::from(Remedy::directive("maxmemory-policy", "allkeys-lru"))
+        .remark(Remark::Cost(Cost::Evicts(Keys::All)))
+        .remark(Remark::Caveat("a queue needs another profile, or an exception".to_owned()))
 }
 
 /// Names the values of a chart that fix it, if there is only one way.

@@ -8,6 +8,7 @@ use serde::Deserialize;
 use crate::kubernetes::Quantity;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
+use crate::rules::cost::Cost;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::live_check::measure_limit;
@@ -16,6 +17,7 @@ use crate::rules::parameters::QuantityParam;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
 use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
+use crate::rules::remark::Remark;
 use crate::rules::remedy::Remedy;
 use crate::rules::rule::{ConfiguredRule, Described, ModelRule};
 use crate::rules::violation::{Message, Violation};
@@ -152,7 +154,7 @@ impl MemoryLimitMissing {
         }
         let trust = context.safe_on_create(&server.name, LIMIT);
         let at = server.at.join("resources/limits/memory");
-        let both = Fix::new(trust, &format!("set the memory limit and the request to {number}{reason}"));
+        let both = Fix::new(trust, &format!("set the memory limit and the request to {number}"));
         let fix = match &server.memory.request {
             // Else the limit that we set would be the reason for a request below it.
             Some(request) if request.bytes > 0 && request.bytes < bytes.max(needed) => {
@@ -161,9 +163,16 @@ impl MemoryLimitMissing {
             None if self.given.is_some() => {
                 both.add(at, number.clone()).add(server.at.join("resources/requests/memory"), number)
             }
-            _ => Fix::new(trust, &format!("set the memory limit to {number}{reason}")).add(at, number),
+            _ => Fix::new(trust, &format!("set the memory limit to {number}")).add(at, number),
         };
-        fix.into()
+        let mut proposal = Proposal::from(fix);
+        if is_short {
+            proposal = proposal.remark(Remark::Reason(needs));
+        }
+        if server.memory.request.is_some() && !context.owned.contains(&server.name, LIMIT) {
+            proposal = proposal.remark(Remark::Cost(Cost::Ceiling));
+        }
+        proposal
     }
 
     /// What the user gives as a number, in bytes and as it is written: the request, else the parameter; or `given`, if more.

@@ -6,10 +6,10 @@ use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::share;
 use crate::rules::info::{FixSafety, Stage};
-use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
+use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
-use crate::rules::resource_fix::ResourceFix;
+use crate::rules::remark::Remark;
 use crate::rules::rule::ModelRule;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Role, Workload};
@@ -93,8 +93,8 @@ impl ModelRule for MemoryRequestBelowLimit {
                     name,
                     format!("memory request {} is below the limit {text}{whose}", request.text),
                 );
-                let description = describe_raise(redis, workload.replicas.value().copied());
-                let fix = Fix::safe(&description).replace(request.at.clone(), text);
+                let fix = Fix::safe("raise the request to the limit").replace(request.at.clone(), text);
+                let fix = Proposal::from(fix).remark(more_to_schedule(workload, limit - request.bytes));
                 Self::finding(workload, name, place, message).fix(fix)
             };
             if let Some(limit) = redis.memory.limit_written() {
@@ -102,13 +102,6 @@ impl ModelRule for MemoryRequestBelowLimit {
             }
             findings.push(finding.severity(severity).gap(share(request.bytes.abs_diff(limit), limit)));
         }
-    }
-
-    fn describe_in_resource(&self, fix: &ResourceFix) -> Option<String> {
-        if fix.finding.fix.as_ref()?.edits.is_empty() {
-            return None;
-        }
-        Some(format!("{}{}", describe_raise(fix.container()?, fix.pods), fix.place))
     }
 }
 
@@ -124,8 +117,8 @@ fn check_defaults(workload: &Workload, redis: &Container) -> Option<Violation> {
         name,
         format!("memory request {asked} is below the limit {limited}; a LimitRange gives both"),
     );
-    let description = describe_raise(redis, workload.replicas.value().copied());
-    let fix = Fix::safe(&description).add(redis.at.join("resources/requests/memory"), limited);
+    let fix = Fix::safe("set the request to the limit").add(redis.at.join("resources/requests/memory"), limited);
+    let fix = Proposal::from(fix).remark(more_to_schedule(workload, limit - request));
     let finding = MemoryRequestBelowLimit::finding(workload, name, workload.place(redis.at.clone()), message);
     Some(finding.severity(choose_severity(redis, request, limit)).gap(share(limit - request, limit)).fix(fix))
 }
@@ -154,7 +147,7 @@ fn check_pod(workload: &Workload) -> Option<Violation> {
             format!("the Pod: its memory request {asked} is above its limit {limited}, which Kubernetes refuses");
         (message, "set the request to the limit".to_owned())
     } else {
-        let more = describe_increase(workload.replicas.value().copied(), limit - request);
+        let more = more_to_schedule(workload, limit - request);
         let message = format!("the Pod: its memory request {asked} is below the limit {limited}");
         (message, format!("set spec.resources.requests.memory of the Pod to {limited} ({more})"))
     };
@@ -167,24 +160,8 @@ fn check_pod(workload: &Workload) -> Option<Violation> {
     )
 }
 
-fn describe_raise(redis: &Container, replicas: Option<u64>) -> String {
-    let memory = &redis.memory;
-    let (verb, request, limit) = match &memory.request {
-        Some(request) => ("raise", Some(request.bytes), memory.limit_bytes()),
-        None => ("set", memory.default_request, memory.default_limit),
-    };
-    let added = limit.unwrap_or(0).saturating_sub(request.unwrap_or(0));
-    format!("{verb} the request to the limit ({})", describe_increase(replicas, added))
-}
-
-/// What the scheduler has to find for all replicas, given the bytes added to each.
-fn describe_increase(replicas: Option<u64>, added: u64) -> String {
-    let all = size::rounded_up(added.saturating_mul(replicas.unwrap_or(1)));
-    match replicas {
-        Some(0) => format!("{} more to schedule for each replica", size::rounded_up(added)),
-        None | Some(1) => format!("{all} more to schedule"),
-        Some(replicas) => format!("{all} more to schedule over {replicas} replicas"),
-    }
+fn more_to_schedule(workload: &Workload, bytes: u64) -> Remark {
+    Remark::MoreToSchedule { bytes, pods: workload.replicas.value().copied() }
 }
 
 /// Names the values of a chart that fix it.

@@ -2,12 +2,15 @@
 
 use crate::redis::REPLICA_BUFFER;
 use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::cost::Cost;
 use crate::rules::finding::Severity;
 use crate::rules::info::{FixSafety, Stage};
+use crate::rules::maxmemory::headroom::{Demand, Writes};
 use crate::rules::maxmemory::resilient::{Buffer, has_room_for_buffers};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{OFF, Profiles};
 use crate::rules::registry::rule;
+use crate::rules::remark::Remark;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Message, Violation};
@@ -67,7 +70,10 @@ impl SceneRule for ReplicaBufferNotSized {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers().filter(|server| has_room_for_buffers(server) && is_needed(scene, server)) {
-            let Some(fix) = scene.size_buffer(server, Buffer::Replica) else { continue };
+            let Some(mut proposal) = scene.size_buffer(server, Buffer::Replica) else { continue };
+            if let Some(cost) = estimate_sync(scene, server) {
+                proposal = proposal.remark(Remark::Cost(cost));
+            }
             let message = Message::in_container(
                 &server.name,
                 format!(
@@ -75,9 +81,19 @@ impl SceneRule for ReplicaBufferNotSized {
                     server.memory.limit_text().unwrap_or_default()
                 ),
             );
-            findings.push(Self::finding(workload, &server.name, workload.place(server.at.clone()), message).fix(fix));
+            findings
+                .push(Self::finding(workload, &server.name, workload.place(server.at.clone()), message).fix(proposal));
         }
     }
+}
+
+/// Computes the write rate that fills the buffer while the master writes a full data set and the replica loads it.
+fn estimate_sync(scene: &Scene, server: &Container) -> Option<Cost> {
+    let buffer = server.memory.limit_bytes()? / Buffer::Replica.divisor();
+    let maxmemory = server.config.as_ref()?.maxmemory.value()?.value;
+    let speed = Demand::of(scene.workload(), server, Writes::ASSUMED).speed();
+    let seconds = speed.seconds_for(maxmemory).max(1).saturating_mul(2);
+    Some(Cost::RestartsSync { bytes_per_second: buffer / seconds, speed })
 }
 
 /// Under `derive: headroom` the default stays wherever the limit holds it, or the bound would be no lower.

@@ -8,8 +8,9 @@ use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
+use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
-use crate::rules::resource_fix::ResourceFix;
+use crate::rules::remark::Remark;
 use crate::rules::rule::ModelRule;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{InnerTimeout, Probe, Workload};
@@ -107,17 +108,10 @@ impl ModelRule for ProbeTimeoutShort {
                 let gap = (minimum - effective) as f64 / minimum.max(1) as f64;
                 let place = workload.place(probe.at.join("timeoutSeconds"));
                 let finding = Self::finding(workload, &subject, place, message).gap(gap);
-                findings.push(
-                    finding.severity(choose_severity(kind, probe, effective)).fix(raise_timeout(probe, minimum, "")),
-                );
+                findings
+                    .push(finding.severity(choose_severity(kind, probe, effective)).fix(raise_timeout(probe, minimum)));
             }
         }
-    }
-
-    fn describe_in_resource(&self, fix: &ResourceFix) -> Option<String> {
-        let mut probes = fix.container()?.probes.declared();
-        let (_, probe) = probes.find(|(_, probe)| fix.finding.at.at.is_within(&probe.at))?;
-        Some(raise_timeout(probe, i64::from(self.minimum), fix.place).description)
     }
 }
 
@@ -130,13 +124,12 @@ fn choose_severity(kind: &str, probe: &Probe, seconds: i64) -> Severity {
     }
 }
 
-/// Returns the fix. `place` names the field of an operator's resource, or is empty.
-fn raise_timeout(probe: &Probe, minimum: i64, place: &str) -> Fix {
+fn raise_timeout(probe: &Probe, minimum: i64) -> Proposal {
     if let Some(mesh) = probe.mesh() {
         return Fix::display(&format!(
             "{mesh} has rewritten this probe and keeps its own timeout: set timeoutSeconds to {minimum} before the sidecar is \
              injected"
-        ));
+        )).into();
     }
     let short_inner = probe.inner.as_ref().filter(|inner| inner.seconds < minimum);
     let wanted = match &probe.inner {
@@ -146,23 +139,24 @@ fn raise_timeout(probe: &Probe, minimum: i64, place: &str) -> Fix {
     if let Some(script) = short_inner.and_then(InnerTimeout::script) {
         let by_hand = format!("raise the `timeout` in {script} to {minimum} s");
         if probe.timeout_seconds >= minimum {
-            return Fix::display(&by_hand);
+            return Fix::display(&by_hand).into();
         }
-        let fix =
-            Fix::safe(&format!("raise timeoutSeconds to {wanted}{place}; the script keeps its own timeout: {by_hand}"));
-        return set_timeout(fix, probe, wanted);
+        let fix = Fix::safe(&format!("raise timeoutSeconds to {wanted}"));
+        let caveat = Remark::Caveat(format!("the script keeps its own timeout: {by_hand}"));
+        return Proposal::from(set_timeout(fix, probe, wanted)).remark(caveat);
     }
-    let note = if probe.script_unknown { "; a timeout inside its script, if any, is not changed" } else { "" };
     let mut fix = match short_inner {
-        Some(_) => {
-            Fix::safe(&format!("raise the command's own timeout to {minimum} s and timeoutSeconds to {wanted}{place}"))
-        }
-        None => Fix::safe(&format!("raise timeoutSeconds to {wanted}{place}{note}")),
+        Some(_) => Fix::safe(&format!("raise the command's own timeout to {minimum} s and timeoutSeconds to {wanted}")),
+        None => Fix::safe(&format!("raise timeoutSeconds to {wanted}")),
     };
     if let Some(inner) = short_inner {
         fix = fix.replace(inner.at.clone(), inner.raised(minimum));
     }
-    if probe.timeout_seconds < wanted { set_timeout(fix, probe, wanted) } else { fix }
+    let proposal = Proposal::from(if probe.timeout_seconds < wanted { set_timeout(fix, probe, wanted) } else { fix });
+    if short_inner.is_none() && probe.script_unknown {
+        return proposal.remark(Remark::Caveat("a timeout inside its script, if any, is not changed".to_owned()));
+    }
+    proposal
 }
 
 fn set_timeout(fix: Fix, probe: &Probe, seconds: i64) -> Fix {

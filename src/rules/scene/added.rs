@@ -3,8 +3,9 @@
 use super::lists::Scene;
 use crate::rules::context::{Context, Lifecycle};
 use crate::rules::directive::DirectiveValue;
-use crate::rules::finding::{Applicability, Fix};
+use crate::rules::finding::Applicability;
 use crate::rules::maxmemory::resilient::{Buffer, has_room_for_buffers};
+use crate::rules::proposal::Proposal;
 use crate::workload::Container;
 
 impl Scene<'_> {
@@ -19,13 +20,14 @@ impl Scene<'_> {
     }
 
     /// Returns the fix that gives a server a directive as if it were new.
-    pub(crate) fn add_directive(&self, server: &Container, name: &str, value: DirectiveValue) -> Fix {
+    pub(crate) fn add_directive(&self, server: &Container, name: &str, value: DirectiveValue) -> Proposal {
         let context = self.context();
-        Fix::directive(&Context::new(context.door, Lifecycle::Creating, context.derivation), server, name, value)
+        let as_new = Context::new(context.door, Lifecycle::Creating, context.derivation);
+        Proposal::directive(&as_new, server, name, value, Vec::new())
     }
 
     /// Returns the Safe fix that sizes a buffer to the memory limit; `None` if somebody sets it, or Plimsoll may not.
-    pub(crate) fn size_buffer(&self, server: &Container, buffer: Buffer) -> Option<Fix> {
+    pub(crate) fn size_buffer(&self, server: &Container, buffer: Buffer) -> Option<Proposal> {
         let name = buffer.directive();
         let (value, derived) = buffer.derive(server)?;
         let goes_with_maxmemory = self.context().derivation.is_resilient() && has_room_for_buffers(server);
@@ -36,6 +38,7 @@ impl Scene<'_> {
         }
         let share = format!("1/{} of the limit", buffer.divisor());
         let value = DirectiveValue::from(value).because(share).derived(derived.limit, derived.by);
-        Some(self.add_directive(server, name, value)).filter(|fix| fix.applicability == Applicability::Safe)
+        Some(self.add_directive(server, name, value))
+            .filter(|proposal| proposal.fix.applicability == Applicability::Safe)
     }
 }

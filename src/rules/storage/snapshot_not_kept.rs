@@ -5,11 +5,14 @@ use serde_json::Value;
 use crate::kubernetes::{json, list};
 use crate::redis::{EMPTY_WORD, Server};
 use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::cost::Cost;
 use crate::rules::directive::{SAVE, is_on_no_volume};
 use crate::rules::finding::{Applicability, Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, OFF, ProfileAction, Profiles};
+use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
+use crate::rules::remark::Remark;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Message, Violation};
@@ -75,9 +78,10 @@ impl SceneRule for SnapshotNotKept {
         for server in workload.servers().filter(|server| saves_by_default(server) && !may_copy_snapshot(scene)) {
             let volume = server.storage.as_ref().and_then(|storage| storage.volume.value());
             let (lost_with, severity, fix) = if is_on_no_volume(server) {
-                let fix = turn_off(scene, server);
-                let severity = if fix.applicability == Applicability::Safe { Severity::Low } else { Severity::Info };
-                ("no volume keeps them", severity, fix)
+                let proposal = turn_off(scene, server);
+                let severity =
+                    if proposal.fix.applicability == Applicability::Safe { Severity::Low } else { Severity::Info };
+                ("no volume keeps them", severity, proposal)
             } else if volume.is_some_and(|it| matches!(it.source, VolumeSource::EmptyDir | VolumeSource::Memory)) {
                 ("their emptyDir ends with the Pod", Severity::Low, by_hand())
             } else {
@@ -104,20 +108,20 @@ fn may_copy_snapshot(scene: &Scene) -> bool {
         || json::mentions(scene.pod_spec(), ".rdb")
 }
 
-fn turn_off(scene: &Scene, server: &Container) -> Fix {
+fn turn_off(scene: &Scene, server: &Container) -> Proposal {
     let is_split = matches!(server.delivery, Delivery::Env(_));
     let arrives = !is_split || Server::of_image(&server.image).reads_quoted_argument();
     let is_proven = scene.workload().assumed_facts().next().is_none();
     // Replication forks in any case, and a master without save points is a finding of its own.
     let is_alone = scene.workload().topology == Topology::Standalone && !scene.has_followers();
     if arrives && is_proven && is_alone && scene.operator_kind().is_none() && scene.is_new_or_had(server, SAVE) {
-        return scene.add_directive(server, SAVE, EMPTY_WORD.into());
+        return scene.add_directive(server, SAVE, EMPTY_WORD.into()).remark(Remark::Cost(Cost::NoSnapshots));
     }
     by_hand()
 }
 
-fn by_hand() -> Fix {
-    Fix::display("set `save \"\"`, or mount a PersistentVolumeClaim at the data directory")
+fn by_hand() -> Proposal {
+    Fix::display("set `save \"\"`, or mount a PersistentVolumeClaim at the data directory").into()
 }
 
 /// Names the values of a chart that fix it.

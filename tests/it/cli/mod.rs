@@ -6,6 +6,7 @@ mod bad_moments;
 mod cases;
 mod chart_store;
 mod check;
+mod costs;
 mod custom_fields;
 mod difference;
 mod excerpts;

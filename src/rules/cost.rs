@@ -1,0 +1,128 @@
+//! The price of each value that Plimsoll writes, for the application that uses the server.
+
+use std::fmt;
+
+use super::maxmemory::disk::Speed;
+use super::maxmemory::resilient::Buffer;
+use super::maxmemory::size::{self, MAXMEMORY};
+use crate::workload::{Container, Fact};
+
+/// The directive that decides what a full server does.
+pub(crate) const EVICTION_POLICY: &str = "maxmemory-policy";
+
+/// The harm that a written value can do.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) enum Cost {
+    /// A full server refuses writes. Taking a job from a queue is a write too.
+    RefusesWrites,
+    /// The eviction policy is unknown.
+    RefusesOrEvicts,
+    /// A full server evicts these keys.
+    Evicts(Keys),
+    /// A server that evicts gets a lower maxmemory.
+    EvictsSooner,
+    /// The user's eviction policy did nothing without a maxmemory.
+    WakesEviction(Keys),
+    /// A server that could grow beyond its request gets a memory limit.
+    Ceiling,
+    NoSnapshots,
+    DropsSubscribers,
+    /// A replica's buffer holds the writes of a sync only up to this rate.
+    RestartsSync {
+        bytes_per_second: u64,
+        speed: Speed,
+    },
+}
+
+/// The keys that an eviction policy may drop.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Keys {
+    All,
+    Expiring,
+}
+
+impl Cost {
+    /// Returns the cost of giving a server a directive, where the server alone decides it.
+    pub(crate) fn of_directive(server: &Container, name: &str, value: &str) -> Option<Self> {
+        match name {
+            MAXMEMORY => Self::of_maxmemory(server),
+            EVICTION_POLICY => Some(Keys::of_policy(value).map_or(Self::RefusesWrites, Self::Evicts)),
+            _ if name == Buffer::Subscriber.directive() => Some(Self::DropsSubscribers),
+            _ => None,
+        }
+    }
+
+    fn of_maxmemory(server: &Container) -> Option<Self> {
+        let config = server.config.as_ref()?;
+        let keys = match &config.maxmemory_policy {
+            Fact::Set(policy) => Keys::of_policy(&policy.value),
+            Fact::Unset => None,
+            Fact::Unknown(_) => return Some(Self::RefusesOrEvicts),
+        };
+        let is_bounded = config.maxmemory.value().is_some_and(|setting| setting.value > 0);
+        Some(match keys {
+            None => Self::RefusesWrites,
+            Some(_) if is_bounded => Self::EvictsSooner,
+            Some(keys) => Self::WakesEviction(keys),
+        })
+    }
+
+    /// Returns true if data is lost without an error. Advice says so too; the other costs are said where the value is written.
+    pub(crate) fn is_silent_loss(&self) -> bool {
+        matches!(self, Self::Evicts(_) | Self::WakesEviction(_) | Self::DropsSubscribers)
+    }
+
+    /// Words it for a value in the user's own file, which Plimsoll never takes out again.
+    pub(crate) fn word_for_file(&self) -> String {
+        match self {
+            Self::NoSnapshots => format!("{self}; remove this when you add a volume"),
+            _ => self.to_string(),
+        }
+    }
+}
+
+impl fmt::Display for Cost {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::RefusesWrites => formatter
+                .write_str("writes are refused once maxmemory is full, and a queue's workers stop until you raise it"),
+            Self::RefusesOrEvicts => {
+                formatter.write_str("once maxmemory is full, writes are refused or keys are evicted")
+            }
+            Self::Evicts(keys) => formatter.write_str(keys.describe_loss()),
+            Self::EvictsSooner => formatter.write_str("keys beyond the lower maxmemory are evicted"),
+            Self::WakesEviction(keys) => write!(formatter, "its maxmemory-policy now {}", keys.describe_loss()),
+            Self::Ceiling => {
+                formatter.write_str("the request was no ceiling, but the server can't grow beyond this limit")
+            }
+            Self::NoSnapshots => formatter.write_str("no snapshots are made"),
+            Self::DropsSubscribers => {
+                formatter.write_str("a subscriber that falls further behind is disconnected and loses messages")
+            }
+            Self::RestartsSync { bytes_per_second, speed } => write!(
+                formatter,
+                "a replica may never finish its sync: above about {} of writes a second{}, it starts over",
+                size::about(*bytes_per_second),
+                speed.describe_limit()
+            ),
+        }
+    }
+}
+
+impl Keys {
+    /// Returns `None` for `noeviction`.
+    fn of_policy(policy: &str) -> Option<Self> {
+        match policy.split_once('-')? {
+            ("allkeys", _) => Some(Self::All),
+            ("volatile", _) => Some(Self::Expiring),
+            _ => None,
+        }
+    }
+
+    fn describe_loss(self) -> &'static str {
+        match self {
+            Self::All => "evicts any key: queues can lose jobs",
+            Self::Expiring => "evicts keys that have a TTL: locks and sessions can be lost",
+        }
+    }
+}

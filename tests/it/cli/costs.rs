@@ -1,0 +1,87 @@
+//! Each written value says what it costs, once, in `fix` as in the webhook.
+
+use std::fs;
+
+use crate::support::command::{piped, root};
+
+const STOPS_WORKERS: &str = "writes are refused once maxmemory is full, and a queue's workers stop until you raise it";
+
+fn read(name: &str) -> String {
+    fs::read_to_string(root().join(format!("tests/fixtures/costs/{name}.yaml"))).unwrap()
+}
+
+/// Returns all that a command says of a manifest, on one line.
+fn run(command: &[&str], manifest: &str, profile: &str) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("redis.yaml");
+    fs::write(&file, manifest).unwrap();
+    let answer = piped(&[command, &[file.to_str().unwrap(), "--ruleset", "0.3", "--profile", profile]].concat(), "");
+    format!("{} {}", answer.out, answer.err).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[track_caller]
+fn assert_said(times: usize, manifest: &str, profile: &str, cost: &str) {
+    for command in [&["fix", "--unsafe"][..], &["try"]] {
+        let said = run(command, manifest, profile);
+        assert_eq!(said.matches(cost).count(), times, "{command:?}: {said}");
+    }
+}
+
+#[test]
+fn a_first_maxmemory_says_what_the_full_server_does() {
+    let with_policy = |policy: &str| read("policy-wakes").replace("allkeys-lru", policy);
+    assert_said(1, &read("buffers"), "baseline", STOPS_WORKERS);
+    assert_said(1, &with_policy("noeviction"), "baseline", STOPS_WORKERS);
+    assert_said(0, &with_policy("allkeys-lfu"), "baseline", STOPS_WORKERS);
+    assert_said(1, &with_policy("allkeys-lfu"), "baseline", "now evicts any key: queues can lose jobs");
+    assert_said(1, &with_policy("volatile-ttl"), "baseline", "now evicts keys that have a TTL");
+}
+
+#[test]
+fn a_written_eviction_policy_replaces_the_cost_of_refused_writes() {
+    assert_said(1, &read("buffers"), "cache", "evicts any key: queues can lose jobs");
+    assert!(!run(&["fix"], &read("buffers"), "cache").contains(STOPS_WORKERS));
+}
+
+#[test]
+fn a_request_that_becomes_the_limit_is_called_a_ceiling() {
+    assert_said(1, &read("request-only"), "baseline", "the request was no ceiling");
+}
+
+#[test]
+fn the_limits_of_buffers_say_who_is_dropped() {
+    assert_said(1, &read("buffers"), "resilient", "is disconnected and loses messages");
+    assert_said(1, &read("buffers"), "resilient", "a replica may never finish its sync");
+    let throttled = read("buffers").replace("limits: {", "limits: {cpu: 100m, ");
+    assert_said(1, &throttled, "resilient", "of writes a second at the CPU limit 100m, it starts over");
+}
+
+#[test]
+fn snapshots_that_are_switched_off_are_named() {
+    let manifest = "apiVersion: v1\nkind: Pod\nmetadata: {name: cache}\nspec:\n  containers:\n  \
+                    - {name: redis, image: 'redis:7.4.11', resources: {limits: {memory: 1Gi}}}\n";
+    assert_said(1, manifest, "baseline", "no snapshots are made");
+    assert!(run(&["fix"], manifest, "baseline").contains("remove this when you add a volume"));
+}
+
+#[test]
+fn a_queue_under_the_cache_profile_hears_of_the_way_out() {
+    let said = run(&["check"], &read("queue-under-cache"), "cache");
+    assert!(said.contains("queues can lose jobs); a queue needs another profile, or an exception"), "{said}");
+}
+
+#[test]
+fn a_long_warning_loses_its_reasons_and_keeps_its_advice_and_cost() {
+    let tracked = "metadata: {name: celery-broker, annotations: {argocd.argoproj.io/tracking-id: 'a:apps/StatefulSet:default/celery-broker'}}";
+    let manifest = read("policy-wakes").replace("metadata: {name: celery-broker}", tracked);
+    let said = run(&["try"], &manifest.replace("- name: redis", &format!("- name: {}", "r".repeat(63))), "baseline");
+    assert!(
+        said.contains("add `--maxmemory 96mb` to args (Argo CD: write it at /spec/template/spec/containers/0)"),
+        "{said}"
+    );
+    assert!(
+        said.contains("maxmemory-missing: cost: its maxmemory-policy now evicts any key: queues can lose jobs"),
+        "{said}"
+    );
+    assert!(!said.contains("0.75 of the limit"), "{said}");
+}
