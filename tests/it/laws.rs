@@ -20,6 +20,7 @@ use crate::support::releases::{
 };
 
 mod amounts;
+mod doors;
 mod harm;
 mod known;
 mod sequences;
@@ -300,72 +301,6 @@ fn an_image_upgrade_keeps_what_is_ours() {
 /// Whether a rule lists admission among its doors; what is no rule's finding is told everywhere.
 fn is_checked_at_admission(rule: &str) -> bool {
     rules::entry(rule).is_none_or(|entry| entry.info.doors.include(Door::Admission))
-}
-
-/// Rules that also read Services, workloads or scripts which admission does not look up.
-const READ_MORE_IN_FILES: &[&str] = &[
-    "burst-exceeds-headroom",
-    "cluster-loses-peers",
-    "cluster-not-reachable-by-pod",
-    "cluster-too-small",
-    "config-file-not-read",
-    "exposed-outside",
-    "image-known-rce",
-    "min-replicas-unreachable",
-    "modules-not-loaded",
-    "no-failover",
-    "no-promotable-replica",
-    "not-ready-addresses-hidden",
-    "ordered-start-deadlocks",
-    "password-in-plain-text",
-    "renamed-command-breaks-failover",
-    "replication-cannot-authenticate",
-    "sentinel-monitors-service",
-    "server-leaves-container",
-    "servers-split-data",
-    "service-mixes-roles",
-    "spread-missing",
-    "stop-signal-lost",
-    "unreachable-by-clients",
-];
-
-#[test]
-fn the_same_inventory_gives_the_same_findings_at_admission_and_in_files() {
-    for_each_workload("production", |name, namespace, object| {
-        let at_admission =
-            namespace.decide(Hook::Validate, &Namespace::request(&Arc::new(object.clone()), None)).judged;
-        // Admission leaves out names that the object under review does not spell.
-        let has_hidden_name = |finding: &Finding| {
-            at_admission.iter().any(|it| it.finding.is_same(finding) && it.finding.message.contains('…'))
-        };
-        let told = |judged: &[Judged]| -> BTreeSet<String> {
-            let told = |judged: &Judged| {
-                let finding = &judged.finding;
-                let (mut severity, mut message) = (finding.severity.to_string(), finding.message.clone());
-                if finding.rule == "governing-service-missing" {
-                    // Files may not hold a Service that the namespace has: that is told in other words, and milder.
-                    severity.clear();
-                    message.clear();
-                }
-                // Only files name a chart's preset first: a warning has no room for it.
-                if message.starts_with("the chart's resourcesPreset ") {
-                    message = message.split_once(" applies: ").unwrap().1.to_owned();
-                }
-                if has_hidden_name(finding) {
-                    message.clear();
-                }
-                format!("{} {severity} {message} {:?} {}", finding.fingerprint(), finding.at, finding.gap)
-            };
-            judged
-                .iter()
-                .filter(|judged| !READ_MORE_IN_FILES.contains(&judged.finding.rule.as_str()))
-                .map(told)
-                .collect()
-        };
-        let mut in_files = namespace.judge(object);
-        in_files.retain(|judged| is_checked_at_admission(&judged.finding.rule));
-        assert_eq!(told(&at_admission), told(&in_files), "{name}: {}", ObjectRef::of(object));
-    });
 }
 
 #[test]

@@ -37,8 +37,9 @@ fn fix_copy(original: &Path, options: &[&str]) -> Result<bool, String> {
     let name = copy.to_str().unwrap();
     let answer = plimsoll(&[&["fix", name], options].concat());
     let after = fs::read(&copy).unwrap();
-    let refusals = ["is shared through a YAML anchor", "SOPS has encrypted it"];
-    if refusals.iter().any(|refusal| answer.err.contains(refusal)) && after == before {
+    let is_encrypted = String::from_utf8_lossy(&before).contains("\nsops:");
+    let refusal = if is_encrypted { "SOPS has encrypted it" } else { "is shared through a YAML anchor" };
+    if answer.err.contains(refusal) && after == before {
         return Ok(false);
     }
     if answer.err.contains("not fixed") {

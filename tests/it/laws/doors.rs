@@ -1,0 +1,79 @@
+//! The same objects give the same findings at admission and in files, for every rule that runs at both.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use plimsoll::engine::{self, Hook, Judged};
+use plimsoll::kubernetes::{Inventory as _, ObjectRef, Snapshot};
+use plimsoll::policy::Policies;
+use plimsoll::rules::Finding;
+use plimsoll::workload::Workload;
+use serde_json::json;
+
+use super::{for_each_workload, is_checked_at_admission};
+use crate::support::namespace::{Namespace, resolve};
+
+/// Returns a profile under the newest ruleset, so that no rule is off for its age.
+fn newest(profile: &str) -> Policies {
+    let ruleset = concat!(env!("CARGO_PKG_VERSION_MAJOR"), ".", env!("CARGO_PKG_VERSION_MINOR"));
+    let policy = json!({
+        "apiVersion": "plimsoll.dev/v1alpha1", "kind": "RedisPolicy", "metadata": {"name": "newest"},
+        "spec": {"extends": profile, "ruleset": ruleset},
+    });
+    Policies::parse(&[("newest.json".to_owned(), policy.to_string())]).unwrap()
+}
+
+fn describe(finding: &Finding, at_admission: &[Judged]) -> String {
+    let identity = format!("{} {} {:?} {}", finding.rule, finding.subject, finding.at, finding.gap);
+    // Files may lack a Service that the namespace has, so they say it in other words, and milder.
+    if finding.rule == "governing-service-missing" {
+        return identity;
+    }
+    // Admission leaves out names that the object under review does not spell.
+    if at_admission.iter().any(|judged| judged.finding.is_same(finding) && judged.finding.message.contains('…')) {
+        return format!("{identity} {}", finding.severity);
+    }
+    format!("{identity} {} {}", finding.severity, finding.message)
+}
+
+/// Returns true for a finding on the maxmemory that a manifest is going to get. The validating webhook judges only the one
+/// that the mutation has given, so the patched object is compared in full.
+fn foresees_patch(finding: &Finding, in_files: &[Judged]) -> bool {
+    finding.rule == "burst-exceeds-headroom" && in_files.iter().any(|judged| judged.finding.rule == "maxmemory-missing")
+}
+
+#[test]
+fn the_objects_that_admission_looks_up_give_the_same_findings_in_files() {
+    let production = newest("production");
+    let resilient = newest("resilient");
+    let mut differences = Vec::new();
+    for_each_workload("production", |name, namespace, object| {
+        let written = Arc::new(object.clone());
+        let mut patched = object.clone();
+        json_patch::patch(&mut patched, &namespace.decide(Hook::Mutate, &Namespace::request(&written, None)).patch)
+            .unwrap();
+        let patched = Arc::new(patched);
+        for (policies, object) in [(&production, &written), (&production, &patched), (&resilient, &patched)] {
+            let mut looked_up = Snapshot::new();
+            let verdict = resolve(policies, Hook::Validate, Namespace::request(object, None), &mut |lookup| {
+                looked_up.insert(lookup.clone(), namespace.snapshot.answer(lookup));
+                namespace.snapshot.answer(lookup)
+            });
+            let at_admission: BTreeSet<String> =
+                verdict.judged.iter().map(|judged| describe(&judged.finding, &verdict.judged)).collect();
+            let workload = Workload::read(object, &looked_up).unwrap();
+            let judged = engine::judge(policies, &workload, object, &looked_up);
+            let mut in_files = BTreeSet::new();
+            for Judged { finding, .. } in &judged {
+                if is_checked_at_admission(&finding.rule) && !foresees_patch(finding, &judged) {
+                    in_files.insert(describe(finding, &verdict.judged));
+                }
+            }
+            for finding in at_admission.symmetric_difference(&in_files) {
+                let door = if in_files.contains(finding) { "in files" } else { "at admission" };
+                differences.push(format!("only {door}: {finding} ({name}: {})", ObjectRef::of(object)));
+            }
+        }
+    });
+    assert!(differences.is_empty(), "{}", differences.join("\n"));
+}
