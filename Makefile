@@ -68,6 +68,7 @@ bench-check:
 bench-survival: servers debian-packages
 	cargo build
 	benches/survival/table.py $(or $(CARGO_TARGET_DIR),target)/debug/plimsoll $(if $(CGROUP),--cgroup $(CGROUP))
+	benches/survival/applications.py $(or $(CARGO_TARGET_DIR),target)/debug/plimsoll $(if $(CGROUP),--cgroup $(CGROUP))
 
 # Looks for inputs that panic, take too long or get a wrong answer: SECONDS for each target.
 fuzz:

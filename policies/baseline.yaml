@@ -31,6 +31,8 @@ spec:
     replica-smaller-than-master: warn
     replica-buffer-not-sized: off
     subscriber-buffer-not-sized: {action: mutate, otherwise: warn}
+    cache-never-evicts: {action: mutate, otherwise: warn}
+    eviction-drops-data: warn
     cpu-request-low: audit
     cpu-limit-below-one-core: audit
     io-threads-exceed-cpu: audit
@@ -88,6 +90,8 @@ spec:
     aof-never-rewritten: warn
     aof-enabled-over-rdb: warn
     snapshot-not-kept: {action: mutate, otherwise: warn, severities: {info: audit}}
+    queue-not-durable: {action: warn, severities: {info: audit}}
+    claim-not-written: warn
     server-leaves-container: deny
     sentinel-config-read-only: deny
     root-cannot-start: warn
@@ -96,6 +100,7 @@ spec:
     config-file-not-read: warn
     image-cannot-read-data: warn
     rename-hides-aof-command: warn
+    purpose-not-readable: warn
     auth-missing: warn
     password-in-plain-text: audit
     dangerous-commands-open: audit
@@ -131,3 +136,4 @@ spec:
     live-quorum-unreachable: audit
     live-slots-uncovered: audit
     live-cluster-not-ok: audit
+    live-queue-filling: audit

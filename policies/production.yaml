@@ -22,6 +22,7 @@ spec:
     fork-headroom-thin: {action: warn, severities: {info: audit}, params: {critical: true}}
     burst-exceeds-headroom: warn
     autoscaler-fights-memory: warn
+    eviction-drops-data: deny
     cpu-request-low: warn
     cpu-limit-below-one-core: warn
     io-threads-exceed-cpu: warn
@@ -63,6 +64,7 @@ spec:
     persistence-off: warn
     data-on-memory-volume: deny
     snapshot-not-kept: off
+    queue-not-durable: {action: warn, severities: {high: deny}}
     image-cannot-read-data: {action: warn, severities: {high: deny}}
     auth-missing: deny
     password-in-plain-text: warn

@@ -53,6 +53,7 @@ mod needs;
 mod operators;
 pub mod patch;
 pub mod policy;
+mod purpose;
 pub mod redis;
 pub mod report;
 pub mod rules;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::eviction::{describe_when_full, find_unallowed};
+use super::eviction::{describe_when_full, find_unallowed, list_dormant};
 use super::rollout::Outlook;
 use super::server::{Sample, Server};
 use super::subject::{Subject, configured_maxmemory};
@@ -111,6 +111,7 @@ pub(super) fn decide(subject: &Subject, servers: &[Server]) -> Decision {
         asked.extend(server.sample.as_ref().ok().map(|sample| Asked { server, sample, target }));
     }
     let mut decision = find_exclusion(subject)
+        .or_else(|| find_unfit_eviction(subject, servers))
         .or_else(|| find_oom_kill(subject, servers))
         .or_else(|| find_unmeasured(subject, servers))
         .or_else(|| find_small_replica(subject, &asked))
@@ -124,6 +125,16 @@ pub(super) fn decide(subject: &Subject, servers: &[Server]) -> Decision {
         wait_for_consent(&mut decision, &policy);
     }
     Decision { targets, ..decision }
+}
+
+/// Refuses to wake the eviction policy of a queue or store. `--allow-eviction` is for caches, and covers a whole run.
+fn find_unfit_eviction(subject: &Subject, servers: &[Server]) -> Option<Decision> {
+    let purpose = subject.purpose.as_ref().filter(|purpose| purpose.keeps_keys())?;
+    let policy = list_dormant(subject, servers).pop_first()?;
+    let server = purpose.name_server();
+    let message =
+        format!("set `maxmemory-policy noeviction` first: with a maxmemory, {server} {}", describe_when_full(&policy));
+    Some(Decision::new(Step::Configure, message))
 }
 
 /// Lists the runs of the servers that a restart has cost their maxmemory, and whose data is still below it.

@@ -12,6 +12,7 @@ use crate::engine::{OPT_OUT, is_opted_out};
 use crate::kubernetes::{ObjectRef, field};
 use crate::manifests::ManifestWorkload;
 use crate::policy::{Action, Policies, Target};
+use crate::purpose::KnownPurpose;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{self, ADOPT, Derivation, Measurement, SetMaxmemory, is_unbounded};
 use crate::workload::{Container, Workload};
@@ -34,6 +35,8 @@ pub(super) struct Subject {
     pub(super) masters: Masters,
     /// True if this run may wake its eviction policy.
     pub(super) allows_eviction: bool,
+    /// `None` under a ruleset that does not follow purposes.
+    pub(super) purpose: Option<KnownPurpose>,
 }
 
 impl Subject {
@@ -54,6 +57,7 @@ impl Subject {
             rollout: NextRollout::default(),
             masters: Masters::default(),
             allows_eviction: false,
+            purpose: None,
             workload,
             stored,
             derivation,
@@ -65,6 +69,9 @@ impl Subject {
         let mut subject =
             Self::new(Workload::clone(&manifest.workload), Arc::clone(manifest.resource()), policy.derivation);
         subject.masters = Masters::read(manifest, policy.derivation);
+        if rules::ruleset::follows_purposes(policy.ruleset) {
+            subject.purpose = manifest.purpose(policies);
+        }
         if manifest.component().is_some() {
             subject.resource = Some(manifest.name().to_string());
         }

@@ -16,6 +16,7 @@ use super::undo::find_to_undo;
 use super::write::Rewrites;
 use crate::kubernetes::Snapshot;
 use crate::live::{Contact, Restarts, WorkloadQuery};
+use crate::purpose::{KnownPurpose, Purpose, PurposeSource};
 use crate::rules::{ADOPT, Derivation, MEASURED, Measurement};
 use crate::workload::Workload;
 
@@ -315,4 +316,15 @@ fn the_measurement_of_a_release_opens_whole() {
     let measurement = Measurement::of(&stored).unwrap();
     assert_eq!(measurement.to_annotation(), stored["metadata"]["annotations"][MEASURED]);
     assert_eq!(measurement.bound_of("redis"), Some(96 * MIB));
+}
+
+#[test]
+fn no_consent_wakes_the_eviction_of_a_queue() {
+    for (purpose, is_adopted) in [(Purpose::Cache, true), (Purpose::Queue, false)] {
+        let mut entry = plan(set(1), vec![with(server(0, 10), |sample| sample.policy = "allkeys-lru".to_owned())]);
+        entry.subject.allows_eviction = true;
+        entry.subject.purpose = Some(KnownPurpose::declared(purpose, PurposeSource::Annotation));
+        entry.decide();
+        assert_eq!(entry.decision.step.fits(), is_adopted, "{}", entry.decision.message);
+    }
 }

@@ -213,13 +213,28 @@ pub(super) fn named_config_maps(kind: &Kind, workloads: &[Arc<Value>]) -> BTreeS
             names.extend(named.map(|name| ObjectRef::new(kind.api_version, kind.name, &workload.namespace, name)));
         }
     }
-    // Only clients of Sentinel or Cluster are judged, and a cluster has many other ConfigMaps.
-    let (clients, others): (Vec<_>, Vec<_>) = workloads.iter().partition(|object| Client::is_summary(object));
-    let served =
-        others.into_iter().filter(|object| FAILOVER_SIGNS.iter().any(|sign| json::mentions(&object["spec"], sign)));
-    let namespaces: BTreeSet<&str> = served.map(|object| text(object, "/metadata/namespace")).collect();
-    for client in clients.into_iter().filter(|client| namespaces.contains(text(client, "/metadata/namespace"))) {
+    // A cluster has many other ConfigMaps, so only clients of Sentinel or Cluster count, and known applications.
+    let (clients, servers): (Vec<_>, Vec<_>) = workloads.iter().partition(|object| Client::is_summary(object));
+    let mut with_server = BTreeSet::new();
+    let mut with_failover = BTreeSet::new();
+    for server in servers {
+        let namespace = text(server, "/metadata/namespace");
+        if Kind::of(&ObjectRef::of(server)).is_some_and(|kind| kind.role == KindRole::Workload) {
+            with_server.insert(namespace);
+        }
+        if FAILOVER_SIGNS.iter().any(|sign| json::mentions(&server["spec"], sign)) {
+            with_failover.insert(namespace);
+        }
+    }
+    for client in clients {
+        let namespace = text(client, "/metadata/namespace");
+        if !with_failover.contains(namespace) && !with_server.contains(namespace) {
+            continue;
+        }
         let NamedClient { name, client } = NamedClient::read(client);
+        if !with_failover.contains(namespace) && client.signs.is_empty() {
+            continue;
+        }
         names.extend(
             client.config_maps.iter().map(|named| ObjectRef::new(kind.api_version, kind.name, &name.namespace, named)),
         );

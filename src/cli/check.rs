@@ -14,6 +14,7 @@ use super::baseline::Baseline;
 use super::failure::Failure;
 use super::judged::{places, report_workloads, with_locations};
 use super::progress::{self, Progress};
+use super::purposes::{add_purposes, note_unmatched};
 use crate::engine;
 use crate::manifests::{
     ManifestSet, ManifestWorkload, Manifests, Project, RenderOptions, find_labels_to_give, find_misplaced,
@@ -69,6 +70,11 @@ impl Check {
         let project = input.read(&settings)?;
         let policies = policies.with_namespaces(project.sets().flat_map(ManifestSet::namespaces).collect());
         let policies = input.add_ignored(&project, policies);
+        let sets: Vec<&ManifestSet> = project.sets().collect();
+        let policies = add_purposes(policies, &sets, &settings.file.purposes, &input.options.boundary);
+        if !self.changed {
+            note_unmatched(&sets, &settings.file.purposes);
+        }
         let workloads = find_workloads(&project, &policies, &input.options);
         let refused = print_mistakes(&workloads, &policies);
         let mut report = report_workloads(project.objects(), workloads, &policies, outputs.detail());

@@ -14,6 +14,7 @@ use super::args::settings::Settings;
 use super::failure::Failure;
 use super::output::{print, print_bytes};
 use super::progress::{self, Progress};
+use super::purposes::add_purposes;
 use crate::fix::{
     Outcome, Selection, Tense, find_waiting, fix_manifests, fix_project, fix_releases, write_diff, write_summary,
 };
@@ -65,7 +66,7 @@ impl Fix {
         input.leave_out(settings.file.baseline.as_ref());
         let stdin = read_stream(&input)?;
         let (mut outcome, has_unread) = match &stdin {
-            Some(bytes) => fix_stream(bytes, &input, policies, &selection)?,
+            Some(bytes) => fix_stream(bytes, &input, &settings, policies, &selection)?,
             None => fix_paths(&input, &settings, policies, &Selection { edits_files: true, ..selection })?,
         };
         self.deliver(&mut outcome, stdin.as_deref())?;
@@ -108,6 +109,7 @@ fn read_stream(input: &Input) -> Result<Option<Vec<u8>>, Failure> {
 fn fix_stream(
     bytes: &[u8],
     input: &Input,
+    settings: &Settings,
     policies: Policies,
     selection: &Selection,
 ) -> Result<(Outcome, bool), Failure> {
@@ -115,6 +117,7 @@ fn fix_stream(
     let mut set = ManifestSet::of_text(STDIN, &text, input.options.namespace.as_deref());
     print_notes(&set);
     let policies = policies.with_namespaces(set.namespaces());
+    let policies = add_purposes(policies, &[&set], &settings.file.purposes, &input.options.boundary);
     let waiting = find_waiting([&set], &policies, selection);
     let mut outcome = fix_manifests(&mut set, &policies, selection, bytes);
     outcome.waiting = waiting;
@@ -136,6 +139,8 @@ fn fix_paths(
     }
     let policies = policies.with_namespaces(project.sets().flat_map(ManifestSet::namespaces).collect());
     let policies = input.add_ignored(&project, policies);
+    let sets: Vec<&ManifestSet> = project.sets().collect();
+    let policies = add_purposes(policies, &sets, &settings.file.purposes, &input.options.boundary);
     let has_unread = !project.gaps.errors.is_empty() || project.sets().any(|set| set.unread_redis > 0);
     progress::stage("Finding fixes");
     let waiting = find_waiting(project.sets(), &policies, selection);

@@ -9,10 +9,12 @@ use super::args::project::ProjectArgs;
 use super::failure::Failure;
 use super::judged::model_among_others;
 use super::output::print_report;
+use super::purposes::add_purposes;
 use crate::kubernetes::{Place, Pointer};
 use crate::manifests::{ManifestSet, ManifestWorkload, find_misplaced, locate_in_manifests};
-use crate::report::{Format, Inspection, Model};
-use crate::rules::{Context, Derivation, Door, Lifecycle, Scene};
+use crate::policy::Policies;
+use crate::report::{Format, Inspection, Model, Usage};
+use crate::rules::{Context, Derivation, Door, Lifecycle, Ruleset, Scene, ruleset};
 use crate::yaml::Diagnostic;
 
 /// Nothing readable.
@@ -31,14 +33,20 @@ impl Inspect {
     /// Prints the model of each Redis workload.
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let settings = self.input.load_settings()?;
-        let project = self.input.resolve(&settings)?.read(&settings)?;
-        let models = read_models(project.sets().flat_map(ManifestSet::workloads).collect());
+        let input = self.input.resolve(&settings)?;
+        let project = input.read(&settings)?;
+        let ruleset = Ruleset::first_with(ruleset::follows_purposes);
+        let policies =
+            Policies::pinned_profile("baseline", Some(ruleset)).map_err(|error| Failure::Run(error.to_string()))?;
+        let sets: Vec<&ManifestSet> = project.sets().collect();
+        let policies = add_purposes(policies, &sets, &settings.file.purposes, &input.options.boundary);
+        let models = read_models(project.sets().flat_map(ManifestSet::workloads).collect(), &policies);
         print_report(self.output, &models)?;
         Ok(if project.objects() == 0 { ExitCode::from(NOTHING) } else { ExitCode::SUCCESS })
     }
 }
 
-fn read_models(workloads: Vec<ManifestWorkload>) -> Inspection {
+fn read_models(workloads: Vec<ManifestWorkload>, policies: &Policies) -> Inspection {
     let mut places = Vec::new();
     print_diagnostics(&find_misplaced(&workloads));
     print_diagnostics(&name_refused(&workloads));
@@ -59,7 +67,8 @@ fn read_models(workloads: Vec<ManifestWorkload>) -> Inspection {
         let spot = located.next().and_then(|(_, location)| location);
         let origins = located.filter_map(|(place, location)| Some((place, location?))).collect();
         let endpoint = Scene::new(&context, &workload.workload, workload.object(), workload.inventory()).endpoint();
-        models.push((Model { workload: *model_among_others(workload), spot, origins }, endpoint));
+        let usage = Usage { endpoint, purpose: workload.purpose(policies) };
+        models.push((Model { workload: *model_among_others(workload), spot, origins }, usage));
     }
     Inspection(models)
 }

@@ -8,13 +8,14 @@ use super::edits::find_edits;
 use super::excerpts::ExcerptReader;
 use super::newer_ruleset::find_newer_actions;
 use super::progress;
+use super::purposes::note_older_ruleset;
 use crate::engine::{self, Decision, Judged};
 use crate::impact::measure_creation;
 use crate::kubernetes::{Place, Pointer, Snapshot};
 use crate::manifests::{ManifestWorkload, judge_workloads, locate_in_manifests};
 use crate::policy::{Policies, Target};
 use crate::report::{self, Excerpts, Report, ReportedWorkload, TextEdit};
-use crate::rules::{Context, Derivation, Door, Finding, Lifecycle, Scene};
+use crate::rules::{Context, Derivation, Door, Finding, Lifecycle, Scene, ruleset};
 use crate::workload::{Topology, Workload};
 use crate::yaml::Location;
 
@@ -68,13 +69,17 @@ pub(crate) fn report_workloads(
     let mut reported = Vec::with_capacity(found.len());
     let mut writes = BTreeMap::new();
     let mut rendered = BTreeSet::new();
+    let mut has_idle_purpose = false;
     for JudgedWorkload { workload, judged, .. } in found {
         let spot = locations.next().flatten();
         if workload.is_rendered() {
             rendered.extend(spot.clone());
         }
-        let labels = workload.labels();
+        let mut labels = workload.labels();
+        let purpose = workload.purpose(policies);
+        report::attach_purpose(&mut labels, purpose.as_ref());
         let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
+        has_idle_purpose |= purpose.is_some() && !ruleset::follows_purposes(policy.ruleset);
         if let Some(given) = policy.writes {
             writes.insert(workload.workload.object.clone(), given);
         }
@@ -85,6 +90,9 @@ pub(crate) fn report_workloads(
         }
         let workload = model_among_others(workload);
         reported.push(ReportedWorkload { workload, labels, spot, findings });
+    }
+    if has_idle_purpose {
+        note_older_ruleset();
     }
     Report { objects, workloads: reported, namespaces, writes, excerpts, rendered, newer, ..report }
 }

@@ -24,6 +24,7 @@ mod newer_ruleset;
 mod output;
 mod policy;
 mod progress;
+mod purposes;
 mod repairs;
 mod report;
 mod rules;

@@ -10,7 +10,8 @@ use super::args::text_file;
 use super::failure::Failure;
 use super::output::{print_bytes, print_document};
 use crate::kubernetes::is_label;
-use crate::sizing::{self, Document, Given, Load, PersistenceKind, Sizes, TopologyKind};
+use crate::purpose::Purpose;
+use crate::sizing::{self, Document, Given, Load, PersistenceKind, Profile, Sizes, TopologyKind};
 
 const POLICIES: [&str; 8] = [
     "noeviction",
@@ -28,6 +29,12 @@ pub(crate) struct Size {
     /// The memory that the data set takes in Redis, over all shards, such as 4Gi or 500mb.
     #[arg(long, visible_alias = "data-set", value_name = "SIZE", value_parser = sizing::parse_data_size)]
     data: Option<u64>,
+    /// The use of the server: cache, queue or store. It chooses the persistence and the eviction policy.
+    #[arg(long, value_name = "PURPOSE")]
+    purpose: Option<Purpose>,
+    /// The profile that the sizes are for [default: production; without persistence cache].
+    #[arg(long, value_name = "NAME", value_enum)]
+    profile: Option<Profile>,
     /// Room for growth on top of that, in percent [default: 25].
     #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u16).range(0..=1000))]
     growth: Option<u16>,
@@ -40,7 +47,7 @@ pub(crate) struct Size {
     /// The time that a snapshot takes [default: twice as long as maxmemory at 100 MB/s].
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(1..))]
     snapshot_seconds: Option<u32>,
-    /// How the data set is written to disk [default: aof].
+    /// How the data set is written to disk [default: aof; for a cache none].
     #[arg(long, value_name = "KIND", value_enum)]
     persistence: Option<PersistenceKind>,
     /// How the servers belong together [default: standalone].
@@ -52,7 +59,7 @@ pub(crate) struct Size {
     /// The replicas of each master [default: 1; with Sentinel 2].
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(..=100))]
     replicas: Option<u16>,
-    /// The eviction policy [default: noeviction; without persistence allkeys-lru].
+    /// The eviction policy [default: noeviction; for a cache, or with neither purpose nor persistence, allkeys-lru].
     #[arg(long, value_name = "POLICY", value_parser = POLICIES)]
     maxmemory_policy: Option<String>,
     /// How the sizes are printed [default: text; with --chart values].
@@ -113,6 +120,8 @@ impl Size {
     fn given(&self) -> Given {
         Given {
             data_bytes: self.data,
+            purpose: self.purpose,
+            profile: self.profile,
             growth_percent: self.growth,
             writes_per_second: self.writes,
             commands_per_second: self.commands,

@@ -11,6 +11,7 @@ use super::words::means_the_same;
 use crate::kubernetes::{ObjectRef, Pointer, Quantity, plain};
 use crate::manifests::ManifestSet;
 use crate::policy::Policies;
+use crate::purpose::PURPOSE;
 use crate::rules::{Edit, Finding};
 
 /// The length of the suffix that Kustomize derives from the content of a generated object.
@@ -181,7 +182,10 @@ impl Proof {
             let intended = self.intended.object(name).unwrap_or(old);
             for at in list_differences(old, new) {
                 let place = Difference { old: at.find(old), new: at.find(new), intended: at.find(intended), at: &at };
-                if !self.allows(&place) && !self.random.contains(&(name.clone(), at.clone())) {
+                if !self.allows(&place)
+                    && !annotates_pods_instead(&place, intended)
+                    && !self.random.contains(&(name.clone(), at.clone()))
+                {
                     return Err(Disproof::Place(name.clone().into(), at));
                 }
             }
@@ -273,6 +277,12 @@ struct Difference<'a> {
     old: Option<&'a Value>,
     new: Option<&'a Value>,
     intended: Option<&'a Value>,
+}
+
+/// Returns true if the Pod template gets the purpose that is intended for its workload.
+fn annotates_pods_instead(place: &Difference, intended: &Value) -> bool {
+    *place.at == Pointer::new("/spec/template/metadata/annotations").key(PURPOSE)
+        && place.new == Pointer::new("/metadata/annotations").key(PURPOSE).find(intended)
 }
 
 /// Lists the innermost places at which two trees differ. A list whose length differs is one place.

@@ -12,6 +12,7 @@ use super::inventory::Inventory;
 use super::json;
 use super::kinds::Kind;
 use super::object::{ObjectRef, Place, Pointer};
+use crate::purpose::{ClientSigns, Purpose, SettingUse};
 
 /// The field of a [summary](Client::summary) that stands in for the object's `spec`.
 const SUMMARY: &str = "plimsoll.dev/client";
@@ -29,10 +30,12 @@ const TOOL_WORDS: [&str; 7] = ["proxy", "predixy", "insight", "commander", "sent
 
 /// The reason why a container connects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Purpose {
+pub(crate) enum ClientRole {
     Application,
     Exporter,
     Backup,
+    /// A proxy that keeps data of its own in the server, such as oauth2-proxy.
+    Gateway,
     /// A Redis, a proxy or an admin tool.
     Tool,
 }
@@ -41,7 +44,9 @@ pub(crate) enum Purpose {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Mention {
     pub(crate) host: Host,
-    pub(crate) purpose: Purpose,
+    pub(crate) role: ClientRole,
+    #[serde(default, skip_serializing_if = "SettingUse::is_general")]
+    pub(crate) usage: SettingUse,
     /// The ConfigMap that holds it; `None` for the client's own object.
     config_map: Option<String>,
     at: String,
@@ -62,6 +67,9 @@ pub(crate) struct Client {
     pub(crate) claims: Vec<String>,
     /// The ConfigMaps that it reads.
     pub(crate) config_maps: Vec<String>,
+    /// The signs of what it uses its servers for.
+    #[serde(default, skip_serializing_if = "ClientSigns::is_empty")]
+    pub(crate) signs: ClientSigns,
 }
 
 /// A client with its name, as the list [`Kind::CLIENTS`] holds it.
@@ -85,7 +93,7 @@ pub(crate) fn index_clients<'a>(objects: impl Iterator<Item = &'a Value>, invent
     for object in objects {
         let NamedClient { name, mut client } = NamedClient::read(object);
         client.add_config_maps(&name.namespace, inventory);
-        client.mentions.retain(|mention| mention.purpose != Purpose::Tool);
+        client.mentions.retain(|mention| mention.role != ClientRole::Tool);
         let mut keys: Vec<String> =
             client.mentions.iter().map(|one| service_key(&one.host.namespace, &one.host.service)).collect();
         keys.sort_unstable();
@@ -131,6 +139,54 @@ impl Client {
         object.get(SUMMARY).is_some()
     }
 
+    /// Reads a release as a client of the queues and stores that its values name. Its chart may not be at hand.
+    pub(crate) fn of_release(release: &Value) -> Self {
+        let spec = json::at(release, "/spec/template/spec").unwrap_or(&release["spec"]);
+        let namespaces = [
+            text(spec, "/targetNamespace"),
+            text(spec, "/destination/namespace"),
+            text(release, "/metadata/namespace"),
+        ];
+        let namespace = namespaces.into_iter().find(|namespace| !namespace.is_empty()).unwrap_or_default();
+        let mut client = Self::default();
+        client.signs.read_chart(text(spec, "/chartRef/name"));
+        client.add_values("", spec, &Origin { role: ClientRole::Application, namespace, config_map: None });
+        let Self { mentions, signs, .. } = &mut client;
+        mentions.retain(|mention| signs.sign_for(&mention.usage).is_some_and(|sign| sign.purpose != Purpose::Cache));
+        client
+    }
+
+    /// Adds the values below a dotted path.
+    fn add_values(&mut self, path: &str, value: &Value, origin: &Origin) {
+        match value {
+            Value::Object(fields) => {
+                for (key, field) in fields {
+                    // A variable is an item with a name and a value.
+                    let key = if key == "value" { text(value, "/name") } else { key };
+                    self.add_values(&format!("{path}.{key}"), field, origin);
+                }
+            }
+            Value::Array(items) => {
+                for item in items {
+                    self.add_values(path, item, origin);
+                }
+            }
+            Value::String(lines) if lines.contains('\n') => {
+                for line in lines.lines().filter(|line| !line.trim_start().starts_with('#')) {
+                    self.add_line(line, origin, &Pointer::root(), None);
+                }
+            }
+            Value::String(word) => match path.rsplit('.').next() {
+                Some("chart") => self.signs.read_chart(word),
+                Some("image" | "repository") => {
+                    self.signs.read_container(word, "");
+                }
+                _ => self.add_line(&format!("{path}={word}"), origin, &Pointer::root(), None),
+            },
+            _ => {}
+        }
+    }
+
     fn read(name: &ObjectRef, object: &Value) -> Self {
         let mut client = Self::default();
         let template = match Kind::of(name) {
@@ -142,14 +198,17 @@ impl Client {
         let runs_redis = list(pod, "/containers").iter().any(|container| is_redis_image(text(container, "/image")));
         for field in ["initContainers", "containers"] {
             for (index, container) in pod[field].as_array().into_iter().flatten().enumerate() {
-                let purpose = match find_purpose(container) {
-                    Purpose::Backup => Purpose::Backup,
+                let is_known = field == "containers"
+                    && client.signs.read_container(text(container, "/image"), &command_line(container));
+                let role = match find_client_role(container) {
+                    ClientRole::Backup => ClientRole::Backup,
                     _ if runs_redis && name.kind != Kind::CRON_JOB.name => continue,
                     // An init container that waits for Redis writes nothing.
-                    _ if field == "initContainers" => Purpose::Tool,
-                    purpose => purpose,
+                    _ if field == "initContainers" => ClientRole::Tool,
+                    ClientRole::Tool if is_known => ClientRole::Gateway,
+                    role => role,
                 };
-                client.add_container(container, &at.key(field).key(index), purpose, &name.namespace);
+                client.add_container(container, &at.key(field).key(index), role, &name.namespace);
             }
         }
         for volume in list(pod, "/volumes") {
@@ -160,18 +219,18 @@ impl Client {
         }
         client.is_backup |= name.name.contains("backup") && !list(pod, "/containers").iter().all(only_saves);
         if client.is_backup && name.kind == Kind::CRON_JOB.name {
-            client.mentions.iter_mut().for_each(|mention| mention.purpose = Purpose::Backup);
+            client.mentions.iter_mut().for_each(|mention| mention.role = ClientRole::Backup);
         }
         client
     }
 
-    fn add_container(&mut self, container: &Value, at: &Pointer, purpose: Purpose, namespace: &str) {
-        self.is_backup |= purpose == Purpose::Backup;
-        let origin = Origin { purpose, namespace, config_map: None };
+    fn add_container(&mut self, container: &Value, at: &Pointer, role: ClientRole, namespace: &str) {
+        self.is_backup |= role == ClientRole::Backup;
+        let origin = Origin { role, namespace, config_map: None };
         for (index, variable) in list(container, "/env").iter().enumerate() {
             let line = format!("{}={}", text(variable, "/name"), text(variable, "/value"));
             self.add_line(&line, &origin, &at.key("env").key(index), None);
-            if purpose == Purpose::Application {
+            if role == ClientRole::Application {
                 push_name(&mut self.config_maps, text(variable, "/valueFrom/configMapKeyRef/name"));
             }
         }
@@ -182,17 +241,17 @@ impl Client {
                 self.add_line(line, &origin, &at.key(field), None);
             }
         }
-        for source in list(container, "/envFrom").iter().filter(|_| purpose == Purpose::Application) {
+        for source in list(container, "/envFrom").iter().filter(|_| role == ClientRole::Application) {
             push_name(&mut self.config_maps, text(source, "/configMapRef/name"));
         }
     }
 
     fn add_config_maps(&mut self, namespace: &str, inventory: &dyn Inventory) {
-        let purpose = if self.is_backup { Purpose::Backup } else { Purpose::Application };
+        let role = if self.is_backup { ClientRole::Backup } else { ClientRole::Application };
         for name in std::mem::take(&mut self.config_maps) {
             let data =
                 inventory.config_map(namespace, &name).found().and_then(|found| json::at(found, "/data")?.as_object());
-            let origin = Origin { purpose, namespace, config_map: Some(&name) };
+            let origin = Origin { role, namespace, config_map: Some(&name) };
             for (key, value) in data.into_iter().flatten() {
                 let (value, at) = (value.as_str().unwrap_or_default(), Pointer::new("/data").key(key));
                 if !value.contains('\n') {
@@ -210,40 +269,41 @@ impl Client {
         let lower = text.to_ascii_lowercase();
         self.knows_sentinel |= !lower.ends_with("false") && SENTINEL_WORDS.iter().any(|word| lower.contains(word));
         let setting = lower.split_once('=').map_or("", |(setting, _)| setting);
-        if origin.purpose == Purpose::Application && NO_WRITE_WORDS.iter().any(|word| setting.contains(word)) {
+        if origin.role == ClientRole::Application && NO_WRITE_WORDS.iter().any(|word| setting.contains(word)) {
             return;
         }
+        let usage = self.signs.read_setting(&lower);
         for host in find_hosts(text, origin.namespace) {
             let (config_map, at) = (origin.config_map.map(str::to_owned), at.as_str().to_owned());
-            self.mentions.push(Mention { host, purpose: origin.purpose, config_map, at, line });
+            self.mentions.push(Mention { host, role: origin.role, usage: usage.clone(), config_map, at, line });
         }
     }
 }
 
 /// The source of some lines.
 struct Origin<'a> {
-    purpose: Purpose,
+    role: ClientRole,
     namespace: &'a str,
     config_map: Option<&'a str>,
 }
 
 /// Guesses from a container's image and command why it connects.
-pub(crate) fn find_purpose(container: &Value) -> Purpose {
+pub(crate) fn find_client_role(container: &Value) -> ClientRole {
     let image = text(container, "/image");
     let command = command_line(container);
     let name = text(container, "/name");
     if image.contains("exporter") {
-        Purpose::Exporter
+        ClientRole::Exporter
     } else if only_saves(container) {
-        Purpose::Tool
+        ClientRole::Tool
     } else if command.contains("bgsave")
         || BACKUP_WORDS.iter().any(|word| command.contains(word) || image.contains(word) || name.contains(word))
     {
-        Purpose::Backup
+        ClientRole::Backup
     } else if is_redis_image(image) || TOOL_WORDS.iter().any(|word| image.contains(word)) {
-        Purpose::Tool
+        ClientRole::Tool
     } else {
-        Purpose::Application
+        ClientRole::Application
     }
 }
 
@@ -252,7 +312,8 @@ fn only_saves(container: &Value) -> bool {
     command.contains("bgsave") && !COPY_WORDS.iter().any(|word| command.contains(word))
 }
 
-fn command_line(container: &Value) -> String {
+/// Returns a container's command and arguments as one line, in lower case.
+pub(crate) fn command_line(container: &Value) -> String {
     [words(container, "/command"), words(container, "/args")].concat().join(" ").to_ascii_lowercase()
 }
 

@@ -29,7 +29,7 @@ mod snapshot;
 mod tree_size;
 
 pub(crate) use self::clients::{
-    Client, ClientIndex, Mention, NamedClient, Purpose, find_purpose, index_clients, service_key,
+    Client, ClientIndex, ClientRole, Mention, NamedClient, command_line, find_client_role, index_clients, service_key,
 };
 pub(crate) use self::custom_workloads::{is_updated_in_place, referenced_deployment, referencing_rollout};
 pub(crate) use self::fields::{field, is_being_deleted, is_external, list, member, plain, said, text, words};

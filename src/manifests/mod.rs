@@ -19,6 +19,7 @@ mod name_index;
 mod namespaces;
 mod nearest;
 mod parallel;
+mod purposes;
 mod read;
 mod read_bounded;
 mod render;
@@ -43,8 +44,10 @@ pub(crate) use self::labels::{find_missing_labels, namespace_labels, with_name_l
 pub(crate) use self::locate::locate_places;
 pub(crate) use self::misplaced::find_misplaced;
 pub(crate) use self::parallel::{count_parallel_work, map_in_batches, map_in_parallel};
+pub(crate) use self::purposes::{add_clients, is_declared_in};
 pub(crate) use self::read::{Manifests, STDIN};
 pub(crate) use self::read_bounded::{read_file, read_stdin, set_max_file_size};
+pub(crate) use self::render::add_deployed_purposes;
 pub(crate) use self::render::{
     Address, DeployedIgnores, Drafts, Form, Hop, Overlay, Overlays, PatchList, Piece, Pieces, is_deployer,
     is_in_kustomization,

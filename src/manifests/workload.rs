@@ -13,6 +13,7 @@ use super::labels::find_missing_labels;
 use super::locate::{locate_places, locate_values};
 use super::nearest::NearestFirst;
 use super::parallel::map_in_parallel;
+use super::purposes::gather_evidence;
 use super::resource::{Part, has_resource, read_parts};
 use super::set::{DocumentId, ManifestSet};
 use super::subchart::RenderedChart;
@@ -22,6 +23,7 @@ use crate::engine::{
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Place};
 use crate::operators::{Component, Note};
 use crate::policy::{Ignored, Policies, labels_of};
+use crate::purpose::KnownPurpose;
 use crate::workload::{Peer, Surroundings, Workload, find_ties};
 use crate::yaml::{Diagnostic, Location};
 
@@ -253,6 +255,7 @@ impl<'a> ManifestWorkload<'a> {
     }
 
     fn decide(&self, policies: &Policies) -> Vec<Decision> {
+        let policies = &*self.add_evidence(policies);
         let ignored = self.list_ignored(policies);
         let chart = self.find_chart();
         let part = ResourcePart {
@@ -283,6 +286,20 @@ impl<'a> ManifestWorkload<'a> {
         }
     }
 
+    pub(crate) fn purpose(&self, policies: &Policies) -> Option<KnownPurpose> {
+        engine::purpose_at_rest(&self.add_evidence(policies), &self.workload, self.object(), self.inventory())
+    }
+
+    /// Adds what the repository says of this workload's purpose.
+    fn add_evidence<'p>(&self, policies: &'p Policies) -> Cow<'p, Policies> {
+        let Some(repository) = &policies.repository else { return Cow::Borrowed(policies) };
+        let mut services = Vec::new();
+        if !repository.clients.is_empty() {
+            services = engine::name_services(&self.workload, self.object(), self.inventory());
+        }
+        Cow::Owned(policies.with_evidence(gather_evidence(repository, &self.inventory, self.document, &services)))
+    }
+
     /// Lists the rules that its release or the repository switches off for it.
     fn list_ignored<'b>(&'b self, policies: &'b Policies) -> Vec<&'b Ignored> {
         let origin = self.inventory.set().origin();
@@ -303,6 +320,7 @@ impl<'a> ManifestWorkload<'a> {
         if !self.is_first() {
             return Vec::new();
         }
+        let policies = &*self.add_evidence(policies);
         let ignored = self.list_ignored(policies);
         let chart = self.find_chart();
         engine::find_fixable(

@@ -69,6 +69,11 @@ pub(super) fn split_probe(path: &str) -> Option<(&str, &str)> {
 }
 
 impl Field {
+    /// Returns the field that holds all annotations of a resource.
+    pub(crate) fn annotations() -> Self {
+        Self::new("metadata", Form::Plain, "annotations")
+    }
+
     pub(super) fn new(block: &str, form: Form, name: &str) -> Self {
         Self { block: block.to_owned(), form, name: name.to_owned() }
     }

@@ -15,8 +15,10 @@ use super::defaults::Defaults;
 use super::enforce_label::EnforceLabel;
 use super::exception::Exception;
 use super::ignored::Ignored;
+use super::purposes::RepositoryPurposes;
 use super::ruleset_source::RulesetSource;
 use crate::kubernetes::{Inventory, ObjectRef, text};
+use crate::purpose::RepositoryEvidence;
 use crate::rules::{self, Finding, Ruleset};
 use crate::workload::{ImageAliases, Surroundings, Workload};
 use crate::yaml::{Diagnostic, Diagnostics, hint};
@@ -31,6 +33,9 @@ pub struct Policies {
     fallback_source: RulesetSource,
     pub(crate) exceptions: Arc<[Exception]>,
     pub(crate) ignored: Arc<[Ignored]>,
+    pub(crate) repository: Option<Arc<RepositoryPurposes>>,
+    /// The part of `repository` that is about the one workload that is being judged.
+    pub(crate) evidence: Option<Arc<RepositoryEvidence>>,
     namespaces: Arc<BTreeMap<String, Labels>>,
     mode: Mode,
     /// The label of the namespaces in which `mode` caps nothing.
@@ -166,6 +171,16 @@ impl Policies {
         self
     }
 
+    /// Adds what a repository says of its servers' purposes.
+    pub(crate) fn with_repository(self, repository: RepositoryPurposes) -> Self {
+        Self { repository: Some(Arc::new(repository)), ..self }
+    }
+
+    /// Returns these policies for the one workload that the evidence is about.
+    pub(crate) fn with_evidence(&self, evidence: RepositoryEvidence) -> Self {
+        Self { evidence: Some(Arc::new(evidence)), ..self.clone() }
+    }
+
     fn over(fallback: Policy) -> Self {
         Self {
             ranked: Arc::default(),
@@ -173,6 +188,8 @@ impl Policies {
             fallback_source: RulesetSource::Flag,
             exceptions: Arc::default(),
             ignored: Arc::default(),
+            repository: None,
+            evidence: None,
             namespaces: Arc::default(),
             mode: Mode::Enforce,
             enforce_label: None,

@@ -53,7 +53,7 @@ pub use self::policy_check::PolicyCheck;
 pub use self::repair::Repair;
 pub use self::rollout::NextRollout;
 pub use self::rule_table::{RulePage, RuleTable};
-pub(crate) use self::saved::BASELINE;
+pub(crate) use self::saved::{BASELINE, attach_purpose};
 pub use self::saved::{
     BySeverity, Headroom, Inner, ReadError, SavedEdit, SavedFinding, SavedFix, SavedOrigin, SavedPeak, SavedRelated,
     SavedReport, SavedRollout, SavedServer, SavedSummary, SavedUnread, SavedWorkload, WorkloadFindings,
@@ -313,8 +313,18 @@ pub struct Model {
     pub origins: HashMap<Place, Location>,
 }
 
-/// The models that `inspect` prints, each with the endpoint for its clients.
-pub(crate) struct Inspection(pub(crate) Vec<(Model, Option<crate::rules::Endpoint>)>);
+/// The models that `inspect` prints, each with its use.
+pub(crate) struct Inspection(pub(crate) Vec<(Model, Usage)>);
+
+/// The way in which clients use a workload.
+pub(crate) struct Usage {
+    pub(crate) endpoint: Option<crate::rules::Endpoint>,
+    pub(crate) purpose: Option<crate::purpose::KnownPurpose>,
+}
+
+impl Usage {
+    const UNKNOWN: &Self = &Self { endpoint: None, purpose: None };
+}
 
 impl Model {
     /// Where the values of a workload come from.

@@ -8,7 +8,7 @@ use super::maxmemory::size::{self, MAXMEMORY};
 use crate::workload::{Container, Fact};
 
 /// The directive that decides what a full server does.
-pub(crate) const EVICTION_POLICY: &str = "maxmemory-policy";
+pub(crate) const MAXMEMORY_POLICY: &str = "maxmemory-policy";
 
 /// The harm that a written value can do.
 #[derive(Debug, Clone, PartialEq)]
@@ -46,7 +46,7 @@ impl Cost {
     pub(crate) fn of_directive(server: &Container, name: &str, value: &str) -> Option<Self> {
         match name {
             MAXMEMORY => Self::of_maxmemory(server),
-            EVICTION_POLICY => Some(Keys::of_policy(value).map_or(Self::RefusesWrites, Self::Evicts)),
+            MAXMEMORY_POLICY => Some(Keys::of_policy(value).map_or(Self::RefusesWrites, Self::Evicts)),
             _ if name == Buffer::Subscriber.directive() => Some(Self::DropsSubscribers),
             _ => None,
         }

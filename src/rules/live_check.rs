@@ -9,7 +9,7 @@ use super::info::Door;
 use super::maxmemory::headroom::floor_of_use;
 use super::maxmemory::size::{self, MAXMEMORY};
 use super::remark::Remark;
-use super::rule::ModelRule;
+use super::rule::{Described, new_violation};
 use super::violation::Violation;
 use crate::workload::{LiveServer, SLOTS, Workload};
 
@@ -32,7 +32,7 @@ pub(crate) struct Wrong {
 
 /// Checks each running server, and adds one finding for each container: the worst of its servers
 /// speaks, the others are named.
-pub(crate) fn check_running<R: ModelRule>(
+pub(crate) fn check_running<R: Described>(
     findings: &mut Vec<Violation>,
     workload: &Workload,
     check: impl Fn(&LiveServer) -> Option<Wrong>,
@@ -53,7 +53,7 @@ pub(crate) fn check_running<R: ModelRule>(
         let message = format!("{}: {message}{}", server.name, mention_others(&others));
         let at = workload.container_of(server).map(|container| container.at.clone()).unwrap_or_default();
         let subject = if container.is_empty() { "server" } else { container };
-        let finding = R::finding(workload, subject, workload.place(at), message);
+        let finding = new_violation(&R::INFO, workload, subject, workload.place(at), message.into());
         findings.push(finding.severity(severity).gap(gap).fix(Fix::display(&fix)));
     }
 }

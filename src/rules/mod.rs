@@ -58,7 +58,7 @@ mod withheld;
 
 pub(crate) use self::chart_fix::{Advice, ChartFix};
 pub use self::context::{Context, Lifecycle, OwnedMaxmemory, OwnedValue, OwnedValues};
-pub(crate) use self::cost::{Cost, EVICTION_POLICY};
+pub(crate) use self::cost::{Cost, MAXMEMORY_POLICY};
 pub use self::directive::DirectiveValue;
 pub(crate) use self::directive::{SAVE, is_on_no_volume};
 pub(crate) use self::example::expand_fragment;
@@ -90,7 +90,7 @@ pub use self::rule::Described;
 pub use self::rule_id::RuleId;
 pub(crate) use self::ruleset::Ruleset;
 pub(crate) use self::same_cause::SameCause;
-pub(crate) use self::scene::{Endpoint, MemoryScaler, Scene, exposes};
+pub(crate) use self::scene::{Endpoint, MemoryScaler, Scene, evicting_policy, exposes};
 pub(crate) use self::violation::{Message, Violation};
 pub use self::withheld::{ADOPT, Withheld};
 

@@ -38,6 +38,8 @@ pub struct Entry {
     pub(crate) lists_services: bool,
     /// True if its advice is about the container's requests and limits, or derived from them.
     pub(crate) follows_resources: bool,
+    /// True if its findings matter only for data that must survive a restart.
+    pub(crate) is_about_durability: bool,
 }
 
 type Build = fn(Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError>;
@@ -71,6 +73,7 @@ impl Entry {
             same_cause: None,
             lists_services: false,
             follows_resources: false,
+            is_about_durability: false,
         }
     }
 
@@ -102,6 +105,11 @@ impl Entry {
     /// Says that the rule's advice is about the container's requests and limits, or derived from them.
     pub(crate) const fn following_resources(self) -> Self {
         Self { follows_resources: true, ..self }
+    }
+
+    /// Spares caches the rule's findings, unless the policy denies them.
+    pub(crate) const fn about_durability(self) -> Self {
+        Self { is_about_durability: true, ..self }
     }
 
     /// Has admission list the namespace's Services where a server has no password.

@@ -64,7 +64,13 @@ pub(crate) trait SceneRule:
     }
 }
 
-fn new_violation(rule: &RuleInfo, workload: &Workload, subject: &str, at: Place, message: Message) -> Violation {
+pub(super) fn new_violation(
+    rule: &RuleInfo,
+    workload: &Workload,
+    subject: &str,
+    at: Place,
+    message: Message,
+) -> Violation {
     let mut violation = Violation::of_rule(rule, &workload.object, subject, at, message);
     if violation.container.is_none() && workload.containers.iter().any(|container| container.name == subject) {
         violation.container = Some(subject.to_owned());

@@ -65,6 +65,26 @@ pub(crate) fn policies_inherit(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_4)
 }
 
+/// Returns true if purposes are inferred, and if older rules and their fixes follow a server's purpose.
+pub(crate) fn follows_purposes(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_4)
+}
+
+/// Returns true if `derive: resilient` judges a written maxmemory by its own line, not only by the ratio.
+pub(crate) fn judges_by_resilient_line(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_4)
+}
+
+/// Returns true if subscribers' buffers are limited only where a derivation or a policy's `rules` asks for it.
+pub(crate) fn limits_subscribers_on_request(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_4)
+}
+
+/// Returns true if a server with a written `noeviction` is neither given `save ""` nor advised to set it.
+pub(crate) fn keeps_snapshots_under_noeviction(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_4)
+}
+
 /// A ruleset that is not written as a version.
 #[derive(Debug, thiserror::Error)]
 #[error("write a version as 0.1")]

@@ -73,7 +73,9 @@ impl Fixture {
         for (index, (workload, object)) in workloads.iter().enumerate() {
             let old = (is_update && index == 1).then(|| &workloads[0].0);
             let context = Context::new(door, lifecycle, Derivation::default()).old(old);
-            rule.check_scene(&Scene::new(&context, workload, object, inventory), &mut findings);
+            let scene = Scene::new(&context, workload, object, inventory);
+            let purpose = scene.find_declared_purpose(None, None);
+            rule.check_scene(&scene.with_purpose(purpose), &mut findings);
         }
         for expansion in self.objects.iter().filter_map(|object| operators::expand(object, &self.inventory)) {
             let (component, workload) = expansion.read(Surroundings::from(&self.inventory as &dyn Inventory)).remove(0);

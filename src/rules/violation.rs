@@ -11,6 +11,7 @@ use super::remark::{ReasonStyle, Remark, word_advice, word_message};
 use super::remedy::Remedy;
 use super::ruleset::Ruleset;
 use crate::kubernetes::{ObjectRef, Place};
+use crate::purpose::{KnownPurpose, PurposeSource};
 
 /// A finding that is not worded yet.
 ///
@@ -21,6 +22,10 @@ pub(crate) struct Violation {
     finding: Finding,
     /// The ruleset that brought this case, if it came later than its rule.
     pub(crate) since: Option<Ruleset>,
+    /// The source of the purpose that it rests on.
+    pub(crate) purpose_source: Option<PurposeSource>,
+    /// True if the purpose makes it pointless. It is then reported only where the policy denies it.
+    pub(crate) is_waived: bool,
     /// The name of the container that it is about.
     pub(crate) container: Option<String>,
     /// The words that name a part of an operator's resource. They take the place of the container, which the user never named.
@@ -144,6 +149,18 @@ impl Violation {
         self
     }
 
+    /// Says that it holds only for this purpose. For an inferred one it is never denied.
+    pub(crate) fn resting_on(mut self, purpose: &KnownPurpose) -> Self {
+        self.purpose_source = Some(purpose.source);
+        self
+    }
+
+    /// Says whether the server's purpose makes it pointless, or gives it to another rule.
+    pub(crate) fn waived_if(mut self, is_waived: bool) -> Self {
+        self.is_waived = is_waived;
+        self
+    }
+
     /// Sets the distance from the allowed value.
     pub(crate) fn gap(mut self, gap: f64) -> Self {
         self.finding.gap = gap;
@@ -192,6 +209,8 @@ impl From<Finding> for Violation {
         Self {
             finding,
             since: None,
+            purpose_source: None,
+            is_waived: false,
             container: None,
             component: None,
             rests_on_replicas: false,

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::load::{Load, PersistenceKind, TopologyKind, name_of};
 use super::manifest::Document;
 use super::sizes::{Sizes, quantity, sentinel_resources};
+use crate::purpose::PURPOSE;
 use crate::workload::{Chart, Directives, Section, Topology};
 
 /// Why a chart can't take the sizes.
@@ -28,12 +29,19 @@ pub(crate) fn chart_values(sizes: &Sizes, name: &str) -> Result<Document, ChartE
     for (key, value) in shape {
         set(&mut values, key, value);
     }
-    let mut remarks = vec![format!(
-        "Values of chart {name}. They leave its RDB and AOF settings alone: set those to persistence {}.",
-        name_of(&load.persistence)
-    )];
+    let mut remarks = vec![format!("Values of chart {name}.")];
+    if load.persistence.has_append_only_file() {
+        remarks.push(
+            "On a server that has only snapshots, first run `CONFIG SET appendonly yes`, or it starts empty."
+                .to_owned(),
+        );
+    }
     for section in chart.sections_of(topology_of(load.topology)) {
+        remarks.extend(add_directives(&mut values, section, sizes));
         remarks.extend(add_section(&mut values, section, sizes));
+        if let Some(purpose) = load.purpose {
+            set(&mut values, &chart.pod_annotations_key(section), json!({PURPOSE: purpose}));
+        }
     }
     if let Some(sentinel) = chart.sentinel_section().filter(|_| load.topology == TopologyKind::Sentinel) {
         set(&mut values, sentinel.resources, sentinel_resources());
@@ -56,7 +64,11 @@ fn shape_values(chart: &str, topology: TopologyKind, load: &Load) -> Option<Vec<
     let architecture = |name: &str| ("architecture", Value::from(name));
     Some(match (chart, topology) {
         ("bitnami-redis-cluster" | "bitnami-valkey-cluster", Cluster) => {
-            vec![("cluster.nodes", pods), ("cluster.replicas", replicas)]
+            // The image writes this value over the line of the configuration.
+            let switch =
+                if chart == "bitnami-redis-cluster" { "redis.useAOFPersistence" } else { "valkey.useAOFPersistence" };
+            let append_only = if load.persistence.has_append_only_file() { "yes" } else { "no" };
+            vec![("cluster.nodes", pods), ("cluster.replicas", replicas), (switch, append_only.into())]
         }
         ("redis-ha", Sentinel) => Vec::new(),
         ("bitnami-redis-cluster" | "bitnami-valkey-cluster" | "redis-ha", _) => return None,
@@ -99,28 +111,6 @@ fn topology_of(kind: TopologyKind) -> Topology {
 fn add_section(values: &mut Value, section: &Section, sizes: &Sizes) -> Vec<String> {
     let mut remarks = Vec::new();
     set(values, section.resources, sizes.resources());
-    let (maxmemory, policy) = (sizes.maxmemory_directive(), &sizes.load.policy);
-    let lines = [format!("maxmemory {maxmemory}"), format!("maxmemory-policy {policy}")];
-    match section.directives {
-        Some(Directives::Lines(key)) => {
-            let mut all = section.lines_replaced_by(key).to_vec();
-            all.extend(lines.iter().map(String::as_str));
-            set(values, key, (all.join("\n") + "\n").into());
-        }
-        Some(Directives::LineList(key)) => set(values, key, json!(lines)),
-        Some(Directives::Map(key)) => set(values, key, json!({"maxmemory": maxmemory, "maxmemory-policy": policy})),
-        Some(Directives::MapList(key)) => {
-            set(values, key, json!([{"maxmemory": maxmemory}, {"maxmemory-policy": policy}]));
-        }
-        Some(Directives::Options(key)) => {
-            set(values, key, json!(["--maxmemory", maxmemory, "--maxmemory-policy", policy]));
-        }
-        Some(Directives::Named { maxmemory: maxmemory_key, policy: policy_key, .. }) => {
-            set(values, maxmemory_key, maxmemory.into());
-            set(values, policy_key, policy.as_str().into());
-        }
-        None => remarks.push(format!("The chart has no value for `{}` and `{}`.", lines[0], lines[1])),
-    }
     match (sizes.claim, section.claim_size) {
         (Some(claim), Some(key)) => {
             for switch in section.persistence_switches() {
@@ -133,9 +123,54 @@ fn add_section(values: &mut Value, section: &Section, sizes: &Sizes) -> Vec<Stri
             }
         }
         (Some(claim), None) => remarks.push(format!("The chart has no value for a claim of {}.", quantity(claim))),
-        (None, _) => {}
+        (None, _) => {
+            // Harbor's switch is also that of its registry and its database.
+            let is_servers_own = section.directives.is_some();
+            for switch in section.persistence_switches() {
+                if is_servers_own {
+                    set(values, switch, false.into());
+                }
+            }
+        }
     }
     remarks
+}
+
+/// Adds the directives of one kind of server, and returns a remark on those that the chart can't take.
+fn add_directives(values: &mut Value, section: &Section, sizes: &Sizes) -> Option<String> {
+    let is_taken = |name: &str| section.directives.is_some() && !section.fixed_directives.contains(&name);
+    let (taken, refused): (Vec<_>, Vec<_>) = sizes.directives().into_iter().partition(|(name, _)| is_taken(name));
+    let mut lines: Vec<String> = taken.iter().map(|(name, value)| format!("{name} {value}")).collect();
+    match section.directives {
+        Some(Directives::Lines(key)) => {
+            let mut all = section.lines_replaced_by(key).to_vec();
+            all.retain(|line| taken.iter().all(|(name, _)| line.split(' ').next() != Some(name)));
+            all.extend(lines.iter().map(String::as_str));
+            set(values, key, (all.join("\n") + "\n").into());
+        }
+        Some(Directives::LineList(key)) => set(values, key, json!(lines)),
+        Some(Directives::Map(key)) => set(values, key, taken.into_iter().collect()),
+        Some(Directives::MapList(key)) => {
+            // The chart makes one argument of a text, and one of each word in a list.
+            let words = |value: &str| {
+                if value.contains(' ') { value.split(' ').collect() } else { Value::from(value.trim_matches('"')) }
+            };
+            set(values, key, taken.iter().map(|(name, value)| json!({*name: words(value)})).collect());
+        }
+        Some(Directives::Options(key)) => set(values, key, json!(sizes.arguments(section.fixed_directives))),
+        Some(Directives::Named { maxmemory, policy, others }) => {
+            set(values, maxmemory, sizes.maxmemory_directive().into());
+            set(values, policy, sizes.load.policy.as_str().into());
+            lines.retain(|line| !line.starts_with("maxmemory"));
+            set(values, others, json!(lines));
+        }
+        None => {}
+    }
+    if refused.is_empty() {
+        return None;
+    }
+    let quoted: Vec<String> = refused.iter().map(|(name, value)| format!("`{name} {value}`")).collect();
+    Some(format!("The chart has no value for {}.", quoted.join(", ")))
 }
 
 /// Puts a value at a dotted key.

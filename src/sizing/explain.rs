@@ -2,8 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::load::{Load, PersistenceKind, TopologyKind, name_of};
+use super::load::{Load, PersistenceKind, Profile, TopologyKind, name_of};
 use super::sizes::{SENTINEL_CPU, SENTINEL_MEMORY, Sizes, copies_on_disk, quantity, round_up, sentinel_resources};
+use crate::purpose::{PURPOSE, Purpose};
 use crate::rules::Ratio;
 use crate::rules::maxmemory::headroom::BorneRate;
 use crate::rules::maxmemory::resilient::{Buffer, Forks};
@@ -63,6 +64,8 @@ pub(crate) fn to_json(sizes: &Sizes) -> Value {
         "loadSeconds": sizes.load_seconds,
         "terminationGracePeriodSeconds": sizes.grace_seconds,
         "profile": load.profile(),
+        "purpose": load.purpose,
+        "directives": sizes.directives().into_iter().collect::<Value>(),
         "notes": list_notes(sizes),
     })
 }
@@ -92,6 +95,12 @@ fn list_terms(sizes: &Sizes) -> Vec<(&'static str, u64, String)> {
         ("maxmemory", sizes.maxmemory, format!("{share} + {}% to grow; at least 64Mi", load.growth_percent)),
         ("+ overhead", beside.overhead, "10% for the allocator, 12Mi for the server".to_owned()),
     ];
+    if load.profile() == Profile::Resilient {
+        let reason = if beside.fork > 0 { "a fork that copies every page" } else { "fragmentation and buffers" };
+        terms.push(("+ reserve", beside.fork + beside.replica_buffer, format!("resilient's room for {reason}")));
+        terms.push(("= peak", sizes.peak, String::new()));
+        return terms;
+    }
     if beside.fork > 0 {
         let (rate, seconds) = (load.writes.per_second, sizes.snapshot_seconds);
         terms.push(("+ snapshot", beside.fork, format!("copied by {rate} writes/s in {seconds} s; at least 36Mi")));
@@ -161,11 +170,15 @@ pub(super) fn list_notes(sizes: &Sizes) -> Vec<String> {
     let load = &sizes.load;
     let mut notes = load.notes.clone();
     notes.extend(sizes.borne_rate.map(|borne| format!("At these sizes a snapshot bears {borne} on each server.")));
-    notes.push(
-        "Fragmentation is not counted: where the sizes of values change, keep maxmemory below 60% of the limit."
-            .to_owned(),
-    );
-    notes.extend(offer_resilient(sizes));
+    if load.profile() == Profile::Resilient {
+        notes.push(format!("These sizes need `client-output-buffer-limit {}`.", sizes.buffer_limits()));
+    } else {
+        notes.push(
+            "Fragmentation is not counted: where the sizes of values change, keep maxmemory below 60% of the limit."
+                .to_owned(),
+        );
+        notes.extend(offer_resilient(sizes));
+    }
     if sizes.maxmemory > LARGE_SHARD {
         notes.push(format!(
             "A full server takes about {} s to load or sync; more shards shorten that.",
@@ -177,10 +190,17 @@ pub(super) fn list_notes(sizes: &Sizes) -> Vec<String> {
             "One thread may not keep up with so many commands: measure it, then add shards or io-threads.".to_owned(),
         );
     }
-    if load.persistence == PersistenceKind::None {
+    if load.persistence == PersistenceKind::None && load.purpose != Some(Purpose::Cache) {
         notes
             .push("Without persistence the data is lost at a restart; the profile production reports that.".to_owned());
     }
-    notes.push(format!("These sizes pass `plimsoll check --profile {}`.", load.profile()));
+    if load.purpose == Some(Purpose::Queue) {
+        notes.push("Give --data the longest backlog: a full queue stops its workers too.".to_owned());
+    }
+    let check = format!("plimsoll check --profile {}", name_of(&load.profile()));
+    notes.push(match load.purpose {
+        Some(purpose) => format!("With `{PURPOSE}: {purpose}`, these sizes pass `{check} --ruleset 0.4`."),
+        None => format!("These sizes pass `{check}`."),
+    });
     notes
 }

@@ -61,6 +61,8 @@ pub(crate) fn read_server(answers: &Answers, shards: Option<u16>) -> Result<Give
     Ok(Given {
         data_bytes: Some(data.saturating_mul(masters.into())),
         growth_percent: None,
+        purpose: None,
+        profile: None,
         writes_per_second: measure_write_rate(info).map(over_all),
         commands_per_second: command_rate(info).map(over_all),
         // A snapshot that was faster than the estimate says little about the next disk.

@@ -4,6 +4,7 @@ use clap::ValueEnum;
 use serde::Serialize;
 
 use crate::kubernetes::Quantity;
+use crate::purpose::Purpose;
 use crate::rules::Writes;
 
 const MIB: u64 = 1 << 20;
@@ -37,6 +38,19 @@ pub(crate) enum TopologyKind {
     Cluster,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Profile {
+    /// The usual sizes.
+    Baseline,
+    /// The usual sizes.
+    Production,
+    /// A cache, unless --purpose names another use.
+    Cache,
+    /// Room for a fork that copies every page, and limits on output buffers.
+    Resilient,
+}
+
 /// Returns the name of a choice as the command line takes it.
 pub(super) fn name_of(choice: &impl ValueEnum) -> String {
     choice.to_possible_value().map_or_else(String::new, |value| value.get_name().to_owned())
@@ -47,6 +61,8 @@ pub(super) fn name_of(choice: &impl ValueEnum) -> String {
 pub(crate) struct Given {
     /// Over all shards, in bytes.
     pub(crate) data_bytes: Option<u64>,
+    pub(crate) purpose: Option<Purpose>,
+    pub(crate) profile: Option<Profile>,
     pub(crate) growth_percent: Option<u16>,
     pub(crate) writes_per_second: Option<u32>,
     pub(crate) commands_per_second: Option<u32>,
@@ -63,10 +79,16 @@ pub(crate) struct Given {
 
 impl Given {
     /// Fills the gaps with what a server says. Its shards and replicas count only for its own topology.
-    pub(crate) fn or(self, measured: Self) -> Self {
+    pub(crate) fn or(self, mut measured: Self) -> Self {
+        if let Some(purpose) = self.purpose_or_default() {
+            measured.policy.take_if(|policy| !fits_policy(purpose, policy));
+            measured.persistence.take_if(|persistence| !fits_persistence(purpose, *persistence));
+        }
         let keeps_topology = self.topology.is_none_or(|topology| Some(topology) == measured.topology);
         Self {
             data_bytes: self.data_bytes.or(measured.data_bytes),
+            purpose: self.purpose,
+            profile: self.profile,
             growth_percent: self.growth_percent,
             writes_per_second: self.writes_per_second.or(measured.writes_per_second),
             commands_per_second: self.commands_per_second.or(measured.commands_per_second),
@@ -79,6 +101,27 @@ impl Given {
             notes: measured.notes,
         }
     }
+
+    fn purpose_or_default(&self) -> Option<Purpose> {
+        match (self.purpose, self.profile) {
+            (None, Some(Profile::Cache)) => Some(Purpose::Cache),
+            (purpose, _) => purpose,
+        }
+    }
+}
+
+fn fits_policy(purpose: Purpose, policy: &str) -> bool {
+    (purpose == Purpose::Cache) != (policy == "noeviction")
+}
+
+fn fits_persistence(purpose: Purpose, persistence: PersistenceKind) -> bool {
+    purpose != Purpose::Queue || persistence.has_append_only_file()
+}
+
+impl PersistenceKind {
+    pub(super) fn has_append_only_file(self) -> bool {
+        matches!(self, Self::Aof | Self::Both)
+    }
 }
 
 /// A complete and consistent load.
@@ -86,6 +129,8 @@ impl Given {
 pub(crate) struct Load {
     /// Over all shards, in bytes.
     pub(super) data_bytes: u64,
+    pub(super) purpose: Option<Purpose>,
+    profile: Option<Profile>,
     pub(super) growth_percent: u16,
     /// Of one master.
     pub(super) writes: Writes,
@@ -114,6 +159,12 @@ pub(crate) enum LoadError {
     ReplicasOfStandalone,
     #[error("--replicas: this topology takes at least {0}")]
     FewReplicas(u16),
+    #[error("--maxmemory-policy does not fit a {0}; leave it out to get {policy}", policy = .0.eviction_policy())]
+    UnfitPolicy(Purpose),
+    #[error("--persistence: a queue keeps its jobs in an append-only file; write aof or both")]
+    UnfitPersistence,
+    #[error("this profile refuses a master with replicas and no persistence; add --persistence rdb")]
+    EmptyMaster,
 }
 
 impl Load {
@@ -124,11 +175,11 @@ impl Load {
         }
         let topology = given.topology.unwrap_or(TopologyKind::Standalone);
         let (shards, replicas) = count_servers(&given, topology)?;
-        let persistence = given.persistence.unwrap_or(PersistenceKind::Aof);
+        let persistence = choose_persistence(&given, topology)?;
         let per_second = given.writes_per_second.map_or(Writes::ASSUMED.per_second, |all| all.div_ceil(shards.into()));
         let commands = given.commands_per_second.map_or(0, |all| all.div_ceil(shards.into()));
         let writes = Writes { per_second, snapshot_seconds: given.snapshot_seconds.unwrap_or(0) };
-        let usual_policy = if persistence == PersistenceKind::None { "allkeys-lru" } else { "noeviction" };
+        let policy = choose_policy(&given, persistence)?;
         Ok(Self {
             data_bytes,
             growth_percent: given.growth_percent.unwrap_or(DEFAULT_GROWTH_PERCENT),
@@ -138,7 +189,9 @@ impl Load {
             topology,
             shards,
             replicas,
-            policy: given.policy.unwrap_or_else(|| usual_policy.to_owned()),
+            policy,
+            purpose: given.purpose,
+            profile: given.profile,
             notes: given.notes,
         })
     }
@@ -147,14 +200,41 @@ impl Load {
         u64::from(self.shards) * (1 + u64::from(self.replicas))
     }
 
-    /// Returns the profile that fits: `production` demands persistence, and `cache` eviction.
-    pub(super) fn profile(&self) -> &'static str {
-        match self.persistence {
-            PersistenceKind::None if self.policy == "noeviction" => "baseline",
-            PersistenceKind::None => "cache",
-            _ => "production",
-        }
+    /// Returns the profile that was given, or the one that fits: `production` demands persistence, and `cache` eviction.
+    pub(super) fn profile(&self) -> Profile {
+        self.profile.unwrap_or(match self.persistence {
+            PersistenceKind::None if self.policy == "noeviction" => Profile::Baseline,
+            PersistenceKind::None => Profile::Cache,
+            _ => Profile::Production,
+        })
     }
+}
+
+fn choose_persistence(given: &Given, topology: TopologyKind) -> Result<PersistenceKind, LoadError> {
+    let purpose = given.purpose_or_default();
+    let must_persist = matches!(given.profile, Some(Profile::Production | Profile::Resilient))
+        && matches!(topology, TopologyKind::Replication | TopologyKind::Sentinel);
+    match (given.persistence, purpose) {
+        (Some(persistence), Some(purpose)) if !fits_persistence(purpose, persistence) => {
+            Err(LoadError::UnfitPersistence)
+        }
+        (Some(PersistenceKind::None), _) if must_persist => Err(LoadError::EmptyMaster),
+        (Some(persistence), _) => Ok(persistence),
+        (None, Some(Purpose::Cache)) if must_persist => Ok(PersistenceKind::Rdb),
+        (None, Some(Purpose::Cache)) => Ok(PersistenceKind::None),
+        (None, _) => Ok(PersistenceKind::Aof),
+    }
+}
+
+fn choose_policy(given: &Given, persistence: PersistenceKind) -> Result<String, LoadError> {
+    let policy = match (&given.policy, given.purpose_or_default()) {
+        (Some(policy), Some(purpose)) if !fits_policy(purpose, policy) => return Err(LoadError::UnfitPolicy(purpose)),
+        (Some(policy), _) => policy.as_str(),
+        (None, Some(purpose)) => purpose.eviction_policy(),
+        (None, None) if persistence == PersistenceKind::None => Purpose::Cache.eviction_policy(),
+        (None, None) => Purpose::Store.eviction_policy(),
+    };
+    Ok(policy.to_owned())
 }
 
 /// Returns the number of masters, and the replicas of each.

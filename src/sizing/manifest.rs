@@ -3,11 +3,9 @@
 use serde_json::{Value, json};
 
 use super::explain::{describe_load, describe_sum, list_notes};
-use super::load::{PersistenceKind, TopologyKind};
+use super::load::TopologyKind;
 use super::sizes::{Sizes, quantity, sentinel_resources};
-
-/// The save points of redis-server.
-const SAVE_POINTS: &str = "3600 1 300 100 60 10000";
+use crate::purpose::PURPOSE;
 
 /// A YAML document with the comments that precede it.
 pub(crate) struct Document {
@@ -26,16 +24,7 @@ impl Document {
 
 pub(crate) fn manifest_fragment(sizes: &Sizes, name: &str) -> Document {
     let load = &sizes.load;
-    let (append_only, save) = match load.persistence {
-        PersistenceKind::Aof => ("yes", ""),
-        PersistenceKind::Rdb => ("no", SAVE_POINTS),
-        PersistenceKind::Both => ("yes", SAVE_POINTS),
-        PersistenceKind::None => ("no", ""),
-    };
-    let maxmemory = sizes.maxmemory_directive();
-    let args =
-        ["--maxmemory", &maxmemory, "--maxmemory-policy", &load.policy, "--appendonly", append_only, "--save", save];
-    let mut server = json!({"name": "redis", "args": args, "resources": sizes.resources()});
+    let mut server = json!({"name": "redis", "args": sizes.arguments(&[]), "resources": sizes.resources()});
     let mut claims = Vec::new();
     if let (Some(claim), Some(server)) = (sizes.claim, server.as_object_mut()) {
         server.insert("volumeMounts".to_owned(), json!([{"name": "data", "mountPath": "/data"}]));
@@ -51,7 +40,11 @@ pub(crate) fn manifest_fragment(sizes: &Sizes, name: &str) -> Document {
     if let Some(spec) = spec.as_object_mut().filter(|_| !claims.is_empty()) {
         spec.insert("volumeClaimTemplates".to_owned(), claims.into());
     }
-    let body = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": name}, "spec": spec});
+    let metadata = match load.purpose {
+        Some(purpose) => json!({"name": name, "annotations": {PURPOSE: purpose}}),
+        None => json!({"name": name}),
+    };
+    let body = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": metadata, "spec": spec});
     let remark = "A fragment: merge it into your StatefulSet, and add these args to yours instead of replacing them.";
     Document::new(sizes, vec![remark.to_owned()], body)
 }

@@ -12,6 +12,6 @@ mod sizes;
 pub(crate) use self::charts::chart_values;
 pub(crate) use self::explain::{to_json, to_text};
 pub(crate) use self::info::{check_one_server, parse_info, read_server};
-pub(crate) use self::load::{Given, Load, PersistenceKind, TopologyKind, parse_data_size};
+pub(crate) use self::load::{Given, Load, PersistenceKind, Profile, TopologyKind, parse_data_size};
 pub(crate) use self::manifest::{Document, manifest_fragment};
 pub(crate) use self::sizes::Sizes;

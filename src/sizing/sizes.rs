@@ -1,14 +1,17 @@
 //! The sum: from a load to the sizes of one Pod.
 
-use super::load::{Load, PersistenceKind, TopologyKind};
+use super::load::{Load, PersistenceKind, Profile, TopologyKind};
 use crate::kubernetes::Quantity;
 use crate::rules::maxmemory::disk::{self, Speed};
 use crate::rules::maxmemory::headroom::BorneRate;
+use crate::rules::maxmemory::resilient::{Buffer, Forks};
 use crate::rules::maxmemory::size;
 use crate::rules::{Demand, Peak, Ratio};
 
 const MIB: u64 = 1 << 20;
 const GIB: u64 = 1 << 30;
+/// The save points of redis-server.
+const SAVE_POINTS: &str = "3600 1 300 100 60 10000";
 /// Below this, the server's own memory outweighs the data.
 const SMALLEST_MAXMEMORY: u64 = 64 * MIB;
 
@@ -46,13 +49,23 @@ impl Sizes {
             _ => Demand::replicated(load.writes),
         };
         let demand = demand.with_reserve();
-        let (beside, limit) = (demand.parts(maxmemory), round_up(demand.limit_for(maxmemory, Ratio::GUIDE)));
+        let mut beside = demand.parts(maxmemory);
+        let mut peak = demand.peak(maxmemory);
+        let mut limit = round_up(demand.limit_for(maxmemory, Ratio::GUIDE));
+        if load.profile() == Profile::Resilient {
+            let forks = if beside.fork > 0 { Forks::Maybe } else { Forks::Never };
+            peak = u64::try_from(forks.limit_for(maxmemory)).unwrap_or(peak);
+            limit = round_up(peak);
+            let reserve = peak.saturating_sub(maxmemory + beside.overhead);
+            beside.fork = if forks == Forks::Maybe { reserve } else { 0 };
+            beside.replica_buffer = reserve - beside.fork;
+        }
         let load_seconds = Speed::FULL.seconds_for(maxmemory);
         let saves_at_stop = matches!(load.persistence, PersistenceKind::Rdb | PersistenceKind::Both);
         Self {
             maxmemory,
             beside,
-            peak: demand.peak(maxmemory),
+            peak,
             snapshot_seconds: demand.snapshot_seconds(maxmemory),
             borne_rate: demand.borne_rate(maxmemory, limit),
             limit,
@@ -79,6 +92,45 @@ impl Sizes {
     /// Returns maxmemory as redis.conf takes it.
     pub(super) fn maxmemory_directive(&self) -> String {
         size::directive(self.maxmemory)
+    }
+
+    /// Lists the directives of a server, with their values as redis.conf takes them.
+    pub(super) fn directives(&self) -> Vec<(&'static str, String)> {
+        let persistence = self.load.persistence;
+        let has_snapshots = matches!(persistence, PersistenceKind::Rdb | PersistenceKind::Both);
+        let mut directives = vec![
+            ("maxmemory", self.maxmemory_directive()),
+            ("maxmemory-policy", self.load.policy.clone()),
+            ("appendonly", if persistence.has_append_only_file() { "yes" } else { "no" }.to_owned()),
+            ("save", if has_snapshots { SAVE_POINTS } else { "\"\"" }.to_owned()),
+        ];
+        let limits = self.buffer_limits();
+        if !limits.is_empty() {
+            directives.push(("client-output-buffer-limit", limits));
+        }
+        directives
+    }
+
+    /// Returns the same directives as a server's arguments.
+    pub(super) fn arguments(&self, left_out: &[&str]) -> Vec<String> {
+        let mut arguments = Vec::new();
+        for (name, value) in self.directives() {
+            if !left_out.contains(&name) {
+                arguments.extend([format!("--{name}"), value.trim_matches('"').to_owned()]);
+            }
+        }
+        arguments
+    }
+
+    /// Returns the value of `client-output-buffer-limit` that `resilient` writes; empty under another profile.
+    pub(super) fn buffer_limits(&self) -> String {
+        let mut limits = Vec::new();
+        for (class, buffer) in [("replica", Buffer::Replica), ("pubsub", Buffer::Subscriber)] {
+            if self.load.profile() == Profile::Resilient && buffer.is_sized_under(self.limit) {
+                limits.push(format!("{class} {}", buffer.value(self.limit)));
+            }
+        }
+        limits.join(" ")
     }
 
     /// Returns the `resources` of the server's container.

@@ -17,6 +17,7 @@ mod left_out;
 mod live;
 mod monitoring;
 mod node;
+mod purposes;
 mod registration;
 mod released;
 mod rules;

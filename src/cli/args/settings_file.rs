@@ -13,7 +13,8 @@ use super::text_file;
 use crate::cli::failure::Failure;
 use crate::engine;
 use crate::manifests::{BaseCheckout, Boundary, Capabilities, ChartValues, Excludes, normalize};
-use crate::policy::{Ignored, Policies};
+use crate::policy::{Declaration, Ignored, Policies};
+use crate::purpose::{KnownPurpose, Purpose, PurposeSource};
 use crate::rules;
 use crate::rules::Ruleset;
 use crate::rules::ruleset::policies_inherit;
@@ -39,6 +40,7 @@ pub(crate) struct SettingsFile {
     /// By the canonical folder of the chart.
     pub(crate) charts: Vec<(PathBuf, ChartValues)>,
     pub(crate) ignored: Vec<Ignored>,
+    pub(crate) purposes: Vec<Declaration>,
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum, Deserialize)]
@@ -79,6 +81,15 @@ struct Written {
     api_versions: Vec<String>,
     chart: Vec<WrittenChart>,
     ignore: Vec<WrittenIgnore>,
+    purpose: Vec<WrittenPurpose>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct WrittenPurpose {
+    value: Spanned<String>,
+    paths: Option<Spanned<Vec<Spanned<String>>>>,
+    workloads: Option<Spanned<Vec<String>>>,
 }
 
 #[derive(Deserialize)]
@@ -184,6 +195,7 @@ impl SettingsFile {
             chart_folders: reach.resolve_all(&written.charts.map(list_folders).unwrap_or_default(), None)?,
             capabilities: check_capabilities(written.kube_version.as_ref(), written.api_versions)?,
             charts,
+            purposes: written.purpose.iter().map(|purpose| check_purpose(purpose, reach)).collect::<Result<_, _>>()?,
             ignored: written.ignore.iter().map(|ignore| check_ignore(ignore, reach)).collect::<Result<_, _>>()?,
         })
     }
@@ -194,9 +206,13 @@ fn parse(text: &str) -> Result<Written, Mistake> {
         let before = text.get(..error.span().unwrap_or_default().start).unwrap_or_default();
         let line = text.get(before.rfind('\n').map_or(0, |end| end + 1)..).unwrap_or_default();
         let is_ignore = line.trim_start_matches([' ', '[']).starts_with("ignore");
+        let is_purpose = line.trim_start_matches([' ', '[']).starts_with("purpose");
         let message = match error.message().trim() {
             message if is_ignore && message.starts_with("invalid type") => {
                 "write `[[ignore]]` for each rule, with `rule = \"ID\"` and `reason = \"…\"` below it".to_owned()
+            }
+            message if is_purpose && message.starts_with("invalid type") => {
+                "write `[[purpose]]`, with `value = \"queue\"` and its `paths` or `workloads` below it".to_owned()
             }
             message if message.starts_with("unknown field `allow") => {
                 "a file can't allow downloads; pass --allow-download on the command line".to_owned()
@@ -221,17 +237,45 @@ fn check_ignore(written: &WrittenIgnore, reach: &Reach) -> Result<Ignored, Mista
         if listed.get_ref().is_empty() {
             return Err((listed.span(), "`paths` is empty; leave it out to ignore the rule everywhere".to_owned()));
         }
-        for path in listed.get_ref() {
-            // With `--settings-from`, a pull request may have deleted the path.
-            let resolved = reach.resolve(path)?;
-            match fs::canonicalize(&resolved) {
-                Ok(real) => paths.push(real),
-                Err(_) if reach.base.is_some() => paths.push(resolved),
-                Err(_) => return Err((path.span(), format!("{} does not exist", resolved.display()))),
-            }
-        }
+        paths = canonicalize_listed(listed.get_ref(), reach)?;
     }
     Ok(Ignored { rule: rule.to_owned(), by: format!("plimsoll.toml: {reason}"), paths })
+}
+
+fn check_purpose(written: &WrittenPurpose, reach: &Reach) -> Result<Declaration, Mistake> {
+    let word = written.value.get_ref();
+    let value = word
+        .parse::<Purpose>()
+        .map_err(|error| (written.value.span(), format!("`{word}` is not a purpose; {error}")))?;
+    let purpose = KnownPurpose::declared(value, PurposeSource::Settings);
+    let mut declaration = Declaration { purpose, paths: Vec::new(), workloads: Vec::new() };
+    if let Some(paths) = &written.paths {
+        if paths.get_ref().is_empty() {
+            return Err((paths.span(), "`paths` is empty; leave it out to mean all files".to_owned()));
+        }
+        declaration.paths = canonicalize_listed(paths.get_ref(), reach)?;
+    }
+    if let Some(workloads) = &written.workloads {
+        if workloads.get_ref().is_empty() {
+            return Err((workloads.span(), "`workloads` is empty; leave it out to mean all workloads".to_owned()));
+        }
+        declaration.workloads.clone_from(workloads.get_ref());
+    }
+    Ok(declaration)
+}
+
+fn canonicalize_listed(listed: &[Spanned<String>], reach: &Reach) -> Result<Vec<PathBuf>, Mistake> {
+    let mut paths = Vec::new();
+    for path in listed {
+        // With `--settings-from`, a pull request may have deleted the path.
+        let resolved = reach.resolve(path)?;
+        match fs::canonicalize(&resolved) {
+            Ok(real) => paths.push(real),
+            Err(_) if reach.base.is_some() => paths.push(resolved),
+            Err(_) => return Err((path.span(), format!("{} does not exist", resolved.display()))),
+        }
+    }
+    Ok(paths)
 }
 
 fn list_folders(written: Spanned<Folders>) -> Vec<Spanned<String>> {

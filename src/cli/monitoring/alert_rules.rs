@@ -34,7 +34,7 @@ pub(super) fn alert_rules(thresholds: &Thresholds) -> Vec<AlertRule> {
     .collect()
 }
 
-fn memory(Thresholds { memory_ratio, hit_ratio, evicted_keys, .. }: &Thresholds) -> Vec<AlertRule> {
+fn memory(Thresholds { memory_ratio, queue_ratio, hit_ratio, evicted_keys, .. }: &Thresholds) -> Vec<AlertRule> {
     let (hits, misses) = ("rate(redis_keyspace_hits_total[15m])", "rate(redis_keyspace_misses_total[15m])");
     let refused = r#"redis_errors_total{err="OOM"}"#;
     vec![
@@ -46,6 +46,20 @@ fn memory(Thresholds { memory_ratio, hit_ratio, evicted_keys, .. }: &Thresholds)
             summary: "Redis is close to its maxmemory",
             description: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its maxmemory. \
                 Raise maxmemory and the memory limit, or remove data.",
+        },
+        AlertRule {
+            name: "RedisQueueFilling",
+            // Metrics do not tell a queue from a store, but a backlog grows fast.
+            expression: format!(
+                "{MEMORY_RATIO} > {queue_ratio}\n\
+                and predict_linear(redis_memory_used_bytes[10m], 3600) > redis_memory_max_bytes\n\
+                and on(namespace, job, instance) redis_instance_info{{maxmemory_policy=\"noeviction\"}}"
+            ),
+            pending: "2m",
+            severity: "warning",
+            summary: "A Redis that evicts nothing will be full within an hour",
+            description: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its maxmemory, and grows. \
+                A full queue stops its workers too. Add workers or pause the producers.",
         },
         AlertRule {
             name: "RedisHitRatioLow",

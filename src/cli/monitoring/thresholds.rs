@@ -11,6 +11,9 @@ pub(super) struct Thresholds {
     /// Alert when used memory is above this share of maxmemory.
     #[arg(long, value_name = "RATIO", default_value = "0.8", value_parser = parse_ratio)]
     pub(super) memory_ratio: f64,
+    /// Alert when a server that evicts nothing is above this share of maxmemory, and will be full within an hour.
+    #[arg(long, value_name = "RATIO", default_value = "0.5", value_parser = parse_ratio)]
+    pub(super) queue_ratio: f64,
     /// Alert when a container of a Redis Pod uses more than this share of its memory limit.
     #[arg(long, value_name = "RATIO", default_value = "0.9", value_parser = parse_ratio)]
     pub(super) limit_ratio: f64,

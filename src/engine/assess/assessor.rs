@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::engine::findings::derivation::derivation_for;
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::mutate::bounds::Bounds;
-use crate::engine::resource::{Part, find_part};
+use crate::engine::resource::{Part, Resource, find_part};
 use crate::kubernetes::json;
 use crate::patch::ownership::owned::list_values;
 use crate::patch::ownership::{self, PastRevision, Record};
@@ -48,6 +48,8 @@ pub(crate) struct Assessor<'p, 'a> {
     pub(crate) room: Room,
     /// True if the governing Service can still be made headless.
     pub(crate) service_is_new: bool,
+    /// The updated resource, whose purpose also holds for its earlier states: naming a purpose makes nothing worse.
+    pub(crate) purpose_from: Option<Resource<'a>>,
 }
 
 /// A Pod or revision that outlived its workload.
@@ -99,6 +101,7 @@ impl<'p, 'a> Assessor<'p, 'a> {
             bounds: None,
             room: Room::Unchecked,
             service_is_new: false,
+            purpose_from: None,
         }
     }
 

@@ -5,6 +5,7 @@ pub(super) mod assessment;
 pub(super) mod assessor;
 mod history;
 mod measured;
+pub(super) mod purpose;
 
 use std::sync::Arc;
 
@@ -12,6 +13,7 @@ use serde_json::Value;
 
 use self::assessment::Assessment;
 use self::assessor::Assessor;
+use self::purpose::drop_waived;
 use super::findings::evaluate::{Scope, evaluate};
 use super::resource::{Part, Resource};
 use crate::rules::Scene;
@@ -43,14 +45,19 @@ impl<'p> Assessor<'p, '_> {
         let (policy, context, object) =
             (self.policy_of(resource, part), self.context(resource, part), part.object(resource));
         let inventory = self.surroundings.inventory;
+        let purpose = self.purpose_of(policy, &context, resource, part);
         let mut found = match &part.expanded {
             None => {
-                let scene = Scene::new(&context, &part.model, object, inventory).created_after(self.last_model(part));
+                let scene = Scene::new(&context, &part.model, object, inventory)
+                    .with_purpose(purpose.clone())
+                    .created_after(self.last_model(part));
                 evaluate(policy, &scene.going_back(self.may_go_back()), self.scope)
             }
             Some(expanded) => {
                 let inventory = expanded.component.inventory(inventory);
-                let scene = Scene::new(&context, &part.model, object, &inventory).going_back(self.may_go_back());
+                let scene = Scene::new(&context, &part.model, object, &inventory)
+                    .with_purpose(purpose.clone())
+                    .going_back(self.may_go_back());
                 evaluate(
                     policy,
                     &scene.in_resource(&expanded.component).created_after(self.last_model(part)),
@@ -58,6 +65,9 @@ impl<'p> Assessor<'p, '_> {
                 )
             }
         };
+        if let Some(purpose) = &purpose {
+            drop_waived(&mut found, policy, purpose);
+        }
         self.keep_requests(&mut found, resource, part);
         for one in &mut found {
             self.keep_measured_data(one, resource, part);
@@ -65,6 +75,9 @@ impl<'p> Assessor<'p, '_> {
                 bounds.adjust_fix(one, &part.model);
             }
             self.give_back(one, part);
+            if let Some(purpose) = &purpose {
+                self.keep_eviction_dormant(one, &context, part, purpose);
+            }
             self.keep_revision(one);
             self.respect_opt_out(one, resource);
             one.check_delivery(&context.owned);

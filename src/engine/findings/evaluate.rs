@@ -8,6 +8,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::message::describe_unseen;
 use crate::kubernetes::{Place, text};
 use crate::policy::{Action, Facts, Policies, Policy, Target};
+use crate::purpose::KnownPurpose;
 use crate::rules::{Applicability, Door, Edit, Identity, Message, Remark, Scene, Severity, UNKNOWN_FACT, Violation};
 use crate::workload::{FactName, Needs, Workload};
 
@@ -27,7 +28,7 @@ pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> V
     let followed = scene.model_with_followers();
     let (workload, door) = (followed.as_ref().unwrap_or(scene.workload()), scene.context().door);
     let mut found = mark_assumed(policy, workload, |workload| {
-        let scene = scene.with_model(workload).with_writes(policy.writes);
+        let scene = scene.with_model(workload).with_writes(policy.writes).under_ruleset(policy.ruleset);
         let mut findings = Vec::new();
         for setting in policy.active_at(door).filter(|setting| scope != Scope::Staged || setting.info.stage.is_some()) {
             setting.check.check_scene(&scene, &mut findings);
@@ -44,7 +45,7 @@ pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> V
     }
     if scope == Scope::All {
         if policy.custom.iter().any(|rule| rule.action() != Action::Off) {
-            found.extend(mark_assumed(policy, workload, |workload| custom_findings(policy, workload, scene.object())));
+            found.extend(mark_assumed(policy, workload, |workload| custom_findings(policy, workload, scene)));
         }
         let unknown = unknown_facts(policy, scene, &found);
         found.extend(unknown.into_iter().map(|finding| Assessment::new(policy, finding)));
@@ -55,8 +56,27 @@ pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> V
     found
 }
 
-fn custom_findings(policy: &Policy, workload: &Workload, object: &Value) -> Vec<Violation> {
-    let facts = Facts::of(workload).with_maps(workload, object, &policy.custom);
+/// Runs the custom rules. An inferred purpose neither causes a denial nor lifts one, so they also run without it.
+fn custom_findings(policy: &Policy, workload: &Workload, scene: &Scene) -> Vec<Violation> {
+    let with_purpose = run_custom_rules(policy, workload, scene.object(), scene.purpose());
+    let Some(inferred) = scene.purpose().filter(|purpose| !purpose.is_declared()) else { return with_purpose };
+    let mut violations = run_custom_rules(policy, workload, scene.object(), None);
+    violations.retain(|violation| violation.needs.is_none() && policy.may_deny(violation));
+    for violation in with_purpose {
+        if !violations.iter().any(|denied| denied.is_same(&violation)) {
+            violations.push(violation.resting_on(inferred));
+        }
+    }
+    violations
+}
+
+fn run_custom_rules(
+    policy: &Policy,
+    workload: &Workload,
+    object: &Value,
+    purpose: Option<&KnownPurpose>,
+) -> Vec<Violation> {
+    let facts = Facts::of(workload).with_maps(workload, object, &policy.custom).with_purpose(purpose);
     let context = facts.context();
     let mut findings = Vec::new();
     for rule in policy.custom.iter().filter(|rule| rule.action() != Action::Off) {

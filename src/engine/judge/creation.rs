@@ -77,7 +77,9 @@ impl Creation {
         let is_fixed = is_checked && action > Action::Off && finding.needs.is_none() && !self.mutated.patch.is_empty();
         let is_unpatched = self.mutated.judged.iter().all(|fixed| fixed.finding.rule != finding.rule);
         // Without the replicas the peak is lower, so the finding may be gone though nothing was done about it.
-        let is_unseen = one.has_followers && finding.rests_on_replicas && is_unpatched;
+        let rests_on_followers = one.has_followers && finding.rests_on_replicas;
+        let rests_on_files = finding.purpose_source.is_some_and(|source| !source.is_seen_at_admission());
+        let is_unseen = (rests_on_followers || rests_on_files) && is_unpatched;
         if !is_fixed || is_unseen {
             return action.min(Action::Audit);
         }

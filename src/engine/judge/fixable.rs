@@ -17,6 +17,7 @@ use crate::kubernetes::{Inventory, text};
 use crate::operators::Field;
 use crate::patch::resource::write_fields;
 use crate::policy::{Action, DeliveryMode, Policies};
+use crate::purpose::PurposeSource;
 use crate::rules::{Applicability, Cost, Finding};
 use crate::workload::{Surroundings, Workload};
 
@@ -32,6 +33,8 @@ pub(crate) struct Fixable {
     pub(crate) values: Option<String>,
     /// True if the policy allows the fix's directive only in a ConfigMap.
     pub(crate) needs_config_map: bool,
+    /// The source of the purpose for which the fix is right.
+    pub(crate) purpose_source: Option<PurposeSource>,
     /// The fields of an operator's resource that the fix sets; empty for any other object.
     pub(crate) fields: Vec<(Field, Value)>,
 }
@@ -49,6 +52,7 @@ impl Fixable {
         (has_edits && counts && has_place && maker_kind(object).is_none()).then(|| Self {
             values: chart.and_then(|chart| chart.values_for(&one.finding)),
             needs_config_map: !one.is_delivered,
+            purpose_source: one.finding.purpose_source,
             fields: one.writes.drain(..).map(|write| (write.field, write.value)).collect(),
             container: one.finding.container.clone(),
             costs: one.finding.take_costs(),

@@ -10,7 +10,9 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::engine::assess::assessor::Assessor;
+use crate::engine::assess::purpose::would_wake_eviction;
 use crate::engine::findings::evaluate::Scope;
+use crate::engine::purpose::find_purpose;
 use crate::engine::request::related::RelatedWorkload;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Operation, Verdict};
@@ -18,7 +20,7 @@ use crate::kubernetes::{Layered, ObjectRef, Pointer, json};
 use crate::patch::{self, Line, Mark};
 use crate::policy::{Mode, Policies, Policy, Target};
 use crate::rules::maxmemory::size;
-use crate::rules::{Context, Cost, Derived, Door, EVICTION_POLICY, Edit, Lifecycle, OwnedValues};
+use crate::rules::{Context, Cost, Derived, Door, Edit, Lifecycle, MAXMEMORY_POLICY, OwnedValues, Scene};
 use crate::workload::{Container, ExternalSetting, Workload};
 
 /// The directive that is written.
@@ -71,7 +73,7 @@ fn warn_of_costs(review: &Review, lines: &[Line]) -> Vec<String> {
         return Vec::new();
     };
     let Some(server) = workload.servers().next() else { return Vec::new() };
-    let writes_policy = lines.iter().any(|line| line.name == EVICTION_POLICY);
+    let writes_policy = lines.iter().any(|line| line.name == MAXMEMORY_POLICY);
     let mut warnings = Vec::new();
     for Line { name, value, .. } in lines {
         // A new eviction policy decides what the maxmemory costs.
@@ -97,6 +99,9 @@ pub(crate) fn choose_policy<'a>(policies: &'a Policies, review: &Review) -> &'a 
 fn wanted_lines(policies: &Policies, policy: &Policy, review: &Review, earlier: &Earlier, object: &Value) -> Vec<Line> {
     let Some((maxmemory, workload)) = maxmemory_line(policy, review, earlier, object) else { return Vec::new() };
     let before = &earlier.lines;
+    if before.is_empty() && wakes_eviction(policies, policy, review, &workload) {
+        return Vec::new();
+    }
     let mut beside = policy_lines(policies, review, &workload, &maxmemory);
     if earlier.are_kept && !before.is_empty() {
         beside.clone_from(before);
@@ -110,6 +115,15 @@ fn wanted_lines(policies: &Policies, policy: &Policy, review: &Review, earlier: 
         }
     }
     lines
+}
+
+/// Returns true if a first maxmemory would make a queue or store evict keys.
+fn wakes_eviction(policies: &Policies, policy: &Policy, review: &Review, workload: &Workload) -> bool {
+    let Some(related) = review.related.first() else { return false };
+    let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation);
+    let scene = Scene::new(&context, workload, &related.object, review.surroundings.inventory);
+    let Some(purpose) = find_purpose(policies, policy, &scene) else { return false };
+    workload.servers().any(|server| would_wake_eviction(policy, &purpose, server))
 }
 
 fn is_unset(workload: &Workload, directive: &str) -> bool {

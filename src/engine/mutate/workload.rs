@@ -21,7 +21,7 @@ use crate::patch::ownership;
 use crate::patch::{self, resource};
 use crate::policy::{Action, Mode, Policies};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{self, Cost, EVICTION_POLICY, Remark, Violation};
+use crate::rules::{self, Cost, MAXMEMORY_POLICY, Remark, Violation};
 
 /// The patch of a workload, which may hold that patch already.
 pub(crate) fn patch_once(policies: &Policies, review: Review) -> Verdict {
@@ -95,15 +95,15 @@ fn patch_workload(policies: &Policies, review: Review) -> Verdict {
 fn drop_repeated_cost(policies: &Policies, fixed: &mut [Violation], left: &[Assessment]) {
     let mut told = Vec::new();
     for assessment in left {
-        if assessment.added_directive() == Some(EVICTION_POLICY) && assessment.exception(policies).is_none() {
+        if assessment.added_directive() == Some(MAXMEMORY_POLICY) && assessment.exception(policies).is_none() {
             told.push(assessment.finding.subject.clone());
         }
     }
-    for violation in fixed.iter().filter(|violation| adds(violation, EVICTION_POLICY)) {
+    for violation in fixed.iter().filter(|violation| adds(violation, MAXMEMORY_POLICY)) {
         told.push(violation.subject.clone());
     }
     for violation in fixed.iter_mut().filter(|violation| told.contains(&violation.subject)) {
-        if adds(violation, MAXMEMORY) || adds(violation, EVICTION_POLICY) {
+        if adds(violation, MAXMEMORY) || adds(violation, MAXMEMORY_POLICY) {
             violation.remarks.retain(|remark| *remark != Remark::Cost(Cost::RefusesWrites));
         }
     }

@@ -7,6 +7,7 @@ use serde_json::Value;
 use crate::engine::assess::assessment::{Assessment, Obstacle, Write};
 use crate::engine::assess::assessor::{Assessor, Room};
 use crate::engine::resource::{Expanded, Part, Resource, find_readers};
+use crate::kubernetes::Pointer;
 use crate::operators::{Field, choose_field};
 use crate::patch;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
@@ -68,6 +69,13 @@ fn write_for(edit: &Edit, is_delivered: bool, resource: &Value, expanded: &Expan
             }
             let field = choose_field(resource, &fields).ok_or(None)?;
             Ok(Write { field, value: Value::from(value.as_str()), derived: derived.clone() })
+        }
+        Edit::Set { object: None, at, value } if at.is_within(&Pointer::new("/metadata/annotations")) => {
+            let field = Field::annotations();
+            let key = at.segments().last().ok_or(None)?;
+            let mut annotations = field.get(resource).unwrap_or_default();
+            json_patch::merge(&mut annotations, &serde_json::json!({key: value}));
+            Ok(Write { field, value: annotations, derived: None })
         }
         Edit::Set { object: None, at, value } => {
             let key = patch::key_of(&component.object, at).filter(|key| key.container == own).ok_or(None)?;

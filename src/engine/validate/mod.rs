@@ -179,7 +179,9 @@ fn find_before(policies: &Policies, review: &Review, now: &[Assessment]) -> Befo
     if now.is_empty() || review.past.is_forgeable {
         return Before::default();
     }
-    let assessor = Assessor { stored: None, old: &[], room: Room::Unchecked, ..review.assessor(policies) };
+    let purpose_from = Some(review.resource());
+    let assessor =
+        Assessor { stored: None, old: &[], purpose_from, room: Room::Unchecked, ..review.assessor(policies) };
     let mut old = review.old.clone();
     for old in &mut old {
         if let Some(new) = find_part(&review.new, old.name()) {

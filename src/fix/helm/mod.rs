@@ -27,6 +27,7 @@ mod options;
 mod outline;
 mod own_chart;
 mod prover;
+mod purpose;
 mod run;
 mod search;
 mod state;

@@ -4,6 +4,7 @@ use super::attempt::{Attempt, Sources};
 use super::drafts::Drafts;
 use super::keys::Keys;
 use super::own_chart::ChartEdit;
+use super::purpose::annotated_purpose;
 use super::state::Step;
 use super::template::{Trace, trace};
 use super::tree::Change;
@@ -11,10 +12,24 @@ use super::tree::Change;
 impl Sources<'_> {
     /// Returns the attempt with this number; `None` after the last.
     pub(super) fn attempt(&self, step: &Step, drafts: &Drafts, number: usize) -> Option<Attempt> {
+        if self.owns_chart && self.is_for_this_release_only(step, drafts) {
+            return Sources { owns_chart: false, chart: self.chart.clone(), ..*self }.attempt(step, drafts, number);
+        }
         let changes = Change::list(&step.old, &step.new);
         let merged = self.values.merged(drafts);
         let keys = Keys { step, merged: &merged };
         let start = Attempt { drafts: drafts.clone(), note: keys.describe_ignored_maxmemory(), ..Attempt::default() };
+        if let Some(purpose) = annotated_purpose(step) {
+            let mut attempts = Vec::new();
+            if self.owns_chart
+                && let [change] = changes.as_slice()
+            {
+                attempts = self.list_options(step, &start, change);
+                attempts.truncate(1);
+            }
+            attempts.extend(self.list_annotations(step, &start, &merged, purpose));
+            return attempts.into_iter().nth(number);
+        }
         if let Some(why) = keys.describe_ignored_resources() {
             return (number == 0).then(|| Attempt { obstacle: Some(why), ..start });
         }

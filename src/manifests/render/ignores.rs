@@ -1,6 +1,6 @@
 //! The ignore annotation on an object that deploys others: a release, an Application or a Flux Kustomization.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
@@ -17,7 +17,7 @@ use crate::manifests::set::ManifestSet;
 use crate::policy::Ignored;
 use crate::yaml::Diagnostic;
 
-const KINDS: [&str; 5] = ["HelmRelease", "HelmChart", "Application", "ApplicationSet", "Kustomization"];
+pub(super) const KINDS: [&str; 5] = ["HelmRelease", "HelmChart", "Application", "ApplicationSet", "Kustomization"];
 
 /// The annotations of a project. Those on releases of charts are in their renderings instead.
 #[derive(Default)]
@@ -50,24 +50,33 @@ impl DeployedIgnores {
             });
         }
         let file = location.as_ref().map_or(&*document.file, |location| &*location.file);
-        let Some(beside) = Named::new(&folder_of(Path::new(file)), boundary) else { return };
-        let mut sources = object.items("spec/sources");
-        if sources.is_empty() {
-            sources.extend(object.below(if document.name.group() == FLUX_GROUP { "spec" } else { "spec/source" }));
-        }
-        let mut paths = Vec::new();
-        // Every repository has a top, so that path says nothing about which one is meant.
-        for path in
-            sources.iter().map(|source| source.text("path")).filter(|it| !it.trim_matches(['.', '/']).is_empty())
-        {
-            let folder = beside.find_in_repository(&path).filter(|folder| !folder.real.join(CHART).is_file());
-            paths.extend(folder.map(|folder| folder.real));
-        }
+        let paths = list_deployed_folders(document, object, file, boundary);
         if !paths.is_empty() {
             let ignored = read_ignored(&object.value).into_iter();
             self.ignored.extend(ignored.map(|ignored| Ignored { paths: paths.clone(), ..ignored }));
         }
     }
+}
+
+/// Lists the canonical folders of manifests that an object in `file` deploys.
+pub(super) fn list_deployed_folders(
+    document: &Document,
+    object: &Layer,
+    file: &str,
+    boundary: &Boundary,
+) -> Vec<PathBuf> {
+    let Some(beside) = Named::new(&folder_of(Path::new(file)), boundary) else { return Vec::new() };
+    let mut sources = object.items("spec/sources");
+    if sources.is_empty() {
+        sources.extend(object.below(if document.name.group() == FLUX_GROUP { "spec" } else { "spec/source" }));
+    }
+    let mut paths = Vec::new();
+    // Every repository has a top, so that path says nothing about which one is meant.
+    for path in sources.iter().map(|source| source.text("path")).filter(|it| !it.trim_matches(['.', '/']).is_empty()) {
+        let folder = beside.find_in_repository(&path).filter(|folder| !folder.real.join(CHART).is_file());
+        paths.extend(folder.map(|folder| folder.real));
+    }
+    paths
 }
 
 /// Lists the rules that an object's annotation switches off; none if it gives no reason.

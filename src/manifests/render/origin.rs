@@ -16,6 +16,7 @@ use crate::kubernetes::{ObjectRef, Place, Pointer};
 use crate::manifests::document::Document;
 use crate::manifests::locate::locate_places;
 use crate::policy::Ignored;
+use crate::purpose::Purpose;
 use crate::yaml::{Location, Span};
 
 /// The inputs of one rendering. In each list the first has the highest precedence.
@@ -36,6 +37,8 @@ pub(crate) struct Origin {
     pub(super) dependencies: BTreeMap<String, Named>,
     /// The rules that the release's annotation switches off.
     pub(crate) ignored: Vec<Ignored>,
+    /// The purpose that the release declares.
+    pub(crate) purpose: Option<Purpose>,
 }
 
 /// An object as it is written for Kustomize.
@@ -57,6 +60,7 @@ impl Origin {
             chart: None,
             dependencies: BTreeMap::new(),
             ignored: Vec::new(),
+            purpose: None,
         }
     }
 

@@ -361,6 +361,7 @@ impl Run<'_> {
         let (text, plan) = (self.text_of(job)?, job.release.plan.as_ref().map_err(Obstacle::clone)?);
         let mut origin = plan.origin(job.location.clone());
         origin.ignored = job.release.list_ignored();
+        origin.purpose = job.release.purpose();
         let mut set = ManifestSet::of_rendering(text, origin, Some(&plan.namespace));
         let mut caveats = plan.list_caveats(&self.tools, text);
         let left_out = LeftOut::list(text);

@@ -16,6 +16,7 @@ use crate::manifests::boundary::Boundary;
 use crate::manifests::files::{CHART, folder_of};
 use crate::manifests::set::ManifestSet;
 use crate::policy::Ignored;
+use crate::purpose::{PURPOSE, Purpose};
 use crate::yaml::Location;
 
 /// One chart that an object installs.
@@ -54,6 +55,11 @@ impl Release {
     /// Lists the rules that the annotation of its installer switches off.
     pub(super) fn list_ignored(&self) -> Vec<Ignored> {
         self.installer.as_ref().map(|installer| read_ignored(&installer.value)).unwrap_or_default()
+    }
+
+    /// Returns the purpose that its annotation declares.
+    pub(super) fn purpose(&self) -> Option<Purpose> {
+        self.installer.as_ref()?.value.pointer("/metadata/annotations")?.get(PURPOSE)?.as_str()?.parse().ok()
     }
 
     /// Sets the chart of a release that may have no plan. The release is then named by what its chart holds.

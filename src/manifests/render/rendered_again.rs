@@ -144,6 +144,7 @@ impl ValuesSource {
 }
 
 /// The folder of a release's chart.
+#[derive(Clone)]
 pub(crate) struct ChartFolder(Named);
 
 impl ChartFolder {
@@ -265,6 +266,7 @@ impl HelmReleases {
             })?;
             let mut origin = Origin::new(release.anchor.clone());
             origin.ignored = release.origin.iter().flat_map(|first| &first.ignored).cloned().collect();
+            origin.purpose = release.origin.as_ref().and_then(|first| first.purpose);
             let mut set = ManifestSet::of_rendering(&text, origin, Some(&plan.namespace));
             set.has_stand_in = !plan.chart.list_assumptions(&self.tools).is_empty();
             Ok(set)

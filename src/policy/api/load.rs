@@ -17,6 +17,7 @@ use crate::kubernetes::ObjectRef;
 use crate::policy::action::{Action, Mode};
 use crate::policy::custom_rules::{self, CustomRule};
 use crate::policy::profiles::{ALL_PROFILE_NAMES, PROFILES};
+use crate::purpose::{Purpose, PurposeSource};
 use crate::rules::{self, Buffer, ConfiguredRule, Derivation, Door, RuleInfo, Ruleset, Severity, Violation, Writes};
 use crate::yaml::{self, Diagnostic, Diagnostics, Path, hint};
 
@@ -34,6 +35,7 @@ pub struct Policy {
     /// The writes during a snapshot, if the policy gives a rate or derives by headroom.
     pub(crate) writes: Option<Writes>,
     pub(crate) write_to: WriteTo,
+    pub(crate) purpose: Option<Purpose>,
     pub(crate) replaces: Replaces,
     pub(crate) on_error: OnError,
     pub(crate) on_budget: OnBudget,
@@ -111,10 +113,19 @@ impl Policy {
     /// Returns the same for one finding. One that came after its rule warns at most, even if the rule is named.
     pub(crate) fn action_on(&self, finding: &Violation) -> (Action, Action) {
         let (action, otherwise) = self.action(&finding.rule, finding.severity);
+        if finding.purpose_source.is_some_and(PurposeSource::is_inferred) {
+            // An inferred purpose may lead to a patch, but never to a denial.
+            return (if action == Action::Deny { Action::Warn } else { action }, otherwise.min(Action::Warn));
+        }
         if self.unnamed_widening(finding).is_none() {
             return (action, otherwise);
         }
         (action.min(Action::Warn), otherwise.min(Action::Warn))
+    }
+
+    /// Returns true if a finding is denied, at least where it can't be fixed.
+    pub(crate) fn may_deny(&self, finding: &Violation) -> bool {
+        self.action_on(finding).1 == Action::Deny
     }
 
     /// Returns the ruleset that added a finding to an older rule, unless this policy names it or a later one.
@@ -144,6 +155,7 @@ impl Policy {
     /// Caps the rules that the policy's author can't have known, so that an upgrade never starts to deny or patch.
     fn cap_new_rules(&mut self, ruleset: Option<Ruleset>, named: &[String]) {
         self.ruleset = ruleset;
+        self.drop_subscriber_limit(named);
         let is_resilient = self.derivation.is_resilient();
         for setting in self.rules.values_mut().filter(|setting| !(is_resilient && setting.sizes_buffer())) {
             let is_named = named.iter().any(|id| id == setting.info.id);
@@ -158,6 +170,19 @@ impl Policy {
             for response in std::iter::once(&mut setting.response).chain(setting.severities.values_mut()) {
                 response.action = response.action.min(cap);
                 response.otherwise = response.otherwise.min(cap);
+            }
+        }
+    }
+
+    /// Turns the limit on subscribers' buffers off unless the policy asks for it. It loses messages even on an empty server.
+    fn drop_subscriber_limit(&mut self, named: &[String]) {
+        let is_derived = self.derivation.is_resilient() || self.derivation.headroom.is_some();
+        if is_derived || !rules::ruleset::limits_subscribers_on_request(self.ruleset) {
+            return;
+        }
+        for setting in self.rules.values_mut() {
+            if setting.adds(Buffer::Subscriber.directive()) && !named.iter().any(|id| id == setting.info.id) {
+                setting.response = Response { action: Action::Off, otherwise: Action::Off };
             }
         }
     }
@@ -209,6 +234,7 @@ impl Policy {
             derivation: Derivation::default(),
             writes: None,
             write_to: WriteTo::Workload,
+            purpose: None,
             replaces: Replaces::Mutate,
             on_error: OnError::Allow,
             on_budget: OnBudget::Warn,
@@ -299,6 +325,7 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
         writes: derivation.headroom.or(spec.maxmemory.writes_per_second.map(|_| writes)),
         delivery: spec.delivery.unwrap_or(base.delivery),
         write_to: spec.write_to.unwrap_or(base.write_to),
+        purpose: spec.purpose,
         replaces: spec.replaces.unwrap_or(base.replaces),
         on_error: spec.on_error.unwrap_or(base.on_error),
         on_budget: spec.on_budget.unwrap_or(base.on_budget),

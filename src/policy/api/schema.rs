@@ -14,6 +14,7 @@ use super::images::{ImageAlias, MAX_IMAGES};
 use super::matching::RawMatch;
 use crate::policy::action::{Action, Mode};
 use crate::policy::custom_rules::RawCustomRule;
+use crate::purpose::Purpose;
 use crate::rules::{self, Existing, Ratio, Severity};
 
 /// The group of our own kinds.
@@ -55,6 +56,9 @@ pub(crate) struct RawSpec {
         {"rule": r"self.matches('^[0-9]{1,4}[.][0-9]{1,4}$')", "message": "write a version as 0.1"}
     ]))]
     pub(crate) ruleset: Option<String>,
+    /// The purpose of the servers, from ruleset 0.4 on. A workload's annotation `plimsoll.dev/purpose` can only make it
+    /// stricter.
+    pub(crate) purpose: Option<Purpose>,
     /// How a derived maxmemory gets to the server.
     pub(crate) delivery: Option<DeliveryMode>,
     /// Where the fixes of a workload are written: into the `workload`, or into its `pods`, which Argo CD does not take for

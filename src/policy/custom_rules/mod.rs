@@ -23,6 +23,7 @@ use super::action::Action;
 use super::api::keywords::UNTYPED;
 use crate::cel::{self, EvalError, Expression};
 use crate::kubernetes::{LABEL, Pointer, is_rule_name};
+use crate::purpose::KnownPurpose;
 use crate::rules::{Finding, Identity, RuleId, Severity, UNKNOWN_FACT};
 use crate::workload::{Config, Fact, Needs, Workload};
 use crate::yaml::{Diagnostic, Path};
@@ -245,6 +246,13 @@ impl Facts {
             on_demand::add_metadata(model, workload, object, &keys);
             let directives = keys.iter().map(|key| ((*key).clone(), read_directive(workload, key)));
             model.insert("directives".to_owned(), directives.collect());
+        }
+        self
+    }
+
+    pub(crate) fn with_purpose(mut self, purpose: Option<&KnownPurpose>) -> Self {
+        if let Some(model) = self.model.as_object_mut() {
+            model.insert("purpose".to_owned(), serde_json::json!(purpose));
         }
         self
     }

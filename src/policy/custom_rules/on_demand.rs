@@ -29,6 +29,17 @@ pub(super) const SECURITY_CONTEXT: &[Field] = &[
     ),
 ];
 
+pub(super) const PURPOSE: &[Field] = &[
+    Field {
+        words: &["cache", "queue", "store"],
+        ..nullable("value", FieldType::Word, "workload.purpose.value != 'queue'")
+    },
+    Field {
+        words: &["annotation", "policy", "release", "settings", "labels", "client"],
+        ..nullable("source", FieldType::Word, "workload.purpose.source == 'annotation'")
+    },
+];
+
 pub(super) const VERSION: &[Field] = &[
     nullable("major", FieldType::Int, "has(workload.version.major) && workload.version.major >= 7"),
     nullable("minor", FieldType::Int, "workload.version.major != 7 || workload.version.minor != 0"),

@@ -61,6 +61,7 @@ pub(crate) fn full() -> Value {
         "labels": {"team": "shop"}, "pod_labels": {"app.kubernetes.io/name": "redis"}, "directives": {"appendfsync": "always"},
         "annotations": {"example.com/owner": "shop"}, "pod_annotations": {"a": "b"}, "priority_class": "critical",
         "security_context": security_context, "version": {"major": 7, "minor": 4, "patch": 6},
+        "purpose": {"value": "queue", "source": "annotation"},
     })
 }
 

@@ -4,7 +4,7 @@
 
 use std::sync::LazyLock;
 
-use super::on_demand::{SECURITY_CONTEXT, VERSION};
+use super::on_demand::{PURPOSE, SECURITY_CONTEXT, VERSION};
 use super::{samples, words};
 use crate::cel::{Amounts, Field, FieldType, Language, NAME, Schema, field, nullable, one_of, unseen_as, unseen_with};
 use crate::kubernetes::{self, Quantity};
@@ -27,7 +27,7 @@ pub(crate) fn can_read(kind: &kubernetes::Kind) -> bool {
 }
 
 /// For an unknown field, at most as many names are listed as a `workload` has.
-const MAX_NAMES: usize = 35;
+const MAX_NAMES: usize = 36;
 const LONG: u64 = 1024;
 const COMMAND_WORD: u64 = 4096;
 const COMMAND_WORDS: u64 = 64;
@@ -107,6 +107,7 @@ pub(crate) const WORKLOAD: &[Field] = &[
     nullable("priority_class", FieldType::Text(NAME), "workload.priority_class == 'critical'"),
     field("security_context", FieldType::Object(SECURITY_CONTEXT), "workload.security_context.runAsNonRoot == true"),
     field("version", FieldType::Object(VERSION), "has(workload.version.major) && workload.version.major >= 7"),
+    field("purpose", FieldType::Object(PURPOSE), "has(workload.purpose.value)"),
 ];
 
 const CONTAINER: &[Field] = &[

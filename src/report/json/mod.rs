@@ -11,10 +11,11 @@ use serde::Serialize;
 use serde_json::{Map, Value, json};
 
 use crate::policy::{Policies, Target};
+use crate::purpose::KnownPurpose;
 use crate::report::format::ToJson;
 use crate::report::rule_table::RuleTable;
 use crate::report::snapshot::SnapshotView;
-use crate::report::{Inspection, Model};
+use crate::report::{Inspection, Model, Usage};
 use crate::rules::{Endpoint, RuleInfo};
 use crate::workload::WorkloadView;
 
@@ -37,11 +38,11 @@ struct Models<'a> {
 }
 
 impl<'a> Models<'a> {
-    fn new(models: impl Iterator<Item = (&'a Model, Option<&'a Endpoint>)>) -> Self {
+    fn new(models: impl Iterator<Item = (&'a Model, &'a Usage)>) -> Self {
         let mut all = Self { version: VERSION, workloads: Vec::new(), dragonflies: Vec::new() };
-        for (model, endpoint) in models {
+        for (model, usage) in models {
             let list = if model.workload.is_other_server() { &mut all.dragonflies } else { &mut all.workloads };
-            list.push(ModelView::new(model, endpoint));
+            list.push(ModelView::new(model, usage));
         }
         all
     }
@@ -55,27 +56,35 @@ struct ModelView<'a> {
     workload: WorkloadView<'a>,
     /// Where clients connect; null without a Service, and for servers that clients must not use directly.
     endpoint: Option<&'a Endpoint>,
+    /// Absent if it is neither declared nor inferred.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    purpose: Option<&'a KnownPurpose>,
     /// One for each server that is known to fork, and has a memory limit.
     snapshots: Vec<SnapshotView<'a>>,
 }
 
 impl<'a> ModelView<'a> {
-    fn new(Model { workload, .. }: &'a Model, endpoint: Option<&'a Endpoint>) -> Self {
+    fn new(Model { workload, .. }: &'a Model, usage: &'a Usage) -> Self {
         let snapshots = workload.servers().filter_map(|server| SnapshotView::of(workload, server)).collect();
-        Self { workload: workload.view(), endpoint, snapshots }
+        Self {
+            workload: workload.view(),
+            endpoint: usage.endpoint.as_ref(),
+            purpose: usage.purpose.as_ref(),
+            snapshots,
+        }
     }
 }
 
 /// What `inspect -o json` prints: `docs/schemas/inspect.schema.json`.
 impl ToJson for [Model] {
     fn to_json(&self) -> Value {
-        json!(Models::new(self.iter().map(|model| (model, None))))
+        json!(Models::new(self.iter().map(|model| (model, Usage::UNKNOWN))))
     }
 }
 
 impl ToJson for Inspection {
     fn to_json(&self) -> Value {
-        json!(Models::new(self.0.iter().map(|(model, endpoint)| (model, endpoint.as_ref()))))
+        json!(Models::new(self.0.iter().map(|(model, usage)| (model, usage))))
     }
 }
 

@@ -5,6 +5,7 @@ mod audit;
 mod finding;
 mod gap;
 mod memory;
+mod purpose;
 mod read;
 mod rollout;
 mod snapshot;
@@ -22,6 +23,7 @@ pub(crate) use self::finding::introduce_fix;
 pub use self::finding::{Inner, SavedEdit, SavedFinding, SavedFix, SavedRelated};
 pub(crate) use self::gap::BASELINE;
 pub use self::memory::{Headroom, SavedOrigin, SavedPeak, SavedServer};
+pub(crate) use self::purpose::attach_purpose;
 pub use self::read::ReadError;
 pub use self::rollout::SavedRollout;
 pub(crate) use self::rollout::{SavedAdoptable, SavedExclusion, SavedNamespace};
@@ -58,6 +60,7 @@ pub struct SavedReport {
     /// How many there are.
     pub summary: SavedSummary,
     /// The Redis workloads, those without findings too.
+    #[serde(with = "purpose")]
     pub workloads: Vec<SavedWorkload>,
     /// What could not be read.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -33,8 +33,7 @@ use crate::kubernetes::{Place, Quantity, printable};
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page, fill};
 use crate::report::snapshot::SnapshotView;
-use crate::report::{Inspection, Model};
-use crate::rules::Endpoint;
+use crate::report::{Inspection, Model, Usage};
 use crate::workload::{
     Config, Container, Delivery, Fact, GoverningService, Memory, Persistence, Probe, Role, Setting, Storage, Strategy,
     Wrong,
@@ -43,27 +42,24 @@ use crate::yaml::Location;
 
 impl ToText for [Model] {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        page.models(self.iter().map(|model| (model, None)))
+        page.models(self.iter().map(|model| (model, Usage::UNKNOWN)))
     }
 }
 
 impl ToText for Inspection {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        page.models(self.0.iter().map(|(model, endpoint)| (model, endpoint.as_ref())))
+        page.models(self.0.iter().map(|(model, usage)| (model, usage)))
     }
 }
 
 impl Page<'_> {
-    fn models<'a>(
-        &mut self,
-        models: impl ExactSizeIterator<Item = (&'a Model, Option<&'a Endpoint>)>,
-    ) -> io::Result<()> {
+    fn models<'a>(&mut self, models: impl ExactSizeIterator<Item = (&'a Model, &'a Usage)>) -> io::Result<()> {
         if models.len() == 0 {
             writeln!(self.out, "No Redis workload.")?;
         }
-        for (model, endpoint) in models {
+        for (model, usage) in models {
             self.title(&model.workload.title(), model.spot.as_ref())?;
-            self.workload(model, endpoint)?;
+            self.workload(model, usage)?;
             writeln!(self.out)?;
         }
         Ok(())
@@ -84,7 +80,7 @@ fn place(place: &Place) -> String {
 
 /// The model of one workload.
 impl Page<'_> {
-    fn workload(&mut self, model: &Model, endpoint: Option<&Endpoint>) -> io::Result<()> {
+    fn workload(&mut self, model: &Model, usage: &Usage) -> io::Result<()> {
         let workload = &model.workload;
         self.line(1, "flavour", workload.flavour.name())?;
         let replicas =
@@ -104,7 +100,10 @@ impl Page<'_> {
         if let Some(governing) = &workload.governing {
             self.line(1, "service", &describe_service(governing))?;
         }
-        if let Some(endpoint) = endpoint {
+        if let Some(purpose) = &usage.purpose {
+            self.line(1, "purpose", &purpose.to_string())?;
+        }
+        if let Some(endpoint) = &usage.endpoint {
             self.line(1, "connect", &endpoint.to_string())?;
         }
         if let Some(tool) = workload.gitops {

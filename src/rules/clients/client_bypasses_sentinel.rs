@@ -1,6 +1,6 @@
 //! A client that connects to a Sentinel-managed server directly.
 
-use crate::kubernetes::Purpose;
+use crate::kubernetes::ClientRole;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -98,7 +98,7 @@ impl SceneRule for ClientBypassesSentinel {
         if workload.servers().next().is_none() || (workload.sentinels.is_none() && workload.watched_by.is_none()) {
             return;
         }
-        for connection in scene.connections(Purpose::Application) {
+        for connection in scene.connections(ClientRole::Application) {
             let client = &connection.from;
             let Some(mention) = connection.mentions.first().filter(|_| !client.client.knows_sentinel) else { continue };
             let target = if mention.host.pod.is_some() { "one of its Pods" } else { "its servers' Service" };

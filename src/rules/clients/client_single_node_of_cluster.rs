@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::kubernetes::Purpose;
+use crate::kubernetes::ClientRole;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -94,7 +94,7 @@ impl SceneRule for ClientSingleNodeOfCluster {
         if workload.topology != Topology::Cluster {
             return;
         }
-        for connection in scene.connections(Purpose::Application) {
+        for connection in scene.connections(ClientRole::Application) {
             let client = &connection.from;
             let Some(mention) = connection.mentions.first() else { continue };
             // Seeds may also be in other shards, which are other workloads.

@@ -3,6 +3,7 @@
 mod config_file_not_read;
 mod image_cannot_read_data;
 mod modules_not_loaded;
+mod purpose_not_readable;
 mod rename_hides_aof_command;
 mod root_cannot_start;
 mod sentinel_config_read_only;
@@ -17,9 +18,10 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<server_leaves_container::ServerLeavesContainer>().leads_to(Harm::FailedStart),
     Entry::with_scene::<sentinel_config_read_only::SentinelConfigReadOnly>().leads_to(Harm::FailedStart),
     Entry::with_scene::<root_cannot_start::RootCannotStart>().leads_to(Harm::FailedStart),
-    Entry::with_scene::<stop_signal_lost::StopSignalLost>(),
+    Entry::with_scene::<stop_signal_lost::StopSignalLost>().about_durability(),
     Entry::with_scene::<modules_not_loaded::ModulesNotLoaded>(),
     Entry::with_scene::<config_file_not_read::ConfigFileNotRead>(),
     Entry::with_scene::<image_cannot_read_data::ImageCannotReadData>(),
     Entry::with_scene::<rename_hides_aof_command::RenameHidesAofCommand>(),
+    Entry::with_scene::<purpose_not_readable::PurposeNotReadable>(),
 ];

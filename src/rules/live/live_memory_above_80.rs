@@ -1,5 +1,6 @@
 //! A running server that has used most of its maxmemory.
 
+use crate::purpose::Purpose;
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
 use crate::rules::gap::share;
@@ -9,6 +10,7 @@ use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
+use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
 use crate::workload::Workload;
 
@@ -18,7 +20,7 @@ rule! {
     /// ## What it checks
     /// `used_memory` of `INFO` against the running maxmemory, without the buffers that Redis itself leaves out
     /// (`mem_not_counted_for_evict`). A server that evicts any key (`allkeys-*`) is meant to be full:
-    /// there `live-evicting` and `live-hit-ratio-below-90` tell more.
+    /// there `live-evicting` and `live-hit-ratio-below-90` tell more. For a queue, `live-queue-filling` applies instead.
     ///
     /// ## Why it matters
     /// At 100% a server without eviction refuses every write, and one that evicts keys with a time to live loses them early.
@@ -58,6 +60,13 @@ rule! {
 const MAX_PERCENT: u64 = 80;
 
 impl ModelRule for LiveMemoryAbove80 {
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        let is_queue = scene.deciding_purpose().is_some_and(|purpose| purpose.value == Purpose::Queue);
+        let mut violations = Vec::new();
+        self.check(scene.context(), &mut violations, scene.workload());
+        findings.extend(violations.into_iter().map(|violation| violation.waived_if(is_queue)));
+    }
+
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running::<Self>(findings, workload, |server| {
             let info = &server.answers.info;

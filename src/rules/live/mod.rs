@@ -11,6 +11,7 @@ mod live_maxmemory_differs;
 mod live_memory_above_80;
 mod live_memory_near_limit;
 mod live_paused;
+mod live_queue_filling;
 mod live_quorum_unreachable;
 mod live_replication_lag;
 mod live_save_failing;
@@ -35,4 +36,5 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_model::<live_quorum_unreachable::LiveQuorumUnreachable>(),
     Entry::with_model::<live_slots_uncovered::LiveSlotsUncovered>().leads_to(Harm::Outage),
     Entry::with_model::<live_cluster_not_ok::LiveClusterNotOk>().leads_to(Harm::Outage),
+    Entry::with_scene::<live_queue_filling::LiveQueueFilling>().leads_to(Harm::Outage),
 ];

@@ -13,6 +13,8 @@ use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
 use crate::rules::remedy::Remedy;
 use crate::rules::rule::ModelRule;
+use crate::rules::ruleset::judges_by_resilient_line;
+use crate::rules::scene::Scene;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Workload};
 
@@ -22,6 +24,7 @@ rule! {
     /// ## What it checks
     /// The effective maxmemory of each server is at most the policy's share of its memory limit: that of its container or of
     /// the whole Pod (`spec.resources`), whichever is smaller.
+    /// Under ruleset 0.4 and `derive: resilient`, a value that you wrote is at most the one that Plimsoll would derive.
     ///
     /// ## Why it matters
     /// maxmemory counts the data only. Client and replica buffers, fragmentation and the pages that a snapshot copies come
@@ -62,13 +65,39 @@ rule! {
 
 impl ModelRule for MaxmemoryAboveRatio {
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+        Self::find(context, findings, workload, Line::Ratio);
+    }
+
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        let is_resilient = scene.context().derivation.is_resilient() && judges_by_resilient_line(scene.ruleset());
+        let line = if is_resilient { Line::Resilient } else { Line::Ratio };
+        Self::find(scene.context(), findings, scene.workload(), line);
+    }
+}
+
+/// The highest maxmemory that passes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Line {
+    Ratio,
+    Resilient,
+}
+
+impl MaxmemoryAboveRatio {
+    fn find(context: &Context, findings: &mut Vec<Violation>, workload: &Workload, line: Line) {
         for server in workload.servers() {
             let setting = server.config.as_ref().and_then(|config| config.maxmemory.value());
             let limits = server.memory.most_bytes().zip(server.memory.limit_text());
             let (Some(setting), Some((limit, text))) = (setting, limits) else {
                 continue;
             };
-            let allowed = context.derivation.ratio.of(limit);
+            let by_ratio = context.derivation.ratio.of(limit);
+            // Plimsoll never lowers a value of its own under the same limit.
+            let resilient = if line == Line::Resilient && !context.owned.contains(&server.name, size::MAXMEMORY) {
+                context.derivation.maxmemory_for(workload, server, limit)
+            } else {
+                None
+            };
+            let allowed = resilient.unwrap_or(by_ratio);
             let maxmemory = setting.value;
             if maxmemory <= allowed || maxmemory == 0 {
                 continue;
@@ -76,19 +105,21 @@ impl ModelRule for MaxmemoryAboveRatio {
             let written = server.memory.limit_written();
             let pod = server.memory.pod_limit.as_ref().map(|pod| &pod.amount);
             let whose = if written.is_some() && written == pod { " of the Pod" } else { "" };
+            let bound = match resilient {
+                Some(bytes) => format!("the {} that resilient gives", size::directive(bytes)),
+                None => format!("{} of", context.derivation.ratio),
+            };
+            let own = size::as_written(server, maxmemory);
             let message = Message::in_container(
                 &server.name,
-                format!(
-                    "maxmemory {} is above {} of the memory limit {text}{whose}",
-                    size::as_written(server, maxmemory),
-                    context.derivation.ratio
-                ),
+                format!("maxmemory {own} is above {bound} the memory limit {text}{whose}"),
             );
             let severity = if floor_of_use(maxmemory) > limit { Severity::High } else { Severity::Medium };
             let mut finding = Self::finding(workload, &server.name, setting.origin.clone(), message)
                 .severity(severity)
                 .gap(share(maxmemory - allowed, allowed))
                 .fix(lower_maxmemory(context, workload, server, maxmemory));
+            finding.rests_on_replicas = maxmemory <= by_ratio;
             if let Some(limit) = written {
                 finding = finding.related(workload.place(limit.at.clone()), "the limit");
             }

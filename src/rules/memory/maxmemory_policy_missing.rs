@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use crate::purpose::{KnownPurpose, PURPOSE};
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::cost::Cost;
@@ -12,10 +13,11 @@ use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, MUTATE_OR_WARN, Profiles, WARN};
 use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
+use crate::rules::remedy::Remedy;
 use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Message, Violation};
-use crate::workload::{Persistence, Workload};
+use crate::workload::{Container, Persistence, Workload};
 
 const DIRECTIVE: &str = "maxmemory-policy";
 
@@ -63,9 +65,14 @@ rule! {
     /// `maxmemory-policy` of each server is written somewhere: in arguments, environment, redis.conf and its includes, or a
     /// chart's start script.
     ///
+    /// Under ruleset 0.4 a server's purpose wins over `default`. A queue or store needs no policy, and for a cache
+    /// `cache-never-evicts` applies.
+    ///
     /// ## Why it matters
     /// Nobody has said what happens when maxmemory is reached. Redis then refuses every write with an OOM error
     /// (`noeviction`). That is right for a data set that must not lose a key, and an outage for a cache.
+    ///
+    /// A full queue stops its workers too, because taking a job is a write. Raise maxmemory for a while, until they have drained it.
     ///
     /// ## Fails
     /// ```yaml
@@ -106,6 +113,18 @@ rule! {
 }
 
 impl ModelRule for MaxmemoryPolicyMissing {
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        let mut violations = Vec::new();
+        self.check(scene.context(), &mut violations, scene.workload());
+        for violation in violations {
+            let server = scene.workload().servers().find(|server| server.name == violation.subject);
+            findings.push(match server.zip(scene.deciding_purpose()) {
+                Some((server, purpose)) => self.fit_to_purpose(violation, scene, server, purpose),
+                None => violation,
+            });
+        }
+    }
+
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         for server in workload.servers() {
             let Some(config) = &server.config else { continue };
@@ -127,8 +146,41 @@ impl ModelRule for MaxmemoryPolicyMissing {
     }
 }
 
+impl MaxmemoryPolicyMissing {
+    /// Lets a purpose overrule `default`.
+    fn fit_to_purpose(
+        &self,
+        mut violation: Violation,
+        scene: &Scene,
+        server: &Container,
+        purpose: &KnownPurpose,
+    ) -> Violation {
+        if !purpose.keeps_keys() && !purpose.may_lose_keys() {
+            return violation;
+        }
+        let fitting = purpose.value.eviction_policy();
+        violation.remarks.clear();
+        let Some(default) = self.default else {
+            return violation.fix(Remedy::directive(DIRECTIVE, fitting)).waived_if(true);
+        };
+        let default_fits = matches!(default, EvictionPolicy::Noeviction) == purpose.keeps_keys();
+        if default_fits && purpose.eviction_risk.is_none() {
+            return violation.fix(scene.add_eviction(server, default.name()));
+        }
+        if purpose.is_declared() {
+            return violation.fix(scene.add_eviction(server, fitting)).waived_if(true);
+        }
+        // The webhook may not see the sign, and would then write the default.
+        let advice = format!("annotate {} with `{PURPOSE}: {}`", purpose.name_server(), purpose.value);
+        violation.fix(Remedy::Text(advice)).resting_on(purpose).waived_if(purpose.may_lose_keys())
+    }
+}
+
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    if !chart.finding.remedies.is_empty() {
+        return chart.word_remedies();
+    }
     let (value, choice) = match chart.fix.edits.first() {
         Some(Edit::Directive { value, .. }) => (value.as_str(), ""),
         _ if Scene::kept_persistence(chart.container).is_some_and(|kept| kept != Persistence::None) => {

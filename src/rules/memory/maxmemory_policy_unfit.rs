@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use crate::purpose::{KnownPurpose, PURPOSE};
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::cost::{Cost, Keys};
 use crate::rules::finding::{Fix, Severity};
@@ -22,12 +23,12 @@ use crate::workload::{Persistence, Topology};
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct MaxmemoryPolicyUnfit {
     /// The purpose of the servers: `cache` or `store`. Unset by default.
-    purpose: Option<Purpose>,
+    purpose: Option<DefaultPurpose>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-enum Purpose {
+enum DefaultPurpose {
     Cache,
     Store,
 }
@@ -56,6 +57,7 @@ rule! {
     ///
     /// ## Parameters
     /// `purpose`: `cache` or `store`. The profile `cache` sets the first, `production` the second.
+    /// Under ruleset 0.4 a declared purpose takes its place, and `eviction-drops-data` judges queues and stores.
     ///
     /// ## Fix safety
     /// Manual fix: only the application knows whether a key may be lost.
@@ -77,24 +79,30 @@ rule! {
 impl SceneRule for MaxmemoryPolicyUnfit {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
+        let known = scene.deciding_purpose();
+        let purpose = match known.filter(|known| known.is_declared()) {
+            Some(declared) if declared.keeps_keys() => Some(DefaultPurpose::Store),
+            Some(_) => Some(DefaultPurpose::Cache),
+            None => self.purpose,
+        };
         for server in workload.servers().filter(|server| !workload.is_plain_replica(server)) {
             let Some(config) = &server.config else { continue };
             let Some(policy) = config.maxmemory_policy.value() else { continue };
             let persists = Scene::kept_persistence(server).is_some_and(|persistence| persistence != Persistence::None);
             let keeps_nothing =
                 config.persistence.value() == Some(&Persistence::None) && workload.topology == Topology::Standalone;
-            let (severity, fault, fix) = match (self.purpose, policy.value.split('-').next().unwrap_or_default()) {
-                (Some(Purpose::Cache), "noeviction") => (
+            let (severity, fault, fix) = match (purpose, policy.value.split('-').next().unwrap_or_default()) {
+                (Some(DefaultPurpose::Cache), "noeviction") => (
                     Severity::Medium,
                     "noeviction on a cache: once it is full, every write is refused",
                     propose_eviction(),
                 ),
-                (Some(Purpose::Cache), "volatile") => (
+                (Some(DefaultPurpose::Cache), "volatile") => (
                     Severity::Info,
                     "volatile-* on a cache: keys without a TTL are never evicted, and once they fill it, writes are refused",
                     Fix::display("set `maxmemory-policy allkeys-lru`, unless every key has a TTL").into(),
                 ),
-                (Some(Purpose::Store), "allkeys") if persists => (
+                (Some(DefaultPurpose::Store), "allkeys") if persists => (
                     Severity::Info,
                     "allkeys-* on a server that persists its data: once it is full, any key may be dropped",
                     Fix::display("set `maxmemory-policy noeviction`, unless this is a cache").into(),
@@ -108,7 +116,17 @@ impl SceneRule for MaxmemoryPolicyUnfit {
             };
             let message = Message::in_container(&server.name, format!("maxmemory-policy {fault}"));
             let finding = Self::finding(workload, &server.name, policy.origin.clone(), message);
-            findings.push(finding.severity(severity).fix(fix));
+            let finding = finding.severity(severity);
+            findings.push(match known {
+                // A sign lifts no denial, but the advice must not cost a queue its jobs.
+                Some(inferred) if inferred.keeps_keys() && purpose == Some(DefaultPurpose::Cache) => {
+                    finding.fix(ask_for_declaration(inferred))
+                }
+                Some(known) if purpose != Some(DefaultPurpose::Cache) => {
+                    finding.fix(fix).waived_if(known.keeps_keys() || known.may_lose_keys())
+                }
+                _ => finding.fix(fix),
+            });
         }
     }
 }
@@ -119,6 +137,11 @@ fn propose_eviction() -> Proposal {
         .remark(Remark::Caveat("a queue needs another profile, or an exception".to_owned()))
 }
 
+fn ask_for_declaration(inferred: &KnownPurpose) -> Fix {
+    let server = inferred.name_server();
+    Fix::display(&format!("annotate {server} with `{PURPOSE}: {}`, or use another profile", inferred.value))
+}
+
 /// Names the values of a chart that fix it, if there is only one way.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     chart.word_remedies()
@@ -126,7 +149,7 @@ pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
 
 #[cfg(test)]
 mod tests {
-    use super::Purpose::{Cache, Store};
+    use super::DefaultPurpose::{Cache, Store};
     use super::*;
     use crate::rules::testing::Fixture;
 

@@ -2,7 +2,9 @@
 
 mod autoscaler_fights_memory;
 mod burst_exceeds_headroom;
+mod cache_never_evicts;
 pub(crate) mod config_not_accepted;
+mod eviction_drops_data;
 pub(crate) mod fork_headroom_thin;
 pub(crate) mod maxmemory_above_ratio;
 mod maxmemory_far_below_limit;
@@ -86,4 +88,6 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<subscriber_buffer_not_sized::SubscriberBufferNotSized>()
         .with_values(subscriber_buffer_not_sized::in_values)
         .following_resources(),
+    Entry::with_scene::<cache_never_evicts::CacheNeverEvicts>().with_values(cache_never_evicts::in_values),
+    Entry::with_scene::<eviction_drops_data::EvictionDropsData>().with_values(eviction_drops_data::in_values),
 ];

@@ -30,6 +30,9 @@ rule! {
     /// The buffer for a replica that stalls is outside maxmemory, and may take 256mb by default. Under a smaller memory limit
     /// the master is killed before it drops the replica. Under a large one the default ends a sync that there was room for.
     ///
+    /// The limit has a cost: a sync whose writes overflow the buffer starts over, and may never finish. The fix estimates that write
+    /// rate from the time to save and load a full data set under the CPU limit.
+    ///
     /// ## Fails
     /// ```yaml
     /// args: [--maxmemory, 116mb]

@@ -18,10 +18,13 @@ rule! {
     /// ## What it checks
     /// A new server with a memory limit below 320Mi sets `client-output-buffer-limit pubsub`, to any value. The rule is off
     /// until ruleset 0.3 or the rule is named, or the policy has `derive: resilient`. It is silent where it has no fix.
+    /// Under ruleset 0.4 it is on only if the policy names it, or derives by `resilient` or `headroom`.
     ///
     /// ## Why it matters
     /// A subscriber that stops reading may take 32mb by default. That is all that a maxmemory of 96mb leaves of 128Mi, and
     /// evicting keys does not save the server.
+    ///
+    /// The limit has a cost: a subscriber that falls further behind is disconnected and loses messages, even on an empty server.
     ///
     /// Two related settings are left to you. `maxmemory-clients` (Redis 7) limits all clients together, but disconnects them
     /// at loads that the server would survive. `activedefrag yes` helps against fragmentation only with a low

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::kubernetes::Purpose;
+use crate::kubernetes::ClientRole;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
@@ -87,7 +87,7 @@ impl SceneRule for ExporterMissing {
         if may_export
             || !(self.required || scene.is_whole_cluster())
             || has_datadog_check(scene)
-            || !scene.connections(Purpose::Exporter).is_empty()
+            || !scene.connections(ClientRole::Exporter).is_empty()
         {
             return;
         }

@@ -31,5 +31,5 @@ pub(crate) const RULES: &[Entry] = &[
         .leads_to(Harm::ProbeKill)
         .with_values(liveness_depends_on_others::in_values),
     Entry::with_scene::<readiness_ignores_sync::ReadinessIgnoresSync>().with_values(readiness_ignores_sync::in_values),
-    Entry::with_scene::<termination_grace_short::TerminationGraceShort>(),
+    Entry::with_scene::<termination_grace_short::TerminationGraceShort>().about_durability(),
 ];

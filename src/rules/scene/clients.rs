@@ -1,7 +1,11 @@
 //! The workloads and CronJobs that connect to a Redis through one of its Services.
 
+use std::sync::Arc;
+
+use serde_json::Value;
+
 use super::lists::Scene;
-use crate::kubernetes::{Kind, Mention, NamedClient, Purpose, service_key, text};
+use crate::kubernetes::{ClientRole, Kind, Mention, NamedClient, service_key, text};
 
 /// A client with its mentions of the Redis under review.
 pub(crate) struct Connection {
@@ -9,31 +13,44 @@ pub(crate) struct Connection {
     pub(crate) mentions: Vec<Mention>,
 }
 
-impl Scene<'_> {
-    /// Returns the clients that connect for this purpose, in any namespace that was read. Admission has none.
-    pub(crate) fn connections(&self, purpose: Purpose) -> Vec<Connection> {
+impl<'a> Scene<'a> {
+    /// Returns the clients that connect in this role, in any namespace that was read. Admission has none.
+    pub(crate) fn connections(&self, role: ClientRole) -> Vec<Connection> {
+        self.connections_among(&self.list_clients(), &[role])
+    }
+
+    /// Names the Services that select the Pods.
+    pub(crate) fn service_names(&self) -> Vec<&'a str> {
+        self.services().iter().map(|service| text(service, "/metadata/name")).collect()
+    }
+
+    /// Lists the summaries of the clients that name one of those Services.
+    pub(super) fn list_clients(&self) -> Vec<&'a Arc<Value>> {
+        let mut summaries = Vec::new();
+        for service in self.service_names() {
+            let key = service_key(&self.workload().object.namespace, service);
+            summaries.extend(self.list_in(&Kind::CLIENTS, &key).unwrap_or_default());
+        }
+        summaries
+    }
+
+    /// Picks the clients that connect in one of these roles.
+    pub(super) fn connections_among(&self, summaries: &[&Arc<Value>], roles: &[ClientRole]) -> Vec<Connection> {
         let own = &self.workload().object;
-        let services: Vec<&str> = self.services().iter().map(|service| text(service, "/metadata/name")).collect();
+        let services = self.service_names();
         let mut connections: Vec<Connection> = Vec::new();
-        for service in &services {
-            for summary in self.list_in(&Kind::CLIENTS, &service_key(&own.namespace, service)).unwrap_or_default() {
-                let from = NamedClient::read(summary);
-                let mut mentions = from.client.mentions.clone();
-                mentions.retain(|Mention { host, purpose: its, .. }| {
-                    *its == purpose
-                        && host.namespace == own.namespace
-                        && services.contains(&host.service.as_str())
-                        && host
-                            .pod
-                            .as_ref()
-                            .is_none_or(|pod| pod.rsplit_once('-').is_some_and(|(set, _)| set == own.name))
-                });
-                if !mentions.is_empty()
-                    && from.name != *own
-                    && !connections.iter().any(|known| known.from.name == from.name)
-                {
-                    connections.push(Connection { from, mentions });
-                }
+        for summary in summaries {
+            let from = NamedClient::read(summary);
+            let mut mentions = from.client.mentions.clone();
+            mentions.retain(|Mention { host, role, .. }| {
+                roles.contains(role)
+                    && host.namespace == own.namespace
+                    && services.contains(&host.service.as_str())
+                    && host.pod.as_ref().is_none_or(|pod| pod.rsplit_once('-').is_some_and(|(set, _)| set == own.name))
+            });
+            let is_new = connections.iter().all(|known| known.from.name != from.name);
+            if !mentions.is_empty() && from.name != *own && is_new {
+                connections.push(Connection { from, mentions });
             }
         }
         connections

@@ -3,10 +3,20 @@
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::json;
+use crate::kubernetes::{json, list};
 use crate::workload::{Container, Persistence, VolumeSource, Workload};
 
+/// The kinds of volumes that keep no file for the next Pod.
+const PASSING_VOLUMES: [&str; 5] = ["configMap", "secret", "projected", "downwardAPI", "emptyDir"];
+
 impl<'a> Scene<'a> {
+    /// Returns false if no volume of the Pod outlives it, wherever the server writes.
+    pub(crate) fn may_have_lasting_volume(&self) -> bool {
+        let may_last = |volume: &Value| PASSING_VOLUMES.iter().all(|kind| volume.get(kind).is_none());
+        list(self.pod_spec(), "/volumes").iter().any(may_last)
+            || !list(self.object(), "/spec/volumeClaimTemplates").is_empty()
+    }
+
     /// Returns the server before the update.
     pub(crate) fn predecessor(&self, server: &Container) -> Option<&'a Container> {
         self.find_in(self.context().old?, server)

@@ -8,9 +8,11 @@ use serde_json::Value;
 use super::answers::Auth;
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen};
 use crate::operators::Component;
+use crate::purpose::KnownPurpose;
 use crate::rules::context::Context;
 use crate::rules::info::Door;
 use crate::rules::maxmemory::headroom::Writes;
+use crate::rules::ruleset::Ruleset;
 use crate::workload::Workload;
 
 /// One workload with its surroundings. The type is public for [`Check`](crate::rules::Check), but has no public path.
@@ -23,6 +25,9 @@ pub struct Scene<'a> {
     pub(super) component: Option<&'a Component>,
     writes: Option<Writes>,
     may_go_back: bool,
+    /// The ruleset that the policy names.
+    ruleset: Option<Ruleset>,
+    pub(super) purpose: Option<KnownPurpose>,
     /// The workload as it ran on the same data before it was deleted.
     pub(super) last_run: Option<&'a Workload>,
     /// One for each container of the workload.
@@ -46,6 +51,8 @@ impl<'a> Scene<'a> {
             component: None,
             writes: None,
             may_go_back: false,
+            ruleset: None,
+            purpose: None,
             last_run: None,
             auths: OnceCell::new(),
             services: OnceCell::new(),
@@ -55,7 +62,13 @@ impl<'a> Scene<'a> {
     /// Returns the same scene with another model of the workload.
     pub(crate) fn with_model<'b>(&'b self, workload: &'b Workload) -> Scene<'b> {
         let scene = Scene::new(self.context, workload, self.object, self.inventory);
-        Scene { component: self.component, may_go_back: self.may_go_back, last_run: self.last_run, ..scene }
+        Scene {
+            component: self.component,
+            may_go_back: self.may_go_back,
+            last_run: self.last_run,
+            purpose: self.purpose.clone(),
+            ..scene
+        }
     }
 
     /// Returns the same scene as part of an operator's resource.
@@ -80,6 +93,15 @@ impl<'a> Scene<'a> {
     /// Returns the writes that the policy expects during a snapshot; `None` if it says nothing of them.
     pub(crate) fn writes(&self) -> Option<Writes> {
         self.writes
+    }
+
+    pub(crate) fn under_ruleset(self, ruleset: Option<Ruleset>) -> Self {
+        Self { ruleset, ..self }
+    }
+
+    /// Returns the ruleset that the policy names, for a gate.
+    pub(crate) fn ruleset(&self) -> Option<Ruleset> {
+        self.ruleset
     }
 
     pub(crate) fn context(&self) -> &'a Context<'a> {

@@ -2,7 +2,7 @@
 
 use super::lists::Scene;
 use crate::kubernetes::{Place, Pointer};
-use crate::operators::{Feature, NoteKind};
+use crate::operators::{Feature, NoteKind, operator_of};
 use crate::rules::finding::{Fix, Identity};
 use crate::rules::info::RuleInfo;
 use crate::rules::violation::Violation;
@@ -26,6 +26,12 @@ impl Scene<'_> {
     /// Returns true if the resource does not ask its operator for a feature.
     pub(crate) fn lacks_feature(&self, feature: Feature) -> bool {
         self.component.is_some_and(|component| component.switches.iter().any(|switch| switch.feature == feature))
+    }
+
+    /// Returns true if the operator may copy an annotation of its resource into the Pod template.
+    pub(crate) fn copies_annotations_to_pods(&self) -> bool {
+        let operator = self.component.and_then(|component| operator_of(&component.resource));
+        operator.is_some_and(|operator| operator.ignored_annotations().is_some())
     }
 
     /// Returns the number of shards of a `ValkeyCluster`, on the component of its first node.

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Kind, NamedClient, Purpose, find_purpose, list, text};
+use crate::kubernetes::{ClientRole, Kind, NamedClient, find_client_role, list, text};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{OFF, Profiles, WARN};
@@ -101,16 +101,16 @@ impl SceneRule for BackupMissing {
         let Some(jobs) = scene.list(&Kind::CRON_JOB).filter(|_| scene.is_whole_cluster()) else { return };
         let mut sidecars = workload.containers.iter().filter(|other| !other.role.is_redis());
         let mut jobs = jobs.iter().map(|job| NamedClient::read(job).client);
-        if sidecars.any(|sidecar| find_purpose(scene.container(sidecar)) == Purpose::Backup)
+        if sidecars.any(|sidecar| find_client_role(scene.container(sidecar)) == ClientRole::Backup)
             // A job that names no host may get it from a Secret, or copy the files through kubectl.
             || jobs.any(|job| job.claims.iter().any(|name| name.starts_with(&claim)) || (job.is_backup && job.mentions.is_empty()))
             || has_snapshots(scene, &claim)
         {
             return;
         }
-        let mut backups = scene.connections(Purpose::Backup);
+        let mut backups = scene.connections(ClientRole::Backup);
         for replicas in scene.followers().unwrap_or_default() {
-            backups.extend(scene.of(&replicas).connections(Purpose::Backup));
+            backups.extend(scene.of(&replicas).connections(ClientRole::Backup));
         }
         let is_complete = backups.iter().any(|backup| backup.from.client.visits_all_nodes || backup.mentions.len() > 1);
         let message = match backups.as_slice() {

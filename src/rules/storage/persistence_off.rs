@@ -1,11 +1,14 @@
 //! A server that writes its data set nowhere.
 
+use crate::purpose::KnownPurpose;
 use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::directive::TURN_ON_AOF;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{OFF, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::follows_purposes;
 use crate::rules::scene::{Scene, StartsAs, Way, keeps_nothing};
 use crate::rules::violation::{Message, Violation};
 
@@ -64,9 +67,14 @@ impl SceneRule for PersistenceOff {
             let message = Message::in_container(&server.name, "persistence is off, so each restart loses all keys");
             let at =
                 Way::all(server).next().map_or_else(|| workload.place(server.at.clone()), |way| way.place_of("save"));
-            let fix =
-                "set `appendonly yes` or save points, with a claim at the data directory; or use the profile cache";
-            findings.push(Self::finding(workload, &server.name, at, message).fix(Fix::display(fix)));
+            let advice = if follows_purposes(scene.ruleset()) {
+                &format!("{TURN_ON_AOF}; the data directory needs a claim")
+            } else {
+                "set `appendonly yes` or save points, with a claim at the data directory; or use the profile cache"
+            };
+            let is_queue = scene.deciding_purpose().is_some_and(KnownPurpose::is_declared_queue);
+            findings
+                .push(Self::finding(workload, &server.name, at, message).fix(Fix::display(advice)).waived_if(is_queue));
         }
     }
 }

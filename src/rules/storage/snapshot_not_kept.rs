@@ -1,8 +1,7 @@
 //! Default save points where no volume keeps the snapshot.
 
-use serde_json::Value;
-
-use crate::kubernetes::{json, list};
+use crate::kubernetes::json;
+use crate::purpose::{KnownPurpose, Purpose};
 use crate::redis::{EMPTY_WORD, Server};
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::cost::Cost;
@@ -17,9 +16,6 @@ use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Delivery, Persistence, Topology, VolumeSource};
-
-/// The kinds of volumes to which no script can copy a snapshot for keeping.
-const PASSING_VOLUMES: [&str; 5] = ["configMap", "secret", "projected", "downwardAPI", "emptyDir"];
 
 rule! {
     /// The server makes default snapshots that no volume keeps
@@ -55,7 +51,7 @@ rule! {
     /// Safe on CREATE where the directory is on no volume, since no restarted container could read the snapshot. The webhook
     /// takes its `save ""` out again at the rollout that adds a volume; one that `fix` wrote is yours to remove. Manual on an
     /// emptyDir, whose snapshot survives a restart of the container, and for a running or replicated server or an
-    /// operator's resource.
+    /// operator's resource. Under ruleset 0.4 a queue, a store and a server with a written `noeviction` never get it.
     ///
     /// ## Sources
     /// redis.conf, "save"; Redis documentation, "Redis administration".
@@ -83,14 +79,15 @@ impl SceneRule for SnapshotNotKept {
                     if proposal.fix.applicability == Applicability::Safe { Severity::Low } else { Severity::Info };
                 ("no volume keeps them", severity, proposal)
             } else if volume.is_some_and(|it| matches!(it.source, VolumeSource::EmptyDir | VolumeSource::Memory)) {
-                ("their emptyDir ends with the Pod", Severity::Low, by_hand())
+                ("their emptyDir ends with the Pod", Severity::Low, by_hand(scene, server))
             } else {
                 continue;
             };
             let message =
                 Message::in_container(&server.name, format!("it forks for default snapshots, and {lost_with}"));
             let finding = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
-            findings.push(finding.severity(severity).fix(fix));
+            let is_queue = scene.deciding_purpose().is_some_and(|purpose| purpose.value == Purpose::Queue);
+            findings.push(finding.severity(severity).fix(fix).waived_if(is_queue));
         }
     }
 }
@@ -102,13 +99,13 @@ fn saves_by_default(server: &Container) -> bool {
 }
 
 fn may_copy_snapshot(scene: &Scene) -> bool {
-    let may_last = |volume: &Value| PASSING_VOLUMES.iter().all(|kind| volume.get(kind).is_none());
-    list(scene.pod_spec(), "/volumes").iter().any(may_last)
-        || !list(scene.object(), "/spec/volumeClaimTemplates").is_empty()
-        || json::mentions(scene.pod_spec(), ".rdb")
+    scene.may_have_lasting_volume() || json::mentions(scene.pod_spec(), ".rdb")
 }
 
 fn turn_off(scene: &Scene, server: &Container) -> Proposal {
+    if scene.wants_data_kept(server) {
+        return by_hand(scene, server);
+    }
     let is_split = matches!(server.delivery, Delivery::Env(_));
     let arrives = !is_split || Server::of_image(&server.image).reads_quoted_argument();
     let is_proven = scene.workload().assumed_facts().next().is_none();
@@ -117,11 +114,18 @@ fn turn_off(scene: &Scene, server: &Container) -> Proposal {
     if arrives && is_proven && is_alone && scene.operator_kind().is_none() && scene.is_new_or_had(server, SAVE) {
         return scene.add_directive(server, SAVE, EMPTY_WORD.into()).remark(Remark::Cost(Cost::NoSnapshots));
     }
-    by_hand()
+    by_hand(scene, server)
 }
 
-fn by_hand() -> Proposal {
-    Fix::display("set `save \"\"`, or mount a PersistentVolumeClaim at the data directory").into()
+fn by_hand(scene: &Scene, server: &Container) -> Proposal {
+    let advice = if scene.wants_data_kept(server) {
+        "mount a PersistentVolumeClaim at the data directory, or a new Pod starts empty"
+    } else if scene.deciding_purpose().is_some_and(KnownPurpose::may_lose_keys) {
+        "set `save \"\"`"
+    } else {
+        "set `save \"\"`, or mount a PersistentVolumeClaim at the data directory"
+    };
+    Fix::display(advice).into()
 }
 
 /// Names the values of a chart that fix it.

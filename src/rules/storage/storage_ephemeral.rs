@@ -4,12 +4,14 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::kubernetes::{Pointer, field};
+use crate::purpose::KnownPurpose;
 use crate::rules::chart_fix::{Advice, ChartFix};
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, OFF, ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
+use crate::rules::remedy::Remedy;
 use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Message, Violation};
@@ -38,6 +40,7 @@ rule! {
     /// Unless `evenByDefault` says that all data must last, it is also low for a cache (an `allkeys` eviction policy, or Argo
     /// CD's), for a name or namespace with the word `dev` or `development`, and for a Bitnami release with its persistence
     /// disabled. The emptyDir of any other chart is medium, since its values may have chosen it.
+    /// Under ruleset 0.4 a declared cache or queue gets this finding only where the policy denies it.
     ///
     /// ## Why it matters
     /// The server saves its data set so that it survives a restart, and the first Pod that is evicted, moved or rolled
@@ -105,7 +108,17 @@ impl ModelRule for StorageEphemeral {
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         // An operator copies the labels of its own chart to the workloads that it makes.
         let has_label = field(scene.object(), "/metadata/labels", "helm.sh/chart").is_some();
-        self.find(findings, scene.workload(), has_label && scene.operator_kind().is_none());
+        let mut violations = Vec::new();
+        self.find(&mut violations, scene.workload(), has_label && scene.operator_kind().is_none());
+        let is_queue = scene.deciding_purpose().is_some_and(KnownPurpose::is_declared_queue);
+        for mut violation in violations {
+            let server = scene.workload().servers().find(|server| server.name == violation.subject);
+            if server.is_some_and(|server| scene.wants_data_kept(server)) {
+                violation =
+                    violation.fix(Remedy::Text("mount a PersistentVolumeClaim at the data directory".to_owned()));
+            }
+            findings.push(violation.waived_if(is_queue));
+        }
     }
 }
 
@@ -179,6 +192,10 @@ fn find_data_loss(storage: &Storage) -> Option<(Option<&Pointer>, &'static str)>
 
 /// Names the values of a chart that fix it.
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    let is_claim_only_way = !chart.finding.remedies.is_empty();
+    if is_claim_only_way {
+        return Some(chart.advise(&format!("set {}", chart.claim_values()?)));
+    }
     let remark = "or turn persistence off (save \"\", appendonly no)";
     Some(chart.advise_with(&format!("set {}", chart.claim_values()?), remark))
 }

@@ -31,6 +31,14 @@ impl Chart {
         self.sentinel.as_ref()
     }
 
+    /// Returns the key that takes the annotations of a section's Pods. Most charts have it beside `resources`.
+    pub(crate) fn pod_annotations_key(&self, section: &Section) -> String {
+        match self.name {
+            "harbor" => "redis.podAnnotations".to_owned(),
+            _ => format!("{}podAnnotations", section.resources.trim_end_matches("resources")),
+        }
+    }
+
     /// Makes `bitnami-redis` of "Bitnami redis, from 19.5".
     fn short_name(&self) -> String {
         self.documented.0.split(',').next().unwrap_or_default().to_ascii_lowercase().replace(' ', "-")

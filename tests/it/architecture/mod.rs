@@ -13,23 +13,24 @@ use plimsoll::kubernetes::{Kind, KindRole};
 use self::source::{SourceFile, read_all, rust_files};
 
 /// A room, and the rooms that it may import.
-const MAY_IMPORT: [(&str, &[&str]); 26] = [
+const MAY_IMPORT: [(&str, &[&str]); 27] = [
+    ("purpose", &[]),
     ("trust", &[]),
     ("budget", &[]),
     ("redis", &[]),
-    ("kubernetes", &["budget"]),
+    ("kubernetes", &["purpose", "budget"]),
     ("yaml", &[]),
     ("cel", &[]),
     ("needs", &["kubernetes", "budget"]),
     ("shell", &["needs", "budget"]),
     ("workload", &["shell", "needs", "redis", "kubernetes", "budget"]),
     ("operators", &["workload", "redis", "kubernetes", "budget"]),
-    ("rules", &["operators", "workload", "shell", "redis", "kubernetes"]),
+    ("rules", &["purpose", "operators", "workload", "shell", "redis", "kubernetes"]),
     ("patch", &["operators", "rules", "workload", "redis", "kubernetes"]),
-    ("policy", &["rules", "workload", "kubernetes", "yaml", "cel"]),
-    ("engine", &["operators", "policy", "patch", "rules", "workload", "kubernetes"]),
-    ("report", &["impact", "engine", "policy", "patch", "rules", "workload", "redis", "kubernetes", "yaml"]),
-    ("manifests", &["operators", "engine", "policy", "patch", "workload", "kubernetes", "yaml"]),
+    ("policy", &["purpose", "rules", "workload", "kubernetes", "yaml", "cel"]),
+    ("engine", &["purpose", "operators", "policy", "patch", "rules", "workload", "kubernetes"]),
+    ("report", &["purpose", "impact", "engine", "policy", "patch", "rules", "workload", "redis", "kubernetes", "yaml"]),
+    ("manifests", &["purpose", "operators", "engine", "policy", "patch", "workload", "kubernetes", "yaml"]),
     ("cluster", &["policy", "kubernetes", "trust"]),
     ("admission", &["engine", "policy", "cluster", "kubernetes", "budget"]),
     (
@@ -38,16 +39,44 @@ const MAY_IMPORT: [(&str, &[&str]); 26] = [
     ),
     (
         "adopt",
-        &["report", "engine", "policy", "patch", "rules", "manifests", "cluster", "live", "workload", "kubernetes"],
+        &[
+            "purpose",
+            "report",
+            "engine",
+            "policy",
+            "patch",
+            "rules",
+            "manifests",
+            "cluster",
+            "live",
+            "workload",
+            "kubernetes",
+        ],
     ),
     ("live", &["cluster", "rules", "workload", "redis", "kubernetes", "trust"]),
     ("sandbox", &["engine", "policy", "manifests", "kubernetes", "cel", "admission", "cluster"]),
     ("impact", &["operators", "engine", "policy", "patch", "manifests", "kubernetes", "cel"]),
-    ("fix", &["manifests", "report", "engine", "policy", "patch", "rules", "workload", "redis", "kubernetes", "yaml"]),
-    ("sizing", &["rules", "workload", "kubernetes"]),
+    (
+        "fix",
+        &[
+            "purpose",
+            "manifests",
+            "report",
+            "engine",
+            "policy",
+            "patch",
+            "rules",
+            "workload",
+            "redis",
+            "kubernetes",
+            "yaml",
+        ],
+    ),
+    ("sizing", &["purpose", "rules", "workload", "kubernetes"]),
     (
         "cli",
         &[
+            "purpose",
             "redis",
             "kubernetes",
             "yaml",
@@ -73,7 +102,8 @@ const MAY_IMPORT: [(&str, &[&str]); 26] = [
 ];
 
 /// The rooms that compute: no I/O, no clock, no threads.
-const CORE: [&str; 13] = [
+const CORE: [&str; 14] = [
+    "purpose",
     "operators",
     "budget",
     "redis",

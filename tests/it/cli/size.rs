@@ -110,7 +110,7 @@ fn wrong_numbers_say_what_to_do() {
 #[test]
 fn values_have_the_keys_that_the_chart_reads_in_that_topology() {
     let values = |options: &str| documents(&size(&format!("--data 1Gi {options}")).out).remove(0);
-    let lines = "maxmemory 1280mb\nmaxmemory-policy noeviction\n";
+    let lines = "maxmemory 1280mb\nmaxmemory-policy noeviction\nappendonly yes\nsave \"\"\n";
     let sentinel = values("--chart bitnami/redis --topology sentinel --replicas 4");
     assert_eq!((&sentinel["replica"]["configuration"], sentinel.get("master")), (&json!(lines), None));
     assert_eq!((&sentinel["replica"]["replicaCount"], &sentinel["sentinel"]["quorum"]), (&json!(5), &json!(3)));

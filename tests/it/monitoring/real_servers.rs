@@ -19,7 +19,7 @@ use crate::support::control_plane::{run, wait_until};
 use crate::support::redis::Redis;
 
 /// Every alert that must fire, after its job. The jobs `idle`, `idle-replica` and `cache` must have none.
-const EXPECTED: [&str; 15] = [
+const EXPECTED: [&str; 16] = [
     "abandoned RedisCommandsDropped",
     "cold-cache RedisHitRatioLow",
     "crowded RedisClientsNearLimit",
@@ -32,6 +32,7 @@ const EXPECTED: [&str; 15] = [
     "master RedisReplicaSilent",
     "orphan RedisReplicaLinkDown",
     "queue RedisMemoryHigh",
+    "queue RedisQueueFilling",
     "queue RedisWritesRefused",
     "sentinel RedisSentinelQuorumLost",
     "unsaved RedisSnapshotFailing",
@@ -44,7 +45,12 @@ fn fast_rules() -> String {
     let mut rules = default_rules();
     for rule in &mut rules {
         for field in ["expr", "for"] {
-            let text = rule[field].as_str().unwrap().replace("[1h]", "[60m]").replace("> 3600", "> 60");
+            let text = rule[field]
+                .as_str()
+                .unwrap()
+                .replace("[1h]", "[60m]")
+                .replace("> 3600", "> 60")
+                .replace(", 3600)", ", 60)");
             rule[field] = json!(minutes.replace_all(&text, "${1}s"));
         }
     }

@@ -38,6 +38,9 @@ fn whole(document: Value) -> Value {
     container.remove("resources");
     container.extend(document.as_object().unwrap().clone());
     let [pod, spec] = ["pod", "set"].map(|key| container.shift_remove(key).unwrap_or(json!({})));
+    if let Some(purpose) = container.shift_remove("purpose") {
+        set["metadata"]["annotations"] = json!({"plimsoll.dev/purpose": purpose});
+    }
     json_patch::merge(&mut set["spec"]["template"]["spec"], &pod);
     json_patch::merge(&mut set["spec"], &spec);
     set

@@ -38,8 +38,9 @@ fn render_facts(workload: &SavedWorkload) -> Markup {
         @if let Some(replicas) = workload.replicas {
             ", " (replicas) @if replicas == 1 { " replica" } @else { " replicas" }
         }
+        @if let Some(purpose) = workload.purpose() { " · " bdi { (render_text(&purpose.to_string())) } }
         @if let Some(file) = &workload.file { " · " bdi { (file) @if let Some(line) = workload.line { ":" (line) } } }
-        @for (key, value) in &workload.labels { " " span.label { bdi { (key) "=" (value) } } }
+        @for (key, value) in workload.shown_labels() { " " span.label { bdi { (key) "=" (value) } } }
     }
 }
 

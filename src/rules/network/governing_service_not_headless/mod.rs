@@ -4,7 +4,7 @@ mod before_set;
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, Place, Pointer, Purpose, json, shell_word};
+use crate::kubernetes::{ClientRole, ObjectRef, Place, Pointer, json, shell_word};
 use crate::rules::context::Context;
 use crate::rules::finding::{Edit, Fix, Severity};
 use crate::rules::info::{Door, FixSafety, Stage};
@@ -182,8 +182,8 @@ fn are_sentinels_without_names(scene: &Scene) -> bool {
             return false;
         }
     }
-    let purposes = [Purpose::Application, Purpose::Exporter, Purpose::Backup, Purpose::Tool];
-    let mut connections = purposes.into_iter().flat_map(|purpose| scene.connections(purpose));
+    let roles = [ClientRole::Application, ClientRole::Exporter, ClientRole::Backup, ClientRole::Tool];
+    let mut connections = roles.into_iter().flat_map(|role| scene.connections(role));
     let has_files = scene.all_containers().any(|container| !scene.mounted_files(container).is_empty());
     (has_files || json::mentions(scene.pod_spec(), "sentinel monitor"))
         && connections.all(|connection| connection.mentions.iter().all(|mention| mention.host.pod.is_none()))

@@ -1,0 +1,47 @@
+//! Gives the commands that read files what those say of their servers' purposes.
+
+use super::args::diagnostics::print_diagnostics;
+use crate::manifests::{Boundary, ManifestSet, add_clients, add_deployed_purposes, is_declared_in};
+use crate::policy::{Declaration, Policies, RepositoryPurposes};
+use crate::rules::ruleset::{self, Ruleset};
+use crate::yaml::Diagnostic;
+
+/// Adds the declarations of plimsoll.toml and of deploying objects, and the clients. Prints the mistakes in declarations.
+pub(super) fn add_purposes(
+    policies: Policies,
+    sets: &[&ManifestSet],
+    from_settings: &[Declaration],
+    boundary: &Boundary,
+) -> Policies {
+    let mut repository = RepositoryPurposes { declarations: from_settings.to_vec(), ..RepositoryPurposes::default() };
+    let infers = policies.any(|policy| ruleset::follows_purposes(policy.ruleset));
+    for set in sets {
+        print_diagnostics(&add_deployed_purposes(&mut repository.declarations, set, boundary));
+        if infers {
+            add_clients(&mut repository, set);
+        }
+    }
+    policies.with_repository(repository)
+}
+
+/// Names the workloads in plimsoll.toml that are not among the manifests.
+pub(super) fn note_unmatched(sets: &[&ManifestSet], declarations: &[Declaration]) {
+    for declaration in declarations {
+        for name in &declaration.workloads {
+            let single = Declaration { workloads: vec![name.clone()], ..declaration.clone() };
+            if !sets.iter().any(|set| is_declared_in(&single, set)) {
+                print_note(format!("plimsoll.toml: [[purpose]] names `{name}`, and no Redis of that name was read"));
+            }
+        }
+    }
+}
+
+/// Says that a declared purpose waits for its ruleset.
+pub(super) fn note_older_ruleset() {
+    let ruleset = Ruleset::first_with(ruleset::follows_purposes);
+    print_note(format!("a declared purpose decides no value until you name ruleset {ruleset}"));
+}
+
+fn print_note(message: String) {
+    print_diagnostics(&[Diagnostic { message, ..Diagnostic::default() }]);
+}

@@ -1,0 +1,108 @@
+//! The effect of a purpose on the findings and fixes of all rules.
+
+use serde_json::Value;
+
+use super::assessment::Assessment;
+use super::assessor::Assessor;
+use crate::engine::purpose::find_purpose;
+use crate::engine::resource::{Part, find_part};
+use crate::policy::Policy;
+use crate::purpose::KnownPurpose;
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::{self, Context, Edit, MAXMEMORY_POLICY, Remark, Scene, evicting_policy, is_unbounded, ruleset};
+use crate::workload::Container;
+
+const WAKES_EVICTION: &str = "first set `maxmemory-policy noeviction`";
+
+impl Assessor<'_, '_> {
+    /// Finds the purpose of a component.
+    pub(crate) fn purpose_of(
+        &self,
+        policy: &Policy,
+        context: &Context,
+        resource: &Value,
+        part: &Part,
+    ) -> Option<KnownPurpose> {
+        let updated =
+            self.purpose_from.and_then(|updated| Some((updated.object, find_part(updated.parts, part.name())?)));
+        let (resource, part) = updated.unwrap_or((resource, part));
+        let inventory = self.surroundings.inventory;
+        match part.component() {
+            None => find_purpose(self.policies, policy, &Scene::new(context, &part.model, resource, inventory)),
+            Some(component) => {
+                let inventory = component.inventory(inventory);
+                find_purpose(self.policies, policy, &Scene::new(context, &part.model, &component.object, &inventory))
+            }
+        }
+    }
+
+    /// Withholds a first maxmemory that would let a queue or store evict, and a first limit, which kills a server without one.
+    pub(super) fn keep_eviction_dormant(
+        &self,
+        assessment: &mut Assessment,
+        context: &Context,
+        part: &Part,
+        purpose: &KnownPurpose,
+    ) {
+        let Some(server) = part.model.servers().find(|server| server.name == assessment.finding.subject) else {
+            return;
+        };
+        if !would_wake_eviction(assessment.policy, purpose, server)
+            || !assessment.edits().iter().any(|edit| is_first_bound(edit, context, server))
+            || self.had_maxmemory(context, part, server)
+        {
+            return;
+        }
+        if assessment.is_allowed(self.policies) {
+            assessment.finding.purpose_source = Some(purpose.source);
+        }
+        assessment.finding.remarks.push(Remark::Caveat(WAKES_EVICTION.to_owned()));
+        assessment.withhold(&format!("this {} would evict keys", purpose.value), false);
+    }
+
+    fn had_maxmemory(&self, context: &Context, part: &Part, server: &Container) -> bool {
+        let stored = context.old.and_then(|old| old.servers().find(|old| old.name == server.name));
+        let before = stored.or_else(|| self.find_last_run(part, &server.name));
+        let maxmemory = before.and_then(|before| before.config.as_ref()?.maxmemory.value());
+        context.owned.contains(&server.name, MAXMEMORY) || maxmemory.is_some_and(|maxmemory| maxmemory.value > 0)
+    }
+}
+
+/// Returns true if a maxmemory would make a queue or store begin to evict keys.
+pub(crate) fn would_wake_eviction(policy: &Policy, purpose: &KnownPurpose, server: &Container) -> bool {
+    ruleset::follows_purposes(policy.ruleset)
+        && purpose.keeps_keys()
+        && is_unbounded(server)
+        && evicting_policy(server).is_some()
+}
+
+fn is_first_bound(edit: &Edit, context: &Context, server: &Container) -> bool {
+    match edit {
+        Edit::Directive { name, .. } => name == MAXMEMORY,
+        Edit::Set { at, .. } => {
+            *at == server.at.join("resources/limits/memory")
+                && server.memory.limit_bytes().is_none()
+                && !context.owned.contains(&server.name, "resources.limits.memory")
+        }
+    }
+}
+
+/// Drops the findings that a purpose makes pointless. Those that the policy denies stay: anybody can write an annotation.
+pub(super) fn drop_waived(assessments: &mut Vec<Assessment>, policy: &Policy, purpose: &KnownPurpose) {
+    let is_cache = purpose.may_lose_keys() && ruleset::follows_purposes(policy.ruleset);
+    assessments.retain(|Assessment { finding, .. }| {
+        let is_needless = is_cache && rules::entry(&finding.rule).is_some_and(|entry| entry.is_about_durability);
+        !(finding.is_waived || is_needless) || policy.may_deny(finding)
+    });
+    // An eviction policy that the policy adds itself wins over the usual one of a cache.
+    let adds_eviction = |assessment: &Assessment| assessment.added_directive() == Some(MAXMEMORY_POLICY);
+    let has_own = assessments.iter().any(|assessment| {
+        adds_eviction(assessment)
+            && assessment.finding.purpose_source.is_none()
+            && assessment.is_asked_for()
+            && !assessment.edits().is_empty()
+    });
+    if has_own {
+        assessments.retain(|assessment| !adds_eviction(assessment) || assessment.finding.purpose_source.is_none());
+    }
+}

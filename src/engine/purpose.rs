@@ -1,0 +1,45 @@
+//! Finds a workload's purpose under its policy.
+
+use serde_json::Value;
+
+use crate::kubernetes::{Inventory, json};
+use crate::policy::{Policies, Policy, Target};
+use crate::purpose::KnownPurpose;
+use crate::rules::{Context, Derivation, Door, Lifecycle, Scene, ruleset};
+use crate::workload::Workload;
+
+/// Returns the declared purpose, or else the inferred one. Sentinels alone have none.
+pub(super) fn find_purpose(policies: &Policies, policy: &Policy, scene: &Scene) -> Option<KnownPurpose> {
+    if scene.workload().servers().next().is_none() && !scene.workload().is_other_server() {
+        return None;
+    }
+    // `check` simulates admission, and must not know more there than the webhook would.
+    let repository = if scene.context().door == Door::Admission { None } else { policies.evidence.as_deref() };
+    let declared = scene.find_declared_purpose(policy.purpose, repository);
+    if declared.is_some() || !ruleset::follows_purposes(policy.ruleset) {
+        return declared;
+    }
+    scene.infer_purpose(repository)
+}
+
+/// Returns the purpose of a manifest or a stored object. `object` is the one that `workload` was read from.
+pub(crate) fn purpose_at_rest(
+    policies: &Policies,
+    workload: &Workload,
+    object: &Value,
+    inventory: &dyn Inventory,
+) -> Option<KnownPurpose> {
+    let policy = policies.of(&Target::workload(workload, object));
+    find_purpose(policies, policy, &Scene::new(&context_at_rest(object), workload, object, inventory))
+}
+
+/// Names the Services through which clients reach a workload.
+pub(crate) fn name_services(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<String> {
+    let context = context_at_rest(object);
+    Scene::new(&context, workload, object, inventory).service_names().into_iter().map(str::to_owned).collect()
+}
+
+fn context_at_rest(object: &Value) -> Context<'static> {
+    let door = if json::at(object, "/metadata/uid").is_some() { Door::Cluster } else { Door::Files };
+    Context::new(door, Lifecycle::MayHoldData, Derivation::default())
+}

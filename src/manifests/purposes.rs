@@ -1,0 +1,92 @@
+//! Collects what a repository says of its servers' purposes. A client is often in another release than its server.
+
+use std::fs;
+use std::sync::Arc;
+
+use super::document::Document;
+use super::nearest::NearestFirst;
+use super::parallel::map_in_parallel;
+use super::set::ManifestSet;
+use crate::kubernetes::{Client, Kind, ObjectRef, index_clients};
+use crate::policy::{Declaration, RepositoryPurposes, ServiceAddress};
+use crate::purpose::{KnownPurpose, PurposeSource, RepositoryEvidence};
+
+const RELEASE_KINDS: [&str; 4] = ["HelmRelease", "HelmChart", "Application", "ApplicationSet"];
+
+/// Adds the clients among some manifests.
+pub(crate) fn add_clients(repository: &mut RepositoryPurposes, set: &ManifestSet) {
+    let kinds = Kind::all().iter().filter(|kind| kind.runs_pods()).map(|kind| kind.name).chain(RELEASE_KINDS);
+    let documents: Vec<&Document> = kinds.flat_map(|kind| set.documents_of_kind(kind)).collect();
+    let indexes = map_in_parallel(&documents, |document| {
+        // The copy is dropped, so that the set does not keep every workload in memory.
+        let mut object = Document::clone(document).into_value();
+        if RELEASE_KINDS.contains(&document.name.kind.as_str()) {
+            object = Arc::new(Client::of_release(&object).summary(&document.name));
+        }
+        index_clients(std::iter::once(&*object), &NearestFirst::new(set, document))
+    });
+    for (document, index) in documents.iter().zip(indexes) {
+        for (service, summaries) in index {
+            let Some((namespace, name)) = service.split_once('/') else { continue };
+            let address = find_service(&NearestFirst::new(set, document), namespace, name);
+            repository.clients.entry(address).or_default().extend(summaries);
+        }
+    }
+}
+
+/// Picks the declarations that hold for a workload, and the clients of its Services.
+pub(super) fn gather_evidence(
+    repository: &RepositoryPurposes,
+    manifests: &NearestFirst,
+    workload: &Document,
+    services: &[String],
+) -> RepositoryEvidence {
+    let origin = manifests.set().origin();
+    let mut declared = Vec::new();
+    if let Some(purpose) = origin.and_then(|origin| origin.purpose) {
+        declared.push(KnownPurpose::declared(purpose, PurposeSource::Release));
+    }
+    for declaration in &repository.declarations {
+        if is_declared_for(declaration, manifests.set(), workload) {
+            declared.push(declaration.purpose.clone());
+        }
+    }
+    let mut clients = Vec::new();
+    for service in services {
+        let mut address = find_service(manifests, &workload.name.namespace, service);
+        clients.extend(repository.clients.get(&address).into_iter().flatten().cloned());
+        if address.defined_at.take().is_some() {
+            clients.extend(repository.clients.get(&address).into_iter().flatten().cloned());
+        }
+    }
+    RepositoryEvidence { declared: KnownPurpose::strictest(declared), clients }
+}
+
+/// Returns true if a declaration holds for any workload of a set that may run Redis.
+pub(crate) fn is_declared_in(declaration: &Declaration, set: &ManifestSet) -> bool {
+    set.candidates().any(|workload| is_declared_for(declaration, set, workload))
+}
+
+/// Returns true if a declaration names a workload, and its file, overlay, base or release.
+fn is_declared_for(declaration: &Declaration, set: &ManifestSet, workload: &Document) -> bool {
+    let ObjectRef { namespace, name, .. } = &workload.name;
+    let is_named = |written: &String| written == name || written.split_once('/') == Some((namespace, name));
+    if !declaration.workloads.is_empty() && !declaration.workloads.iter().any(is_named) {
+        return false;
+    }
+    if declaration.paths.is_empty() {
+        return true;
+    }
+    let base = set.find_base(&workload.name).map(|(file, _)| file);
+    let mut files = base.iter().chain([&workload.file]).filter_map(|file| fs::canonicalize(&**file).ok());
+    files.any(|file| declaration.paths.iter().any(|path| file.starts_with(path)))
+}
+
+fn find_service(manifests: &NearestFirst, namespace: &str, name: &str) -> ServiceAddress {
+    let service = manifests.find(&ObjectRef::new("v1", "Service", namespace, name));
+    ServiceAddress {
+        namespace: namespace.to_owned(),
+        name: name.to_owned(),
+        defined_at: service.map(|service| (Arc::clone(&service.file), service.line)),
+    }
+}

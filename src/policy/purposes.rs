@@ -1,0 +1,36 @@
+//! A repository's knowledge of its servers' purposes. Only the commands that read files have it, never admission.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use crate::purpose::KnownPurpose;
+
+/// A purpose that plimsoll.toml or a deploying object declares for some workloads.
+#[derive(Debug, Clone)]
+pub(crate) struct Declaration {
+    pub(crate) purpose: KnownPurpose,
+    /// The canonical paths of the files and folders in which it holds; empty for all.
+    pub(crate) paths: Vec<PathBuf>,
+    /// The workloads for which it holds, as `NAME` or `NAMESPACE/NAME`; empty for all.
+    pub(crate) workloads: Vec<String>,
+}
+
+/// A Service that clients name. Several folders or releases may each have one of the same name.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct ServiceAddress {
+    pub(crate) namespace: String,
+    pub(crate) name: String,
+    /// The file and line of the Service, or of its release; `None` if it is not among the client's own manifests.
+    pub(crate) defined_at: Option<(Arc<str>, usize)>,
+}
+
+/// The declarations and the clients of all files, overlays and releases of a run.
+#[derive(Debug, Default)]
+pub(crate) struct RepositoryPurposes {
+    pub(crate) declarations: Vec<Declaration>,
+    /// The summaries of each Service's clients.
+    pub(crate) clients: BTreeMap<ServiceAddress, Vec<Arc<Value>>>,
+}

@@ -1,0 +1,113 @@
+//! A workload's purpose together with its source.
+
+use std::fmt;
+use std::sync::Arc;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::value::{PURPOSE, Purpose};
+
+/// The purpose of a workload's servers.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(deny_unknown_fields, rename = "purpose")]
+pub(crate) struct KnownPurpose {
+    pub(crate) value: Purpose,
+    pub(crate) source: PurposeSource,
+    /// The evidence for an inferred purpose, for people.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) sign: Option<String>,
+    /// The harm that eviction does to this cache.
+    #[serde(skip)]
+    pub(crate) eviction_risk: Option<&'static str>,
+}
+
+/// The place that declares a purpose, or the kind of sign from which it is inferred.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum PurposeSource {
+    /// Declared on the workload, its Pod template or an operator's resource.
+    Annotation,
+    /// Declared in a policy.
+    Policy,
+    /// Declared on the object that deploys the workload.
+    Release,
+    /// Declared in plimsoll.toml.
+    Settings,
+    /// Inferred from the server's labels.
+    Labels,
+    /// Inferred from a client.
+    Client,
+}
+
+/// The evidence on one workload that only a repository's files give.
+#[derive(Debug)]
+pub(crate) struct RepositoryEvidence {
+    /// The strictest declaration of plimsoll.toml and of the workload's release.
+    pub(crate) declared: Option<KnownPurpose>,
+    /// The summaries of the clients that name the workload's Services.
+    pub(crate) clients: Vec<Arc<Value>>,
+}
+
+impl PurposeSource {
+    pub(crate) fn is_inferred(self) -> bool {
+        matches!(self, Self::Labels | Self::Client)
+    }
+
+    pub(crate) fn is_seen_at_admission(self) -> bool {
+        matches!(self, Self::Annotation | Self::Policy | Self::Labels)
+    }
+}
+
+impl KnownPurpose {
+    pub(crate) fn declared(value: Purpose, source: PurposeSource) -> Self {
+        Self { value, source, sign: None, eviction_risk: None }
+    }
+
+    /// Returns the strictest purpose, and of equal ones the first.
+    pub(crate) fn strictest(purposes: impl IntoIterator<Item = Self>) -> Option<Self> {
+        purposes.into_iter().min_by_key(|purpose| std::cmp::Reverse(purpose.value))
+    }
+
+    pub(crate) fn is_declared(&self) -> bool {
+        !self.source.is_inferred()
+    }
+
+    pub(crate) fn is_declared_queue(&self) -> bool {
+        self.value == Purpose::Queue && self.is_declared()
+    }
+
+    /// Returns true for a declared cache and a known cache's own server. A client proves too little: there may be others.
+    pub(crate) fn may_lose_keys(&self) -> bool {
+        self.value == Purpose::Cache && self.source != PurposeSource::Client
+    }
+
+    /// Returns true for a queue or a store.
+    pub(crate) fn keeps_keys(&self) -> bool {
+        self.value != Purpose::Cache
+    }
+
+    /// Names the server in a message: `this queue`, followed by the sign if the purpose is inferred.
+    pub(crate) fn name_server(&self) -> String {
+        match &self.sign {
+            Some(sign) => format!("this {} (inferred from {sign})", self.value),
+            None => format!("this {}", self.value),
+        }
+    }
+}
+
+impl fmt::Display for KnownPurpose {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let value = self.value;
+        match self.source {
+            PurposeSource::Annotation => write!(formatter, "{value}, declared by {PURPOSE}"),
+            PurposeSource::Policy => write!(formatter, "{value}, declared by its policy"),
+            PurposeSource::Release => write!(formatter, "{value}, declared on its release"),
+            PurposeSource::Settings => write!(formatter, "{value}, declared in plimsoll.toml"),
+            PurposeSource::Labels | PurposeSource::Client => {
+                write!(formatter, "{value}, inferred from {}", self.sign.as_deref().unwrap_or("a sign"))
+            }
+        }
+    }
+}

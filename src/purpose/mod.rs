@@ -1,0 +1,11 @@
+//! The purpose of a server: a cache, a queue or a store. Users declare it, or it is inferred from a table of signs.
+//!
+//! This module compares texts and knows no objects. `rules/scene/purpose.rs` puts the evidence on one workload together.
+
+mod known;
+mod signs;
+mod value;
+
+pub(crate) use self::known::{KnownPurpose, PurposeSource, RepositoryEvidence};
+pub(crate) use self::signs::{ClientSigns, SettingUse, find_label_sign};
+pub(crate) use self::value::{PURPOSE, Purpose};

@@ -1,0 +1,102 @@
+//! A declaration of a purpose that does not reach the webhook.
+
+use crate::kubernetes::Pointer;
+use crate::purpose::{KnownPurpose, PURPOSE, Purpose};
+use crate::rules::finding::{Fix, Severity};
+use crate::rules::info::{FixSafety, Stage};
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::scene::Scene;
+use crate::rules::violation::Violation;
+
+rule! {
+    /// The webhook can't read the declared purpose
+    ///
+    /// ## What it checks
+    /// `plimsoll.dev/purpose` is an annotation, not a label, and its value is `cache`, `queue` or `store`. The finding is info
+    /// for a purpose that only plimsoll.toml or a release declares.
+    ///
+    /// ## Why it matters
+    /// The webhook and the audit see only the workload and its policy. Without the annotation they treat the server as its
+    /// profile does, and the profile `cache` lets a queue evict its jobs.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// purpose: qeue
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// purpose: queue
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Safe for a purpose from plimsoll.toml or a release: `fix` writes it as the annotation. Unsafe where that goes into a Pod
+    /// template, which restarts the Pods. A misspelt value is a manual fix.
+    ///
+    /// ## Sources
+    /// Kubernetes, "Annotations".
+    pub(crate) struct PurposeNotReadable = RuleInfo {
+        id: "purpose-not-readable",
+        group: "configuration",
+        severity: Severity::Medium,
+        fix: FixSafety::Safe,
+        profiles: Profiles::all(WARN),
+        stage: Some(Stage::Topology),
+        since: (0, 4),
+    }
+}
+
+impl SceneRule for PurposeNotReadable {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        let Some(server) = scene.workload().servers().next() else { return };
+        if let Some(mistake) = Self::find_mistake(scene, &server.name) {
+            findings.push(mistake);
+        } else if let Some(purpose) = scene.purpose()
+            && purpose.is_declared()
+            && !purpose.source.is_seen_at_admission()
+        {
+            findings.push(Self::ask_for_annotation(scene, &server.name, purpose));
+        }
+    }
+}
+
+impl PurposeNotReadable {
+    fn find_mistake(scene: &Scene, subject: &str) -> Option<Violation> {
+        let workload = scene.workload();
+        for place in scene.purpose_places("annotations") {
+            let Some(value) = place.find(scene.object()) else { continue };
+            if let Err(error) = value.as_str().unwrap_or_default().parse::<Purpose>() {
+                let message = format!("annotation {PURPOSE} names no purpose");
+                let violation = Self::finding(workload, subject, workload.place(place), message);
+                return Some(violation.fix(Fix::display(&error.to_string())));
+            }
+        }
+        if scene.purpose().is_some_and(KnownPurpose::is_declared) {
+            return None;
+        }
+        let label = scene.purpose_places("labels").into_iter().find(|place| place.find(scene.object()).is_some())?;
+        let violation =
+            Self::finding(workload, subject, workload.place(label), format!("{PURPOSE} has no effect as a label"));
+        Some(violation.fix(Fix::display("write it as an annotation")))
+    }
+
+    fn ask_for_annotation(scene: &Scene, subject: &str, purpose: &KnownPurpose) -> Violation {
+        let workload = scene.workload();
+        let description = format!("add the annotation `{PURPOSE}: {}`", purpose.value);
+        let fix = if scene.copies_annotations_to_pods() {
+            Fix::unsafe_(&format!("{description}, which restarts the Pods,"))
+        } else {
+            Fix::safe(&description)
+        };
+        let message = format!("the webhook does not see that this is a {purpose}");
+        Self::finding(workload, subject, workload.place(Pointer::new("/metadata")), message)
+            .severity(Severity::Info)
+            .fix(fix.add(Pointer::new("/metadata/annotations").key(PURPOSE), purpose.value.name()))
+            .resting_on(purpose)
+    }
+}

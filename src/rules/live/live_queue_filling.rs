@@ -1,0 +1,109 @@
+//! A running queue that has used more than half of its maxmemory.
+
+use crate::purpose::{KnownPurpose, Purpose};
+use crate::rules::finding::Severity;
+use crate::rules::gap::share;
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::live_check::{Wrong, check_running, config_set, current_limit, percent};
+use crate::rules::maxmemory::headroom::floor_of_use;
+use crate::rules::maxmemory::size::{self, MAXMEMORY};
+use crate::rules::profile::{AUDIT, Profiles};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::scene::Scene;
+use crate::rules::violation::Violation;
+use crate::workload::{LiveServer, Workload};
+
+rule! {
+    /// A running queue uses more than half of its maxmemory
+    ///
+    /// ## What it checks
+    /// `used_memory` of a server whose purpose is `queue`, against its running maxmemory. Medium above 50%, and high from 95%.
+    ///
+    /// ## Why it matters
+    /// Taking a job is a write too. So a full queue stops its workers as well as its producers, and does not drain by itself.
+    /// The server still answers its probes.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// purpose: queue
+    /// ---
+    /// live: cache-0
+    /// info: {maxmemory: 805306368, used_memory: 523449140, maxmemory_policy: noeviction}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// purpose: queue
+    /// ---
+    /// live: cache-0
+    /// info: {maxmemory: 805306368, used_memory: 80530636, maxmemory_policy: noeviction}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix: add workers or pause the producers. A full queue also needs a higher maxmemory until it has drained, and the
+    /// finding names one if the memory limit has room for it.
+    ///
+    /// ## Sources
+    /// Redis, "Key eviction".
+    pub(crate) struct LiveQueueFilling = RuleInfo {
+        id: "live-queue-filling",
+        group: "live",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(AUDIT),
+        doors: Doors::CLUSTER,
+        since: (0, 4),
+    }
+}
+
+const FILLING_PERCENT: u64 = 50;
+const FULL_PERCENT: u64 = 95;
+
+impl SceneRule for LiveQueueFilling {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        let Some(purpose) = scene.purpose().filter(|purpose| purpose.value == Purpose::Queue) else { return };
+        let mut filling = Vec::new();
+        check_running::<Self>(&mut filling, scene.workload(), |server| check_server(scene.workload(), server, purpose));
+        findings.extend(filling.into_iter().map(|violation| violation.resting_on(purpose)));
+    }
+}
+
+fn check_server(workload: &Workload, server: &LiveServer, purpose: &KnownPurpose) -> Option<Wrong> {
+    let used = server.answers.counted_memory()?;
+    let maxmemory = server.answers.info.number(MAXMEMORY)?;
+    let used_percent = percent(used, maxmemory);
+    if maxmemory == 0 || used_percent <= FILLING_PERCENT {
+        return None;
+    }
+    let evicts = server.answers.info.text("maxmemory_policy")?.starts_with("allkeys-");
+    let harm = if evicts { "it drops jobs" } else { "its workers stop too" };
+    let is_full = used_percent >= FULL_PERCENT;
+    Some(Wrong {
+        severity: if is_full { Severity::High } else { Severity::Medium },
+        gap: share(used, maxmemory),
+        message: format!(
+            "{} uses {used_percent}% of maxmemory {}; when it is full, {harm}",
+            purpose.name_server(),
+            size::directive(maxmemory)
+        ),
+        fix: if is_full {
+            describe_way_out(workload, server, used.max(maxmemory))
+        } else {
+            "add workers, or pause the producers".to_owned()
+        },
+    })
+}
+
+fn describe_way_out(workload: &Workload, server: &LiveServer, full_bytes: u64) -> String {
+    const MIB: u64 = 1 << 20;
+    let higher = full_bytes.saturating_add((full_bytes / 10).max(MIB)) / MIB * MIB;
+    if current_limit(workload, server).is_some_and(|limit| floor_of_use(higher) > limit) {
+        return "pause the producers, and raise the memory limit and then maxmemory by a tenth".to_owned();
+    }
+    let raise = config_set(server, MAXMEMORY, &size::directive(higher));
+    format!("pause the producers, {raise}, and set it back once the queue has drained")
+}

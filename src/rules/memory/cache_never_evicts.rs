@@ -1,0 +1,86 @@
+//! A cache without an eviction policy.
+
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::cost::MAXMEMORY_POLICY;
+use crate::rules::finding::Severity;
+use crate::rules::info::{FixSafety, Stage};
+use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
+use crate::rules::registry::rule;
+use crate::rules::remark::Remark;
+use crate::rules::rule::SceneRule;
+use crate::rules::scene::Scene;
+use crate::rules::violation::{Message, Violation};
+
+rule! {
+    /// A cache has no eviction policy
+    ///
+    /// ## What it checks
+    /// A server whose declared purpose is `cache`, or that has the labels of a known cache's own server, sets `maxmemory-policy`.
+    /// The rule is off until ruleset 0.4 or the rule is named.
+    ///
+    /// ## Why it matters
+    /// Redis evicts nothing by default. A full cache then refuses every write, and most clients pass that error on to the
+    /// application.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// purpose: cache
+    /// args: [--maxmemory, 768mb]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// purpose: cache
+    /// args: [--maxmemory, 768mb, --maxmemory-policy, allkeys-lru]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Safe on CREATE: the server gets `allkeys-lru`. A declared cache that runs with a maxmemory gets it at its next rollout.
+    /// Unsafe for Argo CD's server unless you declare its purpose, because it also holds revoked tokens.
+    ///
+    /// ## Sources
+    /// Redis, "Key eviction".
+    pub(crate) struct CacheNeverEvicts = RuleInfo {
+        id: "cache-never-evicts",
+        group: "memory",
+        severity: Severity::Medium,
+        fix: FixSafety::SafeOnCreate,
+        profiles: Profiles::all(MUTATE_OR_WARN),
+        stage: Some(Stage::Maxmemory),
+        adds_directive: Some(MAXMEMORY_POLICY),
+        reported_with: Some(MAXMEMORY),
+        since: (0, 4),
+    }
+}
+
+impl SceneRule for CacheNeverEvicts {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        let Some(purpose) = scene.purpose().filter(|purpose| purpose.may_lose_keys()) else { return };
+        let workload = scene.workload();
+        for server in workload.servers() {
+            if server.config.as_ref().is_none_or(|config| !config.directive(MAXMEMORY_POLICY).is_unset()) {
+                continue;
+            }
+            let text = format!("{} has no maxmemory-policy, and refuses writes when it is full", purpose.name_server());
+            let mut proposal = scene.add_eviction(server, purpose.value.eviction_policy());
+            if let Some(risk) = purpose.eviction_risk
+                && !scene.context().owned.contains(&server.name, MAXMEMORY_POLICY)
+            {
+                proposal.fix = proposal.fix.at_most_unsafe();
+                proposal = proposal.remark(Remark::Caveat(risk.to_owned()));
+            }
+            let message = Message::in_container(&server.name, text);
+            let violation = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
+            findings.push(violation.fix(proposal).resting_on(purpose));
+        }
+    }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    chart.set_directive()
+}

@@ -1,0 +1,97 @@
+//! A queue or store with a policy that evicts keys.
+
+use crate::purpose::Purpose;
+use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::cost::MAXMEMORY_POLICY;
+use crate::rules::existing_data::is_unbounded;
+use crate::rules::finding::{Fix, Severity};
+use crate::rules::info::{FixSafety, Stage};
+use crate::rules::profile::{DENY, Profiles, WARN};
+use crate::rules::proposal::Proposal;
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::scene::{Scene, evicting_policy};
+use crate::rules::violation::{Message, Violation};
+
+rule! {
+    /// A queue or store evicts keys
+    ///
+    /// ## What it checks
+    /// A server whose purpose is `queue` or `store` has no `allkeys-*` or `volatile-*` policy. A policy without a maxmemory counts
+    /// too, because it keeps the server from getting one safely. Replicas that nothing promotes are not checked. An inferred
+    /// purpose is never denied.
+    ///
+    /// ## Why it matters
+    /// A queue is often one key. When the server is full, all its jobs are dropped at once, and no client sees an error.
+    /// `volatile-*` drops the keys that expire, which are sessions and the locks of running jobs.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// purpose: queue
+    /// args: [--maxmemory, 768mb, --maxmemory-policy, allkeys-lru]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// purpose: queue
+    /// args: [--maxmemory, 768mb, --maxmemory-policy, noeviction]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Unsafe: it replaces a written policy. If the application also caches in this server, the cache then fills it, and needs
+    /// a server of its own.
+    ///
+    /// ## Sources
+    /// Redis, "Key eviction".
+    pub(crate) struct EvictionDropsData = RuleInfo {
+        id: "eviction-drops-data",
+        group: "memory",
+        severity: Severity::High,
+        fix: FixSafety::Unsafe,
+        profiles: Profiles::all(WARN).production(DENY),
+        // It comes before the maxmemory that would wake the policy.
+        stage: Some(Stage::Limit),
+        since: (0, 4),
+    }
+}
+
+impl SceneRule for EvictionDropsData {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        let Some(purpose) = scene.purpose().filter(|purpose| purpose.keeps_keys()) else { return };
+        let workload = scene.workload();
+        for server in workload.servers().filter(|server| !workload.is_plain_replica(server)) {
+            let Some(policy) = evicting_policy(server) else { continue };
+            let lost = match purpose.value {
+                _ if policy.value.starts_with("volatile-") => "keys that expire, such as locks,",
+                Purpose::Queue => "jobs",
+                Purpose::Store | Purpose::Cache => "keys",
+            };
+            let when = if is_unbounded(server) { "once it has a maxmemory" } else { "when it is full" };
+            let message =
+                Message::in_container(&server.name, format!("{} evicts {lost} {when}", purpose.name_server()));
+            let context = scene.context();
+            let mut proposal = Proposal::directive(
+                context,
+                server,
+                MAXMEMORY_POLICY,
+                purpose.value.eviction_policy().into(),
+                Vec::new(),
+            );
+            proposal.fix = proposal.fix.at_most_unsafe();
+            if purpose.source.is_seen_at_admission() && context.owned.contains(&server.name, MAXMEMORY_POLICY) {
+                let advice = "run `CONFIG SET maxmemory-policy noeviction`; the next rollout removes Plimsoll's policy";
+                proposal = Fix::display(advice).into();
+            }
+            let violation = Self::finding(workload, &server.name, policy.origin.clone(), message);
+            findings.push(violation.fix(proposal).resting_on(purpose));
+        }
+    }
+}
+
+/// Names the values of a chart that fix it.
+pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
+    chart.set_directive()
+}

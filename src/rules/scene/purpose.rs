@@ -1,0 +1,136 @@
+//! The purpose of the workload: the strictest declaration, or else the strictest sign.
+
+use super::lists::Scene;
+use crate::kubernetes::{ClientRole, Pointer, command_line, field, list, text};
+use crate::purpose::{
+    ClientSigns, KnownPurpose, PURPOSE, Purpose, PurposeSource, RepositoryEvidence, SettingUse, find_label_sign,
+};
+use crate::rules::cost::MAXMEMORY_POLICY;
+use crate::rules::existing_data::is_unbounded;
+use crate::rules::info::Door;
+use crate::rules::proposal::Proposal;
+use crate::rules::ruleset::{follows_purposes, keeps_snapshots_under_noeviction};
+use crate::workload::{Container, Setting};
+
+impl Scene<'_> {
+    pub(crate) fn with_purpose(mut self, purpose: Option<KnownPurpose>) -> Self {
+        self.purpose = purpose;
+        self
+    }
+
+    pub(crate) fn purpose(&self) -> Option<&KnownPurpose> {
+        self.purpose.as_ref()
+    }
+
+    /// Returns the purpose for a rule that is older than purposes; `None` under an older ruleset.
+    pub(crate) fn deciding_purpose(&self) -> Option<&KnownPurpose> {
+        if follows_purposes(self.ruleset()) { self.purpose() } else { None }
+    }
+
+    /// Returns true if a server must not be steered to `save ""`: it is a queue or store, or somebody wrote `noeviction`.
+    pub(crate) fn wants_data_kept(&self, server: &Container) -> bool {
+        match self.deciding_purpose() {
+            Some(purpose) if purpose.keeps_keys() => true,
+            _ => keeps_snapshots_under_noeviction(self.ruleset()) && writes_noeviction(server),
+        }
+    }
+
+    /// Returns the fix that gives a server an eviction policy. To declare a cache is to consent to that on running data.
+    pub(crate) fn add_eviction(&self, server: &Container, policy: &str) -> Proposal {
+        let is_declared = self.purpose().is_some_and(|purpose| purpose.is_declared() && purpose.may_lose_keys());
+        if is_declared && !is_unbounded(server) {
+            return self.add_directive(server, MAXMEMORY_POLICY, policy.into());
+        }
+        Proposal::directive(self.context(), server, MAXMEMORY_POLICY, policy.into(), Vec::new())
+    }
+
+    /// Lists the places of `plimsoll.dev/purpose` in the `annotations` or `labels` of the workload and its Pod template.
+    pub(crate) fn purpose_places(&self, map: &str) -> [Pointer; 2] {
+        [&Pointer::root(), &self.workload().template].map(|holder| holder.key("metadata").key(map).key(PURPOSE))
+    }
+
+    /// Returns the strictest declaration. Of equal ones it is one that the webhook sees.
+    pub(crate) fn find_declared_purpose(
+        &self,
+        by_policy: Option<Purpose>,
+        repository: Option<&RepositoryEvidence>,
+    ) -> Option<KnownPurpose> {
+        let mut declared = Vec::new();
+        for place in self.purpose_places("annotations") {
+            let value = place.find(self.object()).and_then(|value| value.as_str()?.parse().ok());
+            declared.extend(value.map(|value| KnownPurpose::declared(value, PurposeSource::Annotation)));
+        }
+        declared.extend(by_policy.map(|value| KnownPurpose::declared(value, PurposeSource::Policy)));
+        declared.extend(repository.and_then(|repository| repository.declared.clone()));
+        KnownPurpose::strictest(declared)
+    }
+
+    /// Infers the purpose from the labels and, except at admission, from the clients.
+    pub(crate) fn infer_purpose(&self, repository: Option<&RepositoryEvidence>) -> Option<KnownPurpose> {
+        let mut purposes = Vec::from_iter(find_label_sign(&self.workload().object.name, |key| {
+            field(self.object(), "/metadata/labels", key).or_else(|| self.pod_labels()?.get(key)?.as_str())
+        }));
+        if self.context().door != Door::Admission {
+            purposes.extend(self.infer_from_clients(repository));
+            purposes.extend(self.infer_from_own_pod());
+        }
+        if self.workload().servers().any(writes_noeviction) {
+            purposes.retain(KnownPurpose::keeps_keys);
+        }
+        KnownPurpose::strictest(purposes)
+    }
+
+    /// A shared server is seldom a cache, and some of its clients may be out of sight. So a cache needs a server that is
+    /// named after the application, and no other client.
+    fn infer_from_clients(&self, repository: Option<&RepositoryEvidence>) -> Vec<KnownPurpose> {
+        let server = &self.workload().object;
+        let clients = repository.map_or_else(|| self.list_clients(), |repository| repository.clients.iter().collect());
+        let mut purposes = Vec::new();
+        let mut may_be_shared = false;
+        for connection in self.connections_among(&clients, &[ClientRole::Application, ClientRole::Gateway]) {
+            let client = &connection.from;
+            let signs = connection.mentions.iter().filter_map(|mention| client.client.signs.sign_for(&mention.usage));
+            let Some(sign) = signs.max_by_key(|sign| sign.purpose) else {
+                may_be_shared = true;
+                continue;
+            };
+            may_be_shared |= !sign.is_named_in(&server.name) && !sign.is_named_in(&server.namespace);
+            // The server's team reads its report, and may have no right to see other namespaces.
+            if self.context().door == Door::Cluster && client.name.namespace != server.namespace {
+                purposes.push(sign.to_purpose("a client in another namespace"));
+            } else {
+                purposes.push(sign.to_purpose(&client.name.to_string()));
+            }
+        }
+        if may_be_shared {
+            purposes.retain(KnownPurpose::keeps_keys);
+        }
+        purposes
+    }
+
+    /// Finds an application that has the server as its sidecar.
+    fn infer_from_own_pod(&self) -> Option<KnownPurpose> {
+        let mut signs = ClientSigns::default();
+        for container in list(self.pod_spec(), "/containers") {
+            if self.workload().redis_containers().all(|redis| redis.name != text(container, "/name")) {
+                signs.read_container(text(container, "/image"), &command_line(container));
+            }
+        }
+        let sign = signs.sign_for(&SettingUse::General)?;
+        Some(sign.to_purpose("its own Pod")).filter(KnownPurpose::keeps_keys)
+    }
+}
+
+/// Returns a server's maxmemory-policy if that evicts keys.
+pub(crate) fn evicting_policy(server: &Container) -> Option<&Setting<String>> {
+    let policy = server.config.as_ref()?.maxmemory_policy.value();
+    policy.filter(|policy| {
+        ["allkeys-", "volatile-"].iter().any(|kind| policy.value.to_ascii_lowercase().starts_with(kind))
+    })
+}
+
+/// Returns true if somebody wrote `maxmemory-policy noeviction`, and so said that no key may be lost.
+fn writes_noeviction(server: &Container) -> bool {
+    let policy = server.config.as_ref().and_then(|config| config.maxmemory_policy.value());
+    policy.is_some_and(|policy| policy.value.eq_ignore_ascii_case("noeviction"))
+}

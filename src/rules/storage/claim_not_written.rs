@@ -1,0 +1,78 @@
+//! A claim at the data directory of a server that saves nothing.
+
+use crate::purpose::Purpose;
+use crate::rules::directive::TURN_ON_AOF;
+use crate::rules::finding::{Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::scene::{Scene, keeps_nothing};
+use crate::rules::violation::{Message, Violation};
+
+rule! {
+    /// The server has a claim, and saves nothing to it
+    ///
+    /// ## What it checks
+    /// A server whose data directory is on a claim has save points or an append-only file. A server whose purpose is `cache`
+    /// passes, and so does a replica of another workload. For a declared queue, `queue-not-durable` applies instead.
+    ///
+    /// ## Why it matters
+    /// The claim suggests that the data survives a restart. But the server starts empty, or from an old snapshot. This happens
+    /// when a claim is added to a server that has `save ""`.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// args: [--save, ""]
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set:
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// args: [--save, "", --appendonly, "yes"]
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set:
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix: the rollout that turns persistence on loses the data, unless `CONFIG SET` has saved it before.
+    ///
+    /// ## Sources
+    /// Redis, "Redis persistence".
+    pub(crate) struct ClaimNotWritten = RuleInfo {
+        id: "claim-not-written",
+        group: "storage",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        since: (0, 4),
+    }
+}
+
+impl SceneRule for ClaimNotWritten {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        let workload = scene.workload();
+        let is_waived =
+            scene.purpose().is_some_and(|purpose| purpose.value == Purpose::Cache || purpose.is_declared_queue());
+        for server in workload.servers() {
+            let has_claim = server.storage.as_ref().is_some_and(|storage| storage.claimed().is_some());
+            if !has_claim || !keeps_nothing(server) || workload.is_plain_replica(server) {
+                continue;
+            }
+            let message =
+                Message::in_container(&server.name, "it saves nothing to its claim, so a restart loses its data");
+            let violation = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
+            findings.push(violation.fix(Fix::display(TURN_ON_AOF)).waived_if(is_waived));
+        }
+    }
+}

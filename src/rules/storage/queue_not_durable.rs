@@ -1,0 +1,104 @@
+//! A queue that loses jobs at a restart.
+
+use crate::purpose::Purpose;
+use crate::rules::directive::{TURN_ON_AOF, is_on_no_volume};
+use crate::rules::finding::{Fix, Severity};
+use crate::rules::info::FixSafety;
+use crate::rules::profile::{ProfileAction, Profiles, WARN};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::scene::Scene;
+use crate::rules::violation::{Message, Violation};
+use crate::workload::{Container, Persistence, VolumeSource};
+
+rule! {
+    /// A queue loses its jobs at a restart
+    ///
+    /// ## What it checks
+    /// A server whose purpose is `queue` has an append-only file on a volume that outlives the Pod. High if a new Pod starts
+    /// empty, and medium if there are only snapshots or its configuration is unknown. For an inferred purpose it is low, or
+    /// info with snapshots, and never denied. Replicas that nothing promotes are not checked.
+    ///
+    /// ## Why it matters
+    /// A producer forgets a job once the server has accepted it. Each rollout, drain or crash then loses the waiting and the
+    /// scheduled jobs, and nobody sees an error.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// purpose: queue
+    /// args: [--maxmemory, 768mb]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// purpose: queue
+    /// args: [--maxmemory, 768mb, --appendonly, "yes"]
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// set:
+    ///   volumeClaimTemplates:
+    ///     - metadata: {name: data}
+    ///       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix. A server that starts with `appendonly yes` ignores its snapshot, so turn the file on with `CONFIG SET` first.
+    /// A new claim is empty, so let the workers drain the queue before you add one.
+    ///
+    /// ## Sources
+    /// Redis, "Redis persistence".
+    pub(crate) struct QueueNotDurable = RuleInfo {
+        id: "queue-not-durable",
+        group: "storage",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN.by_severity(&[(Severity::Info, ProfileAction::Audit)]))
+            .production(WARN.by_severity(&[(Severity::High, ProfileAction::Deny)])),
+        since: (0, 4),
+    }
+}
+
+const ADD_CLAIM: &str = "drain the queue and mount a claim";
+
+impl SceneRule for QueueNotDurable {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        let Some(purpose) = scene.purpose().filter(|purpose| purpose.value == Purpose::Queue) else { return };
+        let workload = scene.workload();
+        for server in workload.servers().filter(|server| !workload.is_plain_replica(server)) {
+            let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
+            let ends_with_pod = is_on_passing_volume(server) || !scene.may_have_lasting_volume();
+            let advice = match (persistence, ends_with_pod) {
+                (Some(Persistence::None | Persistence::Rdb), true) => format!("{TURN_ON_AOF}; then {ADD_CLAIM}"),
+                (Some(Persistence::None | Persistence::Rdb), false) => TURN_ON_AOF.to_owned(),
+                (_, true) => format!("{ADD_CLAIM} at the data directory"),
+                (_, false) => continue,
+            };
+            let loses_all = ends_with_pod || persistence == Some(&Persistence::None);
+            let severity = match (loses_all, purpose.is_declared()) {
+                // An unread configuration may make it a replica.
+                (true, true) if persistence.is_some() => Severity::High,
+                (_, true) => Severity::Medium,
+                (true, false) => Severity::Low,
+                (false, false) => Severity::Info,
+            };
+            let loss = if loses_all {
+                "its jobs when the Pod restarts"
+            } else {
+                "the jobs since its last snapshot in a crash"
+            };
+            let message = Message::in_container(&server.name, format!("{} loses {loss}", purpose.name_server()));
+            let violation = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
+            let gap = if loses_all { 1.0 } else { 0.0 };
+            findings.push(violation.severity(severity).gap(gap).fix(Fix::display(&advice)).resting_on(purpose));
+        }
+    }
+}
+
+fn is_on_passing_volume(server: &Container) -> bool {
+    let Some(volume) = server.storage.as_ref().and_then(|storage| storage.volume.value()) else {
+        return is_on_no_volume(server);
+    };
+    matches!(volume.source, VolumeSource::EmptyDir | VolumeSource::Memory | VolumeSource::EphemeralClaim(_))
+}

@@ -1,0 +1,107 @@
+//! The places that declare a purpose, and the annotation that `fix` makes of them.
+
+use serde_json::json;
+
+use super::{PURPOSE, check, declared, finding, purposes, run, run_in, server, to_yaml};
+use crate::support::policy::{only, policy_file};
+use crate::support::repository::Repository;
+use crate::support::statefulset::statefulset;
+
+const QUEUES: &str = "ruleset = '0.4'\n[[purpose]]\nvalue = 'queue'\n";
+
+fn purposes_in(repository: &Repository) -> Vec<String> {
+    purposes(&repository.check(". -o json").json())
+}
+
+#[test]
+fn the_strictest_declaration_holds() {
+    let policy = policy_file("purpose-store", &only("baseline", &[], "ruleset: '0.4'\npurpose: store"));
+    let command = format!("check - -o json --policy {policy}");
+    let mut workload = declared("cache", server(""));
+    assert_eq!(purposes(&run(&command, std::slice::from_ref(&workload)).json()), ["store policy"]);
+    workload["spec"]["template"]["metadata"]["annotations"] = json!({PURPOSE: "queue"});
+    assert_eq!(purposes(&run(&command, &[workload]).json()), ["queue annotation"]);
+}
+
+#[test]
+fn a_misspelt_purpose_gets_the_three_right_ones() {
+    let release = json!({"apiVersion": "helm.toolkit.fluxcd.io/v2", "kind": "HelmRelease", "metadata": {"name": "a"}});
+    let policy = policy_file("purpose-misspelt", &only("baseline", &[], "purpose: qeue"));
+    for message in [
+        finding(&check("baseline", &[declared("qeue", server(""))]), "purpose-not-readable")["fix"].to_string(),
+        run("check -", &[declared("qeue", release)]).err,
+        run(&format!("check - --policy {policy}"), &[server("")]).err,
+        Repository::new(&[("plimsoll.toml", "[[purpose]]\nvalue = 'qeue'\n")]).check(".").err,
+        run("size --data 1Gi --purpose qeue", &[]).err,
+    ] {
+        assert!(["cache", "queue", "store"].iter().all(|word| message.contains(word)), "{message}");
+    }
+}
+
+#[test]
+fn a_declaration_without_effect_is_reported() {
+    assert!(run("check - --ruleset 0.3", &[declared("queue", server(""))]).err.contains("ruleset 0.4"));
+    let settings = format!("{QUEUES}workloads = ['rdis']\n");
+    let repository = Repository::new(&[("plimsoll.toml", &settings), ("redis.yaml", &to_yaml(&[server("")]))]);
+    assert!(repository.check(".").err.contains("rdis"));
+}
+
+#[test]
+fn fix_writes_the_settings_and_a_deployers_purpose_as_annotations() {
+    let flux = json!({"apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization",
+        "metadata": {"name": "b"}, "spec": {"path": "./b"}});
+    let repository = Repository::new(&[
+        ("plimsoll.toml", &format!("{QUEUES}paths = ['a']\nworkloads = ['redis']\n")),
+        ("a/redis.yaml", &to_yaml(&[server(""), statefulset("second").build()])),
+        ("b/redis.yaml", &to_yaml(&[server("")])),
+        ("flux.yaml", &to_yaml(&[declared("store", flux)])),
+    ]);
+    assert_eq!(purposes_in(&repository), ["queue settings", "none", "store release"]);
+    assert_eq!(run_in(&repository, "fix .").code, 0);
+    assert_eq!(purposes_in(&repository), ["queue annotation", "none", "store annotation"]);
+    assert_eq!(run_in(&repository, "fix . --diff").code, 0);
+}
+
+#[test]
+fn an_annotation_that_an_operator_copies_to_its_pods_is_unsafe() {
+    let failover = json!({"apiVersion": "databases.spotahome.com/v1", "kind": "RedisFailover",
+        "metadata": {"name": "a"}, "spec": {"redis": {"replicas": 3}}});
+    let opstree = json!({"apiVersion": "redis.redis.opstreelabs.in/v1beta2", "kind": "Redis",
+        "metadata": {"name": "b"}, "spec": {"kubernetesConfig": {"image": "quay.io/opstree/redis:v7.0.15"}}});
+    let repository = Repository::new(&[("plimsoll.toml", QUEUES), ("redis.yaml", &to_yaml(&[failover, opstree]))]);
+    run_in(&repository, "fix .");
+    assert_eq!(purposes_in(&repository), ["queue annotation", "none", "queue settings"]);
+    run_in(&repository, "fix . --unsafe");
+    assert_eq!(purposes_in(&repository), ["queue annotation", "none", "queue annotation"]);
+}
+
+#[test]
+fn a_release_gets_the_annotation_through_its_values() {
+    for (key, place, is_safe) in
+        [("annotations", "/metadata", true), ("podAnnotations", "/spec/template/metadata", false)]
+    {
+        let mut workload = server("");
+        workload.pointer_mut(place).unwrap()["annotations"] = json!("PLACE");
+        let template = to_yaml(&[workload]).replace("PLACE", &format!("{{{{ toJson .Values.{key} }}}}"));
+        let release = json!({"apiVersion": "helm.toolkit.fluxcd.io/v2", "kind": "HelmRelease", "metadata": {"name": "a"},
+            "spec": {"chart": {"spec": {"chart": "./chart", "sourceRef": {"kind": "GitRepository", "name": "own"}}}, "values": {"a": 1}}});
+        let files = [
+            ("plimsoll.toml", "ruleset = '0.4'\n"),
+            ("chart/Chart.yaml", "apiVersion: v2\nname: shop\nversion: 1.0.0\n"),
+            ("chart/values.yaml", &format!("{key}: {{}}\n")),
+            ("chart/templates/redis.yaml", &template),
+            ("release.yaml", &to_yaml(&[declared("cache", release)])),
+        ];
+        let Some(repository) = Repository::with_tools("a_release_gets_the_annotation", &files) else { return };
+        assert_eq!(purposes_in(&repository), ["cache release"]);
+        let output = run_in(&repository, "fix .").out;
+        assert_eq!(purposes_in(&repository) == ["cache annotation"], is_safe, "{output}");
+        let output = run_in(&repository, "fix . --unsafe").out;
+        assert_eq!(purposes_in(&repository), ["cache annotation"], "{output}");
+        // Another release of the chart may be a queue.
+        for file in ["chart/values.yaml", "chart/templates/redis.yaml"] {
+            let text = std::fs::read_to_string(repository.root().join(file)).unwrap();
+            assert!(!text.contains(PURPOSE) && !text.contains("allkeys"), "{text}");
+        }
+    }
+}

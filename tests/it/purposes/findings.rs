@@ -1,0 +1,166 @@
+//! The findings and fixes that depend on a purpose.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use super::{arguments, check, declared, finding, labelled, run, server};
+use crate::support::command::root;
+use crate::support::policy::{only, policy_file};
+use crate::support::releases::documents;
+use crate::support::statefulset::statefulset;
+
+fn fixture(name: &str) -> Vec<Value> {
+    documents(&fs::read_to_string(root().join(format!("tests/fixtures/purposes/{name}.yaml"))).unwrap())
+}
+
+fn fixed(options: &str, workload: &Value) -> String {
+    arguments(&documents(&run(&format!("fix - {options}"), std::slice::from_ref(workload)).out)[0])
+}
+
+fn advice(report: &Value, rule: &str) -> String {
+    finding(report, rule)["fix"]["description"].as_str().unwrap().to_owned()
+}
+
+#[test]
+fn the_purpose_chooses_the_eviction_under_every_profile() {
+    for profile in ["baseline", "production", "cache", "resilient"] {
+        for purpose in ["cache", "queue", "store", "misspelt"] {
+            let workload = declared(purpose, server(""));
+            let written = fixed(&format!("--ruleset 0.4 --profile {profile}"), &workload);
+            let evicts = purpose == "cache" || (purpose == "misspelt" && profile == "cache");
+            assert_eq!(written.matches("allkeys-lru").count(), usize::from(evicts), "{profile} {purpose}: {written}");
+            assert!(written.contains("--maxmemory ") && !written.contains("appendonly"), "{written}");
+            assert!(purpose != "queue" || !written.contains("--save"), "{written}");
+            let older = format!("--ruleset 0.3 --profile {profile}");
+            assert_eq!(fixed(&older, &workload), fixed(&older, &server("")));
+        }
+    }
+}
+
+#[test]
+fn a_written_policy_and_a_policys_own_default_stay() {
+    assert!(!fixed("--ruleset 0.4", &declared("cache", server("--maxmemory-policy noeviction"))).contains("allkeys"));
+    let rule = "maxmemory-policy-missing: {action: mutate, params: {default: allkeys-lfu}}";
+    let text = only("baseline", &["cache-never-evicts", "maxmemory-policy-missing"], "ruleset: '0.4'");
+    let policy = policy_file("purpose-lfu", &format!("{text}    {rule}\n"));
+    assert_eq!(
+        fixed(&format!("--policy {policy}"), &declared("cache", server(""))),
+        "redis-server --maxmemory-policy allkeys-lfu"
+    );
+}
+
+#[test]
+fn eviction_is_unsafe_for_argo_cd() {
+    let argo = labelled("argocd-redis", server(""));
+    assert!(!fixed("--ruleset 0.4", &argo).contains("allkeys"));
+    assert!(fixed("--ruleset 0.4 --unsafe", &argo).contains("allkeys-lru"));
+    assert!(advice(&check("baseline", &[argo]), "cache-never-evicts").contains("revoked tokens"));
+}
+
+#[test]
+fn no_safe_fix_wakes_the_eviction_of_a_queue() {
+    let mut broker = fixture("policy-wakes").remove(0);
+    assert_eq!(fixed("--ruleset 0.4", &broker), arguments(&broker));
+    let repaired = fixed("--ruleset 0.4 --unsafe", &broker);
+    assert!(
+        repaired.contains("noeviction") && repaired.contains("96mb") && !repaired.contains("allkeys"),
+        "{repaired}"
+    );
+    // Without a maxmemory, a first limit would have the server killed.
+    broker["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({"requests": {"memory": "1Gi"}});
+    assert!(!run("fix - --ruleset 0.4", &[broker]).out.contains("limits"));
+}
+
+#[test]
+fn a_cache_hears_nothing_of_durability_but_keeps_its_denials() {
+    let unsaved = server("--save ''");
+    assert!(finding(&check("production", std::slice::from_ref(&unsaved)), "persistence-off").is_object());
+    assert!(finding(&check("production", &[declared("cache", unsaved)]), "persistence-off").is_null());
+    let ephemeral = [declared("cache", server("--appendonly yes"))];
+    assert!(finding(&check("baseline", &ephemeral), "storage-ephemeral").is_null());
+    assert_eq!(finding(&check("production", &ephemeral), "storage-ephemeral")["action"], "deny");
+}
+
+#[test]
+fn a_queue_is_never_steered_into_losing_jobs() {
+    for profile in ["baseline", "production"] {
+        let report = check(profile, &fixture("queue"));
+        assert!(advice(&report, "queue-not-durable").starts_with("run `CONFIG SET appendonly yes`"));
+        let text = report["findings"].to_string();
+        assert!(!text.contains("allkeys") && !text.contains("save \\\""), "{text}");
+    }
+    let queue = fixture("queue-under-cache");
+    let report = check("cache", &queue);
+    assert_eq!(finding(&report, "maxmemory-policy-unfit")["action"], "deny");
+    assert!(!advice(&report, "maxmemory-policy-unfit").contains("allkeys"));
+    let report = check("cache", &[declared("queue", queue[0].clone())]);
+    assert!(finding(&report, "maxmemory-policy-unfit").is_null() && finding(&report, "queue-not-durable").is_null());
+    let unread = declared("queue", server("/etc/unseen.conf"));
+    assert_eq!(finding(&check("production", &[unread]), "queue-not-durable")["action"], "warn");
+    let snapshots = declared("queue", statefulset("redis").claim("data", "/data", "8Gi").build());
+    assert_eq!(finding(&check("baseline", &[snapshots]), "queue-not-durable")["severity"], "medium");
+}
+
+#[test]
+fn resilient_judges_a_written_maxmemory_by_its_own_line() {
+    let objects = fixture("resilient-silent");
+    let message = finding(&check("resilient", &objects), "maxmemory-above-ratio")["message"].to_string();
+    assert!(message.contains("768mb") && message.contains("481mb"), "{message}");
+    assert!(finding(&check("production", &objects), "maxmemory-above-ratio").is_null());
+    assert!(fixed("--ruleset 0.4 --profile resilient --unsafe", &objects[0]).contains("481mb"));
+    assert!(fixed("--ruleset 0.3 --profile resilient --unsafe", &objects[0]).contains("768mb"));
+}
+
+#[test]
+fn only_resilient_or_a_policy_limits_subscribers() {
+    let small = statefulset("redis").limit("128Mi").args(&["redis-server"]).build();
+    let rule = "subscriber-buffer-not-sized";
+    let policy =
+        policy_file("purpose-pubsub", &format!("{}    {rule}: mutate\n", only("baseline", &[rule], "ruleset: '0.4'")));
+    assert!(!fixed("--ruleset 0.4", &small).contains("pubsub"));
+    for options in ["--ruleset 0.3", "--ruleset 0.4 --profile resilient", &format!("--policy {policy}")] {
+        assert!(fixed(options, &small).contains("pubsub"), "{options}");
+    }
+}
+
+#[test]
+fn a_written_noeviction_keeps_the_snapshots() {
+    let workload = server("--maxmemory-policy noeviction");
+    assert!(fixed("--ruleset 0.3", &workload).contains("--save"));
+    assert!(!fixed("--ruleset 0.4 --unsafe", &workload).contains("--save"));
+}
+
+#[test]
+fn a_claim_to_which_nothing_is_saved_is_reported_except_for_a_cache() {
+    let workload = statefulset("redis").args(&["--save", ""]).claim("data", "/data", "8Gi").build();
+    for (profile, workload, is_reported) in [
+        ("baseline", workload.clone(), true),
+        ("cache", workload.clone(), true),
+        ("baseline", declared("cache", workload), false),
+    ] {
+        assert_eq!(finding(&check(profile, &[workload]), "claim-not-written").is_object(), is_reported, "{profile}");
+    }
+}
+
+#[test]
+fn sizes_for_a_purpose_need_no_fix_under_their_profile() {
+    for profile in ["baseline", "production", "cache", "resilient"] {
+        for (purpose, data) in [("cache", "6Gi"), ("cache", "20Mi"), ("queue", "20Mi"), ("store", "2Gi")] {
+            let command = format!("size --data {data} --purpose {purpose} --profile {profile} -o manifest");
+            let mut workload = documents(&run(&command, &[]).out).remove(0);
+            workload["spec"]["template"]["spec"]["containers"][0]["image"] = json!("redis:7.4");
+            assert_eq!(arguments(&workload).contains("allkeys-lru --appendonly no"), purpose == "cache");
+            assert_eq!(fixed(&format!("--ruleset 0.4 --unsafe --profile {profile}"), &workload), arguments(&workload));
+            let rules = check(profile, &[workload])["summary"]["byRule"].to_string();
+            assert!(
+                !["memory", "queue", "evict", "burst"].iter().any(|word| rules.contains(word)),
+                "{command}: {rules}"
+            );
+        }
+    }
+    let values = documents(&run("size --data 6Gi --purpose cache --chart bitnami-redis", &[]).out).remove(0);
+    assert!(values["master"]["configuration"].as_str().unwrap().contains("appendonly no"));
+    assert_eq!(values["master"]["persistence"]["enabled"], false);
+    assert_eq!(run("size --data 1Gi --purpose queue --persistence none", &[]).code, 2);
+}

@@ -1,0 +1,136 @@
+//! The signs from which a purpose is inferred, and those that prove nothing.
+
+use serde_json::{Value, json};
+
+use super::{check, client, declared, finding, labelled, purposes, run, server, to_yaml};
+use crate::support::command::{conforms, piped};
+use crate::support::policy::{only, policy_file};
+use crate::support::repository::Repository;
+use crate::support::statefulset::{headless_service, in_namespace};
+
+const SIDEKIQ: &str =
+    "image: shop, args: [bundle, exec, sidekiq], env: [{name: REDIS_URL, value: 'redis://:hunter2@redis'}]";
+
+fn with_sidekiq(server: Value) -> [Value; 3] {
+    [server, headless_service("redis"), client("worker", SIDEKIQ)]
+}
+
+#[test]
+fn a_client_tells_the_purpose_of_the_server_that_it_names() {
+    for (image, command, variables, expected) in [
+        ("shop", "", "CELERY_BROKER_URL=redis://redis/0", "queue client"),
+        ("shop", "", "REDIS_HOST=redis CELERY_BROKER_URL=redis://$(REDIS_HOST)", "queue client"),
+        ("shop", "/venv/bin/celery -A shop worker", "REDIS_HOST=redis", "queue client"),
+        ("shop", "celery -A shop worker", "REDIS_HOST=redis CELERY_BROKER_URL=amqp://rabbit", "none"),
+        ("shop", "sidekiq", "REDIS_HOST=other", "none"),
+        ("shop", "sidekiq", "REDIS_HOST=other CACHE_REDIS_HOST=redis", "none"),
+        ("shop", "sidekiq", "REDIS_HOST=redis CACHE_REDIS_HOST=redis", "queue client"),
+        ("shop", "php artisan queue:work", "REDIS_HOST=redis CACHE_STORE=redis", "none"),
+        ("shop", "", "REDIS_HOST=redis SESSION_DRIVER=redis", "store client"),
+        ("shop", "", "REDIS_HOST=redis SESSION_DRIVER=redis QUEUE_CONNECTION=redis", "queue client"),
+        ("mirror:5000/langgenius/dify-api:1", "", "REDIS_HOST=redis", "queue client"),
+        ("shop/not-nextcloud", "", "REDIS_HOST=redis", "none"),
+        ("oauth2-proxy/oauth2-proxy", "--redis-connection-url=redis://redis", "", "store client"),
+    ] {
+        let pairs = variables.split(' ').filter_map(|pair| pair.split_once('='));
+        let env: Value = pairs.map(|(name, value)| json!({"name": name, "value": value})).collect();
+        let client = client("app", &format!("image: '{image}', args: ['{command}'], env: {env}"));
+        let report = check("baseline", &[server(""), headless_service("redis"), client]);
+        assert_eq!(purposes(&report), [expected], "{image} {command} {variables}");
+    }
+}
+
+#[test]
+fn a_cache_is_inferred_only_for_a_server_of_its_own_and_gets_no_eviction() {
+    let searxng =
+        client("search", "image: searxng/searxng, env: [{name: SEARXNG_VALKEY_URL, value: 'valkey://redis'}]");
+    let shared = [server(""), headless_service("redis"), searxng];
+    assert_eq!(purposes(&check("baseline", &shared)), ["none"]);
+    let mut own = shared.map(|object| in_namespace(object, "searxng")).to_vec();
+    assert_eq!(purposes(&check("baseline", &own)), ["cache client"]);
+    assert!(!run("fix - --unsafe --ruleset 0.4", &own).out.contains("allkeys"));
+    own.push(in_namespace(client("shop", "image: shop, env: [{name: REDIS_HOST, value: redis}]"), "searxng"));
+    assert_eq!(purposes(&check("baseline", &own)), ["none"]);
+}
+
+#[test]
+fn the_strictest_sign_wins_and_a_declaration_wins_over_it() {
+    let argo = labelled("argocd-redis", server(""));
+    assert_eq!(purposes(&check("baseline", std::slice::from_ref(&argo))), ["cache labels"]);
+    assert_eq!(purposes(&check("baseline", &with_sidekiq(argo))), ["queue client"]);
+    assert_eq!(purposes(&check("baseline", &with_sidekiq(declared("cache", server(""))))), ["cache annotation"]);
+    assert_eq!(purposes(&check("baseline", &[labelled("cache", server("--maxmemory-policy allkeys-lru"))])), ["none"]);
+    assert_eq!(purposes(&run("check - -o json --ruleset 0.3", &with_sidekiq(server(""))).json()), ["none"]);
+}
+
+#[test]
+fn a_client_means_the_nearest_service_of_a_name() {
+    let with_worker = to_yaml(&with_sidekiq(server("")));
+    let alone = to_yaml(&[server(""), headless_service("redis")]);
+    let repository =
+        Repository::new(&[("a/all.yaml", &with_worker), ("b/all.yaml", &alone), ("c/all.yaml", &with_worker)]);
+    assert_eq!(purposes(&repository.check(". -o json --ruleset 0.4").json()), ["queue client", "none", "queue client"]);
+}
+
+#[test]
+fn a_client_may_be_in_another_overlay() {
+    let kustomization = "namespace: shop\nresources: [all.yaml]\n";
+    let files = [
+        ("redis/kustomization.yaml", kustomization),
+        ("redis/all.yaml", &to_yaml(&[server(""), headless_service("redis")])),
+        ("worker/kustomization.yaml", kustomization),
+        ("worker/all.yaml", &to_yaml(&[client("worker", SIDEKIQ)])),
+    ];
+    let Some(repository) = Repository::with_tools("a_client_may_be_in_another_overlay", &files) else { return };
+    assert_eq!(purposes(&repository.check(". -o json --ruleset 0.4").json()), ["queue client"]);
+}
+
+#[test]
+fn a_release_is_a_client_without_its_chart() {
+    for (values, expected) in [
+        (json!({"redis": {"host": "redis"}}), "queue client"),
+        (json!({"redis": {"host": "other", "cache": {"host": "redis"}}}), "none"),
+    ] {
+        let release = json!({"apiVersion": "helm.toolkit.fluxcd.io/v2", "kind": "HelmRelease", "metadata": {"name": "a"},
+            "spec": {"chart": {"spec": {"chart": "mastodon"}}, "values": values}});
+        assert_eq!(purposes(&check("baseline", &[server(""), headless_service("redis"), release])), [expected]);
+    }
+}
+
+#[test]
+fn an_inferred_purpose_never_denies() {
+    let custom =
+        "customRules: [{name: q, action: deny, message: m, expression: \"workload.purpose.value != 'queue'\"}]";
+    let rules = ["eviction-drops-data", "queue-not-durable", "maxmemory-missing"];
+    let policy = policy_file("inferred-purpose", &only("production", &rules, &format!("ruleset: '0.4'\n{custom}")));
+    let command = format!("check - -o json --fail-on deny --policy {policy}");
+    let evicting = server("--maxmemory-policy allkeys-lru");
+    for objects in [vec![labelled("harbor", evicting.clone())], with_sidekiq(evicting.clone()).to_vec()] {
+        let answer = run(&command, &objects);
+        assert_eq!(answer.code, 0, "{}", answer.out);
+        assert_eq!(finding(&answer.json(), "eviction-drops-data")["severity"], "high");
+        assert_eq!(finding(&answer.json(), "queue-not-durable")["severity"], "low");
+        assert!(finding(&answer.json(), "custom/only/q").is_object());
+    }
+    let report = run(&command, &[declared("queue", evicting)]).json();
+    for rule in rules.iter().chain(&["custom/only/q"]) {
+        assert_eq!(finding(&report, rule)["action"], "deny", "{rule}");
+    }
+}
+
+#[test]
+fn every_output_names_the_sign() {
+    let objects = with_sidekiq(server("")).map(|object| in_namespace(object, "shop"));
+    let report = check("baseline", &objects);
+    conforms(&report, "check.schema.json");
+    assert_eq!(report["workloads"][0]["labels"], json!({}));
+    let reopened = piped(&["report", "/dev/stdin", "-o", "json"], report.to_string()).json();
+    assert_eq!(reopened["workloads"], report["workloads"]);
+    conforms(&run("inspect - -o json", &objects).json(), "inspect.schema.json");
+    let dump = policy_file("purpose-dump", &to_yaml(&objects));
+    let audit = format!("audit --from-dump {dump} --ruleset 0.4 -o json");
+    for command in ["inspect -", "inspect - -o json", "check - --ruleset 0.4 -o html", &audit] {
+        let output = run(command, &objects).out;
+        assert!(output.contains("of Deployment shop/worker") && !output.contains("hunter2"), "{command}: {output}");
+    }
+}
