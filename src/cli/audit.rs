@@ -18,7 +18,7 @@ use super::args::settings::Given;
 use super::args::threshold::ThresholdArgs;
 use super::args::workload::WorkloadName;
 use super::failure::Failure;
-use super::forecast::{Prediction, find_denied, find_too_large, list_namespace_modes, predict_rollouts};
+use super::forecast::{Forecast, find_denied, list_namespace_modes, predict_rollouts};
 use super::installed::{note_idle_labels, note_other_settings};
 use super::judged::{Detail, places, report_server, report_workloads};
 use super::progress::{self, Progress};
@@ -26,7 +26,6 @@ use super::repairs::try_fixes;
 use super::watch::{WatchArgs, Watched};
 use crate::audit::{Pods, Shard, find_saved_installed, measure_saved_nodes, parse_selector, read_histories};
 use crate::engine;
-use crate::impact::{NamespaceMemory, StoredWorkload};
 use crate::kubernetes::{Kind, ObjectRef, printable, shell_word};
 use crate::manifests::{ManifestSet, ManifestWorkload, Unseen, find_labels_to_give, name_unjudged};
 use crate::policy::{Installed, Mode, Policies, Reach};
@@ -81,6 +80,12 @@ pub(crate) struct Audit {
     cluster: ClusterArgs,
 }
 
+fn print_mistakes(policies: &Policies, workloads: &[ManifestWorkload]) {
+    let unknown: Vec<Diagnostic> = workloads.iter().flat_map(ManifestWorkload::unknown_rules).collect();
+    print_diagnostics(&unknown);
+    print_diagnostics(&find_labels_to_give(policies, workloads));
+}
+
 impl Audit {
     /// Reads, judges, prints, and says by the exit code how bad it is.
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
@@ -105,9 +110,7 @@ impl Audit {
         drop(pods);
         progress::stage("Querying servers");
         let alone = self.running.ask(Some(&self.cluster).filter(|_| self.from_dump.is_empty()), &mut workloads)?;
-        let unknown: Vec<Diagnostic> = workloads.iter().flat_map(ManifestWorkload::unknown_rules).collect();
-        print_diagnostics(&unknown);
-        print_diagnostics(&find_labels_to_give(&policies, &workloads));
+        print_mistakes(&policies, &workloads);
         progress::stage("Predicting rollouts");
         let reach = Reach::read(set.of_kind(Kind::MUTATING_WEBHOOKS.name));
         let enforced = self.policies_to_forecast(&policies, installed, &set)?;
@@ -115,19 +118,16 @@ impl Audit {
             note_lowering(&set, &enforced.defaults());
         }
         note_idle_labels(&enforced, &reach, installed, |name| self.covers(name, namespace.as_deref()));
-        let Prediction { mut rollouts, stored, adoptable, side_effects } =
-            predict_rollouts(&enforced, &reach, &workloads);
+        let mut forecast = Forecast::new(predict_rollouts(&enforced, &reach, &workloads), &set, nodes);
+        // Under settings that are only guessed, every plan would seem to be lost.
+        if installed.is_none() && !self.given.contains("write_to") && !self.policies.are_files() {
+            forecast.prediction.side_effects.clear();
+        }
         let lists_modes = is_whole && self.reads_whole_namespaces() && (installed.is_some() || self.all_namespaces);
         let is_same = enforced.defaults() == policies.defaults() && Mode::from(self.policies.mode()) == Mode::Enforce;
         let denied = if lists_modes && !is_same { Some(find_denied(&enforced, &workloads)) } else { None };
-        let stored: Vec<StoredWorkload> = stored.into_iter().flat_map(|stored| stored.into_workloads(&set)).collect();
-        if let Some(nodes) = nodes {
-            find_too_large(&mut rollouts, &stored, nodes.largest, &set);
-        }
-        let namespaces = NamespaceMemory::measure(&stored, &set);
-        let lowered = stored.iter().filter(|one| one.is_lowered(&set)).map(|one| one.object.clone()).collect();
-        drop(stored);
         let mut report = report_workloads(set.objects, workloads, &policies, Detail::Places);
+        forecast.add_to(&mut report);
         report.add_not_judged(&set.list_passed_over());
         report.unjudged.suspected =
             if fails_on_unjudged(policies.newest_ruleset()) { 0 } else { set.count_suspected() };
@@ -135,33 +135,31 @@ impl Audit {
         drop(set); // A report says all, and there may be thousands of workloads.
         report.objects += alone.len();
         report.workloads.extend(alone.into_iter().map(|server| report_server(server, &policies)));
-        report.namespaces = namespaces;
         // A shard knows only what its own namespaces add.
         report.nodes = nodes.filter(|_| self.shard.is_none() && names.is_empty());
         report.cluster = if self.reads_cluster() { self.cluster.name() } else { None };
         report.add_unread(&unread, unread_redis);
         report.namespace = namespace;
         self.add_exceptions(&mut report, &policies);
-        report.rollouts = rollouts;
-        report.adoptable = adoptable;
-        report.lowered = lowered;
         report.find_excluded(&policies, &reach);
         report.lower_excluded_actions();
-        // Under settings that are only guessed, every plan would seem to be lost.
-        if installed.is_some() || self.given.contains("write_to") || self.policies.are_files() {
-            report.side_effects = side_effects;
-        }
         if lists_modes {
             report.namespace_modes = list_namespace_modes(&enforced, installed, &report, denied);
         }
         report.triage(histories, self.rule.clone(), &self.repeat_options());
-        if self.server_dry_run {
-            progress::stage("Trying fixes in a dry run");
-            try_fixes(&self.cluster, &mut report)?;
-        }
-        report.find_restarts();
+        self.check_fixes(&mut report)?;
         outputs.write_findings(&report, self.threshold.gate())?;
         Ok(ExitCode::from(self.threshold.code(&report, is_whole)))
+    }
+
+    /// Notes which fixes restart Pods and, if asked, which ones the API server refuses.
+    fn check_fixes(&self, report: &mut Report) -> Result<(), Failure> {
+        if self.server_dry_run {
+            progress::stage("Trying fixes in a dry run");
+            try_fixes(&self.cluster, report)?;
+        }
+        report.find_restarts();
+        Ok(())
     }
 
     /// Returns the policies under `enforce`, over the installed settings. Each option that is given replaces its setting.

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use crate::engine::{Judged, Outcome, Standing};
-use crate::impact::{Change, NamespaceMode, Rollout, SideEffects, StoredWorkload, next_rollouts};
+use crate::impact::{Change, NamespaceMemory, NamespaceMode, Rollout, SideEffects, StoredWorkload, next_rollouts};
 use crate::kubernetes::ObjectRef;
+use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::{ManifestSet, ManifestWorkload, map_in_parallel};
 use crate::policy::{Action, Installed, Policies, Reach};
 use crate::report::{NextRollout, Report};
@@ -97,4 +98,32 @@ pub(super) fn list_namespace_modes(
     // A server that was only queried at an address is in no namespace.
     by_namespace.retain(|namespace, _| !namespace.is_empty() && !report.excluded.contains_key(namespace));
     NamespaceMode::list(policies, installed, by_namespace)
+}
+
+/// A prediction with the memory that it adds. It no longer holds the stored objects.
+pub(super) struct Forecast {
+    pub(super) prediction: Prediction,
+    namespaces: Vec<NamespaceMemory>,
+    lowered: BTreeSet<ObjectRef>,
+}
+
+impl Forecast {
+    pub(super) fn new(mut prediction: Prediction, set: &ManifestSet, nodes: Option<NodeMemory>) -> Self {
+        let stored: Vec<StoredWorkload> =
+            prediction.stored.drain(..).flat_map(|stored| stored.into_workloads(set)).collect();
+        if let Some(nodes) = nodes {
+            find_too_large(&mut prediction.rollouts, &stored, nodes.largest, set);
+        }
+        let lowered =
+            stored.iter().filter(|workload| workload.is_lowered(set)).map(|workload| workload.object.clone()).collect();
+        Self { prediction, namespaces: NamespaceMemory::measure(&stored, set), lowered }
+    }
+
+    pub(super) fn add_to(self, report: &mut Report) {
+        report.rollouts = self.prediction.rollouts;
+        report.adoptable = self.prediction.adoptable;
+        report.side_effects = self.prediction.side_effects;
+        report.namespaces = self.namespaces;
+        report.lowered = self.lowered;
+    }
 }

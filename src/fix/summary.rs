@@ -26,8 +26,7 @@ pub(crate) enum Tense {
 
 /// Writes each fix under its workload, then the totals.
 pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Result<()> {
-    let Outcome { files, applied, by_hand, patched, in_refused, refused, unsafe_left, over_quota, is_partial, .. } =
-        outcome;
+    let Outcome { applied, by_hand, patched, in_refused, over_quota, .. } = outcome;
     for fixes in applied.chunk_by(is_of_one_workload) {
         write_workload(page, fixes, "")?;
     }
@@ -45,6 +44,11 @@ pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense
     write_withheld(page, &outcome.withheld)?;
     write_waiting(page, &outcome.waiting)?;
     over_quota.iter().try_for_each(|sentence| page.wrapped(sentence, 0))?;
+    write_totals(page, outcome, tense)
+}
+
+fn write_totals(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Result<()> {
+    let Outcome { files, applied, by_hand, patched, refused, unsafe_left, over_quota, is_partial, .. } = outcome;
     let verb = if tense == Tense::Fixed { "Fixed" } else { "Would fix" };
     let total = match (applied.len(), refused.len() + over_quota.len() + by_hand.len() + patched.len()) {
         (0, 0)

@@ -86,7 +86,7 @@ impl Proposal {
             Delivery::Env(variable) => format!("add `--{line}` to env {variable}"),
             Delivery::Overlay(overlay) => format!("append `{line}` to {}", overlay.key),
             Delivery::Display(why) => {
-                remarks.push(Remark::Caveat(why.to_string()));
+                remarks.push(Remark::Caveat(why.clone()));
                 return Self { remarks, ..Fix::display(&format!("set `{line}`")).into() };
             }
             Delivery::Unknown(needs) => {

@@ -203,7 +203,8 @@ fn a_cache_that_is_given_a_maxmemory_is_given_a_policy_or_told() {
     assert_eq!(container(&stored)["args"], json!(args));
     let (_, warnings) = created("baseline", "cache-without-policy");
     let says = "maxmemory-policy-missing: container redis: no maxmemory-policy is set: writes are refused once maxmemory is \
-                full; write `maxmemory-policy allkeys-lru` for a cache, or `noeviction` where no key may be lost";
+                full, and a queue's workers stop until you raise it; \
+                write `maxmemory-policy allkeys-lru` for a cache, or `noeviction` where no key may be lost";
     assert_eq!(warnings.iter().filter(|warning| *warning == says).count(), 1, "{warnings:#?}");
     let (_, warnings) = created("production", "cache-without-policy");
     assert_eq!(warnings.iter().filter(|warning| *warning == says).count(), 1, "{warnings:#?}");

@@ -273,7 +273,8 @@ fn a_look_finds_what_an_audit_finds() {
     let set = ManifestSet::of_cluster(objects, 0, unseen);
     let workloads = set.workloads();
     let judged = judge_workloads(&world.policies(), &workloads);
-    let counted = judged.iter().flatten().filter(|judged| judged.suppressed_by.is_none());
+    let counted =
+        judged.iter().flatten().map(|decision| &decision.judged).filter(|judged| judged.suppressed_by.is_none());
     assert_eq!((found.workloads, found.counts.values().sum::<usize>()), (workloads.len(), counted.count()));
     assert!(workloads.iter().any(|workload| workload.workload.watched_by.is_some()));
 }

@@ -31,7 +31,7 @@ impl Mutation<'_> {
 pub(crate) fn patched(patch: Vec<PatchOperation>, applied: &[Violation]) -> Verdict {
     let mut verdict = Verdict { patch, ..Verdict::default() };
     for violation in applied {
-        verdict.judged.push(Judged::new(violation.clone().into_fixed_finding(), Action::Mutate, None));
+        verdict.judged.push(Judged::new(violation.clone().into_finding(), Action::Mutate, None));
     }
     if !applied.is_empty() {
         let mut ids: Vec<&str> = applied.iter().map(|finding| finding.rule.as_str()).collect();

@@ -28,7 +28,7 @@ pub(super) enum Naming {
 impl Page<'_> {
     /// Writes them with what they add to the memory requests of namespaces and nodes; nothing where there are none to speak of.
     pub(super) fn rollouts(&mut self, report: &Report, naming: Naming) -> io::Result<()> {
-        let Report { rollouts, namespaces, nodes, .. } = report;
+        let rollouts = &report.rollouts;
         if rollouts.is_empty() || !report.chosen_rules().is_empty() {
             return Ok(());
         }
@@ -82,6 +82,12 @@ impl Page<'_> {
         if unchanged > 0 {
             writeln!(self.out, "  {}: nothing changes", counted(unchanged, "workload"))?;
         }
+        self.after_rollouts(report)
+    }
+
+    /// Writes what is left after all rollouts, and the memory that they add.
+    fn after_rollouts(&mut self, report: &Report) -> io::Result<()> {
+        let Report { namespaces, nodes, .. } = report;
         for (namespace, why) in &report.excluded {
             self.wrapped(&format!("namespace {namespace}: nothing changes, as {why}"), 2)?;
         }

@@ -94,7 +94,6 @@ impl SceneRule for CpuLimitBelowOneCore {
 }
 
 /// Names the values of a chart that fix it.
-#[expect(clippy::unnecessary_wraps, reason = "the table of rules takes this signature")]
 pub(super) fn in_values(chart: &ChartFix) -> Option<Advice> {
     Some(chart.advise(&chart.word_remedy(&Remedy::SetCpuLimit(1))?))
 }

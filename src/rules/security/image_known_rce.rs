@@ -175,7 +175,7 @@ fn is_shielded(scene: &Scene, server: &Container) -> bool {
 mod tests {
     use super::{DATED_FACTS, ImageKnownRce, Product};
     use crate::rules::finding::Severity;
-    use crate::rules::registry::Described;
+    use crate::rules::rule::Described;
     use crate::rules::testing::{Fixture, advises, finds, passes};
 
     #[test]

@@ -16,16 +16,19 @@ fn workload(chart: &str, component: &str, image: &str) -> Value {
 }
 
 fn disruption_budget(chart: &str, component: &str, image: &str) -> Option<&'static str> {
-    ChartRelease::of(&workload(chart, component, image), "redis")?.server.disruption_budget
+    match ChartRelease::of(&workload(chart, component, image), "redis")?.server.disruption_budget? {
+        [ValueSetting::To(switch, "true"), ..] => Some(switch),
+        _ => None,
+    }
 }
 
 #[test]
 fn keys_follow_the_version_and_the_component() {
     let key = |chart, component| disruption_budget(chart, component, "bitnami/redis:7.4");
-    assert_eq!(key("redis-19.5.0", "master"), Some("master.pdb.create to true"));
-    assert_eq!(key("redis-100.0.0-rc.1", "node"), Some("replica.pdb.create to true"));
-    assert!(key("redis-19.4.9", "node").unwrap().starts_with("pdb.create to true"));
-    assert_eq!(key("valkey-4.0.2", "primary"), Some("primary.pdb.create to true"));
+    assert_eq!(key("redis-19.5.0", "master"), Some("master.pdb.create"));
+    assert_eq!(key("redis-100.0.0-rc.1", "node"), Some("replica.pdb.create"));
+    assert_eq!(key("redis-19.4.9", "node"), Some("pdb.create"));
+    assert_eq!(key("valkey-4.0.2", "primary"), Some("primary.pdb.create"));
 }
 
 #[test]

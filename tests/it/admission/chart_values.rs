@@ -61,8 +61,9 @@ fn a_running_server_is_told_the_values_and_why_nothing_is_done() {
     assert!(told.contains("set `maxmemory 768mb` in master.configuration (Helm values of redis)"), "{told}");
     assert!(told.contains("set master.resources.requests.memory and master.resources.limits.memory to 1Gi"), "{told}");
     assert!(!told.contains("` to master.conf") && told.contains("not applied: it may already hold data"), "{told}");
-    // A warning holds 256 bytes: the end of the reason may be cut, never what the user can do.
-    assert_eq!(told.matches("or annotate plimsoll.dev/adopt=true; not applied").count(), 2, "{told}");
+    assert_eq!(told.matches("or annotate plimsoll.dev/adopt=true").count(), 2, "{told}");
+    // A warning holds 256 bytes, so the longer reason goes on in a second one.
+    assert!(told.contains("\nmemory-request-below-limit: not applied: it might then fit on no node"), "{told}");
 }
 
 #[test]

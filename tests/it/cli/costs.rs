@@ -74,14 +74,14 @@ fn a_queue_under_the_cache_profile_hears_of_the_way_out() {
 fn a_long_warning_loses_its_reasons_and_keeps_its_advice_and_cost() {
     let tracked = "metadata: {name: celery-broker, annotations: {argocd.argoproj.io/tracking-id: 'a:apps/StatefulSet:default/celery-broker'}}";
     let manifest = read("policy-wakes").replace("metadata: {name: celery-broker}", tracked);
-    let said = run(&["try"], &manifest.replace("- name: redis", &format!("- name: {}", "r".repeat(63))), "baseline");
+    let said = run(&["try"], &manifest.replace("- name: redis", &format!("- name: {}", "r".repeat(63))), "resilient");
     assert!(
-        said.contains("add `--maxmemory 96mb` to args (Argo CD: write it at /spec/template/spec/containers/0)"),
+        said.contains("add `--maxmemory 55mb` to args (Argo CD: write it at /spec/template/spec/containers/0)"),
         "{said}"
     );
     assert!(
         said.contains("maxmemory-missing: cost: its maxmemory-policy now evicts any key: queues can lose jobs"),
         "{said}"
     );
-    assert!(!said.contains("0.75 of the limit"), "{said}");
+    assert!(!said.contains("leaves room for a fork"), "{said}");
 }
