@@ -28,8 +28,11 @@ pub(crate) fn describe_without_repeats(file: &str, applied: &AppliedObject, earl
     let mut object = describe_result(applied);
     let before = earlier.iter().find(|other| other.object == applied.object);
     let known = before.map_or(&[][..], |before| &before.warnings);
+    let has_same_changes = before.is_some_and(|before| collect_changes(before) == collect_changes(applied));
+    // The warnings of the same fixes may count other replicas.
+    let is_repeated = has_same_changes && applied.is_fixed && known.len() == applied.warnings.len();
     for warning in &applied.warnings {
-        if !known.contains(warning) {
+        if !is_repeated && !known.contains(warning) {
             object.warnings.push(warning.clone());
         }
     }
@@ -41,7 +44,7 @@ pub(crate) fn describe_without_repeats(file: &str, applied: &AppliedObject, earl
         // Nothing more is to say.
     } else if stored_as(applied) == StoredAs::Unchanged {
         object.remark = Some(Remark::ChangesStored);
-    } else if before.is_some_and(|before| collect_changes(before) == collect_changes(applied)) {
+    } else if has_same_changes {
         object.remark = remark_repeated(known_warnings, collect_changes(applied).len());
     } else {
         object.remark = remark_repeated(known_warnings, 0);

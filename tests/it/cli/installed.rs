@@ -123,7 +123,10 @@ fn the_forecast_starts_from_the_installed_settings() {
     conforms(&report, "check.schema.json");
     assert_eq!(report["sideEffects"][0]["drifts"], true);
     assert_eq!(report["sideEffects"][0]["lost"], json!(["client-output-buffer-limit pubsub", "save"]));
-    assert_eq!(audit(&objects, "--ruleset 0.4 -o json").json()["sideEffects"], Value::Null);
+    // The policy then inherits everything. Ruleset 0.4 itself no longer limits subscribers under baseline.
+    let inherited = audit(&objects, "--ruleset 0.4 -o json").json();
+    assert_eq!(inherited["sideEffects"][0]["drifts"], false);
+    assert_eq!(inherited["sideEffects"][0]["lost"], json!(["client-output-buffer-limit pubsub"]));
 }
 
 #[test]

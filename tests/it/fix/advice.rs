@@ -80,7 +80,8 @@ fn only_a_key_without_effect_is_called_ignored() {
 #[test]
 fn sizes_for_keydb_leave_its_data_directory_and_persistence_alone() {
     let values = plimsoll(&["size", "--data", "1Gi", "--chart", "bitnami-keydb"]).out;
-    assert!(values.contains("commonConfiguration: |\n  appendonly yes\n  save \"\"\n"), "{values}");
+    assert!(values.contains("commonConfiguration: |\n  loglevel notice\n"), "{values}");
+    assert!(values.contains("\n  appendonly yes\n  save \"\"\nmaster:"), "{values}");
     assert!(values.contains("\n  maxmemory ") && !values.contains(" configuration:"), "{values}");
 }
 
