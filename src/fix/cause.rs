@@ -25,7 +25,7 @@ pub(super) enum Cause {
     GeneratedHeader,
     #[error(".gitattributes says that it is generated")]
     GeneratedAttribute,
-    #[error("{0} builds on it, and may set another memory size; name that folder too")]
+    #[error("{0} builds on it, and may set another memory size or purpose; name that folder too")]
     UnnamedOverlay(String),
     #[error("two fixes change one document of it; run `plimsoll fix` again")]
     TwoFixes,

@@ -13,7 +13,7 @@ use crate::kubernetes::printable;
 use crate::patch::stages::stage_of;
 use crate::report::{Page, counted};
 use crate::rules::maxmemory::size;
-use crate::rules::{self, Applicability, Cost, MAXMEMORY_POLICY, Stage};
+use crate::rules::{Applicability, Cost, Edit, MAXMEMORY_POLICY, Stage};
 
 const BOLD: Style = Style::new().bold();
 
@@ -158,10 +158,10 @@ fn write_workload(page: &mut Page<'_>, fixes: &[Applied], label: &str) -> io::Re
 fn list_costs<'a>(fixable: &'a Fixable, all: &[Applied]) -> Vec<&'a Cost> {
     let mut costs: Vec<&Cost> = fixable.costs.iter().collect();
     for other in all.iter().map(|applied| &applied.fixable.finding) {
-        let adds_policy =
-            rules::entry(&other.rule).is_some_and(|entry| entry.info.adds_directive == Some(MAXMEMORY_POLICY));
+        let mut edits = other.fix.iter().flat_map(|fix| &fix.edits);
+        let adds_policy = edits.any(|edit| matches!(edit, Edit::Directive { name, .. } if name == MAXMEMORY_POLICY));
         if adds_policy && other.subject == fixable.finding.subject && other.rule != fixable.finding.rule {
-            costs.retain(|cost| **cost != Cost::RefusesWrites);
+            costs.retain(|cost| !matches!(cost, Cost::RefusesWrites | Cost::WakesEviction(_)));
         }
     }
     costs

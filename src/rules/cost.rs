@@ -91,7 +91,7 @@ impl fmt::Display for Cost {
             }
             Self::Evicts(keys) => formatter.write_str(keys.describe_loss()),
             Self::EvictsSooner => formatter.write_str("keys beyond the lower maxmemory are evicted"),
-            Self::WakesEviction(keys) => write!(formatter, "its maxmemory-policy now {}", keys.describe_loss()),
+            Self::WakesEviction(keys) => write!(formatter, "its maxmemory-policy then {}", keys.describe_loss()),
             Self::Ceiling => {
                 formatter.write_str("the request was no ceiling, but the server can't grow beyond this limit")
             }

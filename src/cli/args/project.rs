@@ -206,7 +206,8 @@ impl Input {
         named.extend(project.overlays.list_other_files(&canonicalize_all(&self.paths), &settings.excludes));
         let values = self.options.charts.iter().map(|(_, values)| values).chain([&self.options.typed]);
         named.extend(canonicalize_all(values.flat_map(|values| &values.files)));
-        project.overlays.find_unnamed(&canonicalize_all(&self.paths), &named, &self.options.boundary);
+        let has_purposes = !settings.file.purposes.is_empty();
+        project.overlays.find_unnamed(&canonicalize_all(&self.paths), &named, &self.options.boundary, has_purposes);
         Ok((project, named))
     }
 

@@ -74,6 +74,7 @@ impl<'p> Assessor<'p, '_> {
             if let Some(bounds) = self.bounds {
                 bounds.adjust_fix(one, &part.model);
             }
+            purpose::keep_data_if_misspelt(one, &context, object);
             self.give_back(one, part);
             if let Some(purpose) = &purpose {
                 self.keep_eviction_dormant(one, &context, part, purpose);

@@ -6,10 +6,13 @@ use super::assessment::Assessment;
 use super::assessor::Assessor;
 use crate::engine::purpose::find_purpose;
 use crate::engine::resource::{Part, find_part};
+use crate::kubernetes::field;
 use crate::policy::Policy;
-use crate::purpose::KnownPurpose;
+use crate::purpose::{KnownPurpose, PURPOSE, Purpose};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{self, Context, Edit, MAXMEMORY_POLICY, Remark, Scene, evicting_policy, is_unbounded, ruleset};
+use crate::rules::{
+    self, Context, Cost, Edit, MAXMEMORY_POLICY, Remark, Scene, evicting_policy, is_unbounded, ruleset,
+};
 use crate::workload::Container;
 
 const WAKES_EVICTION: &str = "first set `maxmemory-policy noeviction`";
@@ -74,6 +77,21 @@ pub(crate) fn would_wake_eviction(policy: &Policy, purpose: &KnownPurpose, serve
         && purpose.keeps_keys()
         && is_unbounded(server)
         && evicting_policy(server).is_some()
+}
+
+/// Withholds the directives that drop data from a server whose purpose is misspelt: it may be a queue.
+pub(super) fn keep_data_if_misspelt(assessment: &mut Assessment, context: &Context, object: &Value) {
+    let [Edit::Directive { container, name, .. }] = assessment.edits() else { return };
+    let mut costs = assessment.finding.remarks.iter().filter_map(Remark::cost);
+    let drops_data = costs.any(|cost| matches!(cost, Cost::Evicts(_) | Cost::WakesEviction(_) | Cost::NoSnapshots));
+    if !drops_data || context.owned.contains(container, name) || !ruleset::follows_purposes(assessment.policy.ruleset) {
+        return;
+    }
+    for annotations in ["/metadata/annotations", "/spec/template/metadata/annotations"] {
+        if field(object, annotations, PURPOSE).is_some_and(|value| value.parse::<Purpose>().is_err()) {
+            assessment.withhold(&format!("its annotation {PURPOSE} names no purpose"), false);
+        }
+    }
 }
 
 fn is_first_bound(edit: &Edit, context: &Context, server: &Container) -> bool {

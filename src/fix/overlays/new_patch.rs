@@ -87,6 +87,14 @@ fn list_operations(differences: &[Difference]) -> Vec<Value> {
                 operations.extend(items.iter().map(|item| json!({"op": "add", "path": at.key("-"), "value": item})));
             }
             (None, Value::Null) => operations.push(json!({"op": "remove", "path": at})),
+            // Kustomize gives every object annotations while it builds. A whole map would replace those that the base gains later.
+            (None, Value::Object(annotations))
+                if difference.old.is_null() && at.as_str() == "/metadata/annotations" =>
+            {
+                for (key, value) in annotations {
+                    operations.push(json!({"op": "add", "path": at.key(key), "value": value}));
+                }
+            }
             (None, value) => {
                 let verb = if difference.old.is_null() { "add" } else { "replace" };
                 operations.push(json!({"op": verb, "path": at, "value": value}));

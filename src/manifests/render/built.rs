@@ -57,8 +57,14 @@ impl Overlays {
     }
 
     /// Fills `unnamed`. `roots` are the named paths and `named` the files under them, all canonical.
-    pub(crate) fn find_unnamed(&mut self, roots: &BTreeSet<PathBuf>, named: &BTreeSet<PathBuf>, boundary: &Boundary) {
-        self.unnamed = find_unnamed_overlays(roots, named, boundary);
+    pub(crate) fn find_unnamed(
+        &mut self,
+        roots: &BTreeSet<PathBuf>,
+        named: &BTreeSet<PathBuf>,
+        boundary: &Boundary,
+        has_purposes: bool,
+    ) {
+        self.unnamed = find_unnamed_overlays(roots, named, boundary, has_purposes);
         // An overlay is also built if only its patch, its deployer or its user is named.
         self.unnamed.retain(|overlay| {
             !self.rendered.iter().any(|(built, _)| built.list_inputs().any(|input| input == overlay.file.real))

@@ -30,11 +30,12 @@ pub(crate) fn is_in_kustomization(file: &Path) -> bool {
 }
 
 /// Lists the overlays of the repository that read a `named` file, are not named themselves, and may set another memory
-/// size. `roots` and `named` are canonical.
+/// size or purpose. Any may have another purpose if the settings declare some. `roots` and `named` are canonical.
 pub(super) fn find_unnamed_overlays(
     roots: &BTreeSet<PathBuf>,
     named: &BTreeSet<PathBuf>,
     boundary: &Boundary,
+    has_purposes: bool,
 ) -> Vec<Overlay> {
     let repositories: BTreeSet<&Path> = roots.iter().filter_map(|root| find_repository(root)).collect();
     let working = fs::canonicalize(".").unwrap_or_default();
@@ -47,7 +48,7 @@ pub(super) fn find_unnamed_overlays(
                 && let Some(overlay) = Overlay::read(file.strip_prefix(&working).unwrap_or(&file), boundary)
                 && !named.contains(&overlay.file.real)
                 && overlay.list_inputs().any(|input| named.contains(input))
-                && may_resize(&overlay, named)
+                && (has_purposes || may_differ(&overlay, named))
             {
                 overlays.push(overlay);
             }
@@ -56,8 +57,8 @@ pub(super) fn find_unnamed_overlays(
     overlays
 }
 
-fn may_resize(overlay: &Overlay, named: &BTreeSet<PathBuf>) -> bool {
+fn may_differ(overlay: &Overlay, named: &BTreeSet<PathBuf>) -> bool {
     let mut patches =
         overlay.scan.inputs.iter().filter(|input| input.role != Role::Resource && !named.contains(&input.file.real));
-    patches.any(|patch| patch.file.read().is_some_and(|text| text.contains("memory")))
+    patches.any(|patch| patch.file.read().is_some_and(|text| text.contains("memory") || text.contains("purpose")))
 }

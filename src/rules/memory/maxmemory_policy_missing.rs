@@ -171,7 +171,12 @@ impl MaxmemoryPolicyMissing {
             return violation.fix(scene.add_eviction(server, fitting)).waived_if(true);
         }
         // The webhook may not see the sign, and would then write the default.
-        let advice = format!("annotate {} with `{PURPOSE}: {}`", purpose.name_server(), purpose.value);
+        let advice = format!(
+            "annotate {} with `{PURPOSE}: {}`, or the webhook may give it {}",
+            purpose.name_server(),
+            purpose.value,
+            default.name()
+        );
         violation.fix(Remedy::Text(advice)).resting_on(purpose).waived_if(purpose.may_lose_keys())
     }
 }

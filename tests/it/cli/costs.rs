@@ -33,8 +33,8 @@ fn a_first_maxmemory_says_what_the_full_server_does() {
     assert_said(1, &read("buffers"), "baseline", STOPS_WORKERS);
     assert_said(1, &with_policy("noeviction"), "baseline", STOPS_WORKERS);
     assert_said(0, &with_policy("allkeys-lfu"), "baseline", STOPS_WORKERS);
-    assert_said(1, &with_policy("allkeys-lfu"), "baseline", "now evicts any key: queues can lose jobs");
-    assert_said(1, &with_policy("volatile-ttl"), "baseline", "now evicts keys that have a TTL");
+    assert_said(1, &with_policy("allkeys-lfu"), "baseline", "then evicts any key: queues can lose jobs");
+    assert_said(1, &with_policy("volatile-ttl"), "baseline", "then evicts keys that have a TTL");
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn a_long_warning_loses_its_reasons_and_keeps_its_advice_and_cost() {
         "{said}"
     );
     assert!(
-        said.contains("maxmemory-missing: cost: its maxmemory-policy now evicts any key: queues can lose jobs"),
+        said.contains("maxmemory-missing: cost: its maxmemory-policy then evicts any key: queues can lose jobs"),
         "{said}"
     );
     assert!(!said.contains("leaves room for a fork"), "{said}");

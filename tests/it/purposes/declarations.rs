@@ -105,3 +105,31 @@ fn a_release_gets_the_annotation_through_its_values() {
         }
     }
 }
+
+#[test]
+fn a_misspelt_purpose_gets_nothing_that_drops_data() {
+    for (purpose, evicts) in [("cache", true), ("qeue", false)] {
+        let fixed = run("fix - --ruleset 0.4 --profile cache", &[declared(purpose, server(""))]).out;
+        assert!(fixed.contains("768mb"), "{fixed}");
+        assert_eq!(fixed.contains("allkeys-lru"), evicts, "{fixed}");
+    }
+}
+
+#[test]
+fn the_purpose_of_one_overlay_stays_out_of_its_base() {
+    let base = to_yaml(&[server("")]);
+    let files = [
+        (".git/HEAD", ""),
+        ("plimsoll.toml", "ruleset = '0.4'\n[[purpose]]\nvalue = 'cache'\npaths = ['dev']\n"),
+        ("base/kustomization.yaml", "resources: [redis.yaml]\n"),
+        ("base/redis.yaml", &base),
+        ("dev/kustomization.yaml", "namespace: dev\nresources: [../base]\n"),
+        ("prod/kustomization.yaml", "namespace: prod\nresources: [../base]\n"),
+    ];
+    let Some(repository) = Repository::with_tools("the_purpose_of_one_overlay", &files) else { return };
+    let fixed = run_in(&repository, "fix dev base");
+    let read = |name: &str| std::fs::read_to_string(repository.root().join(name)).unwrap();
+    assert_eq!(read("base/redis.yaml"), base, "{}", fixed.out);
+    let patch = read("dev/redis-patch.yaml");
+    assert!(patch.contains("allkeys-lru") && patch.contains("/metadata/annotations/plimsoll.dev~1purpose"), "{patch}");
+}
