@@ -30,7 +30,7 @@ pub(crate) fn describe_without_repeats(file: &str, applied: &AppliedObject, earl
     let known = before.map_or(&[][..], |before| &before.warnings);
     let has_same_changes = before.is_some_and(|before| collect_changes(before) == collect_changes(applied));
     // The warnings of the same fixes may count other replicas.
-    let is_repeated = has_same_changes && applied.is_fixed && known.len() == applied.warnings.len();
+    let is_repeated = has_same_changes && applied.refusal.is_none() && applied.warnings.len() <= known.len();
     for warning in &applied.warnings {
         if !is_repeated && !known.contains(warning) {
             object.warnings.push(warning.clone());

@@ -23,6 +23,16 @@ fn newest(profile: &str) -> Policies {
     Policies::parse(&[("newest.json".to_owned(), policy.to_string())]).unwrap()
 }
 
+fn is_compared(finding: &Finding) -> bool {
+    match finding.rule.as_str() {
+        // Only rules that admission does not run read the budgets, so it neither looks them up nor misses them.
+        "unknown-fact" => finding.subject != "disruption_budgets",
+        // Files count the nodes of other workloads too, and are silent without their list. Admission judges one workload.
+        "cluster-too-small" => false,
+        rule => is_checked_at_admission(rule),
+    }
+}
+
 fn describe(finding: &Finding, at_admission: &[Judged]) -> String {
     let identity = format!("{} {} {:?} {}", finding.rule, finding.subject, finding.at, finding.gap);
     // Files may lack a Service that the namespace has, so they say it in other words, and milder.
@@ -59,13 +69,17 @@ fn the_objects_that_admission_looks_up_give_the_same_findings_in_files() {
                 looked_up.insert(lookup.clone(), namespace.snapshot.answer(lookup));
                 namespace.snapshot.answer(lookup)
             });
-            let at_admission: BTreeSet<String> =
-                verdict.judged.iter().map(|judged| describe(&judged.finding, &verdict.judged)).collect();
+            let at_admission: BTreeSet<String> = verdict
+                .judged
+                .iter()
+                .filter(|judged| is_compared(&judged.finding))
+                .map(|judged| describe(&judged.finding, &verdict.judged))
+                .collect();
             let workload = Workload::read(object, &looked_up).unwrap();
             let judged = engine::judge(policies, &workload, object, &looked_up);
             let mut in_files = BTreeSet::new();
             for Judged { finding, .. } in &judged {
-                if is_checked_at_admission(&finding.rule) && !foresees_patch(finding, &judged) {
+                if is_compared(finding) && !foresees_patch(finding, &judged) {
                     in_files.insert(describe(finding, &verdict.judged));
                 }
             }

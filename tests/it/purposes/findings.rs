@@ -28,7 +28,7 @@ fn the_purpose_chooses_the_eviction_under_every_profile() {
         for purpose in ["cache", "queue", "store", "misspelt"] {
             let workload = declared(purpose, server(""));
             let written = fixed(&format!("--ruleset 0.4 --profile {profile}"), &workload);
-            let evicts = purpose == "cache" || (purpose == "misspelt" && profile == "cache");
+            let evicts = purpose == "cache";
             assert_eq!(written.matches("allkeys-lru").count(), usize::from(evicts), "{profile} {purpose}: {written}");
             assert!(written.contains("--maxmemory ") && !written.contains("appendonly"), "{written}");
             assert!(purpose != "queue" || !written.contains("--save"), "{written}");

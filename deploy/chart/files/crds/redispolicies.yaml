@@ -226,6 +226,13 @@ spec:
                 x-kubernetes-validations:
                 - rule: self.matches('^[0-9]{1,4}[.][0-9]{1,4}$')
                   message: write a version as 0.1
+              purpose:
+                description: "The purpose of the servers, from ruleset 0.4 on. A workload's annotation `plimsoll.dev/purpose` can only make it stricter. cache: It evicts keys when it is full, and may be empty after a restart. store: It holds sessions, locks or data. It refuses writes when it is full, and drops nothing. queue: It holds jobs. It refuses writes when it is full, and keeps its jobs through a restart."
+                type: string
+                enum:
+                - cache
+                - store
+                - queue
               delivery:
                 description: "How a derived maxmemory gets to the server. auto: Where it takes effect: arguments, environment, the operator's field or an overlay of the configuration. configmap: In the mounted ConfigMap. deny: Not at all: the finding follows `otherwise`."
                 type: string
@@ -316,6 +323,12 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   subscriber-buffer-not-sized:
                     description: A subscriber's output buffer is not sized to a small memory limit
+                    x-kubernetes-preserve-unknown-fields: true
+                  cache-never-evicts:
+                    description: A cache has no eviction policy
+                    x-kubernetes-preserve-unknown-fields: true
+                  eviction-drops-data:
+                    description: A queue or store evicts keys
                     x-kubernetes-preserve-unknown-fields: true
                   cpu-request-low:
                     description: A server requests too little CPU
@@ -488,6 +501,12 @@ spec:
                   snapshot-not-kept:
                     description: The server makes default snapshots that no volume keeps
                     x-kubernetes-preserve-unknown-fields: true
+                  queue-not-durable:
+                    description: A queue loses its jobs at a restart
+                    x-kubernetes-preserve-unknown-fields: true
+                  claim-not-written:
+                    description: The server has a claim, and saves nothing to it
+                    x-kubernetes-preserve-unknown-fields: true
                   server-leaves-container:
                     description: "`daemonize yes` makes the container exit"
                     x-kubernetes-preserve-unknown-fields: true
@@ -511,6 +530,9 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   rename-hides-aof-command:
                     description: An update renames a command that the append-only file may hold
+                    x-kubernetes-preserve-unknown-fields: true
+                  purpose-not-readable:
+                    description: The webhook can't read the declared purpose
                     x-kubernetes-preserve-unknown-fields: true
                   auth-missing:
                     description: A server requires no password
@@ -616,6 +638,9 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   live-cluster-not-ok:
                     description: A running node says that its Redis Cluster is down
+                    x-kubernetes-preserve-unknown-fields: true
+                  live-queue-filling:
+                    description: A running queue uses more than half of its maxmemory
                     x-kubernetes-preserve-unknown-fields: true
                   deployment-splits-data:
                     description: Another name for servers-split-data
