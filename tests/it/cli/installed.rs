@@ -32,7 +32,7 @@ fn namespace(name: &str, mode: Option<&str>) -> Value {
 
 /// Runs a command whose words hold no spaces.
 fn run(command: &str, input: &Value) -> Answer {
-    piped(&Vec::from_iter(command.split_whitespace()), input.to_string())
+    piped(&command.split_whitespace().collect::<Vec<_>>(), input.to_string())
 }
 
 fn installation(options: &[&str]) -> Vec<Value> {

@@ -139,7 +139,11 @@ fn each_webhook_gets_the_requests_that_it_got_in_the_release() {
     }
 
     let mut expected = recorder.requests("released/pilot");
-    assert_eq!(Vec::from_iter(expected.keys()), Vec::from_iter(released_policies.keys()), "each webhook is asked");
+    assert_eq!(
+        expected.keys().collect::<Vec<_>>(),
+        released_policies.keys().collect::<Vec<_>>(),
+        "each webhook is asked"
+    );
     assert_eq!(recorder.requests("current/pilot"), expected);
     assert_eq!(recorder.requests("labelled/pilot"), expected);
     for (name, policy) in &released_policies {
