@@ -158,6 +158,16 @@ def find_fault(case: Case, outcome: Outcome) -> str | None:
     return f"{harm} jobs were lost, or writes refused" if harm else None
 
 
+def is_killed(run: survive.Run) -> bool:
+    return any(started.cgroup.is_dead() for started in run.servers)
+
+
+def report_kill(case: Case) -> str | None:
+    """Prints the row of a killed server. Without a purpose that is the harm which the case is to show."""
+    print(f"| {case.application} | {case.purpose or 'none'} | {case.profile} | | the server was killed | |", flush=True)
+    return "the server was killed" if case.purpose else None
+
+
 def measure(options: argparse.Namespace, server: Path, packages: Path, case: Case) -> str | None:
     """Prints the row of a case, and returns its fault."""
     arguments = fix_arguments(options.binary.resolve(), case, options.limit)
@@ -168,9 +178,9 @@ def measure(options: argparse.Namespace, server: Path, packages: Path, case: Cas
         try:
             outcome = drive_queue(run, client) if case.is_queue() else client.produce(run.start())
         except (OSError, subprocess.SubprocessError) as error:
-            return str(error)
-        if any(started.cgroup.is_dead() for started in run.servers):
-            return "the server was killed"
+            return report_kill(case) if is_killed(run) else str(error)
+        if is_killed(run):
+            return report_kill(case)
         peak = round(100 * max(started.peak for started in run.servers) / options.limit)
     harm = f"{outcome.lost:,} jobs lost" if case.is_queue() else f"{outcome.refused:,} writes refused"
     cells = [case.application, case.purpose or "none", case.profile, f"{len(outcome.accepted):,}", harm, f"{peak}%"]
