@@ -62,7 +62,7 @@ fn fix_copy(original: &Path, options: &[&str]) -> Result<bool, String> {
             finding["subject"].as_str().unwrap()
         );
         // A maxmemory waits with its first limit.
-        let waits = finding["rule"] == "maxmemory-missing" && answer.out.contains("was no ceiling");
+        let waits = finding["rule"] == "maxmemory-missing" && answer.out.contains("was no ceiling:");
         if !options.contains(&"--unsafe") && (waits || answer.out.contains(&heading)) {
             continue;
         }
