@@ -4,9 +4,8 @@ use std::fmt;
 
 use serde_json::Value;
 
-use super::proof::list_differences;
 use crate::engine::Fixable;
-use crate::kubernetes::{Pointer, Quantity, plain};
+use crate::kubernetes::{Pointer, Quantity, list_differences, plain};
 use crate::manifests::ManifestWorkload;
 use crate::patch;
 use crate::rules::Edit;

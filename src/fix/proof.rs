@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::plumbing::{is_frame_of_appended_text, unmount};
 use super::words::means_the_same;
-use crate::kubernetes::{ObjectRef, Pointer, Quantity, plain};
+use crate::kubernetes::{ObjectRef, Pointer, Quantity, list_differences, plain};
 use crate::manifests::ManifestSet;
 use crate::policy::Policies;
 use crate::purpose::PURPOSE;
@@ -283,33 +283,6 @@ struct Difference<'a> {
 fn annotates_pods_instead(place: &Difference, intended: &Value) -> bool {
     *place.at == Pointer::new("/spec/template/metadata/annotations").key(PURPOSE)
         && place.new == Pointer::new("/metadata/annotations").key(PURPOSE).find(intended)
-}
-
-/// Lists the innermost places at which two trees differ. A list whose length differs is one place.
-pub(super) fn list_differences(old: &Value, new: &Value) -> Vec<Pointer> {
-    let mut places = Vec::new();
-    add_differences(&mut places, Pointer::root(), old, new);
-    places
-}
-
-fn add_differences(places: &mut Vec<Pointer>, at: Pointer, old: &Value, new: &Value) {
-    match (old, new) {
-        _ if old == new => {}
-        (Value::Object(_) | Value::Null, Value::Object(_) | Value::Null) => {
-            let fields = [old, new].into_iter().filter_map(Value::as_object).flatten();
-            let mut seen = BTreeSet::new();
-            for (key, _) in fields.filter(|(key, _)| seen.insert(*key)) {
-                let [old, new] = [old, new].map(|map| map.get(key).unwrap_or(&Value::Null));
-                add_differences(places, at.key(key), old, new);
-            }
-        }
-        (Value::Array(old), Value::Array(new)) if old.len() == new.len() => {
-            for (index, (old, new)) in old.iter().zip(new).enumerate() {
-                add_differences(places, at.key(index), old, new);
-            }
-        }
-        _ => places.push(at),
-    }
 }
 
 fn is_same_amount(one: &Value, other: &Value) -> bool {

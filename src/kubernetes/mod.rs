@@ -7,6 +7,7 @@
 pub(crate) mod capacity;
 mod clients;
 mod custom_workloads;
+mod differences;
 mod fields;
 mod hosts;
 mod inventory;
@@ -32,6 +33,7 @@ pub(crate) use self::clients::{
     Client, ClientIndex, ClientRole, Mention, NamedClient, command_line, find_client_role, index_clients, service_key,
 };
 pub(crate) use self::custom_workloads::{is_updated_in_place, referenced_deployment, referencing_rollout};
+pub(crate) use self::differences::list_differences;
 pub(crate) use self::fields::{field, is_being_deleted, is_external, list, member, plain, said, text, words};
 pub use self::inventory::{Inventory, Seen};
 pub use self::kinds::{Kind, KindRole};

@@ -6,8 +6,7 @@ use serde_json::Value;
 
 use super::masked::Masked;
 use super::tree::{Assignment, below, find, set};
-use crate::fix::proof::list_differences;
-use crate::kubernetes::Pointer;
+use crate::kubernetes::{Pointer, list_differences};
 use crate::yaml::{Change, Path, edit_with_aliases, print_block, read_part, split_parts};
 
 /// The columns by which a list is indented in a document that shows no habit.

@@ -2,8 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use crate::fix::proof::list_differences;
-use crate::kubernetes::Pointer;
+use crate::kubernetes::{Pointer, list_differences};
 
 /// A value for a place in a chart's values.
 pub(super) type Assignment = (Pointer, Value);

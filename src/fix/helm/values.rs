@@ -11,8 +11,7 @@ use serde_json::{Map, Value};
 use super::document::{read_values, write_values, write_values_apart};
 use super::drafts::{Drafts, SourceFile, SourceFiles};
 use super::tree::{Assignment, below, find, merge, set};
-use crate::fix::proof::list_differences;
-use crate::kubernetes::{Pointer, plain};
+use crate::kubernetes::{Pointer, list_differences, plain};
 use crate::manifests::{HelmRelease, ValuesKind, ValuesSource};
 use crate::yaml::{Location, split_parts};
 

@@ -1,0 +1,34 @@
+//! The places at which two states of an object differ.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::object::Pointer;
+
+/// Lists the innermost places at which two trees differ. A list whose length differs is one place.
+pub(crate) fn list_differences(old: &Value, new: &Value) -> Vec<Pointer> {
+    let mut places = Vec::new();
+    add_differences(&mut places, Pointer::root(), old, new);
+    places
+}
+
+fn add_differences(places: &mut Vec<Pointer>, at: Pointer, old: &Value, new: &Value) {
+    match (old, new) {
+        _ if old == new => {}
+        (Value::Object(_) | Value::Null, Value::Object(_) | Value::Null) => {
+            let fields = [old, new].into_iter().filter_map(Value::as_object).flatten();
+            let mut seen = BTreeSet::new();
+            for (key, _) in fields.filter(|(key, _)| seen.insert(*key)) {
+                let [old, new] = [old, new].map(|map| map.get(key).unwrap_or(&Value::Null));
+                add_differences(places, at.key(key), old, new);
+            }
+        }
+        (Value::Array(old), Value::Array(new)) if old.len() == new.len() => {
+            for (index, (old, new)) in old.iter().zip(new).enumerate() {
+                add_differences(places, at.key(index), old, new);
+            }
+        }
+        _ => places.push(at),
+    }
+}
