@@ -112,6 +112,9 @@ spec:
     alerts-missing: audit
     client-bypasses-sentinel: audit
     client-single-node-of-cluster: audit
+    helm-value-ignored: warn
+    password-regenerated: warn
+    flux-variable-undefined: warn
     operator-refuses-resource: warn
     operator-field-ignored: warn
     dragonfly-cannot-start: warn

@@ -20,6 +20,7 @@ use crate::kubernetes::{
     ClientIndex, Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, index_clients, may_concern_redis,
 };
 use crate::policy::{self, Labels};
+use crate::workload::RenderingFacts;
 use crate::yaml::Diagnostic;
 
 /// All manifests together.
@@ -44,6 +45,8 @@ pub(crate) struct ManifestSet {
     pub(crate) assuming: Option<String>,
     /// True if it was rendered with another chart than the one that is deployed.
     pub(crate) has_stand_in: bool,
+    /// Those that hold for all its workloads.
+    pub(super) facts: RenderingFacts,
     documents: Vec<Document>,
     /// Several documents have one name where folders hold the same application.
     by_name: NameIndex,
@@ -108,6 +111,7 @@ impl ManifestSet {
             absent,
             assuming: None,
             has_stand_in: false,
+            facts: RenderingFacts::default(),
             documents,
             by_name,
             namesakes,

@@ -258,12 +258,13 @@ impl<'a> ManifestWorkload<'a> {
         let policies = &*self.add_evidence(policies);
         let ignored = self.list_ignored(policies);
         let chart = self.find_chart();
+        let rendering = self.inventory.set().describe_rendering(self.document);
         let part = ResourcePart {
             resource: self.resource(),
             component: self.component(),
             workload: &self.workload,
             standing: self.standing,
-            provenance: self.provenance(&ignored, &chart),
+            provenance: Provenance { rendering: Some(&rendering), ..self.provenance(&ignored, &chart) },
         };
         engine::judge_component(policies, part, &self.inventory)
     }
@@ -283,6 +284,7 @@ impl<'a> ManifestWorkload<'a> {
             parent_chart: chart.parent.as_ref(),
             values: chart.values.as_ref(),
             unread_keys: &chart.unread_keys,
+            rendering: None,
         }
     }
 

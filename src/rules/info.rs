@@ -174,6 +174,8 @@ impl Doors {
     pub const ADMISSION: Self = Self { admission: Strongest::Deny, files: false, cluster: false };
     /// Never on requests: nothing is looked up for it there.
     pub const FILES_AND_CLUSTER: Self = Self { admission: Strongest::Never, ..Self::ALL };
+    /// Only on files: it takes the sources of a rendering.
+    pub(crate) const FILES: Self = Self { cluster: false, ..Self::FILES_AND_CLUSTER };
     /// Only on what a cluster has: it takes something that runs.
     pub const CLUSTER: Self = Self { files: false, ..Self::FILES_AND_CLUSTER };
 

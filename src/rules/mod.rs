@@ -34,6 +34,7 @@ mod profile;
 mod proposal;
 mod public_rule;
 mod registry;
+mod releases;
 mod remark;
 mod remedy;
 #[cfg(test)]
@@ -106,6 +107,7 @@ const GROUPS: &[&[Entry]] = &[
     security::RULES,
     monitoring::RULES,
     clients::RULES,
+    releases::RULES,
     operators::RULES,
     dragonfly::RULES,
     live::RULES,

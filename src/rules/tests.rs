@@ -126,7 +126,8 @@ fn may_be(safety: FixSafety, trust: Option<Applicability>) -> bool {
 
 #[test]
 fn failing_examples_fail_and_fixed_ones_are_silent() {
-    for entry in entries() {
+    // The examples of releases need Helm and Kustomize, and are run by tests/it.
+    for entry in entries().filter(|entry| entry.info.group != "releases") {
         let rule = entry.configure(None).unwrap();
         let fails = Fixture::new(&text(example(entry.info.page, "Fails"))).findings(&*rule);
         assert_eq!(fails.len(), 1, "{} fails: {fails:#?}", entry.info.id);

@@ -41,6 +41,7 @@ mod read;
 mod read_requests;
 mod reading;
 mod refresh;
+mod rendering;
 mod resources;
 mod role;
 mod start;
@@ -52,7 +53,10 @@ mod unknown_fact;
 mod view;
 
 pub(crate) use self::assumption::describe_assumptions;
-pub(crate) use self::charts::{Chart, ChartRelease, Directives, ParentChart, Section, ValueSetting, find_preset};
+pub(crate) use self::charts::{
+    Chart, ChartRelease, Directives, ForeignValue, Intent, ParentChart, ReleaseValues, Section, ValueSetting,
+    find_preset,
+};
 pub(crate) use self::config::LastWord;
 pub(crate) use self::config::load::LoadedWay;
 pub use self::config::{Config, ConfigProblem, Persistence};
@@ -78,6 +82,7 @@ pub use self::pod_memory::declared_limit;
 pub use self::probe_timeout::InnerTimeout;
 pub use self::probes::{Probe, Probes};
 pub use self::reading::Reading;
+pub(crate) use self::rendering::{HELM_VALUES, RenderingFacts, SecretKey, UndefinedVariable};
 pub use self::resources::{Amount, Malformed, Memory, PodLimit, PodMemory, Wrong};
 pub use self::role::Role;
 pub use self::storage::{Claim, Obstacle, Storage, Volume, VolumeSource};

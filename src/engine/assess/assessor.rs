@@ -15,7 +15,7 @@ use crate::patch::resource::{Entries, Marked};
 use crate::patch::{Key, Mark};
 use crate::policy::{Policies, Policy};
 use crate::rules::{Context, Door, Lifecycle, OwnedValues};
-use crate::workload::{Container, Surroundings, Workload};
+use crate::workload::{Container, RenderingFacts, Surroundings, Workload};
 
 /// The circumstances of an assessment. Callers change those of [`Assessor::new`] that they know better.
 #[derive(Clone, Copy)]
@@ -46,6 +46,7 @@ pub(crate) struct Assessor<'p, 'a> {
     /// The maxmemory values that a rollout may not lose.
     pub(crate) bounds: Option<&'a Bounds<'a>>,
     pub(crate) room: Room,
+    pub(crate) rendering: Option<&'a RenderingFacts>,
     /// True if the governing Service can still be made headless.
     pub(crate) service_is_new: bool,
     /// The updated resource, whose purpose also holds for its earlier states: naming a purpose makes nothing worse.
@@ -100,6 +101,7 @@ impl<'p, 'a> Assessor<'p, 'a> {
             last_runs: &[],
             bounds: None,
             room: Room::Unchecked,
+            rendering: None,
             service_is_new: false,
             purpose_from: None,
         }

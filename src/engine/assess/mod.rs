@@ -49,6 +49,7 @@ impl<'p> Assessor<'p, '_> {
         let mut found = match &part.expanded {
             None => {
                 let scene = Scene::new(&context, &part.model, object, inventory)
+                    .rendered_with(self.rendering)
                     .with_purpose(purpose.clone())
                     .created_after(self.last_model(part));
                 evaluate(policy, &scene.going_back(self.may_go_back()), self.scope)

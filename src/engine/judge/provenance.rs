@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::ignore::names_rule;
 use crate::engine::verdict::Judged;
 use crate::policy::{Action, Ignored};
-use crate::workload::ParentChart;
+use crate::workload::{ParentChart, RenderingFacts};
 
 /// The origin of a manifest. A stored object has the default.
 #[derive(Clone, Copy, Default)]
@@ -22,6 +22,7 @@ pub(crate) struct Provenance<'a> {
     pub(crate) values: Option<&'a Value>,
     /// The top keys of the values that may be meant for a server, and reach none.
     pub(crate) unread_keys: &'a [&'static str],
+    pub(crate) rendering: Option<&'a RenderingFacts>,
 }
 
 impl Provenance<'_> {

@@ -51,7 +51,7 @@ pub(super) fn judge_plain(
 /// Judges the first component of a resource. The others may share its fields.
 pub(super) fn judge_first(assessor: &Assessor, resource: Resource, provenance: &Provenance) -> Vec<Decision> {
     let (policies, object) = (assessor.policies, resource.object);
-    let mut found = assessor.assess(resource);
+    let mut found = Assessor { rendering: provenance.rendering, ..*assessor }.assess(resource);
     found.retain(|one| one.part == 0);
     let (Some(part), false) = (resource.parts.first(), found.is_empty()) else { return Vec::new() };
     let creation = if part.component().is_some_and(|component| component.is_twin) {

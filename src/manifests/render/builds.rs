@@ -134,7 +134,9 @@ impl Builder<'_> {
     }
 
     fn build_one(&self, overlay: &Overlay) -> Result<ManifestSet, Obstacle> {
-        let mut set = ManifestSet::of_rendering(&overlay.build(self.tools)?, overlay.origin(), self.namespace);
+        let built = overlay.build(self.tools)?;
+        let mut set = ManifestSet::of_rendering(&built.text, overlay.origin(), self.namespace);
+        set.facts.undefined_variables = built.undefined;
         let assumptions: Vec<String> =
             overlay.scan.copy.charts.values().flat_map(|chart| chart.list_assumptions(self.tools)).collect();
         Caveats { has_stand_in: !assumptions.is_empty(), assumptions, notes: Vec::new() }.add_to(

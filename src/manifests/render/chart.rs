@@ -45,6 +45,13 @@ impl ChartSource {
         }
     }
 
+    pub(super) fn name(&self) -> &str {
+        match self {
+            Self::Local(chart) => &chart.name,
+            Self::Remote(chart) => chart.chart_name(),
+        }
+    }
+
     pub(super) fn local(&self) -> Option<&Chart> {
         if let Self::Local(chart) = self { Some(chart) } else { None }
     }

@@ -10,7 +10,7 @@ use super::layer::{Layer, find};
 use super::origin::layer_of;
 use super::paths::Named;
 use super::variables::Variables;
-use crate::kubernetes::ObjectRef;
+use crate::kubernetes::{ObjectRef, json};
 use crate::manifests::boundary::{Boundary, find_repository};
 use crate::manifests::document::Document;
 use crate::manifests::files::{CHART, KUSTOMIZATIONS, folder_of};
@@ -50,6 +50,10 @@ pub(super) fn mentions_deployer(text: &str) -> bool {
 /// Reads the deployers of a set. Their variables may be in any of `sets`.
 pub(super) fn read_deployers(set: &ManifestSet, sets: &[&ManifestSet], boundary: &Boundary) -> Vec<Deployer> {
     let mut deployers = Vec::new();
+    let patches_sources = sets
+        .iter()
+        .flat_map(|set| set.of_kind("Kustomization"))
+        .any(|parent| json::mentions(&parent["spec"]["patches"], "substituteFrom"));
     let documents = set.documents_of_kind("Kustomization").chain(set.documents_of_kind("Application"));
     for document in documents.filter(|document| is_deployer(&document.name)) {
         let object = layer_of(document, set.origin());
@@ -61,7 +65,9 @@ pub(super) fn read_deployers(set: &ManifestSet, sets: &[&ManifestSet], boundary:
         };
         for source in sources {
             let Some(mut deployer) = Deployer::read(document, set, &source, boundary) else { continue };
-            for reference in deployer.options.items("postBuild/substituteFrom") {
+            let references = deployer.options.items("postBuild/substituteFrom");
+            deployer.inherited.may_inherit = references.is_empty() && patches_sources;
+            for reference in references {
                 deployer.inherit(&reference, set, sets);
             }
             deployers.push(deployer);
@@ -123,6 +129,9 @@ impl Deployer {
             self.inherited.is_open = true;
             return;
         };
+        // A controller fills in an empty one.
+        self.inherited.is_open |=
+            ["data", "stringData"].iter().all(|key| first.value()[key].as_object().is_none_or(Map::is_empty));
         if kind == "ConfigMap" && found.iter().all(|(_, other, _)| other.value()["data"] == first.value()["data"]) {
             self.inherited.set_all(&first.value()["data"]);
             let written = layer_of(first, set.origin()).locate(&["data".to_owned()], None);
@@ -154,7 +163,8 @@ impl Deployer {
     pub(super) fn variables(&self) -> Option<Variables> {
         let mut variables = self.inherited.clone();
         variables.set_all(&self.options.value.get("postBuild").filter(|_| self.is_flux())?["substitute"]);
-        Some(variables)
+        let is_forced = self.options.text("postBuild/substituteStrategy") == "Always";
+        if variables.is_empty() && !is_forced { None } else { Some(variables) }
     }
 
     /// Lists the options that are set, and are not applied.

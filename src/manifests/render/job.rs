@@ -13,6 +13,7 @@ use super::{application_set, argo, flux};
 use crate::manifests::boundary::Boundary;
 use crate::manifests::document::Document;
 use crate::manifests::set::ManifestSet;
+use crate::workload::UndefinedVariable;
 use crate::yaml::{Location, Position, Span};
 
 /// The title of a job that no release asks for.
@@ -83,6 +84,9 @@ pub(super) fn read_releases(
     let is_templated = set.origin().is_some_and(|origin| origin.chart.is_some());
     for mut release in releases {
         release.installer = Some(installer.object.clone());
+        for variable in set.facts.undefined_variables.iter().filter(|variable| variable.is_in(&document.name)) {
+            release.undefined_variables.push(UndefinedVariable { name: variable.name.clone(), object: None });
+        }
         // One template makes the releases of many charts, and would be the place of all their findings.
         if is_templated && let Ok(plan) = &mut release.plan {
             plan.anchor = plan.local_chart().map(|chart| chart.file().start());

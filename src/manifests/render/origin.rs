@@ -17,6 +17,7 @@ use crate::manifests::document::Document;
 use crate::manifests::locate::locate_places;
 use crate::policy::Ignored;
 use crate::purpose::Purpose;
+use crate::workload::HELM_VALUES;
 use crate::yaml::{Location, Span};
 
 /// The inputs of one rendering. In each list the first has the highest precedence.
@@ -29,6 +30,10 @@ pub(crate) struct Origin {
     pub(super) values: Vec<Layer>,
     /// Whether `values` are those of a single chart.
     pub(super) has_one_chart: bool,
+    /// The name of that chart.
+    pub(super) chart_name: String,
+    /// The number of `values`, from the last, that are its defaults.
+    pub(super) defaults: usize,
     /// The files of ConfigMap generators.
     pub(super) texts: Vec<Named>,
     /// The folder of a chart that is the user's own.
@@ -56,6 +61,8 @@ impl Origin {
             objects: Vec::new(),
             values: Vec::new(),
             has_one_chart: false,
+            chart_name: String::new(),
+            defaults: 0,
             texts: Vec::new(),
             chart: None,
             dependencies: BTreeMap::new(),
@@ -70,11 +77,20 @@ impl Origin {
 
     /// Merges the values of the release; `None` unless the rendering has exactly one.
     pub(crate) fn merge_values(&self) -> Option<Value> {
+        self.merge_values_after(0)
+    }
+
+    /// Does the same without the chart's defaults.
+    pub(super) fn merge_given_values(&self) -> Option<Value> {
+        self.merge_values_after(self.defaults)
+    }
+
+    fn merge_values_after(&self, skipped: usize) -> Option<Value> {
         if !self.has_one_chart {
             return None;
         }
         let mut merged = json!({});
-        for layer in self.values.iter().rev() {
+        for layer in self.values.iter().rev().skip(skipped) {
             let placed = layer.target.iter().rfold(Value::clone(&layer.value), |inner, key| json!({key: inner}));
             if placed.is_object() {
                 json_patch::merge(&mut merged, &placed);
@@ -86,6 +102,11 @@ impl Origin {
     /// Locates a place of a rendered document. A whole object is located at the anchor, which tells renderings apart.
     pub(crate) fn trace(&self, document: &Document, place: &Place) -> Location {
         let mut keys: Vec<String> = place.at.segments().collect();
+        if let [first, path @ ..] = keys.as_slice()
+            && first == HELM_VALUES
+        {
+            return self.locate_key(path).unwrap_or_else(|| self.anchor.clone());
+        }
         move_to_value(document.value(), &mut keys);
         let line = place.line.and_then(to_usize).map(|line| (line, place.column.and_then(to_usize)));
         let found = if keys.is_empty() { None } else { self.search(document, &keys, line) };
@@ -162,6 +183,12 @@ impl Origin {
         // The items of a list may have moved, so this one need not be the sought one.
         let is_certain = !printed.is_empty() && value.is_string() && keys.last()?.parse::<usize>().is_err();
         found.or(is_certain.then_some(location))
+    }
+
+    fn locate_key(&self, path: &[String]) -> Option<Location> {
+        self.values
+            .iter()
+            .find_map(|layer| layer.below_keys(path.strip_prefix(layer.target.as_slice())?)?.locate(&[], None))
     }
 
     /// Locates the values of a chart that is not the user's own.

@@ -15,6 +15,7 @@ use super::origin::{Origin, SourceObject};
 use super::paths::Named;
 use super::signs::Sign;
 use super::tools::{Access, Build, Tools, find_kustomize};
+use super::variables::Substituted;
 use super::vetted_copy::{Copier, create};
 use crate::kubernetes::{ObjectRef, text};
 use crate::manifests::boundary::Boundary;
@@ -104,7 +105,10 @@ impl Overlay {
         let variables = self.deployer.as_ref().and_then(Deployer::variables);
         let options = self.deployer.as_ref().map(|deployer| Value::from(deployer.fields()).to_string());
         for text in inputs.iter().filter_map(|input| input.file.read()).chain(options) {
-            let text = variables.as_ref().and_then(|variables| variables.substitute(&text).ok()).unwrap_or(text);
+            let text = variables
+                .as_ref()
+                .and_then(|variables| variables.substitute(&text).ok())
+                .map_or(text, |filled| filled.text);
             sign = sign.max(Sign::of_text(&text));
             if wants_releases && ["kind: HelmRelease", "kind: Application"].iter().any(|kind| text.contains(kind)) {
                 sign = sign.max(Sign::Faint);
@@ -114,7 +118,7 @@ impl Overlay {
         if sign < Sign::Server && overlay_implies_server(&self.scan) { sign.with_bundle() } else { sign }
     }
 
-    pub(super) fn build(&self, tools: &Tools) -> Result<String, Obstacle> {
+    pub(super) fn build(&self, tools: &Tools) -> Result<Substituted, Obstacle> {
         let Scan { refusal, remote, copy, has_outside_file, drafts, .. } = &self.scan;
         if let Some(refusal) = refusal {
             // Without Kustomize, a broken overlay is one of many that are not built.
@@ -156,7 +160,7 @@ impl Overlay {
         let text = tools.kustomize(&build).map_err(|obstacle| obstacle.rename(root.path(), ""))?;
         match self.deployer.as_ref().and_then(Deployer::variables) {
             Some(variables) => variables.substitute(&text),
-            None => Ok(text),
+            None => Ok(Substituted { text, undefined: Vec::new() }),
         }
     }
 
@@ -186,7 +190,10 @@ impl Overlay {
             }
         }
         let defaults = self.scan.charts.iter().filter_map(|chart| chart.join("values.yaml"));
-        origin.values.extend(defaults.flat_map(|file| Layer::of_file(&file)));
+        let defaults: Vec<Layer> = defaults.flat_map(|file| Layer::of_file(&file)).collect();
+        origin.defaults = defaults.len();
+        origin.values.extend(defaults);
+        origin.chart_name.extend(self.scan.copy.charts.values().next().map(ChartSource::name));
         origin
     }
 }

@@ -267,7 +267,10 @@ impl Plan {
                 Values::InChart(path, _) => files.extend(read_in_chart(origin.chart.as_ref(), path)),
             }
         }
-        files.extend(read_in_chart(origin.chart.as_ref().filter(|_| !self.replaces_defaults), "values.yaml"));
+        let defaults = read_in_chart(origin.chart.as_ref().filter(|_| !self.replaces_defaults), "values.yaml");
+        origin.defaults = defaults.len();
+        self.chart.name().clone_into(&mut origin.chart_name);
+        files.extend(defaults);
         origin.values.extend(files);
         origin
     }

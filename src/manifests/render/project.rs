@@ -19,6 +19,7 @@ use super::overlay::Overlay;
 use super::patches::Patches;
 use super::paths::Named;
 use super::plan::{Plan, Values};
+use super::random_keys::{add_random_keys_of_overlays, list_random_keys, may_have_random_password};
 use super::release::Release;
 use super::remote_chart::RemoteChart;
 use super::rendered_again::{HelmRelease, HelmReleases};
@@ -105,8 +106,9 @@ impl Project {
             wants_releases: options.allows_download,
             is_off: options.is_off,
         };
-        let (mut plain, built, overlays) = builder.build(Found { files, errors, outermost: overlays, inner });
+        let (mut plain, mut built, overlays) = builder.build(Found { files, errors, outermost: overlays, inner });
         plain.absent = absent;
+        add_random_keys_of_overlays(&mut built, &plain, &tools, &options.boundary);
         let mut run = Run {
             options,
             tools,
@@ -141,9 +143,11 @@ impl Project {
 
     /// Builds an overlay as if the drafts were written. The error is a sentence.
     pub(crate) fn build_again(&self, overlay: &Overlay, drafts: Drafts) -> Result<String, String> {
-        overlay.with_drafts(drafts).build(&self.releases.tools).map_err(|obstacle| match obstacle {
-            Obstacle::Failed(why) | Obstacle::Unsupported(why) => why,
-            _ => "an input is missing".to_owned(),
+        overlay.with_drafts(drafts).build(&self.releases.tools).map(|built| built.text).map_err(|obstacle| {
+            match obstacle {
+                Obstacle::Failed(why) | Obstacle::Unsupported(why) => why,
+                _ => "an input is missing".to_owned(),
+            }
         })
     }
 
@@ -382,6 +386,13 @@ impl Run<'_> {
             return Err(Obstacle::Download(format!("assuming {assumption} gives no Redis, so that chart")));
         }
         caveats.add_to(&mut set, &job.title, &job.location);
+        set.facts.undefined_variables.clone_from(&job.release.undefined_variables);
+        if let Some(installer) = &job.release.installer
+            && may_have_random_password(&installer.value, &set)
+            && let Ok(second) = plan.render(&self.tools)
+        {
+            set.facts.random_keys = list_random_keys(&installer.value, text, &second);
+        }
         Ok(set)
     }
 

@@ -17,6 +17,7 @@ use crate::manifests::files::{CHART, folder_of};
 use crate::manifests::set::ManifestSet;
 use crate::policy::Ignored;
 use crate::purpose::{PURPOSE, Purpose};
+use crate::workload::UndefinedVariable;
 use crate::yaml::Location;
 
 /// One chart that an object installs.
@@ -27,6 +28,8 @@ pub(super) struct Release {
     pub(super) chart: Option<ChartSource>,
     /// The object that installs it, if there is one.
     pub(super) installer: Option<Layer>,
+    /// Those in that object.
+    pub(super) undefined_variables: Vec<UndefinedVariable>,
 }
 
 impl Release {
@@ -49,7 +52,13 @@ impl Release {
         if is_bundled {
             sign = sign.with_bundle();
         }
-        Self { sign, chart: plan.as_ref().ok().map(|plan| plan.chart.clone()), plan, installer: None }
+        Self {
+            sign,
+            chart: plan.as_ref().ok().map(|plan| plan.chart.clone()),
+            plan,
+            installer: None,
+            undefined_variables: Vec::new(),
+        }
     }
 
     /// Lists the rules that the annotation of its installer switches off.

@@ -1,11 +1,13 @@
 //! The variables of a Flux Kustomization's `postBuild`. One that is not known stays a placeholder.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::layer::scalar;
+use super::layer::{Layer, scalar};
 use super::obstacle::Obstacle;
+use crate::kubernetes::ObjectRef;
+use crate::workload::UndefinedVariable;
 
 /// The label or annotation that exempts an object, as Kustomize prints it.
 const DISABLED: &str = "kustomize.toolkit.fluxcd.io/substitute: disabled";
@@ -18,9 +20,23 @@ pub(super) struct Variables {
     values: BTreeMap<String, Option<String>>,
     /// True if a source was not found, so that any variable may be set.
     pub(super) is_open: bool,
+    /// True if a parent Kustomization may add sources that were not applied here.
+    pub(super) may_inherit: bool,
+}
+
+/// A rendering with its variables filled in.
+pub(super) struct Substituted {
+    pub(super) text: String,
+    /// These stay in the text: some versions of Flux empty them, and others refuse the build.
+    pub(super) undefined: Vec<UndefinedVariable>,
 }
 
 impl Variables {
+    /// Returns true if it is certain that no variable is set.
+    pub(super) fn is_empty(&self) -> bool {
+        self.values.is_empty() && !self.is_open
+    }
+
     /// Sets the members of a map, over earlier ones.
     pub(super) fn set_all(&mut self, values: &Value) {
         for (name, value) in values.as_object().into_iter().flatten() {
@@ -36,30 +52,49 @@ impl Variables {
     }
 
     /// Fills in the documents of a rendering.
-    pub(super) fn substitute(&self, text: &str) -> Result<String, Obstacle> {
+    pub(super) fn substitute(&self, text: &str) -> Result<Substituted, Obstacle> {
         let mut filled = String::with_capacity(text.len());
+        let mut undefined = Vec::new();
         for document in text.split_inclusive("\n---\n") {
+            let start = filled.len();
+            let mut names = BTreeSet::new();
             let mut rest = document;
             let is_disabled = document.lines().any(|line| line.trim() == DISABLED);
-            while !is_disabled && let Some((before, after)) = rest.split_once("${") {
+            while !is_disabled && let Some((before, after)) = rest.split_once('$') {
                 filled.push_str(before);
-                rest = after;
-                // `$${X}` is the way to write `${X}`.
-                if before.ends_with('$') {
-                    filled.push('{');
-                } else if let Some((value, after)) = self.expand(after) {
+                let expression = after.strip_prefix('{');
+                if let Some((value, after)) = expression.and_then(|expression| self.expand(expression)) {
                     filled.push_str(value);
                     rest = after;
                 } else {
-                    filled.push_str("${");
+                    names.extend(expression.and_then(|expression| self.find_undefined(expression)));
+                    filled.push('$');
+                    // `$$` is the way to write `$`.
+                    rest = after.strip_prefix('$').unwrap_or(after);
                 }
                 if filled.len() > MAX_TEXT {
                     return Err(Obstacle::Failed(format!("its variables expand to more than {} MiB", MAX_TEXT >> 20)));
                 }
             }
             filled.push_str(rest);
+            if !names.is_empty()
+                && let Some(object) = Layer::of_text(&filled[start..], "".into()).first()
+            {
+                let object = Some(ObjectRef::of(&object.value));
+                undefined.extend(
+                    names.into_iter().map(|name| UndefinedVariable { name: name.to_owned(), object: object.clone() }),
+                );
+            }
         }
-        Ok(filled)
+        Ok(Substituted { text: filled, undefined })
+    }
+
+    /// Returns the name at the start of an expression, if it certainly has neither a value nor a default.
+    fn find_undefined<'a>(&self, expression: &'a str) -> Option<&'a str> {
+        let (name, rest) = expression.split_at(expression.find(|c: char| !c.is_ascii_alphanumeric() && c != '_')?);
+        let has_default = rest.trim_start_matches(':').starts_with(['=', '-', '+', '?']);
+        let may_be_set = self.is_open || self.may_inherit || self.values.contains_key(name);
+        if name.is_empty() || has_default || may_be_set { None } else { Some(name) }
     }
 
     /// Reads `NAME}` or `NAME:=default}`, and returns the value with the text after the brace.
@@ -67,7 +102,8 @@ impl Variables {
         let (name, rest) = text.split_at(text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_')?);
         let (operation, after) = rest.split_at(rest.find(['}', '$', '\n'])?);
         let after = after.strip_prefix('}')?;
-        let default = [":=", ":-", "="].iter().find_map(|sign| operation.strip_prefix(sign));
+        // Unlike a shell, Flux takes the text after each of these for a default.
+        let default = [":=", ":-", ":?", ":+", "="].iter().find_map(|sign| operation.strip_prefix(sign));
         let value = match (self.values.get(name), default) {
             (_, None) if !operation.is_empty() => return None,
             (Some(Some(value)), Some(default)) if value.is_empty() => default,

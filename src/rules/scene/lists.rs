@@ -13,7 +13,7 @@ use crate::rules::context::Context;
 use crate::rules::info::Door;
 use crate::rules::maxmemory::headroom::Writes;
 use crate::rules::ruleset::Ruleset;
-use crate::workload::Workload;
+use crate::workload::{RenderingFacts, Workload};
 
 /// One workload with its surroundings. The type is public for [`Check`](crate::rules::Check), but has no public path.
 pub struct Scene<'a> {
@@ -23,6 +23,7 @@ pub struct Scene<'a> {
     inventory: &'a dyn Inventory,
     /// The part of an operator's resource that the workload is.
     pub(super) component: Option<&'a Component>,
+    rendering: Option<&'a RenderingFacts>,
     writes: Option<Writes>,
     may_go_back: bool,
     /// The ruleset that the policy names.
@@ -49,6 +50,7 @@ impl<'a> Scene<'a> {
             object,
             inventory,
             component: None,
+            rendering: None,
             writes: None,
             may_go_back: false,
             ruleset: None,
@@ -64,6 +66,7 @@ impl<'a> Scene<'a> {
         let scene = Scene::new(self.context, workload, self.object, self.inventory);
         Scene {
             component: self.component,
+            rendering: self.rendering,
             may_go_back: self.may_go_back,
             last_run: self.last_run,
             purpose: self.purpose.clone(),
@@ -74,6 +77,15 @@ impl<'a> Scene<'a> {
     /// Returns the same scene as part of an operator's resource.
     pub(crate) fn in_resource(self, component: &'a Component) -> Self {
         Self { component: Some(component), ..self }
+    }
+
+    pub(crate) fn rendered_with(self, rendering: Option<&'a RenderingFacts>) -> Self {
+        Self { rendering, ..self }
+    }
+
+    /// Returns `None` unless the workload is judged among files.
+    pub(crate) fn rendering(&self) -> Option<&'a RenderingFacts> {
+        self.rendering
     }
 
     /// Says whether the request may restore an earlier state of the workload.

@@ -7,9 +7,9 @@ use super::keys::{Section, Selector};
 use crate::kubernetes::plain;
 
 /// The prefixes below which charts keep the keys of a server.
-const SECTIONS: [&str; 7] = ["", "master.", "primary.", "replica.", "slave.", "redis.", "valkey."];
+pub(super) const SECTIONS: [&str; 7] = ["", "master.", "primary.", "replica.", "slave.", "redis.", "valkey."];
 /// The keys below them that take directives in some chart.
-const DIRECTIVE_KEYS: [&str; 9] = [
+pub(super) const DIRECTIVE_KEYS: [&str; 9] = [
     "configuration",
     "commonConfiguration",
     "configmap",
@@ -70,7 +70,8 @@ impl ChartRelease {
         for section in SECTIONS {
             for ending in DIRECTIVE_KEYS.into_iter().chain([name]) {
                 let key = format!("{section}{ending}");
-                let is_set = find(values, &key).is_some_and(|value| ending == name || sets_directive(value, name));
+                let is_set =
+                    find(values, &key).is_some_and(|value| ending == name || find_directive(value, name).is_some());
                 if is_set && !self.list_sections().iter().any(|read| takes_directives(read, &key)) {
                     return Some(key);
                 }
@@ -80,12 +81,12 @@ impl ChartRelease {
     }
 
     /// In the chart of an application, the same keys are the application's.
-    fn installs_only_servers(self) -> bool {
+    pub(crate) fn installs_only_servers(self) -> bool {
         ["redis", "valkey", "keydb"].iter().any(|product| self.chart.name.starts_with(product))
     }
 
     /// Lists the sections that the release may read. With Sentinel, Bitnami's charts read only one.
-    fn list_sections(self) -> &'static [Section] {
+    pub(super) fn list_sections(self) -> &'static [Section] {
         match self.server.selector {
             Selector::Component("node") => std::slice::from_ref(self.server),
             _ => self.chart.servers,
@@ -93,30 +94,34 @@ impl ChartRelease {
     }
 }
 
-fn find<'a>(values: &'a Value, key: &str) -> Option<&'a Value> {
+pub(super) fn find<'a>(values: &'a Value, key: &str) -> Option<&'a Value> {
     key.split('.').try_fold(values, |value, name| value.get(name))
 }
 
-fn has_memory(values: &Value, key: &str) -> bool {
+pub(super) fn has_memory(values: &Value, key: &str) -> bool {
     ["limits", "requests"].iter().any(|kind| find(values, &format!("{key}.{kind}.memory")).is_some())
 }
 
 /// Returns true if the preset beside these resources is a size that the user chose. `nano` is the charts' default.
-fn has_preset(values: &Value, resources: &str) -> bool {
+pub(super) fn has_preset(values: &Value, resources: &str) -> bool {
     find(values, &format!("{resources}Preset"))
         .and_then(Value::as_str)
         .is_some_and(|name| !["", "none", "nano"].contains(&name))
 }
 
-fn sets_directive(value: &Value, name: &str) -> bool {
+/// Returns the first argument of a directive in a map, in lines or in options.
+pub(super) fn find_directive(value: &Value, name: &str) -> Option<String> {
     match value {
-        Value::Object(map) => map.contains_key(name),
-        Value::Array(items) => items.iter().any(|item| sets_directive(item, name)),
-        _ => plain(value).lines().any(|line| line.trim().trim_start_matches("--").split(' ').next() == Some(name)),
+        Value::Object(map) => map.get(name).map(|argument| plain(argument).trim().to_owned()),
+        Value::Array(items) => items.iter().rev().find_map(|item| find_directive(item, name)),
+        _ => plain(value).lines().rev().find_map(|line| {
+            let mut words = line.trim().trim_start_matches("--").split_whitespace();
+            if words.next() == Some(name) { Some(words.next().unwrap_or_default().to_owned()) } else { None }
+        }),
     }
 }
 
-fn takes_directives(section: &Section, key: &str) -> bool {
+pub(super) fn takes_directives(section: &Section, key: &str) -> bool {
     [section.shared_lines, section.later_lines, section.options].contains(&Some(key))
         || section
             .directives

@@ -23,6 +23,7 @@ pub(crate) struct Chart {
     pub(super) sentinel: Option<Section>,
     /// Turns a password on: keys with their values.
     pub(crate) password: Option<&'static [ValueSetting]>,
+    pub(super) password_keys: PasswordKeys,
     /// The key of the Sentinels' quorum.
     pub(crate) quorum: Option<&'static str>,
     /// The key of the number of Pods that run a Sentinel.
@@ -36,9 +37,25 @@ pub(crate) struct Chart {
 }
 
 impl Chart {
+    /// Returns the key that names an existing Secret with the password.
+    pub(crate) fn existing_secret_key(&self) -> Option<&'static str> {
+        self.password_keys.secret
+    }
+
     pub(crate) fn is_bitnamis(&self) -> bool {
         self.documented.0.starts_with("Bitnami")
     }
+}
+
+/// The keys that give a server its password. `None` means that the chart has no such key.
+#[derive(Debug)]
+pub(super) struct PasswordKeys {
+    pub(super) switch: Option<&'static str>,
+    pub(super) literal: Option<&'static str>,
+    /// Names an existing Secret.
+    pub(super) secret: Option<&'static str>,
+    /// Names the key in that Secret.
+    pub(super) secret_key: Option<&'static str>,
 }
 
 /// The keys of one container. `None` means that the chart has no such key.

@@ -1,5 +1,6 @@
 //! Recognises the Helm chart that made a workload, and knows which of its values set what.
 
+mod foreign;
 mod ignored;
 mod keys;
 mod named;
@@ -10,6 +11,7 @@ mod tests;
 
 use serde_json::Value;
 
+pub(crate) use self::foreign::{ForeignValue, Intent, ReleaseValues};
 use self::keys::Selector;
 pub(crate) use self::keys::{Chart, Directives, ParentChart, Section, ValueSetting};
 pub(crate) use self::presets::find_preset;

@@ -114,7 +114,8 @@ fn every_rule_says_on_its_example_what_was_read_by_eye() {
     settings.set_prepend_module_to_snapshot(false);
     settings.set_omit_expression(true);
     settings.bind(|| {
-        for rule in rules::all() {
+        // Those of releases need Helm, and are in `releases.rs`.
+        for rule in rules::all().into_iter().filter(|rule| rule.group != "releases") {
             let said = said(&rule, &failing_example(&rule));
             assert!(said.contains(rule.id), "{}: its example has no finding of it: {said}", rule.id);
             insta::assert_snapshot!(rule.id, said);

@@ -7,6 +7,7 @@ mod expected;
 mod generated;
 mod guide;
 pub(crate) mod outages;
+mod releases;
 mod replication;
 mod security;
 mod well_run;

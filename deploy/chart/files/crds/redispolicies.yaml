@@ -567,6 +567,15 @@ spec:
                   client-single-node-of-cluster:
                     description: A client knows only one node of a Cluster
                     x-kubernetes-preserve-unknown-fields: true
+                  helm-value-ignored:
+                    description: A Helm value has no effect
+                    x-kubernetes-preserve-unknown-fields: true
+                  password-regenerated:
+                    description: The password changes whenever Argo CD renders the chart
+                    x-kubernetes-preserve-unknown-fields: true
+                  flux-variable-undefined:
+                    description: Flux has no value for a variable
+                    x-kubernetes-preserve-unknown-fields: true
                   operator-refuses-resource:
                     description: The operator makes no workloads of a resource, or rolls out no change
                     x-kubernetes-preserve-unknown-fields: true

@@ -1,6 +1,6 @@
 //! Bitnami's charts.
 
-use super::{ADD_SENTINELS, CHART, SECTION, SENTINEL};
+use super::{ADD_SENTINELS, AT_TOP, CHART, SECTION, SENTINEL, UNDER_AUTH};
 use crate::workload::charts::keys::ValueSetting::{self, To};
 use crate::workload::charts::keys::{Chart, Directives, Section, Selector};
 
@@ -36,6 +36,7 @@ pub(super) const REDIS: Chart = Chart {
     documented: ("Bitnami redis, from 19.5", "19.6.4, 20.6.3, 23.1.1"),
     name: "redis",
     password: Some(&[To("auth.enabled", "true")]),
+    password_keys: UNDER_AUTH,
     since: (19, 5),
     signs: &["bitnami"],
     config_map: Some("-configuration"),
@@ -91,6 +92,7 @@ pub(super) const REDIS_10: Chart = Chart {
     documented: ("Bitnami redis, 10 to 13", "10.5.7, 12.10.1"),
     name: "redis",
     password: Some(&[To("usePassword", "true")]),
+    password_keys: AT_TOP,
     since: (10, 0),
     signs: &["/opt/bitnami/redis/mounted-etc"],
     exporter: Some("metrics.enabled"),
@@ -148,6 +150,7 @@ pub(super) const KEYDB: Chart = Chart {
     documented: ("Bitnami keydb", "0.5.23"),
     name: "keydb",
     password: Some(&[To("auth.enabled", "true")]),
+    password_keys: UNDER_AUTH,
     signs: &["bitnami"],
     config_map: Some("-config"),
     takes_whole_probes: true,
@@ -177,6 +180,7 @@ pub(super) const REDIS_CLUSTER: Chart = Chart {
     documented: ("Bitnami redis-cluster", "10.3.0, 13.0.5"),
     name: "redis-cluster",
     password: Some(&[To("usePassword", "true")]),
+    password_keys: AT_TOP,
     signs: &["bitnami"],
     takes_whole_probes: true,
     servers: &[bitnami_cluster!("redis")],

@@ -5,7 +5,7 @@ mod applications;
 mod bitnami;
 mod servers;
 
-use super::keys::{Chart, Section, Selector};
+use super::keys::{Chart, PasswordKeys, Section, Selector};
 use crate::workload::charts::keys::ValueSetting::{self, To};
 
 /// The first entry that matches holds, so newer versions of a chart come first.
@@ -45,6 +45,7 @@ const CHART: Chart = Chart {
     servers: &[],
     sentinel: None,
     password: None,
+    password_keys: PasswordKeys { switch: None, literal: None, secret: None, secret_key: None },
     quorum: None,
     sentinel_pods: None,
     failover: None,
@@ -73,3 +74,17 @@ const SENTINEL: Section = Section { resources: "sentinel.resources", probes: Som
 
 const ADD_SENTINELS: Option<&[ValueSetting]> =
     Some(&[To("architecture", "replication"), To("sentinel.enabled", "true")]);
+
+const UNDER_AUTH: PasswordKeys = PasswordKeys {
+    switch: Some("auth.enabled"),
+    literal: Some("auth.password"),
+    secret: Some("auth.existingSecret"),
+    secret_key: Some("auth.existingSecretPasswordKey"),
+};
+
+const AT_TOP: PasswordKeys = PasswordKeys {
+    switch: Some("usePassword"),
+    literal: Some("password"),
+    secret: Some("existingSecret"),
+    secret_key: Some("existingSecretPasswordKey"),
+};

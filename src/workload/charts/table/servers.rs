@@ -1,13 +1,19 @@
 //! Charts of other publishers that install only a server.
 
-use super::{ADD_SENTINELS, CHART, SECTION, SENTINEL};
+use super::{ADD_SENTINELS, AT_TOP, CHART, SECTION, SENTINEL, UNDER_AUTH};
 use crate::workload::charts::keys::ValueSetting::{To, With};
-use crate::workload::charts::keys::{Chart, Directives, Section, Selector};
+use crate::workload::charts::keys::{Chart, Directives, PasswordKeys, Section, Selector};
 
 pub(super) const REDIS_HA: Chart = Chart {
     documented: ("redis-ha, also in Argo CD", "4.39.0"),
     name: "redis-ha",
     password: Some(&[To("auth", "true"), With(", with ", "existingSecret")]),
+    password_keys: PasswordKeys {
+        switch: Some("auth"),
+        literal: Some("redisPassword"),
+        secret: Some("existingSecret"),
+        secret_key: Some("authKey"),
+    },
     since: (4, 0),
     signs: &["/readonly-config"],
     servers: &[Section {
@@ -43,6 +49,7 @@ pub(super) const CLOUDPIRATES_REDIS: Chart = Chart {
     documented: ("CloudPirates redis", "0.34.18"),
     name: "redis",
     password: Some(&[To("auth.enabled", "true")]),
+    password_keys: UNDER_AUTH,
     signs: &["redis-server \"$CONFIG_FILE\""],
     config_map: Some("-config"),
     servers: &[Section {
@@ -88,6 +95,7 @@ pub(super) const GROUNDHOG2K_REDIS: Chart = Chart {
     documented: ("groundhog2k redis", "2.4.4"),
     name: "redis",
     password: Some(&[To("extraSecretRedisConfigs", "a Secret with `requirepass` and `masterauth`")]),
+    password_keys: PasswordKeys { secret: Some("extraSecretRedisConfigs"), ..CHART.password_keys },
     signs: &["redis-init", "/scripts/init.sh"],
     servers: &[Section {
         selector: Selector::Container("redis-server"),
@@ -106,6 +114,7 @@ pub(super) const GROUNDHOG2K_VALKEY: Chart = Chart {
     documented: ("groundhog2k valkey", "2.3.3"),
     name: "valkey",
     password: Some(&[To("extraSecretValkeyConfigs", "a Secret with `requirepass` and `masterauth`")]),
+    password_keys: PasswordKeys { secret: Some("extraSecretValkeyConfigs"), ..CHART.password_keys },
     signs: &["valkey-init", "/scripts/init.sh"],
     servers: &[Section {
         selector: Selector::Container("valkey-server"),
@@ -122,6 +131,12 @@ pub(super) const VALKEY_HELM: Chart = Chart {
     documented: ("valkey-helm", "0.11.0"),
     name: "valkey",
     password: Some(&[To("auth.enabled", "true"), With(", with the user default in ", "auth.aclUsers")]),
+    password_keys: PasswordKeys {
+        switch: Some("auth.enabled"),
+        literal: Some("auth.aclUsers.default.password"),
+        secret: Some("auth.usersExistingSecret"),
+        secret_key: Some("auth.aclUsers.default.passwordKey"),
+    },
     signs: &["-init-scripts", "/data/conf/valkey.conf"],
     exporter: Some("metrics.enabled"),
     servers: &[
@@ -162,6 +177,7 @@ pub(super) const ENAPTER_KEYDB: Chart = Chart {
     name: "keydb",
     signs: &["/utils/server.sh"],
     hides_config: true,
+    password_keys: PasswordKeys { switch: None, ..AT_TOP },
     exporter: Some("exporter.enabled"),
     servers: &[Section {
         directives: Some(Directives::MapList("configExtraArgs")),

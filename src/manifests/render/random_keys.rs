@@ -1,0 +1,91 @@
+//! Finds the keys of Secrets that differ between two renderings. Their values are compared and never kept.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::built::Built;
+use super::ignores::list_deployed_folders;
+use super::layer::Layer;
+use super::origin::layer_of;
+use super::tools::Tools;
+use crate::kubernetes::{list, text};
+use crate::manifests::boundary::Boundary;
+use crate::manifests::set::ManifestSet;
+use crate::workload::SecretKey;
+
+/// Returns true if a second rendering is worth its time. Unlike Argo CD, Helm and Flux let a chart look up its Secret.
+pub(super) fn may_have_random_password(deployer: &Value, set: &ManifestSet) -> bool {
+    text(deployer, "/apiVersion").starts_with("argoproj.io/")
+        && set.of_kind("Secret").next().is_some()
+        && !set.workloads().is_empty()
+}
+
+/// Lists the keys that a sync of an Application or ApplicationSet replaces.
+pub(super) fn list_random_keys(application: &Value, first: &str, second: &str) -> Vec<SecretKey> {
+    let spec = application.pointer("/spec/template/spec").unwrap_or(&application["spec"]);
+    let second = read_secrets(second);
+    let mut secrets = read_secrets(first);
+    secrets.retain(|key, value| second.get(key) != Some(value) && !is_kept(spec, key));
+    secrets.into_keys().collect()
+}
+
+/// Does the same for the overlays with `helmCharts` that an Application deploys.
+pub(super) fn add_random_keys_of_overlays(
+    built: &mut [Built],
+    plain: &ManifestSet,
+    tools: &Tools,
+    boundary: &Boundary,
+) {
+    let mut applications = BTreeMap::new();
+    for set in built.iter().filter_map(|built| built.result.as_ref().ok()).chain([plain]) {
+        for document in set.documents_of_kind("Application") {
+            let application = layer_of(document, set.origin());
+            for folder in list_deployed_folders(document, &application, &document.file, boundary) {
+                applications.insert(folder, application.clone());
+            }
+        }
+    }
+    for Built { overlay, result, .. } in built.iter_mut().filter(|built| built.overlay.uses_charts()) {
+        if let (Ok(set), Some(application)) = (result, applications.get(&overlay.folder.real))
+            && may_have_random_password(&application.value, set)
+            && let (Ok(first), Ok(second)) = (overlay.build(tools), overlay.build(tools))
+        {
+            set.facts.random_keys = list_random_keys(&application.value, &first.text, &second.text);
+        }
+    }
+}
+
+fn read_secrets(rendering: &str) -> BTreeMap<SecretKey, Value> {
+    let mut values = BTreeMap::new();
+    let documents = rendering
+        .split("\n---\n")
+        .filter(|document| document.contains("Secret") && !document.contains("openAPIV3Schema"));
+    for object in documents
+        .flat_map(|document| Layer::of_text(document, "".into()))
+        .filter(|object| object.text("kind") == "Secret")
+    {
+        for (key, value) in ["data", "stringData"].iter().filter_map(|field| object.value[field].as_object()).flatten()
+        {
+            values.insert(SecretKey { secret: object.text("metadata/name"), key: key.clone() }, value.clone());
+        }
+    }
+    values
+}
+
+/// Without the sync option, `ignoreDifferences` only hides the change until the next sync.
+fn is_kept(spec: &Value, SecretKey { secret, key }: &SecretKey) -> bool {
+    let is_respected =
+        list(spec, "/syncPolicy/syncOptions").iter().any(|option| option == "RespectIgnoreDifferences=true");
+    is_respected
+        && list(spec, "/ignoreDifferences").iter().any(|entry| {
+            let name = text(entry, "/name");
+            let mut pointers = list(entry, "/jsonPointers").iter().filter_map(Value::as_str);
+            let may_cover_key = pointers
+                .any(|pointer| ["/data", "/stringData", key].iter().any(|end| pointer.ends_with(end)))
+                || entry.get("jqPathExpressions").or_else(|| entry.get("managedFieldsManagers")).is_some();
+            matches!(text(entry, "/kind"), "Secret" | "*")
+                && (name.is_empty() || name == secret || name.contains("{{"))
+                && may_cover_key
+        })
+}

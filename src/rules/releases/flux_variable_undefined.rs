@@ -1,0 +1,141 @@
+//! A `${NAME}` that Flux replaces with nothing.
+
+use serde_json::Value;
+
+use crate::kubernetes::{Lookup, Place, Pointer};
+use crate::rules::finding::{Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::scene::Scene;
+use crate::rules::violation::Violation;
+use crate::workload::{ChartRelease, HELM_VALUES, UndefinedVariable};
+
+rule! {
+    /// Flux has no value for a variable
+    ///
+    /// ## What it checks
+    /// A Flux Kustomization substitutes variables, all its sources are among the files, and none of them defines a `${NAME}` in the
+    /// workload, its ConfigMaps or its Helm values. Check the whole repository if a parent Kustomization adds sources.
+    ///
+    /// ## Why it matters
+    /// Flux also replaces the variables that are meant for the container's shell. `--requirepass "${PASSWORD}"` becomes
+    /// `--requirepass ""`, and the server is open. With strict substitution, Flux applies nothing of the folder instead.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// # apps/cache starts Redis with `--maxmemory ${MAXMEMORY}`.
+    /// apiVersion: kustomize.toolkit.fluxcd.io/v1
+    /// kind: Kustomization
+    /// metadata: {name: cache, namespace: shop}
+    /// spec:
+    ///   path: ./apps/cache
+    ///   sourceRef: {kind: GitRepository, name: flux-system}
+    ///   postBuild:
+    ///     substitute: {CLUSTER: prod}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// # apps/cache starts Redis with `--maxmemory ${MAXMEMORY}`.
+    /// apiVersion: kustomize.toolkit.fluxcd.io/v1
+    /// kind: Kustomization
+    /// metadata: {name: cache, namespace: shop}
+    /// spec:
+    ///   path: ./apps/cache
+    ///   sourceRef: {kind: GitRepository, name: flux-system}
+    ///   postBuild:
+    ///     substitute: {CLUSTER: prod, MAXMEMORY: 192mb}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual. Only you know whether the variable is for Flux or for the shell.
+    ///
+    /// ## Sources
+    /// fluxcd/pkg, `kustomize/kustomize_varsub.go`.
+    pub(crate) struct FluxVariableUndefined = RuleInfo {
+        id: "flux-variable-undefined",
+        group: "releases",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        doors: Doors::FILES,
+        since: (0, 4),
+    }
+}
+
+impl SceneRule for FluxVariableUndefined {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        let workload = scene.workload();
+        let mut names = Vec::new();
+        let mut first_place = None;
+        for variable in scene.rendering().iter().flat_map(|facts| &facts.undefined_variables) {
+            let name = format!("`${{{}}}`", variable.name);
+            if let Some(place) = locate(scene, variable)
+                && !names.contains(&name)
+            {
+                names.push(name);
+                first_place.get_or_insert(place);
+            }
+        }
+        let Some(place) = first_place else { return };
+        let message = format!(
+            "Flux has no value for {}: it writes an empty text there, even for a password, or refuses to apply the folder",
+            names.join(", ")
+        );
+        let fix =
+            Fix::display("write `$${NAME}` for a variable of the container, and define any other under postBuild");
+        findings.push(Self::finding(workload, "variables", place, message).fix(fix));
+    }
+}
+
+/// Finds a variable in the workload, its ConfigMaps, or the values of a chart that installs only servers.
+fn locate(scene: &Scene, variable: &UndefinedVariable) -> Option<Place> {
+    let workload = scene.workload();
+    let mut objects = vec![(&workload.object, scene.object())];
+    for reference in &workload.references {
+        if let Lookup::Object(name) = reference
+            && name.kind == "ConfigMap"
+        {
+            objects.extend(scene.inventory().object(name).found().map(|object| (name, object)));
+        }
+    }
+    let is_in_release = variable.object.is_none();
+    if is_in_release
+        && let Some(release) = &scene.rendering()?.values
+        && release
+            .find_chart(scene.object(), &workload.servers().next()?.name)
+            .is_some_and(ChartRelease::installs_only_servers)
+    {
+        let keys = release.prefix.split_terminator('.');
+        let at = keys.clone().fold(Pointer::root().key(HELM_VALUES), |at, key| at.key(key));
+        let own = keys.fold(&release.values, |values, key| &values[key]);
+        return find_use(own, &at, &variable.name).map(|at| workload.place(at));
+    }
+    objects.retain(|(name, _)| is_in_release || variable.is_in(name));
+    objects.into_iter().find_map(|(name, object)| {
+        let at = find_use(object, &Pointer::root(), &variable.name)?;
+        Some(Place { object: name.clone(), at, line: None, column: None })
+    })
+}
+
+fn find_use(value: &Value, at: &Pointer, name: &str) -> Option<Pointer> {
+    match value {
+        Value::Array(items) => {
+            items.iter().enumerate().find_map(|(index, item)| find_use(item, &at.key(&index.to_string()), name))
+        }
+        Value::Object(fields) => fields.iter().find_map(|(key, field)| find_use(field, &at.key(key), name)),
+        Value::String(text) => {
+            let mut names = text
+                .split("${")
+                .skip(1)
+                .filter_map(|rest| rest.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').next());
+            if names.any(|used| used == name) { Some(at.clone()) } else { None }
+        }
+        _ => None,
+    }
+}

@@ -1,0 +1,234 @@
+//! A Helm value under a key that the server's chart does not read.
+
+use serde_json::Value;
+
+use crate::kubernetes::{ObjectRef, Pointer, Quantity, json, list, plain, text};
+use crate::rules::finding::{Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::scene::{Answer, Scene};
+use crate::rules::violation::Violation;
+use crate::workload::{Container, Fact, ForeignValue, HELM_VALUES, Intent, ReleaseValues, Topology, find_preset};
+
+rule! {
+    /// A Helm value has no effect
+    ///
+    /// ## What it checks
+    /// A release of a known chart sets persistence, a password, resources, directives or replicas under a key of another chart,
+    /// version or dependency, and the rendered server lacks what the value asks for. A value that also stands under the right key
+    /// is no finding. The finding is high if the server lacks its claim, its password or its memory, and for the wrong dependency.
+    ///
+    /// ## Why it matters
+    /// Helm accepts any key. After a move to another chart, a queue that asks for a claim runs on an emptyDir, or the chart makes
+    /// a password that no client knows.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// apiVersion: helm.toolkit.fluxcd.io/v2
+    /// kind: HelmRelease
+    /// metadata: {name: queue, namespace: shop}
+    /// spec:
+    ///   chart:
+    ///     spec: {chart: charts/valkey-helm, sourceRef: {kind: GitRepository, name: flux-system}}
+    ///   values:
+    ///     primary:
+    ///       persistence: {enabled: true, size: 8Gi}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// apiVersion: helm.toolkit.fluxcd.io/v2
+    /// kind: HelmRelease
+    /// metadata: {name: queue, namespace: shop}
+    /// spec:
+    ///   chart:
+    ///     spec: {chart: charts/valkey-helm, sourceRef: {kind: GitRepository, name: flux-system}}
+    ///   values:
+    ///     dataStorage: {enabled: true, requestedSize: 8Gi}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual. A value that begins to count restarts the server, and the claims of a StatefulSet can't be changed in place.
+    ///
+    /// ## Sources
+    /// The templates of the charts that Plimsoll knows.
+    pub(crate) struct HelmValueIgnored = RuleInfo {
+        id: "helm-value-ignored",
+        group: "releases",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        doors: Doors::FILES,
+        since: (0, 4),
+    }
+}
+
+impl SceneRule for HelmValueIgnored {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        let workload = scene.workload();
+        let Some(server) = workload.servers().next() else { return };
+        let Some(values) = scene.rendering().and_then(|facts| facts.values.as_ref()) else { return };
+        let Some(release) = values.find_chart(scene.object(), &server.name) else { return };
+        let mut ignored: Vec<ForeignValue> = Vec::new();
+        let mut effects = Vec::new();
+        for value in release.list_foreign_values(values) {
+            let Some(effect) = find_effect(scene, server, values, &value.intent) else { continue };
+            if ignored.iter().all(|earlier| earlier.key != value.key) {
+                ignored.push(value);
+            }
+            if !effects.contains(&effect) {
+                effects.push(effect);
+            }
+        }
+        let Some(first) = ignored.first() else { return };
+        let is_high = ignored.iter().any(|value| value.is_stray)
+            || effects.iter().any(|effect| effect.severity == Severity::High);
+        let keys: Vec<String> = ignored.iter().map(|value| format!("`{}`", value.key)).collect();
+        let effects: Vec<String> = effects.into_iter().map(|effect| effect.lack).collect();
+        let chart = match values.prefix.strip_suffix('.') {
+            Some(dependency) => format!("the dependency {dependency}"),
+            None => format!("chart {}", release.chart.name),
+        };
+        let message = format!("{chart} ignores {}, so the server has {}", enumerate(&keys), enumerate(&effects));
+        let at = first.key.split('.').fold(Pointer::root().key(HELM_VALUES), |at, key| at.key(key));
+        findings.push(
+            Self::finding(workload, "values", workload.place(at), message)
+                .severity(if is_high { Severity::High } else { Severity::Medium })
+                .gap(f64::from(u32::try_from(ignored.len()).unwrap_or(u32::MAX)))
+                .fix(Fix::display(&advise(&ignored))),
+        );
+    }
+}
+
+/// The way in which a server differs from what a value asks for.
+#[derive(PartialEq)]
+struct Effect {
+    /// Completes "the server has".
+    lack: String,
+    severity: Severity,
+}
+
+/// Returns `None` if the server is as the value asks, or may be.
+fn find_effect(scene: &Scene, server: &Container, values: &ReleaseValues, intent: &Intent) -> Option<Effect> {
+    let high = |lack: &str| Some(Effect { lack: lack.to_owned(), severity: Severity::High });
+    let medium = |lack: &str| Some(Effect { lack: lack.to_owned(), severity: Severity::Medium });
+    let password = scene.auth(server).password;
+    let resources = &scene.container(server)["resources"];
+    let topology = scene.workload().topology;
+    match intent {
+        Intent::Claim(true) | Intent::ClaimSize(_) | Intent::StorageClass(_) | Intent::ExistingClaim(_)
+            if !scene.may_have_lasting_volume() =>
+        {
+            high("no claim for its data")
+        }
+        Intent::Claim(false) if find_claim(scene).is_some() => medium("a claim"),
+        Intent::ClaimSize(size) if differs(size, text(find_claim(scene)?, "/spec/resources/requests/storage")) => {
+            medium("a claim of another size")
+        }
+        Intent::StorageClass(class)
+            if class.trim_start_matches('-') != text(find_claim(scene)?, "/spec/storageClassName") =>
+        {
+            medium("a claim without that storage class")
+        }
+        Intent::ExistingClaim(name) if !refers_to(scene.pod_spec(), &["/claimName"], name) => high("another claim"),
+        Intent::Login(true) | Intent::Password | Intent::Secret(_) if password == Answer::No => high("no password"),
+        Intent::Login(false) if password == Answer::Yes => medium("a password"),
+        Intent::Password if values.makes_secret => medium("another password"),
+        Intent::Secret(name)
+            if !refers_to(scene.pod_spec(), &["/secretName", "/secretKeyRef/name", "/secretRef/name"], name) =>
+        {
+            medium("another password")
+        }
+        Intent::SecretKey(key) if !json::holds(scene.pod_spec(), key) => {
+            medium("its password from another key of the Secret")
+        }
+        Intent::Resources(wanted)
+            if ["limits", "requests"]
+                .iter()
+                .any(|kind| differs(&plain(&wanted[kind]["memory"]), &plain(&resources[kind]["memory"]))) =>
+        {
+            high("the chart's default memory")
+        }
+        Intent::Preset if resources["limits"].is_null() || find_preset(resources, false) == Some("nano") => {
+            high("the chart's default memory")
+        }
+        Intent::Directive { name, argument } => match server.config.as_ref()?.directive(name) {
+            // These are the server's defaults.
+            Fact::Unset if !["no", "0", "noeviction", "everysec"].contains(&argument.as_str()) => {
+                medium(&format!("no `{name}`"))
+            }
+            Fact::Set(set) if is_other_word(name, argument, &set.value) => medium(&format!("another `{name}`")),
+            _ => None,
+        },
+        Intent::Replication(true) if topology == Topology::Standalone => medium("no replicas"),
+        Intent::Replication(false) if topology == Topology::Replication => medium("replicas"),
+        Intent::Sentinels if matches!(topology, Topology::Standalone | Topology::Replication) => medium("no Sentinels"),
+        _ => None,
+    }
+}
+
+/// Finds the claim of a workload, or its template.
+fn find_claim<'a>(scene: &Scene<'a>) -> Option<&'a Value> {
+    if let Some(template) = list(scene.object(), "/spec/volumeClaimTemplates").first() {
+        return Some(template);
+    }
+    let name = list(scene.pod_spec(), "/volumes")
+        .iter()
+        .find_map(|volume| volume["persistentVolumeClaim"]["claimName"].as_str())?;
+    scene
+        .inventory()
+        .object(&ObjectRef::new("v1", "PersistentVolumeClaim", &scene.workload().object.namespace, name))
+        .found()
+}
+
+/// Returns true if `wanted` is a quantity, and `rendered` is not the same.
+fn differs(wanted: &str, rendered: &str) -> bool {
+    let bytes = |text: &str| Quantity::parse(text).ok().and_then(Quantity::bytes);
+    bytes(wanted).is_some() && bytes(wanted) != bytes(rendered)
+}
+
+/// Compares the arguments of a directive that takes one word. Others have many spellings.
+fn is_other_word(directive: &str, wanted: &str, rendered: &str) -> bool {
+    ["appendonly", "appendfsync", "maxmemory-policy"].contains(&directive)
+        && wanted.starts_with(char::is_alphabetic)
+        && !wanted.eq_ignore_ascii_case(rendered)
+}
+
+/// Returns true if a name stands at one of these pointers, from any depth.
+fn refers_to(value: &Value, pointers: &[&str], name: &str) -> bool {
+    match value {
+        Value::Array(items) => items.iter().any(|item| refers_to(item, pointers, name)),
+        Value::Object(fields) => {
+            pointers.iter().any(|pointer| text(value, pointer) == name)
+                || fields.values().any(|field| refers_to(field, pointers, name))
+        }
+        _ => false,
+    }
+}
+
+fn advise(ignored: &[ForeignValue]) -> String {
+    let mut replacements = Vec::new();
+    let mut steps = Vec::new();
+    for ForeignValue { key, home, .. } in ignored {
+        match home {
+            Some(home) => replacements.push(format!("{home} for `{key}`")),
+            None => steps.push(format!("remove `{key}`, or take a chart that has it")),
+        }
+    }
+    if !replacements.is_empty() {
+        steps.insert(0, format!("use {}", enumerate(&replacements)));
+    }
+    steps.join("; ")
+}
+
+fn enumerate(items: &[String]) -> String {
+    match items.split_last() {
+        Some((last, others)) if !others.is_empty() => format!("{} and {last}", others.join(", ")),
+        _ => items.concat(),
+    }
+}

@@ -1,0 +1,126 @@
+//! A chart's random password, which Argo CD replaces at each rendering.
+
+use serde_json::Value;
+
+use crate::kubernetes::{Pointer, json, list, text};
+use crate::rules::finding::{Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::scene::{Answer, Scene};
+use crate::rules::violation::Violation;
+use crate::workload::SecretKey;
+
+rule! {
+    /// The password changes whenever Argo CD renders the chart
+    ///
+    /// ## What it checks
+    /// Argo CD deploys a chart, and the server takes its password from a Secret that differs between two renderings. There is no
+    /// finding if the Application has `ignoreDifferences` for that key and the sync option `RespectIgnoreDifferences=true`.
+    ///
+    /// ## Why it matters
+    /// Charts keep a random password by looking up their Secret in the cluster. Argo CD renders without the cluster, so a sync
+    /// stores a new one. Each Pod keeps the password that it started with, and clients get `WRONGPASS`. A chart with a checksum of
+    /// its Secret also restarts the server.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// apiVersion: argoproj.io/v1alpha1
+    /// kind: Application
+    /// metadata: {name: cache, namespace: argocd}
+    /// spec:
+    ///   destination: {name: in-cluster, namespace: shop}
+    ///   source:
+    ///     repoURL: https://git.example.com/shop.git
+    ///     path: charts/cache
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// apiVersion: argoproj.io/v1alpha1
+    /// kind: Application
+    /// metadata: {name: cache, namespace: argocd}
+    /// spec:
+    ///   destination: {name: in-cluster, namespace: shop}
+    ///   source:
+    ///     repoURL: https://git.example.com/shop.git
+    ///     path: charts/cache
+    ///     helm:
+    ///       valuesObject: {existingSecret: cache-password}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual. Copy the current password into a Secret of your own first.
+    ///
+    /// ## Sources
+    /// The templates of Bitnami's charts, and two runs of `helm template`.
+    pub(crate) struct PasswordRegenerated = RuleInfo {
+        id: "password-regenerated",
+        group: "releases",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        doors: Doors::FILES,
+        since: (0, 4),
+    }
+}
+
+impl SceneRule for PasswordRegenerated {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        let workload = scene.workload();
+        let (Some(server), Some(facts)) = (workload.servers().next(), scene.rendering()) else { return };
+        if facts.random_keys.is_empty() || scene.auth(server).password == Answer::No {
+            return;
+        }
+        // Init containers often write the password into the configuration.
+        let mut containers = vec![scene.container(server)];
+        if workload.containers.first().is_some_and(|first| first.name == server.name) {
+            containers.extend(list(scene.pod_spec(), "/initContainers"));
+        }
+        let is_used = |key: &&SecretKey| containers.iter().any(|container| takes_password(scene, container, key));
+        let Some(SecretKey { secret, key }) = facts.random_keys.iter().find(is_used) else { return };
+        let value = facts.values.as_ref().and_then(|values| {
+            let key = values.find_chart(scene.object(), &server.name)?.chart.existing_secret_key()?;
+            Some(format!("{}{key}", values.prefix))
+        });
+        let message = format!(
+            "the chart makes a new password (`{key}` in Secret {secret}) whenever Argo CD renders it, so the server and \
+             its clients fall out of step"
+        );
+        let advice = format!(
+            "keep the password in a Secret of your own and name it in {}, or give the Application `ignoreDifferences` \
+             for that key with the sync option RespectIgnoreDifferences=true",
+            value.as_deref().unwrap_or("the chart's values")
+        );
+        findings.push(
+            Self::finding(workload, &server.name, workload.place(Pointer::root()), message).fix(Fix::display(&advice)),
+        );
+    }
+}
+
+/// Returns true if a container reads a key as its password. A Secret may also hold certificates and other passwords.
+fn takes_password(scene: &Scene, container: &Value, SecretKey { secret, key }: &SecretKey) -> bool {
+    let has_word = |name: &str, words: &[&str]| words.iter().any(|word| name.to_ascii_lowercase().contains(word));
+    let is_password = |name: &str| has_word(name, &["pass", "pw", "auth", "secret", ".acl", ".conf"]);
+    let is_in_variable = list(container, "/env").iter().any(|variable| {
+        let reference = &variable["valueFrom"]["secretKeyRef"];
+        reference["name"] == *secret
+            && reference["key"] == *key
+            && (is_password(key) || is_password(text(variable, "/name")))
+    });
+    let is_in_environment = list(container, "/envFrom").iter().any(|source| source["secretRef"]["name"] == *secret);
+    let is_mounted = list(scene.pod_spec(), "/volumes").iter().any(|volume| {
+        let items = list(volume, "/secret/items");
+        volume["secret"]["secretName"] == *secret
+            && (items.is_empty() || items.iter().any(|item| item["key"] == *key))
+            && list(container, "/volumeMounts").iter().any(|mount| mount["name"] == volume["name"])
+    });
+    let is_servers = key == "password"
+        || has_word(key, &["redis", "valkey", "keydb", "default", ".acl"])
+        || json::mentions(container, key);
+    is_in_variable || ((is_in_environment || is_mounted) && is_password(key) && is_servers)
+}
