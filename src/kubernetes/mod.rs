@@ -7,9 +7,11 @@
 pub(crate) mod capacity;
 mod clients;
 mod custom_workloads;
+mod defaults;
 mod differences;
 mod fields;
 mod hosts;
+mod immutable;
 mod inventory;
 pub mod json;
 mod kinds;
@@ -33,15 +35,17 @@ pub(crate) use self::clients::{
     Client, ClientIndex, ClientRole, Mention, NamedClient, command_line, find_client_role, index_clients, service_key,
 };
 pub(crate) use self::custom_workloads::{is_updated_in_place, referenced_deployment, referencing_rollout};
+pub(crate) use self::defaults::without_defaults;
 pub(crate) use self::differences::list_differences;
 pub(crate) use self::fields::{field, is_being_deleted, is_external, list, member, plain, said, text, words};
+pub(crate) use self::immutable::{CLAIM_SIZE, RefusedChange, list_refused_changes};
 pub use self::inventory::{Inventory, Seen};
 pub use self::kinds::{Kind, KindRole};
 pub use self::layered::Layered;
 pub use self::lookup::Lookup;
 pub(crate) use self::lookup_rounds::LookupRounds;
 pub use self::lookups::{LookupFuture, Lookups, MemoryLookups};
-pub(crate) use self::names::{LABEL, is_label, is_rule_name, is_subdomain};
+pub(crate) use self::names::{LABEL, is_label, is_rule_name, is_same_namespace, is_subdomain};
 pub use self::object::{ObjectRef, Place, Pointer};
 pub(crate) use self::owner::{controller, is_custom, is_made_from_another, is_named_after, owning_workloads};
 pub(crate) use self::parse::{deserialize_object, parse_object};

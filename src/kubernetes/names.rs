@@ -25,6 +25,11 @@ fn is_part(part: &str) -> bool {
     !part.is_empty() && inner && !part.starts_with('-') && !part.ends_with('-')
 }
 
+/// Returns true unless two manifests name different namespaces. One that names none gets that of its deployment.
+pub(crate) fn is_same_namespace(one: &str, other: &str) -> bool {
+    one == other || one.is_empty() || other.is_empty()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,0 +1,129 @@
+//! One spelling for the manifests that the API server stores alike.
+
+use serde_json::{Map, Value};
+
+use super::fields::{plain, text};
+use super::quantity::Quantity;
+
+/// The defaults of workloads, claims and Services. Each has the name of the field above it, or `*` for any.
+const DEFAULTS: &[(&str, &str, &str)] = &[
+    ("*", "defaultMode", "420"),
+    ("*", "failureThreshold", "3"),
+    ("*", "initialDelaySeconds", "0"),
+    ("*", "periodSeconds", "10"),
+    ("*", "readOnly", "false"),
+    ("*", "stdin", "false"),
+    ("*", "successThreshold", "1"),
+    ("*", "terminationMessagePath", "/dev/termination-log"),
+    ("*", "terminationMessagePolicy", "File"),
+    ("*", "timeoutSeconds", "1"),
+    ("*", "tty", "false"),
+    ("fieldRef", "apiVersion", "v1"),
+    ("httpGet", "path", "/"),
+    ("httpGet", "scheme", "HTTP"),
+    ("persistentVolumeClaimRetentionPolicy", "whenDeleted", "Retain"),
+    ("persistentVolumeClaimRetentionPolicy", "whenScaled", "Retain"),
+    ("ports", "protocol", "TCP"),
+    ("resourceFieldRef", "divisor", "0"),
+    ("rollingUpdate", "maxSurge", "25%"),
+    ("rollingUpdate", "maxUnavailable", "25%"),
+    ("rollingUpdate", "partition", "0"),
+    ("spec", "dnsPolicy", "ClusterFirst"),
+    ("spec", "hostIPC", "false"),
+    ("spec", "hostNetwork", "false"),
+    ("spec", "hostPID", "false"),
+    ("spec", "internalTrafficPolicy", "Cluster"),
+    ("spec", "minReadySeconds", "0"),
+    ("spec", "paused", "false"),
+    ("spec", "podManagementPolicy", "OrderedReady"),
+    ("spec", "progressDeadlineSeconds", "600"),
+    ("spec", "publishNotReadyAddresses", "false"),
+    ("spec", "replicas", "1"),
+    ("spec", "restartPolicy", "Always"),
+    ("spec", "revisionHistoryLimit", "10"),
+    ("spec", "schedulerName", "default-scheduler"),
+    ("spec", "sessionAffinity", "None"),
+    ("spec", "terminationGracePeriodSeconds", "30"),
+    ("spec", "type", "ClusterIP"),
+    ("spec", "volumeMode", "Filesystem"),
+    ("strategy", "type", "RollingUpdate"),
+    ("updateStrategy", "type", "RollingUpdate"),
+];
+
+/// The maps whose keys the user chooses.
+const FREE_MAPS: [&str; 6] = ["annotations", "binaryData", "data", "labels", "matchLabels", "nodeSelector"];
+/// The fields for which an empty value differs from none.
+const MEANT_IF_EMPTY: [&str; 5] = ["affinity", "lifecycle", "namespaceSelector", "podSelector", "storageClassName"];
+/// The metadata that says where and when an object is stored.
+const BOOKKEEPING: [&str; 6] =
+    ["creationTimestamp", "generation", "managedFields", "namespace", "resourceVersion", "uid"];
+
+/// Returns an object without its defaults, empty fields, status and namespace, and with one spelling for each quantity.
+/// Lists keep their positions, so a pointer into the result also holds for the object.
+pub(crate) fn without_defaults(object: &Value) -> Value {
+    normalize("", object)
+}
+
+/// Normalizes the value of the field `name`. The items of a list count as values of the list's field.
+fn normalize(name: &str, value: &Value) -> Value {
+    match value {
+        Value::Array(items) => items.iter().map(|item| normalize(name, item)).collect(),
+        Value::Object(fields) if !FREE_MAPS.contains(&name) => {
+            let mut kept = Map::new();
+            for (key, field) in fields {
+                let field = match name {
+                    "limits" | "requests" => normalize_quantity(field),
+                    _ => normalize(key, field),
+                };
+                if !is_unset(key, &field) && !is_default(name, key, value) {
+                    let key = if key == "serviceAccount" { "serviceAccountName" } else { key };
+                    kept.insert(key.to_owned(), field);
+                }
+            }
+            Value::Object(kept)
+        }
+        _ => value.clone(),
+    }
+}
+
+fn normalize_quantity(value: &Value) -> Value {
+    match Quantity::parse(&plain(value)) {
+        Ok(quantity) => format!("{quantity:?}").into(),
+        Err(_) => value.clone(),
+    }
+}
+
+fn is_unset(key: &str, value: &Value) -> bool {
+    match value {
+        Value::Null => true,
+        _ if MEANT_IF_EMPTY.contains(&key) => false,
+        Value::String(text) => text.is_empty(),
+        Value::Array(items) => items.is_empty(),
+        Value::Object(fields) => fields.is_empty(),
+        Value::Bool(_) | Value::Number(_) => false,
+    }
+}
+
+/// Returns true if the API server would fill in the field `key` of `parent` as it is written.
+fn is_default(name: &str, key: &str, parent: &Value) -> bool {
+    let value = &parent[key];
+    match (name, key) {
+        ("" | "volumeClaimTemplates", "apiVersion" | "kind" | "status") => true,
+        ("metadata", _) => BOOKKEEPING.contains(&key),
+        ("ports", "targetPort") => *value == parent["port"],
+        (_, "imagePullPolicy") => value == default_pull_policy(text(parent, "/image")),
+        _ => DEFAULTS
+            .iter()
+            .any(|(above, field, default)| *field == key && [name, "*"].contains(above) && plain(value) == *default),
+    }
+}
+
+fn default_pull_policy(image: &str) -> &'static str {
+    let tagged = image.split('@').next().unwrap_or_default();
+    let last_part = tagged.rsplit('/').next().unwrap_or_default();
+    match last_part.split_once(':') {
+        Some((_, "latest")) => "Always",
+        None if !image.contains('@') => "Always",
+        _ => "IfNotPresent",
+    }
+}
