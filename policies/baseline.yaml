@@ -115,6 +115,10 @@ spec:
     helm-value-ignored: warn
     password-regenerated: warn
     flux-variable-undefined: warn
+    immutable-field-changed: warn
+    data-left-behind: warn
+    cluster-loses-slots: warn
+    clients-cut-off: warn
     operator-refuses-resource: warn
     operator-field-ignored: warn
     dragonfly-cannot-start: warn

@@ -576,6 +576,18 @@ spec:
                   flux-variable-undefined:
                     description: Flux has no value for a variable
                     x-kubernetes-preserve-unknown-fields: true
+                  immutable-field-changed:
+                    description: A change touches a field that the API server won't change
+                    x-kubernetes-preserve-unknown-fields: true
+                  data-left-behind:
+                    description: A change leaves the server's data behind
+                    x-kubernetes-preserve-unknown-fields: true
+                  cluster-loses-slots:
+                    description: A Cluster loses nodes, and nothing moves their slots first
+                    x-kubernetes-preserve-unknown-fields: true
+                  clients-cut-off:
+                    description: A change cuts clients off from their server
+                    x-kubernetes-preserve-unknown-fields: true
                   operator-refuses-resource:
                     description: The operator makes no workloads of a resource, or rolls out no change
                     x-kubernetes-preserve-unknown-fields: true

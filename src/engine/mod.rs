@@ -43,6 +43,7 @@ mod verdict;
 
 pub(crate) use self::changes::changed_paths;
 pub(crate) use self::children::Standing;
+pub(crate) use self::judge::change::judge_change;
 pub(crate) use self::judge::decision::{AssumedFault, Decision};
 pub use self::judge::exceptions::exception_findings;
 pub(crate) use self::judge::fixable::{Fixable, find_fixable, find_fixable_in_service};
@@ -55,6 +56,7 @@ pub(crate) use self::message::quotes::Quotes;
 pub use self::message::{ReportedFinding, group_findings};
 pub(crate) use self::missed_plan::MissedPlan;
 pub(crate) use self::notices::Notices;
+pub(crate) use self::operator::carry::restarts_component;
 pub(crate) use self::purpose::{name_services, purpose_at_rest};
 pub(crate) use self::request::intent::{OPT_OUT, is_opted_out};
 pub(crate) use self::request::maker::as_its_maker_leaves_it;

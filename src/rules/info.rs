@@ -179,6 +179,9 @@ impl Doors {
     /// Only on what a cluster has: it takes something that runs.
     pub const CLUSTER: Self = Self { files: false, ..Self::FILES_AND_CLUSTER };
 
+    /// Only by `check --before`: no single request shows it.
+    pub(crate) const CHANGED_FILES: Self = Self { admission: Strongest::Never, ..Self::ADMISSION };
+
     /// Whether it is checked at this door.
     #[must_use]
     pub fn include(self, door: Door) -> bool {

@@ -4,6 +4,8 @@
 //! To add a rule: write its file in the folder of its group; there add `mod x;` and one line to `RULES`. Rules see the
 //! model and the `Scene` around it; they don't know policies, doors or the network.
 
+mod before;
+mod changes;
 mod chart_fix;
 mod clients;
 mod configuration;
@@ -57,6 +59,7 @@ mod violation;
 mod weak_points;
 mod withheld;
 
+pub(crate) use self::before::{Before, ChangeHarm, Elsewhere};
 pub(crate) use self::chart_fix::{Advice, ChartFix};
 pub use self::context::{Context, Lifecycle, OwnedMaxmemory, OwnedValue, OwnedValues};
 pub(crate) use self::cost::{Cost, MAXMEMORY_POLICY};
@@ -91,7 +94,7 @@ pub use self::rule::Described;
 pub use self::rule_id::RuleId;
 pub(crate) use self::ruleset::Ruleset;
 pub(crate) use self::same_cause::SameCause;
-pub(crate) use self::scene::{Endpoint, MemoryScaler, Scene, evicting_policy, exposes};
+pub(crate) use self::scene::{DataFate, Endpoint, MemoryScaler, Scene, evicting_policy, exposes};
 pub(crate) use self::violation::{Message, Violation};
 pub use self::withheld::{ADOPT, Withheld};
 
@@ -108,6 +111,7 @@ const GROUPS: &[&[Entry]] = &[
     monitoring::RULES,
     clients::RULES,
     releases::RULES,
+    changes::RULES,
     operators::RULES,
     dragonfly::RULES,
     live::RULES,

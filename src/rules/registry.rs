@@ -4,6 +4,7 @@ use schemars::{Schema, SchemaGenerator};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use super::before::ChangeHarm;
 use super::chart_fix::{Advice, ChartFix, InValues};
 use super::harm::Harm;
 use super::info::RuleInfo;
@@ -40,6 +41,8 @@ pub struct Entry {
     pub(crate) follows_resources: bool,
     /// True if its findings matter only for data that must survive a restart.
     pub(crate) is_about_durability: bool,
+    /// The harm that it finds in a change; `None` unless it compares two states for `check --before`.
+    pub(crate) change_harm: Option<ChangeHarm>,
 }
 
 type Build = fn(Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError>;
@@ -74,6 +77,7 @@ impl Entry {
             lists_services: false,
             follows_resources: false,
             is_about_durability: false,
+            change_harm: None,
         }
     }
 
@@ -105,6 +109,11 @@ impl Entry {
     /// Says that the rule's advice is about the container's requests and limits, or derived from them.
     pub(crate) const fn following_resources(self) -> Self {
         Self { follows_resources: true, ..self }
+    }
+
+    /// Has `check --before` run the rule on each changed workload.
+    pub(crate) const fn judging_changes(self, harm: ChangeHarm) -> Self {
+        Self { change_harm: Some(harm), ..self }
     }
 
     /// Spares caches the rule's findings, unless the policy denies them.

@@ -94,9 +94,10 @@ pub(crate) trait ConfiguredRule: Debug + Send + Sync {
     }
 }
 
-/// Returns false for a rule of Redis' on another server: that has the group of rules with its flavour's name.
+/// Returns false for a rule of Redis' on another server: that has the group of rules with its flavour's name,
+/// and the rules on changes, which compare objects.
 pub(super) fn applies_to(rule: &RuleInfo, workload: &Workload) -> bool {
-    !workload.is_other_server() || rule.group == workload.flavour.name()
+    !workload.is_other_server() || rule.group == workload.flavour.name() || rule.group == "changes"
 }
 
 /// A [`SceneRule`] as a [`ConfiguredRule`].

@@ -23,6 +23,8 @@ impl Ruleset {
     pub(crate) const CURRENT: Self = Self::V0_4;
     /// The default of the Helm chart.
     pub(crate) const CHART: Self = Self::V0_2;
+    /// The ruleset that `check --before` counts as naming.
+    pub(crate) const OF_CHANGES: Self = Self::V0_4;
     /// The newest ruleset whose findings count for the exit code although nobody named it.
     pub(crate) const LAST_COUNTED: Self = Self::V0_2;
 

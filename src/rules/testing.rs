@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
+use super::before::Before;
 use super::context::{Context, Lifecycle};
 use super::example::expand_fragment;
 use super::finding::{Applicability, Finding};
@@ -73,7 +74,8 @@ impl Fixture {
         for (index, (workload, object)) in workloads.iter().enumerate() {
             let old = (is_update && index == 1).then(|| &workloads[0].0);
             let context = Context::new(door, lifecycle, Derivation::default()).old(old);
-            let scene = Scene::new(&context, workload, object, inventory);
+            let before = old.map(|old| Before::new(old, workloads[0].1, inventory));
+            let scene = Scene::new(&context, workload, object, inventory).changed_from(before);
             let purpose = scene.find_declared_purpose(None, None);
             rule.check_scene(&scene.with_purpose(purpose), &mut findings);
         }

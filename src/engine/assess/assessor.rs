@@ -14,7 +14,7 @@ use crate::patch::ownership::{self, PastRevision, Record};
 use crate::patch::resource::{Entries, Marked};
 use crate::patch::{Key, Mark};
 use crate::policy::{Policies, Policy};
-use crate::rules::{Context, Door, Lifecycle, OwnedValues};
+use crate::rules::{Before, Context, Door, Lifecycle, OwnedValues};
 use crate::workload::{Container, RenderingFacts, Surroundings, Workload};
 
 /// The circumstances of an assessment. Callers change those of [`Assessor::new`] that they know better.
@@ -33,6 +33,8 @@ pub(crate) struct Assessor<'p, 'a> {
     pub(crate) stored: Option<&'a Value>,
     /// The components of `stored`.
     pub(crate) old: &'a [Part],
+    /// The state that the rules on changes compare with.
+    pub(crate) compared: Compared<'a>,
     /// The earlier revision to which an update goes back.
     pub(crate) revision: Option<&'a PastRevision>,
     /// The values that count as owned.
@@ -51,6 +53,16 @@ pub(crate) struct Assessor<'p, 'a> {
     pub(crate) service_is_new: bool,
     /// The updated resource, whose purpose also holds for its earlier states: naming a purpose makes nothing worse.
     pub(crate) purpose_from: Option<Resource<'a>>,
+}
+
+/// The state that a change starts from.
+#[derive(Clone, Copy)]
+pub(crate) enum Compared<'a> {
+    Nothing,
+    /// The stored object, which a request updates.
+    Stored,
+    /// The workload in an earlier state of the files.
+    Files(Before<'a>),
 }
 
 /// A Pod or revision that outlived its workload.
@@ -94,6 +106,7 @@ impl<'p, 'a> Assessor<'p, 'a> {
             leftover: None,
             stored: None,
             old: &[],
+            compared: Compared::Nothing,
             revision: None,
             owned: Owned::AsMarked,
             keeps_requests: false,
@@ -123,6 +136,18 @@ impl<'p, 'a> Assessor<'p, 'a> {
         self.policy.unwrap_or_else(|| part.policy(self.policies, resource))
     }
 
+    /// Finds a component as it was before the change.
+    pub(super) fn before(&self, part: &Part) -> Option<Before<'a>> {
+        match self.compared {
+            Compared::Nothing => None,
+            Compared::Files(before) => Some(before),
+            Compared::Stored => {
+                let old = find_part(self.old, part.name())?;
+                Some(Before::new(&old.model, old.object(self.stored?), self.surroundings.inventory))
+            }
+        }
+    }
+
     /// Finds a component as it ran before its workload was deleted.
     pub(super) fn last_model(&self, part: &Part) -> Option<&'a Workload> {
         self.last_runs.iter().find(|run| run.part == part.name()).map(|run| &*run.model)
@@ -147,9 +172,13 @@ impl<'p, 'a> Assessor<'p, 'a> {
                 list_values(&self.mark_of(resource, part, &owned), &self.mark_of(resource, part, &waiting))
             }
         };
+        let old = match self.compared {
+            Compared::Files(before) if !before.is_removed => Some(before.workload),
+            _ => find_part(self.old, part.name()).map(|old| &*old.model),
+        };
         Context::new(self.door, self.lifecycle, derivation_for(self.policy_of(resource, part), resource))
             .owned(owned)
-            .old(find_part(self.old, part.name()).map(|old| &*old.model))
+            .old(old)
             .data_holder(self.leftover.map(str::to_owned))
             .service_is_new(self.service_is_new)
     }

@@ -51,6 +51,7 @@ impl<'p> Assessor<'p, '_> {
                 let scene = Scene::new(&context, &part.model, object, inventory)
                     .rendered_with(self.rendering)
                     .with_purpose(purpose.clone())
+                    .changed_from(self.before(part))
                     .created_after(self.last_model(part));
                 evaluate(policy, &scene.going_back(self.may_go_back()), self.scope)
             }
@@ -58,6 +59,7 @@ impl<'p> Assessor<'p, '_> {
                 let inventory = expanded.component.inventory(inventory);
                 let scene = Scene::new(&context, &part.model, object, &inventory)
                     .with_purpose(purpose.clone())
+                    .changed_from(self.before(part))
                     .going_back(self.may_go_back());
                 evaluate(
                     policy,

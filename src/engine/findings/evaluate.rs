@@ -21,6 +21,8 @@ pub(crate) enum Scope {
     Builtin,
     /// Those whose fixes can be applied.
     Staged,
+    /// Those that compare two states of the files.
+    Changes,
 }
 
 /// Lists what is wrong with a workload, most severe first.
@@ -30,6 +32,12 @@ pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> V
     let mut found = mark_assumed(policy, workload, |workload| {
         let scene = scene.with_model(workload).with_writes(policy.writes).under_ruleset(policy.ruleset);
         let mut findings = Vec::new();
+        if scope == Scope::Changes {
+            for setting in policy.active_on_changes() {
+                setting.check.check_scene(&scene, &mut findings);
+            }
+            return findings;
+        }
         for setting in policy.active_at(door).filter(|setting| scope != Scope::Staged || setting.info.stage.is_some()) {
             setting.check.check_scene(&scene, &mut findings);
         }

@@ -1,6 +1,7 @@
 //! Judging what nobody is applying: manifests, and objects as a cluster has them.
 
 mod at_rest;
+pub(super) mod change;
 mod creation;
 pub(super) mod decision;
 pub(super) mod exceptions;

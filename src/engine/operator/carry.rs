@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::engine::request::intent::is_opted_out;
 use crate::kubernetes::{Snapshot, json};
-use crate::operators::{CONTAINER, Component, Field, Operator, expand, same_meaning};
+use crate::operators::{CONTAINER, Component, Field, Operator, expand, operator_of, same_meaning};
 use crate::patch::resource::{Draft, Marked, has_original, holds};
 use crate::patch::{Entry, Mark};
 
@@ -88,6 +88,12 @@ fn carry(draft: &mut Draft, field: &Field, entry: &Entry, is_read: bool) {
 /// Expands a resource by itself: other objects change no image, resources or probe.
 fn read_templates(resource: &Value) -> Vec<Component> {
     expand(resource, &Snapshot::new()).map_or_else(Vec::new, |expansion| expansion.components)
+}
+
+/// Returns true if a change of a resource surely restarts the Pods of a component.
+pub(crate) fn restarts_component(old: &Value, new: &Value, component: &Component) -> bool {
+    operator_of(&component.resource)
+        .is_some_and(|operator| find_restarted(operator, old, new).contains(&component.name))
 }
 
 /// Names the components of `new` that `stored` lacks, or whose Pod template surely differs.

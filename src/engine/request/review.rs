@@ -11,7 +11,7 @@ use super::maker::{Maker, as_its_maker_leaves_it};
 use super::past::{Past, find_last_run, has_pending_pod, request_for};
 use super::related::{self, RelatedWorkload};
 use super::sentinels::OtherWorkloads;
-use crate::engine::assess::assessor::{Assessor, LastRun, Room};
+use crate::engine::assess::assessor::{Assessor, Compared, LastRun, Room};
 use crate::engine::resource::{Part, Resource, expand_parts};
 use crate::engine::verdict::{Hook, Operation, Request};
 use crate::kubernetes::{Lookup, ObjectRef, is_being_deleted, json};
@@ -191,6 +191,7 @@ impl<'a> Review<'a> {
             leftover: self.past.leftover.as_deref(),
             stored: self.past.object.as_deref(),
             old: &self.old,
+            compared: if self.request.old.is_some() { Compared::Stored } else { Compared::Nothing },
             keeps_requests: is_applied,
             obeys_request: self.obeys_request(),
             last_runs: &self.last_runs,

@@ -113,14 +113,14 @@ impl Policy {
     /// Returns the same for one finding. One that came after its rule warns at most, even if the rule is named.
     pub(crate) fn action_on(&self, finding: &Violation) -> (Action, Action) {
         let (action, otherwise) = self.action(&finding.rule, finding.severity);
+        if self.unnamed_widening(finding).is_some() {
+            return (action.min(Action::Warn), otherwise.min(Action::Warn));
+        }
         if finding.purpose_source.is_some_and(PurposeSource::is_inferred) {
             // An inferred purpose may lead to a patch, but never to a denial.
             return (if action == Action::Deny { Action::Warn } else { action }, otherwise.min(Action::Warn));
         }
-        if self.unnamed_widening(finding).is_none() {
-            return (action, otherwise);
-        }
-        (action.min(Action::Warn), otherwise.min(Action::Warn))
+        (action, otherwise)
     }
 
     /// Returns true if a finding is denied, at least where it can't be fixed.
@@ -141,6 +141,12 @@ impl Policy {
     /// The rules that are not off and are checked at this door.
     pub(crate) fn active_at(&self, door: Door) -> impl Iterator<Item = &RuleSetting> {
         self.rules.values().filter(move |setting| setting.info.doors.include(door) && !setting.is_off())
+    }
+
+    /// Lists the rules that are not off and that `check --before` runs on a change.
+    pub(crate) fn active_on_changes(&self) -> impl Iterator<Item = &RuleSetting> {
+        let comparing = rules::entries().filter(|entry| entry.change_harm.is_some());
+        comparing.filter_map(|entry| self.rules.get(entry.info.id)).filter(|setting| !setting.is_off())
     }
 
     /// Whether requests of this user are neither patched nor denied under this policy.

@@ -42,7 +42,7 @@ pub fn page(
         "severity {}; {}; checked {}; {}",
         rule.severity,
         describe_fix(rule.fix),
-        describe_doors(rule.doors),
+        describe_places(rule),
         actions.collect::<Vec<_>>().join(", ")
     );
     write_head(out, &Head { id: rule.id, summary: rule.summary, facts: &facts }, width)?;
@@ -84,6 +84,15 @@ fn describe_fix(fix: FixSafety) -> &'static str {
         FixSafety::SafeOnCreate => "safe fix for a new workload or a value that Plimsoll set",
         FixSafety::Unsafe => "unsafe fix",
         FixSafety::Display => "fixed by hand",
+    }
+}
+
+fn describe_places(rule: &RuleInfo) -> String {
+    let doors = describe_doors(rule.doors);
+    match crate::rules::entry(rule.id).and_then(|entry| entry.change_harm) {
+        None => doors,
+        Some(_) if doors.is_empty() => "by `check --before`".to_owned(),
+        Some(_) => format!("{doors}, by `check --before`"),
     }
 }
 

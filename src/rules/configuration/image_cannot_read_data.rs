@@ -2,7 +2,7 @@
 
 use crate::redis::{Numbers, Product, release_of};
 use crate::rules::finding::{Fix, Severity};
-use crate::rules::info::{Doors, FixSafety};
+use crate::rules::info::{Door, Doors, FixSafety};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
@@ -28,7 +28,8 @@ rule! {
     ///
     /// A tag such as `7` counts as the last release of a finished major version, else as any release that it may mean. Digests,
     /// unknown tags and `rdb-version-check relaxed` pass. While the old image's rollout is unfinished the finding is medium and
-    /// never denied: that image may not have written anything, and a rollback has to pass.
+    /// never denied: that image may not have written anything, and a rollback has to pass. `check --before` believes the
+    /// tag beside a digest.
     ///
     /// ## Why it matters
     /// The new server exits with "Can't handle RDB format version", and the Pod crash-loops until the image is changed back.
@@ -100,7 +101,7 @@ impl SceneRule for ImageCannotReadData {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some((before, persistence)) = scene.predecessor_with_data(server) else { continue };
-            let (Some(old), Some(new)) = (known_release(before), known_release(server)) else { continue };
+            let (Some(old), Some(new)) = (known_release(scene, before), known_release(scene, server)) else { continue };
             let (Some((written, _)), Some((_, newest))) = (formats_of(old), formats_of(new)) else { continue };
             let is_foreign = new.0 == Product::Valkey && (SHARED_FORMAT + 1..VALKEY_FORMAT).contains(&written);
             if (written <= newest && !is_foreign) || !writes_rdb(before, persistence) || may_be_relaxed(server, new) {
@@ -124,8 +125,13 @@ impl SceneRule for ImageCannotReadData {
     }
 }
 
-fn known_release(server: &Container) -> Option<(Product, Numbers)> {
-    release_of(&server.image).filter(|_| !server.image.contains('@'))
+/// A digest may be of another release than the tag beside it, so that tag is no ground for a denial.
+fn known_release(scene: &Scene, server: &Container) -> Option<(Product, Numbers)> {
+    match server.image.split_once('@') {
+        None => release_of(&server.image),
+        Some((tagged, _)) if scene.context().door == Door::Files => release_of(tagged),
+        Some(_) => None,
+    }
 }
 
 /// Returns the oldest and the newest RDB format that a release with these numbers may write.

@@ -10,6 +10,7 @@ mod sentinel_config_read_only;
 mod server_leaves_container;
 mod stop_signal_lost;
 
+use super::before::ChangeHarm;
 use super::harm::Harm;
 use super::registry::Entry;
 
@@ -21,7 +22,7 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<stop_signal_lost::StopSignalLost>().about_durability(),
     Entry::with_scene::<modules_not_loaded::ModulesNotLoaded>(),
     Entry::with_scene::<config_file_not_read::ConfigFileNotRead>(),
-    Entry::with_scene::<image_cannot_read_data::ImageCannotReadData>(),
-    Entry::with_scene::<rename_hides_aof_command::RenameHidesAofCommand>(),
+    Entry::with_scene::<image_cannot_read_data::ImageCannotReadData>().judging_changes(ChangeHarm::NotLoaded),
+    Entry::with_scene::<rename_hides_aof_command::RenameHidesAofCommand>().judging_changes(ChangeHarm::NotLoaded),
     Entry::with_scene::<purpose_not_readable::PurposeNotReadable>(),
 ];

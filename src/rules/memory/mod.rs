@@ -21,6 +21,7 @@ mod replica_buffer_not_sized;
 pub(crate) mod replica_smaller_than_master;
 mod subscriber_buffer_not_sized;
 
+use super::before::ChangeHarm;
 use super::harm::Harm;
 use super::input::Input;
 use super::registry::Entry;
@@ -62,7 +63,7 @@ pub(crate) const RULES: &[Entry] = &[
         .following_resources(),
     Entry::with_model::<maxmemory_fixed_while_limit_changes::MaxmemoryFixedWhileLimitChanges>()
         .with_values(maxmemory_fixed_while_limit_changes::in_values),
-    Entry::with_scene::<memory_limit_below_data::MemoryLimitBelowData>(),
+    Entry::with_scene::<memory_limit_below_data::MemoryLimitBelowData>().judging_changes(ChangeHarm::NotLoaded),
     Entry::with_model::<config_not_accepted::ConfigNotAccepted>()
         .reads(Input::Configuration)
         .leads_to(Harm::FailedStart)

@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use super::lists::Scene;
 use crate::kubernetes::{json, list};
+use crate::rules::info::Door;
 use crate::workload::{Container, Persistence, VolumeSource, Workload};
 
 /// The kinds of volumes that keep no file for the next Pod.
@@ -56,10 +57,23 @@ impl<'a> Scene<'a> {
             })
     }
 
+    /// Tells whether a server in changed files uses the place of its predecessor, which may be in another workload.
+    /// Returns `None` at the other doors.
+    pub(crate) fn finds_files_of(&self, before: &Container, server: &Container) -> Option<bool> {
+        if self.context().door != Door::Files {
+            return None;
+        }
+        let old_homes = self.old_scene()?.data_homes(before);
+        Some(self.data_homes(server).iter().any(|home| old_homes.iter().any(|old| old.may_be(home))))
+    }
+
     /// Returns the server before the update and how it persists, if its files outlive the Pod and the new server finds them.
     pub(crate) fn predecessor_with_data(&self, server: &Container) -> Option<(&'a Container, Persistence)> {
         let before = self.predecessor(server)?;
         let persistence = *before.config.as_ref()?.persistence.value()?;
+        if let Some(is_same_place) = self.finds_files_of(before, server) {
+            return (is_same_place && persistence != Persistence::None).then_some((before, persistence));
+        }
         let [was, is] = [before, server].map(|server| server.storage.as_ref()?.volume.value());
         let (was, is) = (was?, is?);
         let is_same_volume = match (&was.source, &is.source) {

@@ -9,6 +9,7 @@ use super::answers::Auth;
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen};
 use crate::operators::Component;
 use crate::purpose::KnownPurpose;
+use crate::rules::before::Before;
 use crate::rules::context::Context;
 use crate::rules::info::Door;
 use crate::rules::maxmemory::headroom::Writes;
@@ -31,6 +32,8 @@ pub struct Scene<'a> {
     pub(super) purpose: Option<KnownPurpose>,
     /// The workload as it ran on the same data before it was deleted.
     pub(super) last_run: Option<&'a Workload>,
+    /// The workload before the change that is judged.
+    pub(super) before: Option<Before<'a>>,
     /// One for each container of the workload.
     pub(super) auths: OnceCell<Vec<Auth>>,
     pub(super) services: OnceCell<Vec<&'a Value>>,
@@ -56,6 +59,7 @@ impl<'a> Scene<'a> {
             ruleset: None,
             purpose: None,
             last_run: None,
+            before: None,
             auths: OnceCell::new(),
             services: OnceCell::new(),
         }
@@ -69,6 +73,7 @@ impl<'a> Scene<'a> {
             rendering: self.rendering,
             may_go_back: self.may_go_back,
             last_run: self.last_run,
+            before: self.before,
             purpose: self.purpose.clone(),
             ..scene
         }

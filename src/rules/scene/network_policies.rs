@@ -3,7 +3,7 @@
 use serde_json::{Map, Value};
 
 use super::lists::Scene;
-use crate::kubernetes::{Kind, field, json, list, selects, text};
+use crate::kubernetes::{Kind, field, is_same_namespace, json, list, selects, text};
 
 /// The traffic that a NetworkPolicy restricts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -81,6 +81,35 @@ impl<'a> Scene<'a> {
                     pods.is_null() || selects(Some(pods), self.pod_labels()) || pods.to_string().contains("/pod-");
                 may_select && !is_elsewhere
             })
+    }
+
+    /// Returns true unless the policies are known to keep a workload's Pods from the servers; for `None`, to keep everybody.
+    pub(crate) fn may_admit(&self, client: Option<&Value>) -> bool {
+        let policies = self.ingress_policies().unwrap_or_default();
+        let ports = self.redis_ports();
+        for rule in policies.iter().flat_map(|policy| Direction::Ingress.rules(policy)) {
+            let peers = list(rule, "/from");
+            let covers_port = ports.is_empty() || ports.iter().any(|port| self.covers_port(rule, *port));
+            let covers_client =
+                peers.is_empty() || client.is_none_or(|client| peers.iter().any(|peer| self.may_be_peer(peer, client)));
+            if covers_port && covers_client {
+                return true;
+            }
+        }
+        policies.is_empty()
+    }
+
+    fn may_be_peer(&self, peer: &Value, client: &Value) -> bool {
+        let namespace = text(client, "/metadata/namespace");
+        let wanted_namespace = match &peer["namespaceSelector"] {
+            Value::Null => &self.workload().object.namespace,
+            selector => field(selector, "/matchLabels", "kubernetes.io/metadata.name").unwrap_or_default(),
+        };
+        let job = json::at(client, "/spec/jobTemplate").unwrap_or(client);
+        let labels = json::at(job, "/spec/template").unwrap_or(job)["metadata"]["labels"].as_object();
+        let pods = &peer["podSelector"];
+        !peer["ipBlock"].is_null()
+            || (is_same_namespace(wanted_namespace, namespace) && (pods.is_null() || selects(Some(pods), labels)))
     }
 
     /// Returns true if the namespace has any NetworkPolicy.

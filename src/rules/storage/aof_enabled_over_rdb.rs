@@ -78,9 +78,12 @@ rule! {
 
 impl SceneRule for AofEnabledOverRdb {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        let (workload, Some(old)) = (scene.workload(), scene.context().old) else { return };
+        let workload = scene.workload();
         for server in workload.servers() {
-            let Some(before) = old.servers().find(|before| before.name == server.name) else { continue };
+            let Some(before) = scene.predecessor(server) else { continue };
+            if !scene.finds_files_of(before, server).unwrap_or(before.name == server.name) {
+                continue;
+            }
             let is_turned_on = persistence_of(before) == Some(Persistence::Rdb)
                 && matches!(persistence_of(server), Some(Persistence::Aof | Persistence::Both));
             if !is_turned_on || !has_lasting_volume(before) || matches!(scene.starts_as(), Some(StartsAs::Replica(_))) {

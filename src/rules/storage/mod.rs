@@ -15,6 +15,7 @@ pub(crate) mod storage_ephemeral;
 mod volume_not_ssd;
 pub(crate) mod volume_too_small;
 
+use super::before::ChangeHarm;
 use super::harm::Harm;
 use super::input::Input;
 use super::registry::Entry;
@@ -39,7 +40,9 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<persistence_off::PersistenceOff>().about_durability().with_values(persistence_off::in_values),
     Entry::with_model::<data_on_memory_volume::DataOnMemoryVolume>().leads_to(Harm::OomKill),
     Entry::with_scene::<aof_never_rewritten::AofNeverRewritten>().with_values(aof_never_rewritten::in_values),
-    Entry::with_scene::<aof_enabled_over_rdb::AofEnabledOverRdb>().about_durability(),
+    Entry::with_scene::<aof_enabled_over_rdb::AofEnabledOverRdb>()
+        .judging_changes(ChangeHarm::Other)
+        .about_durability(),
     Entry::with_scene::<snapshot_not_kept::SnapshotNotKept>().with_values(snapshot_not_kept::in_values),
     Entry::with_scene::<queue_not_durable::QueueNotDurable>(),
     Entry::with_scene::<claim_not_written::ClaimNotWritten>(),

@@ -1,0 +1,75 @@
+//! Judges the step from one state of the files to another, with the rules for updates.
+
+use std::sync::Arc;
+
+use super::decision::{AssumedFault, Decision, Weight};
+use super::ignore::mark_ignored;
+use super::resource::ResourcePart;
+use crate::engine::assess::assessment::Assessment;
+use crate::engine::assess::assessor::{Assessor, Compared};
+use crate::engine::findings::evaluate::Scope;
+use crate::engine::resource::{Part, Resource};
+use crate::engine::verdict::Judged;
+use crate::kubernetes::Inventory;
+use crate::policy::{Action, Policies, Policy};
+use crate::rules::{self, Before, Door, Lifecycle, Remark, Ruleset, Severity};
+use crate::workload::Surroundings;
+
+/// Finds the harm that a change does to a component. `inventory` is the one around the resource after the change.
+pub(crate) fn judge_change(
+    policies: &Policies,
+    changed: ResourcePart,
+    before: Before,
+    inventory: &dyn Inventory,
+) -> Vec<Decision> {
+    let part = match changed.component {
+        Some(component) => Part::of_component(component.clone(), changed.workload.clone(), Vec::new()),
+        None => Part::plain(Arc::new(changed.workload.clone())),
+    };
+    let webhook_policy = part.policy(policies, changed.resource);
+    let policy = webhook_policy.with_ruleset(Ruleset::OF_CHANGES);
+    let assessor = Assessor {
+        policy: Some(&policy),
+        door: Door::Files,
+        scope: Scope::Changes,
+        lifecycle: Lifecycle::MayHoldData,
+        compared: Compared::Files(before),
+        ..Assessor::new(policies, Surroundings::from(inventory))
+    };
+    let is_update = !before.is_removed && before.workload.object == changed.workload.object;
+    let mut decisions = Vec::new();
+    for mut assessment in assessor.assess(Resource { object: changed.resource, parts: &[part] }) {
+        let mut action = find_action(policies, webhook_policy, &assessment);
+        if action == Action::Off {
+            continue;
+        }
+        if !is_update {
+            action = Action::Audit; // The webhook sees a new workload, or no request at all.
+        }
+        if let Some(assuming) = changed.provenance.assuming {
+            assessment.finding.remarks.push(Remark::Assumption(assuming.to_owned()));
+        }
+        let mut weight = Weight::default();
+        if assessment.finding.severity >= Severity::Medium {
+            weight.counted_action = Some(Action::Deny); // Harm fails the run under `--fail-on` too.
+        }
+        let assumed = AssumedFault::of(&assessment.finding);
+        let exception = assessment.exception(policies);
+        let mut judged = Judged::new(assessment.into_finding(), changed.provenance.cap(action), exception);
+        mark_ignored(vec![&mut judged], changed.workload, changed.resource);
+        changed.provenance.suppress(&mut judged);
+        decisions.push(Decision { judged, weight, assumed });
+    }
+    decisions
+}
+
+/// Returns the strongest action that the webhook takes on an update with this finding.
+fn find_action(policies: &Policies, policy: &Policy, assessment: &Assessment) -> Action {
+    let at_door =
+        rules::entry(&assessment.finding.rule).map_or(Action::Audit, |entry| entry.info.doors.admission.into());
+    let mut cap = at_door.min(policies.mode(policy).cap()).max(Action::Audit);
+    if assessment.assumed.is_some() {
+        cap = cap.min(Action::Warn);
+    }
+    policy.action_on(&assessment.finding).0.min(cap)
+}

@@ -1,0 +1,182 @@
+//! A change after which clients no longer reach their server.
+
+use crate::kubernetes::{ObjectRef, Place, Pointer};
+use crate::rules::finding::{Fix, Severity};
+use crate::rules::info::{Doors, FixSafety};
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::scene::{AddressLoss, Answer, LostAddress, Port, Scene};
+use crate::rules::violation::Violation;
+
+rule! {
+    /// A change cuts clients off from their server
+    ///
+    /// ## What it checks
+    /// `check --before` compares the ways to the server:
+    ///
+    /// - A Service or its port is gone, or the Service no longer leads to a Pod. This is high if a client among the files still uses
+    ///   it, and passes if all its clients have moved. If no client is among the files, it is medium, or low if another Service stays.
+    /// - The NetworkPolicies no longer admit anybody, or no longer admit a client among the files.
+    /// - The server begins to demand a password or TLS, and a client among the files does not change. This is medium, because the
+    ///   client's settings may be in a Secret.
+    ///
+    /// ## Why it matters
+    /// The server is ready and the rollout succeeds. The errors appear in the applications, some only when they next connect.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// # before
+    /// set: {template: {metadata: {labels: {tier: data}}}}
+    /// ---
+    /// # after
+    /// set: {template: {metadata: {labels: {tier: backend}}}}
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: cache, namespace: shop}
+    /// spec:
+    ///   selector: {app: cache, tier: data}
+    ///   ports: [{port: 6379}]
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// # before
+    /// set: {template: {metadata: {labels: {tier: data}}}}
+    /// ---
+    /// # after
+    /// set: {template: {metadata: {labels: {tier: data, team: shop}}}}
+    /// ---
+    /// apiVersion: v1
+    /// kind: Service
+    /// metadata: {name: cache, namespace: shop}
+    /// spec:
+    ///   selector: {app: cache, tier: data}
+    ///   ports: [{port: 6379}]
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix: offer the old way beside the new one until all clients have moved.
+    ///
+    /// ## Sources
+    /// Kubernetes, "Service" and "Network Policies".
+    pub(crate) struct ClientsCutOff = RuleInfo {
+        id: "clients-cut-off",
+        group: "changes",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        doors: Doors::CHANGED_FILES,
+        needs: &["Service", "NetworkPolicy"],
+        since: (0, 4),
+    }
+}
+
+/// The most clients that a message names.
+const MAX_NAMED: usize = 3;
+
+impl SceneRule for ClientsCutOff {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        let Some(old_scene) = scene.old_scene() else { return };
+        for lost in scene.lost_addresses(&old_scene) {
+            findings.extend(check_address(scene, &lost));
+        }
+        if !scene.is_removed() {
+            findings.extend(check_policies(scene, &old_scene));
+            findings.extend(check_login(scene, &old_scene));
+        }
+    }
+}
+
+fn check_address(scene: &Scene, lost: &LostAddress) -> Option<Violation> {
+    let name = &lost.service.name;
+    let fault = match lost.loss {
+        AddressLoss::Service => format!("Service {name} is removed"),
+        AddressLoss::Port(port) => format!("Service {name} no longer has port {port}"),
+        AddressLoss::Pods => format!("Service {name} no longer leads to a Pod"),
+    };
+    let (severity, message) = if !lost.remaining_clients.is_empty() {
+        (Severity::High, format!("{fault}, but is still used by {}", name_clients(&lost.remaining_clients)))
+    } else if lost.had_clients || lost.is_for_peers || scene.is_switched_off() {
+        return None;
+    } else {
+        let severity = if lost.has_alternative { Severity::Low } else { Severity::Medium };
+        (severity, format!("{fault}, and the files don't show that its clients have moved"))
+    };
+    let advice = match lost.loss {
+        _ if scene.is_switched_off() => "move the clients to another server first".to_owned(),
+        AddressLoss::Service => match scene.client_services().first().map(|service| ObjectRef::of(service)) {
+            Some(successor) => {
+                format!("point the clients at {successor}, and keep the old Service until all have moved")
+            }
+            None => "keep the Service".to_owned(),
+        },
+        AddressLoss::Port(_) => "keep the old port beside the new one until all clients have moved".to_owned(),
+        AddressLoss::Pods => "keep the labels that the Service selects, or change its selector with them".to_owned(),
+    };
+    let place = match scene.find_counterpart(&lost.service) {
+        Some(service) if !scene.is_switched_off() => Place::new(ObjectRef::of(service), Pointer::new("/spec")),
+        _ => scene.workload().place(Pointer::new("/metadata/name")),
+    };
+    let violation = ClientsCutOff::finding(scene.workload(), &format!("Service/{name}"), place, message);
+    Some(violation.severity(severity).fix(Fix::display(&advice)))
+}
+
+fn check_policies<'a>(scene: &Scene<'a>, old_scene: &Scene<'a>) -> Option<Violation> {
+    let policy = ObjectRef::of(scene.ingress_policies()?.first()?);
+    if old_scene.services().is_empty() || !old_scene.may_admit(None) {
+        return None;
+    }
+    let mut refused = Vec::new();
+    for client in scene.staying_clients(old_scene) {
+        if old_scene.may_admit(Some(client.old)) && !scene.may_admit(Some(client.new)) {
+            refused.push(ObjectRef::of(client.new));
+        }
+    }
+    let message = if !scene.may_admit(None) {
+        format!("NetworkPolicy {} admits nobody to the server's port", policy.name)
+    } else if !refused.is_empty() {
+        format!("NetworkPolicy {} does not admit {}", policy.name, name_clients(&refused))
+    } else {
+        return None;
+    };
+    let place = Place::new(policy, Pointer::new("/spec/ingress"));
+    let fix = Fix::display("add an ingress rule for the clients in the same change");
+    Some(ClientsCutOff::finding(scene.workload(), "NetworkPolicy", place, message).fix(fix))
+}
+
+fn check_login<'a>(scene: &Scene<'a>, old_scene: &Scene<'a>) -> Option<Violation> {
+    let server = scene.workload().servers().next()?;
+    let old = old_scene.auth(scene.predecessor(server)?);
+    let new = scene.auth(server);
+    let demand = if old.password == Answer::No && new.password == Answer::Yes {
+        "a password"
+    } else if old.tls == Answer::No && new.tls == Answer::Yes && new.port == Port::Closed {
+        "TLS"
+    } else {
+        return None;
+    };
+    let clients = scene.staying_clients(old_scene);
+    let unchanged: Vec<ObjectRef> =
+        clients.iter().filter(|client| !client.is_changed).map(|client| ObjectRef::of(client.new)).collect();
+    if unchanged.is_empty() {
+        return None;
+    }
+    let message = format!("the server begins to demand {demand}, but nothing changes for {}", name_clients(&unchanged));
+    let fix = Fix::display("change the clients' settings in the same change");
+    let violation =
+        ClientsCutOff::finding(scene.workload(), &server.name, scene.workload().place(server.at.clone()), message);
+    Some(violation.severity(Severity::Medium).fix(fix))
+}
+
+fn name_clients(clients: &[ObjectRef]) -> String {
+    let names: Vec<String> = clients.iter().take(MAX_NAMED).map(ToString::to_string).collect();
+    match clients.len() - names.len() {
+        0 => names.join(", "),
+        more => format!("{} and {more} more", names.join(", ")),
+    }
+}

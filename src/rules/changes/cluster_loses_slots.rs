@@ -1,0 +1,90 @@
+//! A Cluster that is scaled in.
+
+use crate::kubernetes::Pointer;
+use crate::rules::finding::{Fix, Severity};
+use crate::rules::info::{Doors, FixSafety, Strongest};
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::scene::Scene;
+use crate::rules::violation::Violation;
+use crate::workload::Topology;
+
+rule! {
+    /// A Cluster loses nodes, and nothing moves their slots first
+    ///
+    /// ## What it checks
+    /// A change does not lower the replicas of a Redis Cluster. Scaling to 0 passes, and so does an operator's resource.
+    ///
+    /// The manifests don't show which nodes hold slots, or whether you have moved them already. So this rule never denies.
+    ///
+    /// ## Why it matters
+    /// Kubernetes removes the Pods with the highest numbers, and any of them may be a master. If a master goes together with its
+    /// replicas, its keys are gone, and by default the whole Cluster answers `CLUSTERDOWN`.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// # before
+    /// args: [--cluster-enabled, "yes"]
+    /// set: {replicas: 9}
+    /// ---
+    /// # after
+    /// args: [--cluster-enabled, "yes"]
+    /// set: {replicas: 6}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// # before
+    /// args: [--cluster-enabled, "yes"]
+    /// set: {replicas: 9}
+    /// ---
+    /// # after
+    /// args: [--cluster-enabled, "yes"]
+    /// set: {replicas: 12}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix: act on the running Cluster before its Pods go.
+    ///
+    /// ## Sources
+    /// Redis, "Scale with Redis Cluster", "Remove a node".
+    pub(crate) struct ClusterLosesSlots = RuleInfo {
+        id: "cluster-loses-slots",
+        group: "changes",
+        severity: Severity::Medium,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        doors: Doors { admission: Strongest::Warn, ..Doors::ADMISSION },
+        at_scale: Strongest::Warn,
+        since: (0, 4),
+    }
+}
+
+impl SceneRule for ClusterLosesSlots {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        let workload = scene.workload();
+        let Some(old) = scene.context().old else { return };
+        let (Some(&old_pods), Some(&new_pods)) = (old.replicas.value(), workload.replicas.value()) else { return };
+        let is_shrunk = scene.is_updated() && (1..old_pods).contains(&new_pods);
+        if !is_shrunk || old.topology != Topology::Cluster || scene.operator_kind().is_some() {
+            return;
+        }
+        let name = &workload.object.name;
+        let is_numbered = workload.object.kind == "StatefulSet" && scene.object().pointer("/spec/ordinals").is_none();
+        let leaving = match old_pods - new_pods {
+            _ if !is_numbered => "those that go".to_owned(),
+            1 => format!("{name}-{new_pods}"),
+            _ => format!("{name}-{new_pods} to {name}-{}", old_pods - 1),
+        };
+        let message =
+            format!("the Cluster shrinks from {old_pods} to {new_pods} Pods, and nothing moves the slots of {leaving}");
+        let fix =
+            Fix::display("first empty those nodes with `redis-cli --cluster reshard`, and remove them with `del-node`");
+        let place = workload.place(Pointer::new("/spec/replicas"));
+        findings.push(Self::finding(workload, "replicas", place, message).fix(fix));
+    }
+}

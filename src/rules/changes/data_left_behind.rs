@@ -1,0 +1,157 @@
+//! A change after which a server no longer loads or saves its files.
+
+use crate::kubernetes::{Place, Pointer, is_same_namespace, text};
+use crate::rules::finding::{Fix, Severity};
+use crate::rules::info::{Door, Doors, FixSafety, Strongest};
+use crate::rules::profile::{Profiles, WARN};
+use crate::rules::registry::rule;
+use crate::rules::rule::SceneRule;
+use crate::rules::scene::{DataFate, DataHome, LastingVolume, Scene, Succession, Way};
+use crate::rules::violation::Violation;
+
+rule! {
+    /// A change leaves the server's data behind
+    ///
+    /// ## What it checks
+    /// A server that keeps files on a lasting volume still loads and saves them after a change. The rule finds another claim, volume,
+    /// `subPath`, mount, `dir` or file name, and persistence that is switched off. `check --before` also finds a workload that is
+    /// renamed, moved or replaced, and so gets new claims. Removing such a server is medium.
+    ///
+    /// A server whose purpose is `cache` passes, and so does a replica of another workload. For an unknown image, only the claims
+    /// are compared.
+    ///
+    /// ## Why it matters
+    /// The new server starts empty, is ready at once, and reports no error. Its replicas then copy the empty data set. Helm, Flux and
+    /// Argo CD may also delete a claim that is no longer among the manifests.
+    ///
+    /// ## Fails
+    /// ```yaml
+    /// # before
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// pod: {volumes: [{name: data, persistentVolumeClaim: {claimName: cache}}]}
+    /// ---
+    /// # after
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// pod: {volumes: [{name: data, persistentVolumeClaim: {claimName: cache-data}}]}
+    /// ```
+    ///
+    /// ## Fixed
+    /// ```yaml
+    /// # before
+    /// volumeMounts: [{name: data, mountPath: /data}]
+    /// pod: {volumes: [{name: data, persistentVolumeClaim: {claimName: cache}}]}
+    /// ---
+    /// # after
+    /// volumeMounts: [{name: cache-data, mountPath: /data}]
+    /// pod: {volumes: [{name: cache-data, persistentVolumeClaim: {claimName: cache}}]}
+    /// ```
+    ///
+    /// ## Parameters
+    /// None.
+    ///
+    /// ## Fix safety
+    /// Manual fix: keep the place, or copy the data before the clients move. `docs/moving-data.md` has the steps.
+    ///
+    /// ## Sources
+    /// Redis, "Redis persistence"; Kubernetes, "StatefulSets", "Stable storage".
+    pub(crate) struct DataLeftBehind = RuleInfo {
+        id: "data-left-behind",
+        group: "changes",
+        severity: Severity::High,
+        fix: FixSafety::Display,
+        profiles: Profiles::all(WARN),
+        doors: Doors { admission: Strongest::Warn, ..Doors::ADMISSION },
+        since: (0, 4),
+    }
+}
+
+impl SceneRule for DataLeftBehind {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        for succession in scene.successions() {
+            findings.extend(check_server(scene, &succession));
+        }
+    }
+}
+
+fn check_server(scene: &Scene, succession: &Succession) -> Option<Violation> {
+    let report = |directive: Option<&str>, message: String, advice: &str| {
+        let subject = &succession.new.unwrap_or(succession.old).name;
+        DataLeftBehind::finding(scene.workload(), subject, locate(scene, succession, directive), message)
+            .fix(Fix::display(advice))
+    };
+    Some(match &succession.fate {
+        DataFate::LeftBehind { from, .. } if succession.new.is_none() => {
+            let message = format!("the server is removed, and its data stays behind in {}", name_old_home(scene, from));
+            report(None, message, "keep the server, or first save a copy with `redis-cli --rdb`")
+                .severity(Severity::Medium)
+        }
+        DataFate::LeftBehind { from, to: Some(to) } if from.is_on_volume_of(to) => report(
+            None,
+            format!("the server starts empty in another folder of {from}, and its data stays behind"),
+            "keep `dir`, the mount and its subPath, or move the files in an init container",
+        ),
+        DataFate::LeftBehind { from, to } => {
+            let place = to.as_ref().map_or_else(|| "without a lasting volume".to_owned(), |to| format!("on {to}"));
+            report(
+                None,
+                format!("the data stays behind in {}; the server starts empty {place}", name_old_home(scene, from)),
+                "keep that volume at the data directory, or run the new server beside the old one and copy the data first",
+            )
+        }
+        DataFate::FileRenamed(home, directive) => report(
+            Some(directive),
+            format!("{directive} changes, so the server ignores its files in {home} and starts empty"),
+            "keep the name of the files",
+        ),
+        DataFate::AofIgnored(home) => report(
+            Some("appendonly"),
+            format!(
+                "appendonly is turned off and there is no snapshot, so the server ignores its data in {home} and starts empty"
+            ),
+            "keep appendonly, or first add save points in a rollout of their own",
+        ),
+        DataFate::NoLongerSaved(home) => report(
+            Some("save"),
+            format!("persistence is turned off, so every restart goes back to the last snapshot in {home}"),
+            "keep the save points; or declare the server a cache, and delete the snapshot",
+        ),
+        DataFate::NeverKept
+        | DataFate::WithMaster
+        | DataFate::Loaded(_)
+        | DataFate::VolumeKept(_)
+        | DataFate::SnapshotIgnored(_) => return None,
+    })
+}
+
+/// Names the place that is left, and says if the change deletes it.
+fn name_old_home(scene: &Scene, home: &DataHome) -> String {
+    let (LastingVolume::Claim { claim, .. }, Some(old_scene)) = (&home.volume, scene.old_scene()) else {
+        return home.to_string();
+    };
+    let mut name = home.to_string();
+    if !is_same_namespace(&claim.namespace, &scene.workload().object.namespace) {
+        name = format!("{name} of namespace {}", claim.namespace);
+    }
+    let retention = text(old_scene.object(), "/spec/persistentVolumeClaimRetentionPolicy/whenDeleted");
+    if !scene.is_updated() && retention == "Delete" {
+        name.push_str(", which is deleted with the old StatefulSet");
+    } else if scene.context().door == Door::Files
+        && old_scene.find_counterpart(claim).is_some()
+        && scene.find_counterpart(claim).is_none()
+    {
+        name.push_str(", which this change removes");
+    }
+    name
+}
+
+fn locate(scene: &Scene, succession: &Succession, directive: Option<&str>) -> Place {
+    let workload = scene.workload();
+    let (Some(server), true) = (succession.new, scene.is_updated()) else {
+        return workload.place(Pointer::new("/metadata/name"));
+    };
+    if let (Some(directive), Some(way)) = (directive, Way::all(server).next()) {
+        return way.place_of(directive);
+    }
+    let volume = server.storage.as_ref().and_then(|storage| storage.volume.value());
+    workload.place(volume.map_or(&server.at, |volume| &volume.mount).clone())
+}

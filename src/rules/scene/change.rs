@@ -1,0 +1,76 @@
+//! The workload before a change, and the objects that change with it.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::lists::Scene;
+use crate::kubernetes::{ObjectRef, is_same_namespace, list, text};
+use crate::rules::before::Before;
+
+impl<'a> Scene<'a> {
+    pub(crate) fn changed_from(mut self, before: Option<Before<'a>>) -> Self {
+        self.before = before;
+        self
+    }
+
+    /// Returns the scene before the change; `None` if nothing is compared.
+    pub(crate) fn old_scene(&self) -> Option<Scene<'a>> {
+        let before = self.before?;
+        Some(Scene::new(self.context(), before.workload, before.object, before.inventory))
+    }
+
+    pub(crate) fn is_removed(&self) -> bool {
+        self.before.is_some_and(|before| before.is_removed)
+    }
+
+    /// Returns true if the change updates the stored workload, and does not put another in its place.
+    pub(crate) fn is_updated(&self) -> bool {
+        let Some(before) = self.before else { return false };
+        let old = &before.workload.object;
+        let new = &self.workload().object;
+        !before.is_removed
+            && old.kind == new.kind
+            && old.name == new.name
+            && is_same_namespace(&old.namespace, &new.namespace)
+    }
+
+    /// Finds this scene's version of an object of the other side, where the namespace may be left out.
+    pub(crate) fn find_counterpart(&self, other: &ObjectRef) -> Option<&'a Value> {
+        let mut name = other.clone();
+        let own_namespace = &self.workload().object.namespace;
+        if is_same_namespace(&name.namespace, own_namespace) {
+            name.namespace.clone_from(own_namespace);
+        }
+        self.inventory().object(&name).found()
+    }
+
+    /// Names the ConfigMaps and claims that the Pods use, and the Services, NetworkPolicies and budgets that select them.
+    pub(crate) fn name_neighbours(&self) -> BTreeSet<ObjectRef> {
+        let namespace = &self.workload().object.namespace;
+        let mut names = BTreeSet::new();
+        let mut add = |kind: &str, name: &str| {
+            if !name.is_empty() {
+                names.insert(ObjectRef::new("v1", kind, namespace, name));
+            }
+        };
+        for volume in list(self.pod_spec(), "/volumes") {
+            add("PersistentVolumeClaim", text(volume, "/persistentVolumeClaim/claimName"));
+            for source in list(volume, "/projected/sources").iter().chain([volume]) {
+                add("ConfigMap", text(source, "/configMap/name"));
+            }
+        }
+        for container in list(self.pod_spec(), "/containers") {
+            for source in list(container, "/envFrom") {
+                add("ConfigMap", text(source, "/configMapRef/name"));
+            }
+            for variable in list(container, "/env") {
+                add("ConfigMap", text(variable, "/valueFrom/configMapKeyRef/name"));
+            }
+        }
+        names.extend(self.services().iter().copied().chain(self.single_pod_services()).map(ObjectRef::of));
+        names.extend(self.ingress_policies().into_iter().flatten().map(ObjectRef::of));
+        names.extend(self.workload().disruption_budgets.value().into_iter().flatten().cloned());
+        names
+    }
+}

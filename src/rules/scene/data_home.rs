@@ -1,0 +1,122 @@
+//! The place outside the Pod where a server keeps its files.
+
+use std::fmt;
+
+use serde_json::Value;
+
+use super::lists::Scene;
+use crate::kubernetes::{ObjectRef, is_same_namespace, json, list, text, without_defaults};
+use crate::workload::{Container, Fact};
+
+/// The kinds of volumes that end with their Pod, and the field that names a volume.
+const PASSING: [&str; 8] =
+    ["name", "configMap", "secret", "projected", "downwardAPI", "emptyDir", "ephemeral", "image"];
+
+/// A folder on a volume that outlives the Pod.
+#[derive(Debug, Clone)]
+pub(crate) struct DataHome {
+    pub(crate) volume: LastingVolume,
+    /// The folder in the volume, without slashes around it; `None` if it is unknown.
+    pub(crate) folder: Option<String>,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) enum LastingVolume {
+    /// For a claim template, the claim of the first Pod. `bound_to` is empty unless it names its PersistentVolume.
+    Claim {
+        claim: ObjectRef,
+        bound_to: String,
+    },
+    HostPath(String),
+    /// A volume of a driver, such as NFS.
+    Inline {
+        name: String,
+        source: Value,
+    },
+}
+
+impl DataHome {
+    pub(crate) fn is_on_volume_of(&self, other: &Self) -> bool {
+        match (&self.volume, &other.volume) {
+            (
+                LastingVolume::Claim { claim, bound_to },
+                LastingVolume::Claim { claim: other, bound_to: other_bound_to },
+            ) => {
+                (claim.name == other.name && is_same_namespace(&claim.namespace, &other.namespace))
+                    || (!bound_to.is_empty() && bound_to == other_bound_to)
+            }
+            (LastingVolume::HostPath(path), LastingVolume::HostPath(other)) => path == other,
+            (LastingVolume::Inline { source, .. }, LastingVolume::Inline { source: other, .. }) => source == other,
+            _ => false,
+        }
+    }
+
+    /// Returns true unless the two are known to be different places.
+    pub(crate) fn may_be(&self, other: &Self) -> bool {
+        self.is_on_volume_of(other) && (self.folder == other.folder || self.folder.is_none() || other.folder.is_none())
+    }
+}
+
+impl fmt::Display for DataHome {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.volume {
+            LastingVolume::Claim { claim, .. } => write!(formatter, "claim {}", claim.name),
+            LastingVolume::HostPath(path) => write!(formatter, "the node's folder {path}"),
+            LastingVolume::Inline { name, .. } => write!(formatter, "volume {name}"),
+        }
+    }
+}
+
+impl Scene<'_> {
+    /// Lists the lasting places that may hold a server's files. If its directory is unknown, those are all claims that it mounts.
+    pub(crate) fn data_homes(&self, server: &Container) -> Vec<DataHome> {
+        let mut homes = Vec::new();
+        match server.storage.as_ref().map(|storage| &storage.volume) {
+            Some(Fact::Unset) => {}
+            Some(Fact::Set(volume)) => {
+                // The model names the folder of the append-only files, which lies in the server's directory.
+                let folder = volume.folder.trim_end_matches("appendonlydir").trim_matches('/');
+                let per_pod = volume.mount.find(self.object()).map_or("", |mount| text(mount, "/subPathExpr"));
+                let folder = Some(format!("{per_pod}/{folder}").trim_matches('/').to_owned());
+                homes.extend(self.find_lasting_volume(&volume.name).map(|volume| DataHome { volume, folder }));
+            }
+            Some(Fact::Unknown(_)) | None => {
+                for mount in list(self.container(server), "/volumeMounts") {
+                    let Some(volume) = self.find_lasting_volume(text(mount, "/name")) else { continue };
+                    let may_hold_data =
+                        matches!(volume, LastingVolume::Claim { .. }) || text(mount, "/mountPath").contains("data");
+                    if may_hold_data && mount["readOnly"] != true {
+                        homes.push(DataHome { volume, folder: None });
+                    }
+                }
+            }
+        }
+        homes
+    }
+
+    fn find_lasting_volume(&self, name: &str) -> Option<LastingVolume> {
+        let templates = list(self.object(), "/spec/volumeClaimTemplates");
+        if let Some(template) = templates.iter().find(|template| text(template, "/metadata/name") == name) {
+            let first = json::at(self.object(), "/spec/ordinals/start").and_then(Value::as_u64).unwrap_or(0);
+            let claim = self.name_claim(&format!("{name}-{}-{first}", self.workload().object.name));
+            return Some(LastingVolume::Claim { claim, bound_to: text(template, "/spec/volumeName").to_owned() });
+        }
+        let volume = list(self.pod_spec(), "/volumes").iter().find(|volume| text(volume, "/name") == name)?;
+        let mut sources = volume.as_object()?.iter();
+        let (kind, source) = sources.find(|(kind, source)| !PASSING.contains(&kind.as_str()) && !source.is_null())?;
+        Some(match kind.as_str() {
+            "persistentVolumeClaim" => {
+                let claim = self.name_claim(text(source, "/claimName"));
+                let bound_to =
+                    self.inventory().object(&claim).found().map_or("", |claim| text(claim, "/spec/volumeName"));
+                LastingVolume::Claim { claim, bound_to: bound_to.to_owned() }
+            }
+            "hostPath" => LastingVolume::HostPath(text(source, "/path").trim_end_matches('/').to_owned()),
+            _ => LastingVolume::Inline { name: name.to_owned(), source: without_defaults(source) },
+        })
+    }
+
+    fn name_claim(&self, name: &str) -> ObjectRef {
+        ObjectRef::new("v1", "PersistentVolumeClaim", &self.workload().object.namespace, name)
+    }
+}

@@ -1,0 +1,167 @@
+//! The Services and ports that a change takes from a workload, and the clients on both of its sides.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::hosts::pod_labels_of;
+use super::lists::Scene;
+use super::services::{is_headless, service_selects};
+use crate::kubernetes::{
+    ClientRole, Kind, Mention, NamedClient, ObjectRef, is_same_namespace, list, service_key, text,
+};
+
+/// An address that led to the workload before a change.
+pub(crate) struct LostAddress {
+    pub(crate) service: ObjectRef,
+    pub(crate) loss: AddressLoss,
+    /// The clients that use it after the change.
+    pub(crate) remaining_clients: Vec<ObjectRef>,
+    /// True if a client among the files used it before.
+    pub(crate) had_clients: bool,
+    /// True for a headless Service beside one with an address.
+    pub(crate) is_for_peers: bool,
+    /// True if another Service for clients stays.
+    pub(crate) has_alternative: bool,
+}
+
+/// The part of an address that is gone.
+#[derive(Clone, Copy)]
+pub(crate) enum AddressLoss {
+    Service,
+    Port(u64),
+    Pods,
+}
+
+/// An application that connects to the workload, and exists on both sides of a change.
+pub(crate) struct StayingClient<'a> {
+    pub(crate) old: &'a Value,
+    pub(crate) new: &'a Value,
+    /// True if its own spec differs, or a ConfigMap that names the server.
+    pub(crate) is_changed: bool,
+}
+
+impl<'a> Scene<'a> {
+    /// Returns true if no Pod runs after the change.
+    pub(crate) fn is_switched_off(&self) -> bool {
+        self.is_removed() || self.workload().replicas.value() == Some(&0)
+    }
+
+    /// Lists the Services that lead to a server or Sentinel. Headless ones count only if there is no other.
+    pub(crate) fn client_services(&self) -> Vec<&'a Value> {
+        let mut services = self.services().to_vec();
+        services.retain(|service| !self.list_served_ports(service).is_empty());
+        if !services.iter().all(|service| is_headless(service)) {
+            services.retain(|service| !is_headless(service));
+        }
+        services
+    }
+
+    pub(crate) fn lost_addresses(&self, old_scene: &Scene<'a>) -> Vec<LostAddress> {
+        let mut lost: Vec<LostAddress> = Vec::new();
+        if old_scene.is_switched_off() {
+            return lost;
+        }
+        let elsewhere = self.before.and_then(|before| before.elsewhere);
+        let for_clients = old_scene.client_services();
+        for old_service in old_scene.services().iter().copied().chain(old_scene.single_pod_services()) {
+            let service = ObjectRef::of(old_service);
+            let is_moved = elsewhere.is_some_and(|elsewhere| elsewhere.moved_services.contains(&service.name));
+            // A namesake in another folder belongs to another environment.
+            if is_moved || old_scene.find_counterpart(&service) != Some(old_service) {
+                continue;
+            }
+            let Some(loss) = self.find_loss(old_scene, old_service) else { continue };
+            let old_others = elsewhere.map(|elsewhere| elsewhere.old_clients.as_slice()).unwrap_or_default();
+            let new_others = elsewhere.map(|elsewhere| elsewhere.new_clients.as_slice()).unwrap_or_default();
+            lost.push(LostAddress {
+                remaining_clients: self.list_users(&service, loss, new_others),
+                had_clients: !old_scene.list_users(&service, loss, old_others).is_empty(),
+                is_for_peers: !for_clients.contains(&old_service),
+                has_alternative: for_clients.iter().any(|other| self.find_loss(old_scene, other).is_none()),
+                service,
+                loss,
+            });
+        }
+        lost.dedup_by(|next, first| next.service == first.service);
+        lost
+    }
+
+    fn find_loss(&self, old_scene: &Scene, old_service: &Value) -> Option<AddressLoss> {
+        let Some(service) = self.find_counterpart(&ObjectRef::of(old_service)) else {
+            return Some(AddressLoss::Service);
+        };
+        let selects_own = service_selects(service, self.pod_labels()) || self.selects_single_pod(service);
+        if selects_own && !self.is_switched_off() {
+            // Clients of a headless Service connect to the Pods' own ports.
+            if is_headless(service) {
+                let ports = self.redis_ports();
+                let closed =
+                    old_scene.redis_ports().into_iter().find(|port| !ports.is_empty() && !ports.contains(port));
+                return closed.map(|port| AddressLoss::Port(port.into()));
+            }
+            let is_gone = |port: &u64| list(service, "/spec/ports").iter().all(|entry| entry["port"] != *port);
+            return old_scene.list_served_ports(old_service).into_iter().find(is_gone).map(AddressLoss::Port);
+        }
+        let is_redirected = service["spec"]["selector"] != old_service["spec"]["selector"];
+        let mut others = self.workloads_at_hand().iter().filter(|other| ObjectRef::of(other) != self.workload().object);
+        if is_redirected || others.any(|other| service_selects(service, pod_labels_of(other))) {
+            return None;
+        }
+        Some(AddressLoss::Pods)
+    }
+
+    /// Lists the ports of a Service that lead to a server or Sentinel; all of them if those ports are unknown.
+    fn list_served_ports(&self, service: &Value) -> Vec<u64> {
+        let own_ports = self.redis_ports();
+        let mut served = Vec::new();
+        for entry in list(service, "/spec/ports") {
+            let is_served = match self.target_port(entry) {
+                _ if own_ports.is_empty() => !text(entry, "/name").contains("metrics"),
+                target => target.is_some_and(|target| own_ports.contains(&target)),
+            };
+            if is_served {
+                served.extend(entry["port"].as_u64());
+            }
+        }
+        served
+    }
+
+    /// Names the clients of an address, among this scene's and `others`.
+    fn list_users(&self, service: &ObjectRef, loss: AddressLoss, others: &[Arc<Value>]) -> Vec<ObjectRef> {
+        let own_namespace = &self.workload().object.namespace;
+        let namespace =
+            if is_same_namespace(&service.namespace, own_namespace) { own_namespace } else { &service.namespace };
+        let is_use = |mention: &Mention| {
+            let has_port = match loss {
+                AddressLoss::Port(port) => mention.host.port.map(u64::from) == Some(port),
+                AddressLoss::Service | AddressLoss::Pods => true,
+            };
+            has_port && mention.host.service == service.name && mention.role != ClientRole::Exporter
+        };
+        let own = self.list_in(&Kind::CLIENTS, &service_key(namespace, &service.name)).unwrap_or_default();
+        let mut users = Vec::new();
+        for summary in own.iter().chain(others) {
+            let NamedClient { name, client } = NamedClient::read(summary);
+            if client.mentions.iter().any(is_use) && name != self.workload().object && !users.contains(&name) {
+                users.push(name);
+            }
+        }
+        users
+    }
+
+    pub(crate) fn staying_clients(&self, old_scene: &Scene<'a>) -> Vec<StayingClient<'a>> {
+        let mut clients = Vec::new();
+        for connection in self.connections(ClientRole::Application) {
+            let name = &connection.from.name;
+            let (Some(old), Some(new)) = (old_scene.find_counterpart(name), self.find_counterpart(name)) else {
+                continue;
+            };
+            let mut holders = connection.mentions.iter().map(|mention| connection.from.place_of(mention).object);
+            let is_changed = old["spec"] != new["spec"]
+                || holders.any(|holder| old_scene.find_counterpart(&holder) != self.find_counterpart(&holder));
+            clients.push(StayingClient { old, new, is_changed });
+        }
+        clients
+    }
+}
