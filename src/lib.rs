@@ -37,6 +37,7 @@ mod adopt;
 mod audit;
 pub mod budget;
 mod cel;
+mod change;
 pub mod cli;
 pub mod cluster;
 pub mod engine;

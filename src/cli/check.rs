@@ -11,6 +11,7 @@ use super::args::policies::PolicyArgs;
 use super::args::project::ProjectArgs;
 use super::args::threshold::ThresholdArgs;
 use super::baseline::Baseline;
+use super::before::{EarlierState, Present};
 use super::failure::Failure;
 use super::judged::{places, report_workloads, with_locations};
 use super::progress::{self, Progress};
@@ -32,6 +33,11 @@ pub(crate) struct Check {
     /// Take each PATH for a changed file: read the whole project, and report the workloads that they affect.
     #[arg(long)]
     changed: bool,
+    /// Say what the change since REF does to each Redis, and fail only for the harm that it brings.
+    ///
+    /// REF is a git revision, a folder, or a file such as the output of `helm get manifest`. For a branch, the merge base counts.
+    #[arg(long, value_name = "REF", conflicts_with = "changed")]
+    before: Option<String>,
     #[command(flatten)]
     policies: PolicyArgs,
     #[command(flatten)]
@@ -52,7 +58,7 @@ impl Check {
         let outputs = self.outputs.resolve()?;
         let _progress = Progress::start();
         progress::stage("Reading manifests");
-        let settings = if self.changed { self.input.load_settings_here()? } else { self.input.load_settings()? };
+        let mut settings = if self.changed { self.input.load_settings_here()? } else { self.input.load_settings()? };
         let policy_args = self.policies.with_settings(&settings)?;
         let policies = policy_args.load()?.with_ignored(&settings.file.ignored);
         let baseline_file = self.baseline.as_ref().or(settings.file.baseline.as_ref());
@@ -67,7 +73,12 @@ impl Check {
         };
         input.leave_out(baseline_file);
         input.shows_all = outputs.shows_all;
-        let project = input.read(&settings)?;
+        let earlier =
+            self.before.as_ref().map(|name| EarlierState::find(name, input.paths(), &mut settings)).transpose()?;
+        let project = match &earlier {
+            Some(earlier) => earlier.read_present(&input, &settings)?,
+            None => input.read(&settings)?,
+        };
         let policies = policies.with_namespaces(project.sets().flat_map(ManifestSet::namespaces).collect());
         let policies = input.add_ignored(&project, policies);
         let sets: Vec<&ManifestSet> = project.sets().collect();
@@ -77,17 +88,23 @@ impl Check {
         }
         let workloads = find_workloads(&project, &policies, &input.options);
         let refused = print_mistakes(&workloads, &policies);
-        let mut report = report_workloads(project.objects(), workloads, &policies, outputs.detail());
+        let mut report = match &earlier {
+            Some(earlier) => {
+                let present = Present { input: &input, settings: &settings, project: &project, policies: &policies };
+                earlier.report(&present, workloads, outputs.detail())?
+            }
+            None => report_workloads(project.objects(), workloads, &policies, outputs.detail()),
+        };
         report.find_excluded(&policies, &Reach::default());
         add_gaps(&mut report, &project);
-        report.unjudged.fails = fails_on_unjudged(policies.newest_ruleset());
+        report.unjudged.fails = earlier.is_some() || fails_on_unjudged(policies.newest_ruleset());
         report.add_unread(&refused, 0);
         let mut threshold = self.threshold.with_settings(&settings);
-        threshold.may_be_empty = self.changed || project.has_sources;
+        threshold.may_be_empty = self.changed || earlier.is_some() || project.has_sources;
         let is_whole = !project.plain.absent;
         drop(project); // The report says all, and a format may take as much memory again.
-        // With only some of the workloads, an exception would look unused.
-        if input.options.changed.is_none() {
+        // With only some of the findings, an exception would look unused.
+        if input.options.changed.is_none() && earlier.is_none() {
             report.exceptions = check_exceptions(&policies, &report, policy_args.files());
         }
         if let Some(baseline) = &baseline {

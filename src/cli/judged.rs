@@ -48,6 +48,17 @@ pub(crate) fn report_workloads(
 ) -> Report {
     progress::stage("Checking workloads");
     let decisions = judge_workloads(policies, &workloads);
+    report_decisions(objects, workloads, decisions, policies, detail)
+}
+
+/// Reports workloads that are judged already. `decisions` holds the findings of each.
+pub(super) fn report_decisions(
+    objects: usize,
+    workloads: Vec<ManifestWorkload>,
+    decisions: Vec<Vec<Decision>>,
+    policies: &Policies,
+    detail: Detail,
+) -> Report {
     let newer = find_newer_actions(policies, &workloads, &decisions);
     let mut report = Report::default();
     let judged = record_decisions(&mut report, decisions);

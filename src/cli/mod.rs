@@ -4,6 +4,7 @@ mod adopt;
 pub(crate) mod args;
 mod audit;
 mod baseline;
+mod before;
 mod check;
 mod completions;
 mod edits;

@@ -13,10 +13,24 @@ pub(super) fn add_purposes(
     from_settings: &[Declaration],
     boundary: &Boundary,
 ) -> Policies {
+    let mut mistakes = Vec::new();
+    let policies = gather_purposes(policies, sets, from_settings, boundary, &mut mistakes);
+    print_diagnostics(&mistakes);
+    policies
+}
+
+/// Does the same, and collects the mistakes.
+pub(super) fn gather_purposes(
+    policies: Policies,
+    sets: &[&ManifestSet],
+    from_settings: &[Declaration],
+    boundary: &Boundary,
+    mistakes: &mut Vec<Diagnostic>,
+) -> Policies {
     let mut repository = RepositoryPurposes { declarations: from_settings.to_vec(), ..RepositoryPurposes::default() };
     let infers = policies.any(|policy| ruleset::follows_purposes(policy.ruleset));
     for set in sets {
-        print_diagnostics(&add_deployed_purposes(&mut repository.declarations, set, boundary));
+        mistakes.extend(add_deployed_purposes(&mut repository.declarations, set, boundary));
         if infers {
             add_clients(&mut repository, set);
         }

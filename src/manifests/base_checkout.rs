@@ -25,6 +25,33 @@ impl BaseCheckout {
         Ok(Self { checked, folder: fs::canonicalize(folder)? })
     }
 
+    /// Takes `folder` for a checkout of the repository if it holds one of `paths`, and else for a copy of the only path.
+    /// Returns `None` if it is neither.
+    pub(crate) fn find_for(folder: &Path, paths: &[PathBuf]) -> io::Result<Option<Self>> {
+        let Some(first) = paths.first() else { return Ok(None) };
+        let whole = Self::new(folder, first)?;
+        let mut versions = paths.iter().map(|path| whole.redirect(path));
+        if versions.any(|version| version.starts_with(&whole.folder) && version.exists()) {
+            return Ok(Some(whole));
+        }
+        if paths.len() > 1 || !first.is_dir() {
+            return Ok(None);
+        }
+        Ok(Some(Self { checked: fs::canonicalize(first)?, ..whole }))
+    }
+
+    /// Finds this checkout's version of a path; `None` if there is none, or if a link leads it out of the checkout.
+    pub(crate) fn find(&self, path: &Path) -> Option<PathBuf> {
+        let version = self.redirect(path);
+        let real = fs::canonicalize(&version).ok()?;
+        if version == path || real.starts_with(&self.folder) { Some(version) } else { None }
+    }
+
+    /// Returns the name that a file of this checkout has in the checked one; `None` for any other file.
+    pub(crate) fn name_in_working_tree(&self, file: &Path) -> Option<PathBuf> {
+        Some(name_from_here(&self.checked.join(file.strip_prefix(&self.folder).ok()?)))
+    }
+
     /// Returns this checkout's version of a file of the repository, whether it exists or not. Other files stay.
     pub(crate) fn redirect(&self, file: &Path) -> PathBuf {
         // The text comes first: the change may have put a link in the file's place.
@@ -39,4 +66,11 @@ impl BaseCheckout {
         }
         file.to_owned()
     }
+}
+
+/// Returns one spelling of a path: relative if it lies below the working directory, and absolute otherwise.
+pub(crate) fn name_from_here(file: &Path) -> PathBuf {
+    let working = std::env::current_dir().unwrap_or_default();
+    let whole = join_by_text(&working, file).unwrap_or_else(|| file.to_owned());
+    whole.strip_prefix(&working).unwrap_or(&whole).to_owned()
 }

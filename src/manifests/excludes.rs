@@ -10,7 +10,7 @@ use super::base_checkout::BaseCheckout;
 use super::boundary::find_repository;
 
 /// Patterns in the syntax of `.gitignore`. All paths given to its methods are canonical.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Excludes {
     /// From the command line, with the working directory.
     typed: Option<(PathBuf, Gitignore)>,
@@ -45,6 +45,23 @@ impl Excludes {
     pub(crate) fn set_written(&mut self, folder: &Path, patterns: &[String]) -> Result<(), String> {
         self.written = Some((fs::canonicalize(folder).unwrap_or_default(), compile(patterns)?));
         Ok(())
+    }
+
+    /// Leaves a file or folder out of the search of `root`, which is canonical.
+    pub(crate) fn leave_out(&mut self, path: &Path, root: &Path) {
+        self.paths.extend(fs::canonicalize(path).ok().filter(|real| !root.starts_with(real)));
+    }
+
+    /// Returns the same patterns for the files of another checkout, or for a path that is read by itself.
+    pub(crate) fn for_checkout(&self, checkout: Option<&BaseCheckout>) -> Self {
+        let mut moved = Self { base: None, paths: Vec::new(), ..self.clone() };
+        let Some(checkout) = checkout else { return moved };
+        for (folder, _) in moved.typed.iter_mut().chain(&mut moved.written) {
+            *folder = checkout.redirect(folder);
+        }
+        let others = self.paths.iter().filter(|path| **path != checkout.folder);
+        moved.paths = others.map(|path| checkout.redirect(path)).collect();
+        moved
     }
 
     /// Takes the `.gitignore` files from another checkout, and leaves that out of the search.

@@ -35,7 +35,7 @@ mod unseen;
 mod workload;
 mod wrong_types;
 
-pub(crate) use self::base_checkout::BaseCheckout;
+pub(crate) use self::base_checkout::{BaseCheckout, name_from_here};
 pub(crate) use self::boundary::{Boundary, find_link_out, find_repository};
 pub(crate) use self::document::Document;
 pub(crate) use self::excludes::Excludes;

@@ -141,6 +141,11 @@ impl ManifestSet {
         Self { origin: Some(Arc::new(origin)), ..Self::new(manifests, namespace) }
     }
 
+    /// Returns the file of the overlay, release or chart that it was rendered from.
+    pub(crate) fn anchor_file(&self) -> Option<&str> {
+        Some(&self.origin.as_ref()?.anchor().file)
+    }
+
     pub(super) fn origin(&self) -> Option<&Arc<Origin>> {
         self.origin.as_ref()
     }

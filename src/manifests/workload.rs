@@ -255,6 +255,15 @@ impl<'a> ManifestWorkload<'a> {
     }
 
     fn decide(&self, policies: &Policies) -> Vec<Decision> {
+        self.decide_with(policies, |policies, part| engine::judge_component(policies, part, &self.inventory))
+    }
+
+    /// Calls a judge of the engine with all that the repository says of this workload.
+    pub(crate) fn decide_with(
+        &self,
+        policies: &Policies,
+        judge: impl FnOnce(&Policies, ResourcePart) -> Vec<Decision>,
+    ) -> Vec<Decision> {
         let policies = &*self.add_evidence(policies);
         let ignored = self.list_ignored(policies);
         let chart = self.find_chart();
@@ -266,7 +275,16 @@ impl<'a> ManifestWorkload<'a> {
             standing: self.standing,
             provenance: Provenance { rendering: Some(&rendering), ..self.provenance(&ignored, &chart) },
         };
-        engine::judge_component(policies, part, &self.inventory)
+        judge(policies, part)
+    }
+
+    pub(crate) fn set(&self) -> &'a ManifestSet {
+        self.inventory.set()
+    }
+
+    /// Returns the file of its overlay, release or chart, or else its own.
+    pub(crate) fn anchor_file(&self) -> &str {
+        self.set().anchor_file().unwrap_or(&self.document.file)
     }
 
     fn find_chart(&self) -> RenderedChart {

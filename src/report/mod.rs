@@ -3,6 +3,7 @@
 
 mod cases;
 mod causes;
+mod changes;
 mod difference;
 mod excerpt;
 mod forecast;
@@ -35,6 +36,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 pub use self::cases::{CaseResult, CaseResults};
+pub(crate) use self::changes::{Change, ChangeKind, Comparison, DataOutcome};
 pub use self::difference::{Compared, DiffStatus, Difference};
 pub(crate) use self::excerpt::{Excerpts, WantedExcerpt, take_excerpts};
 pub use self::format::{Format, ToJson, ToText, write};
@@ -96,6 +98,8 @@ pub struct Report {
     pub namespace: Option<String>,
     /// The name of the cluster that was audited.
     pub(crate) cluster: Option<String>,
+    /// For `check --before`, the effect of the change on each Redis.
+    pub(crate) comparison: Option<Comparison>,
     /// For an audit, the risks and the next steps.
     pub(crate) triage: Option<Triage>,
     /// The Redis workloads among them.

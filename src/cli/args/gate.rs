@@ -25,7 +25,12 @@ impl GateArgs {
         if settings.is_given(&["threshold", "fail_on"]) {
             return Self { ..*self };
         }
-        Self { threshold: settings.file.threshold.unwrap_or(self.threshold), fail_on: settings.file.fail_on }
+        let mut threshold = settings.file.threshold.unwrap_or(self.threshold);
+        // A change fails for harm, and a minor finding is none.
+        if settings.is_given(&["before"]) && matches!(threshold, Level::Info | Level::Low) {
+            threshold = Level::Medium;
+        }
+        Self { threshold, fail_on: settings.file.fail_on }
     }
 
     /// What a finding has to be to fail a run.

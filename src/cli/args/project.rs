@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::env;
 use std::fs;
 use std::io::{self, Write as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 
@@ -16,8 +16,8 @@ use super::text_file;
 use crate::cli::failure::Failure;
 use crate::cli::progress;
 use crate::manifests::{
-    Boundary, Capabilities, ChartStore, ChartValues, DeployedIgnores, Manifests, Project, RenderOptions, Sources,
-    Survey, find_sources, folder_of, is_in_kustomization, list_sources,
+    BaseCheckout, Boundary, Capabilities, ChartStore, ChartValues, DeployedIgnores, Excludes, Manifests, Project,
+    RenderOptions, Sources, Survey, find_sources, folder_of, is_in_kustomization, list_sources,
 };
 use crate::policy::Policies;
 use crate::yaml::Diagnostic;
@@ -225,6 +225,31 @@ impl Input {
         let mut project = Project::read(sources, &self.options);
         survey.add_gaps(&mut project, &self.options);
         Ok((project, plain))
+    }
+
+    /// Returns the same input in another checkout. The paths that are not there are left out.
+    pub(crate) fn in_checkout(&self, checkout: &BaseCheckout) -> Self {
+        let paths: Vec<PathBuf> = self.paths.iter().filter_map(|path| checkout.find(path)).collect();
+        let own_files = self.own_files.iter().map(|file| checkout.redirect(file)).collect();
+        Self { options: self.options.in_checkout(checkout, &paths), paths, own_files, shows_all: false }
+    }
+
+    /// Returns the input of another path, with the same options.
+    pub(crate) fn of_other_path(&self, path: &Path) -> Self {
+        let paths = vec![path.to_owned()];
+        let options = RenderOptions { boundary: Boundary::around(&paths), ..self.options.clone() };
+        Self { paths, options, own_files: self.own_files.clone(), shows_all: false }
+    }
+
+    /// Reads as [`Self::read`] does, but prints nothing.
+    pub(crate) fn read_quietly(&self, excludes: &Excludes) -> Project {
+        let find = if self.options.is_off { list_sources } else { find_sources };
+        let mut sources = find(&self.paths, excludes, &self.options.boundary);
+        sources.leave_out(&self.own_files);
+        let survey = Survey::new(&sources);
+        let mut project = Project::read(sources, &self.options);
+        survey.add_gaps(&mut project, &self.options);
+        project
     }
 
     fn check_values(&self, sources: &Sources) -> Result<(), Failure> {

@@ -56,6 +56,13 @@ impl ThresholdArgs {
         if self.no_exit_codes {
             return 0;
         }
+        let highest = self.find_highest(report);
+        match &report.comparison {
+            // Proven harm says more than a part that is not compared.
+            Some(_) if highest >= Some(Severity::Medium) => return exit_code(highest, 0),
+            Some(comparison) if !comparison.is_complete() => return UNSEEN,
+            _ => {}
+        }
         if report.unread_redis > 0 || (report.unjudged.fails && report.unjudged.servers > 0) {
             return UNSEEN;
         }
@@ -68,12 +75,16 @@ impl ThresholdArgs {
         if (report.objects == 0 && !self.may_be_empty) || (self.require_workloads && report.workloads.is_empty()) {
             return NOTHING;
         }
+        exit_code(highest, if is_whole { 0 } else { INCOMPLETE })
+    }
+
+    /// Returns the highest severity among the findings that fail the run.
+    fn find_highest(&self, report: &Report) -> Option<Severity> {
         let gate = self.gate();
         let failing = report.counted().filter(|found| !report.is_advisory(found));
         let failing = failing.map(|found| (found.judged.finding.severity, report.gate_action(found)));
         let failing = failing.filter(|(severity, action)| gate.fails(*severity, *action));
-        let clean = if is_whole { 0 } else { INCOMPLETE };
-        exit_code(failing.map(|(severity, _)| severity).max(), clean)
+        failing.map(|(severity, _)| severity).max()
     }
 }
 

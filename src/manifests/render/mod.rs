@@ -15,6 +15,7 @@ mod bundled;
 mod capabilities;
 mod caveats;
 mod chart;
+mod compared;
 mod confine;
 mod deployer;
 mod file_pattern;

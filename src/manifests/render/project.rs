@@ -49,7 +49,7 @@ pub(crate) struct ChartValues {
     pub(crate) capabilities: Capabilities,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct RenderOptions {
     /// The namespace of objects that name none.
     pub(crate) namespace: Option<String>,

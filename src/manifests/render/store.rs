@@ -80,6 +80,18 @@ impl ChartStore {
         Ok(Self { charts: search.charts.into(), cache })
     }
 
+    /// Adds the dependencies that lie in the `charts` folders of these charts.
+    pub(crate) fn add_dependencies(&mut self, charts: impl IntoIterator<Item = PathBuf>) {
+        let mut search = Search { charts: self.charts.to_vec(), ..Search::default() };
+        for folder in charts {
+            let chart = Named::new(&folder, &Boundary::of_folder(folder.clone()));
+            if let Some(dependencies) = chart.and_then(|chart| chart.join("charts")) {
+                let _ = search.add(&dependencies, 1); // The chart's own rendering reports a bad one.
+            }
+        }
+        self.charts = search.charts.into();
+    }
+
     /// Chooses the newest chart in the wanted range, or else the nearest.
     pub(super) fn choose(&self, wanted: &RemoteChart) -> Option<Choice> {
         let range = Range::parse(&wanted.version);

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::io::{self, Write};
 
 use crate::kubernetes::is_unprintable;
+use crate::report::changes::Comparison;
 use crate::report::difference::{DiffStatus, Difference};
 use crate::report::forecast::Forecast;
 use crate::report::page::counted;
@@ -18,6 +19,8 @@ const WORD_JOINER: char = '\u{2060}';
 const MAX_BYTES: usize = 50_000;
 const MAX_LIST_BYTES: usize = 6_000;
 
+/// The part of `MAX_BYTES` for the lines of `check --before`.
+const MAX_CHANGE_BYTES: usize = 15_000;
 /// The head of a table of findings.
 const COLUMNS: &str = "| Severity | Rule | What is wrong | Where | At admission |\n|---|---|---|---|---|\n";
 /// The head of a table of a difference.
@@ -60,8 +63,13 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Foreca
     let (workloads, others) = report.by_workload();
     let repeats = Repeats::of_saved(report.counted()).with_saved_causes(report, &workloads);
     writeln!(out, "## Plimsoll: {}", format_headline(report, &repeats))?;
+    let mut bytes = MAX_BYTES;
+    if let Some(comparison) = &report.comparison {
+        write_changes(out, comparison)?;
+        bytes -= MAX_CHANGE_BYTES;
+    }
     let sections = workloads.into_iter().map(|reported| (reported.workload.title(), reported.findings));
-    let mut room = Room::new(MAX_BYTES);
+    let mut room = Room::new(bytes);
     for (title, findings) in sections.chain([("Exceptions".to_owned(), others)]) {
         let shown = findings.into_iter().filter(|finding| is_shown(finding) && repeats.is_first(*finding));
         let rows = shown.map(|finding| format_row(finding, forecast, &repeats));
@@ -71,6 +79,13 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Foreca
     write_unread(out, "Could not be read", &report.unread)?;
     write_unread(out, "Not judged", &report.not_judged)?;
     write_unseen(out, report)
+}
+
+fn write_changes(out: &mut dyn Write, comparison: &Comparison) -> io::Result<()> {
+    writeln!(out, "\n### {}", escape_markdown(&comparison.title()))?;
+    let mut room = Room::new(MAX_CHANGE_BYTES);
+    room.write(out, "\n", comparison.lines().map(|line| format!("- {}", escape_markdown(&line))))?;
+    room.finish(out, "text")
 }
 
 /// What has changed between two reports: what is new first, what is unchanged as a number.
@@ -115,7 +130,7 @@ fn format_headline(report: &SavedReport, repeats: &Repeats) -> String {
     }
     let summary = &report.summary;
     if parts.is_empty() && report.unread_redis == 0 {
-        parts.push("nothing found".to_owned());
+        parts.push(if report.comparison.is_some() { "no new finding" } else { "nothing found" }.to_owned());
     }
     parts.extend(summary.others());
     format!("{}{} on {}", format_failure(report), parts.join(", "), counted(summary.workloads, "Redis workload"))
@@ -123,6 +138,9 @@ fn format_headline(report: &SavedReport, repeats: &Repeats) -> String {
 
 /// The start of a headline, if a Redis may be unread.
 fn format_failure(report: &SavedReport) -> String {
+    if report.comparison.as_ref().is_some_and(|comparison| !comparison.is_complete()) {
+        return "failed, not everything was compared; ".to_owned();
+    }
     describe_unread_redis(report.unread_redis).map_or(String::new(), |why| format!("failed, {why}; "))
 }
 

@@ -36,6 +36,7 @@ pub use self::workload::SavedWorkload;
 use self::gap::{SavedGap, list_gaps};
 use self::rollout::SavedSideEffects;
 use self::snapshot::list_snapshots;
+use super::changes::Comparison;
 use super::gate::Gate;
 use super::{Repair, Report};
 use crate::engine::AssumedFault;
@@ -80,6 +81,9 @@ pub struct SavedReport {
     /// The amounts that fixes add to the memory requests of namespaces: at the next rollouts, or when the manifests are created.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) namespaces: Option<Vec<SavedNamespace>>,
+    /// For `check --before`, the effect of the change on each Redis.
+    #[serde(flatten)]
+    pub(crate) comparison: Option<Comparison>,
     /// For an audit, the risks, the incidents and the next steps.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) audit: Option<SavedAudit>,
@@ -203,6 +207,7 @@ impl SavedReport {
             repairs: report.repairs.clone(),
             namespaces: (is_of_cluster || !report.namespaces.is_empty())
                 .then(|| report.namespaces.iter().map(SavedNamespace::new).collect()),
+            comparison: report.comparison.clone(),
             audit: SavedAudit::new(report),
             nodes: report.nodes,
             adoptable: report.adoptable.iter().map(|(workload, rules)| SavedAdoptable::new(workload, rules)).collect(),
@@ -249,6 +254,7 @@ impl SavedReport {
             rollouts: None,
             repairs: Vec::new(),
             namespaces: None,
+            comparison: None,
             audit: None,
             nodes: None,
             adoptable: Vec::new(),

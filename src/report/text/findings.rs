@@ -10,6 +10,7 @@ use super::rollouts::Naming;
 use crate::engine::{ReportedFinding, group_findings};
 use crate::kubernetes::printable;
 use crate::policy::{Action, RulesetSource};
+use crate::report::changes::Comparison;
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page, counted, fill};
 use crate::report::repeats::Repeats;
@@ -43,6 +44,9 @@ impl ToText for Report {
 
 impl Report {
     fn write_findings(&self, page: &mut Page<'_>, is_folded: bool, gate: Gate) -> io::Result<()> {
+        if let Some(comparison) = &self.comparison {
+            page.changes(comparison)?;
+        }
         page.incidents(self, is_folded)?;
         if is_folded && self.is_of_fleet() {
             return self.write_fleet(page);
@@ -221,7 +225,7 @@ impl Page<'_> {
         }
         let is_all_seen = report.unknown() == 0 && report.passed_over == 0 && report.unreadable.is_empty();
         if parts.is_empty() && !report.workloads.is_empty() && is_all_seen && !report.has_more_than_findings() {
-            parts.push("nothing wrong".to_owned());
+            parts.push(if report.comparison.is_some() { "no new finding" } else { "nothing wrong" }.to_owned());
         }
         let others = [
             (report.unknown(), "unknown"),
@@ -240,6 +244,9 @@ impl Page<'_> {
         let namespace = report.namespace.as_ref().map_or(String::new(), |name| format!(" of namespace {name}"));
         let summary = format!("{BOLD}{workloads}{BOLD:#} in {objects}{}{found}", printable(&namespace));
         writeln!(self.out, "{}", self.width.map(|width| fill(&summary, width, "")).unwrap_or(summary))?;
+        for line in report.comparison.iter().flat_map(Comparison::closing_lines) {
+            self.wrapped(&line, 0)?;
+        }
         if let Some(why) = describe_unread_redis(report.unread_redis) {
             writeln!(self.out, "{0}Failed: {why}.{0:#}", color(Severity::High))?;
         }

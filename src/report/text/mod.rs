@@ -2,6 +2,7 @@
 
 mod audit;
 mod cases;
+mod changes;
 mod difference;
 mod examples;
 mod excerpts;

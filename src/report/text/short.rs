@@ -4,6 +4,7 @@ use std::io;
 
 use super::findings::color;
 use crate::kubernetes::printable;
+use crate::report::changes::Comparison;
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, Page};
 use crate::report::saved::{SavedReport, describe_unread_redis};
@@ -13,6 +14,9 @@ pub(crate) struct ShortText<'a>(pub(crate) &'a SavedReport);
 
 impl ToText for ShortText<'_> {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
+        for line in self.0.comparison.iter().flat_map(Comparison::lines) {
+            writeln!(page.out, "{}", printable(&line))?;
+        }
         for finding in self.0.counted() {
             if let (Some(file), Some(line)) = (&finding.file, finding.line) {
                 write!(page.out, "{}:{line}:{}: ", printable(file), finding.column.unwrap_or(1))?;

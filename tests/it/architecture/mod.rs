@@ -13,7 +13,7 @@ use plimsoll::kubernetes::{Kind, KindRole};
 use self::source::{SourceFile, read_all, rust_files};
 
 /// A room, and the rooms that it may import.
-const MAY_IMPORT: [(&str, &[&str]); 27] = [
+const MAY_IMPORT: [(&str, &[&str]); 28] = [
     ("purpose", &[]),
     ("trust", &[]),
     ("budget", &[]),
@@ -72,6 +72,7 @@ const MAY_IMPORT: [(&str, &[&str]); 27] = [
             "yaml",
         ],
     ),
+    ("change", &["manifests", "report", "engine", "policy", "rules", "workload", "kubernetes", "yaml"]),
     ("sizing", &["purpose", "rules", "workload", "kubernetes"]),
     (
         "cli",
@@ -96,6 +97,7 @@ const MAY_IMPORT: [(&str, &[&str]); 27] = [
             "sandbox",
             "impact",
             "fix",
+            "change",
             "sizing",
         ],
     ),

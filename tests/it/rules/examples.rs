@@ -51,10 +51,13 @@ fn said(rule: &RuleInfo, objects: &[Value]) -> String {
     if let Some(live) = objects.iter().position(|object| object.get("live").is_some()) {
         return said_of_running(rule, &objects[..live], &objects[live]);
     }
-    if let [before, after] = objects
+    if let [before, after, others @ ..] = objects
         && before["metadata"]["name"] == after["metadata"]["name"]
         && before["kind"] == after["kind"]
     {
+        if rule.doors.admission == rules::Strongest::Never {
+            return said_of_change(rule, before, after, others);
+        }
         return said_of_update(rule, before, after);
     }
     let mut objects = objects.to_vec();
@@ -62,9 +65,8 @@ fn said(rule: &RuleInfo, objects: &[Value]) -> String {
     if objects.iter().any(|object| object["kind"] == "Namespace") {
         objects[0]["metadata"]["uid"] = json!("a1");
     }
-    let stream: String =
-        objects.iter().map(|object| format!("---\n{}\n", serde_saphyr::to_string(object).unwrap())).collect();
-    let answer = piped(&["check", "-", "--all", "--policy", &policy_for(rule)], stream);
+
+    let answer = piped(&["check", "-", "--all", "--policy", &policy_for(rule)], write_stream(&objects));
     format!("{}{}exit code {}\n", answer.out, answer.err, answer.code)
 }
 
@@ -99,6 +101,18 @@ fn without_unknowns(report: &str) -> String {
     let paragraphs: Vec<&str> =
         report.split("\n\n").filter(|paragraph| !paragraph.starts_with("Not determined")).collect();
     Regex::new(r", \d+ unknown").unwrap().replace(&paragraphs.join("\n\n"), "").into_owned()
+}
+
+fn write_stream<'a>(objects: impl IntoIterator<Item = &'a Value>) -> String {
+    objects.into_iter().map(|object| format!("---\n{}\n", serde_saphyr::to_string(object).unwrap())).collect()
+}
+
+/// Returns the output of `check --before` on two states of a workload among the same objects.
+fn said_of_change(rule: &RuleInfo, before: &Value, after: &Value, others: &[Value]) -> String {
+    let [before, after] = [before, after].map(|workload| write_stream([workload].into_iter().chain(others)));
+    let file = policy_file(&format!("{}-before", rule.id), &before);
+    let answer = piped(&["check", "-", "--before", &file, "--all", "--policy", &policy_for(rule)], after);
+    format!("{}{}exit code {}\n", answer.out, answer.err, answer.code).replace(&file, "before.yaml")
 }
 
 fn said_of_update(rule: &RuleInfo, before: &Value, after: &Value) -> String {

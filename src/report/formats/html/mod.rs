@@ -56,6 +56,7 @@ fn render_page(report: &SavedReport, forecast: &Forecast, points: &[TrendPoint])
                     p.about { (render_about(report)) }
                 }
                 main {
+                    (render_changes(report))
                     (overview::overview(report, &rows))
                     (render_table(&rows, forecast))
                     (audit::render_steps(report))
@@ -120,6 +121,17 @@ fn render_table(rows: &[Row], forecast: &Forecast) -> Markup {
                 }
             }
             button #more type="button" hidden { "Show all " (rows.len()) " workloads" }
+        }
+    }
+}
+
+fn render_changes(report: &SavedReport) -> Markup {
+    html! {
+        @if let Some(comparison) = &report.comparison {
+            section aria-labelledby="changes" {
+                h2 #changes { (comparison.title()) }
+                ul { @for line in comparison.lines() { li { bdi { (line) } } } }
+            }
         }
     }
 }

@@ -1,0 +1,58 @@
+//! Words the places that a change touches. Only images, replicas and resources are quoted: the rest may hold a password.
+
+use serde_json::Value;
+
+use super::differences::ChangedObject;
+use crate::kubernetes::{Pointer, plain, text};
+
+/// Describes a place of a workload or an operator's resource. `template` is the pointer to its Pod template.
+pub(super) fn describe_place(object: &ChangedObject, place: &Pointer, template: &Pointer) -> String {
+    let segments: Vec<String> = place.segments().collect();
+    let keys: Vec<&str> = segments.iter().map(String::as_str).collect();
+    match keys.as_slice() {
+        ["spec", "replicas"] => return quote(object, place, "replicas", "1"),
+        [.., above, "image"] if !matches!(*above, "labels" | "annotations") => {
+            return quote(object, place, "image", "none");
+        }
+        [.., "resources", kind @ ("limits" | "requests"), resource] => {
+            return quote(object, place, &format!("{resource} {}", kind.trim_end_matches('s')), "none");
+        }
+        _ => {}
+    }
+    if !place.is_within(template) {
+        return keys.iter().take(2).copied().collect::<Vec<&str>>().join(".");
+    }
+    match keys.get(template.segments().count()..).unwrap_or_default() {
+        ["spec", list @ ("containers" | "initContainers"), index, field, ..] => {
+            let container = template.key("spec").key(list).key(index).find(&object.new).unwrap_or(&Value::Null);
+            format!("{field} of container {}", text(container, "/name"))
+        }
+        ["metadata", map, key] => format!("Pod {} {key}", map.trim_end_matches('s')),
+        [_, field, ..] => format!("{field} of the Pod"),
+        _ => "the Pod template".to_owned(),
+    }
+}
+
+fn quote(object: &ChangedObject, place: &Pointer, name: &str, if_unset: &str) -> String {
+    let show = |side: &Value| match place.find(side) {
+        Some(value @ (Value::String(_) | Value::Number(_))) => shorten_digest(plain(value)),
+        _ => if_unset.to_owned(),
+    };
+    format!("{name} {} to {}", show(&object.old), show(&object.new))
+}
+
+fn shorten_digest(mut image: String) -> String {
+    if let Some(start) = image.find('@') {
+        image.truncate(image.floor_char_boundary(start + "@sha256:12345678".len()));
+    }
+    image
+}
+
+pub(super) fn describe_neighbour(ChangedObject { name, old, new, .. }: &ChangedObject) -> String {
+    let state = match (old, new) {
+        (Value::Null, _) => "new ",
+        (_, Value::Null) => "removed ",
+        _ => "",
+    };
+    format!("{state}{} {}", name.kind, name.name)
+}

@@ -1,0 +1,102 @@
+//! The places at which a workload and its neighbours differ between two states, without defaults and random values.
+
+use std::collections::BTreeSet;
+use std::sync::OnceLock;
+
+use serde_json::Value;
+
+use crate::kubernetes::{Inventory, ObjectRef, Pointer, list_differences, without_defaults};
+use crate::manifests::{ManifestSet, ManifestWorkload, Project};
+use crate::rules::{Before, Context, Derivation, Door, Lifecycle, Scene};
+
+/// An object that is added, removed or changed.
+pub(super) struct ChangedObject {
+    pub(super) name: ObjectRef,
+    /// Null if it is added.
+    pub(super) old: Value,
+    /// Null if it is removed.
+    pub(super) new: Value,
+    pub(super) places: Vec<Pointer>,
+}
+
+/// The second renderings of a project's charts, each made when it is first needed.
+pub(super) struct RandomPlaces<'a> {
+    project: &'a Project,
+    second_renderings: Vec<OnceLock<Option<ManifestSet>>>,
+}
+
+impl<'a> RandomPlaces<'a> {
+    pub(super) fn new(project: &'a Project) -> Self {
+        Self { project, second_renderings: project.renderings.iter().map(|_| OnceLock::new()).collect() }
+    }
+
+    /// Returns true if a second rendering of the same sources has yet another value at a place.
+    fn is_random(&self, set: &ManifestSet, old: &Value, new: &Value, place: &Pointer) -> bool {
+        let (Some(Value::String(old_text)), Some(Value::String(new_text))) = (place.find(old), place.find(new)) else {
+            return false;
+        };
+        // Passwords and checksums keep their length, and most other changes then need no second rendering.
+        if old_text.len() != new_text.len() || place.as_str().ends_with("/image") {
+            return false;
+        }
+        let mut renderings = self.project.renderings.iter().zip(&self.second_renderings);
+        let Some((_, second)) = renderings.find(|(first, _)| std::ptr::eq(*first, set)) else { return false };
+        let Some(second) = second.get_or_init(|| self.project.render_again(set)) else { return false };
+        second
+            .object(&ObjectRef::of(new))
+            .found()
+            .and_then(|again| place.find(again))
+            .is_some_and(|again| again != new_text)
+    }
+}
+
+/// Returns the context of scenes that are only read, and not judged.
+pub(super) fn reading_context() -> Context<'static> {
+    Context::new(Door::Files, Lifecycle::MayHoldData, Derivation::default())
+}
+
+pub(super) fn scene_of<'a>(context: &'a Context, workload: &'a ManifestWorkload) -> Scene<'a> {
+    Scene::new(context, &workload.workload, workload.object(), workload.inventory())
+}
+
+pub(super) fn as_before<'a>(workload: &'a ManifestWorkload) -> Before<'a> {
+    Before::new(&workload.workload, workload.object(), workload.inventory())
+}
+
+/// Lists the workload's own object first, if that differs. For an operator's resource, that is the resource.
+pub(super) fn list_changed_objects(
+    old: &ManifestWorkload,
+    new: &ManifestWorkload,
+    random: &RandomPlaces,
+) -> Vec<ChangedObject> {
+    let context = reading_context();
+    let old_scene = scene_of(&context, old);
+    let new_scene = scene_of(&context, new);
+    let mut changed = Vec::new();
+    let mut compare = |name: &ObjectRef, old_object: &Value, new_object: &Value| {
+        if old_object == new_object {
+            return;
+        }
+        let mut places = list_differences(&without_defaults(old_object), &without_defaults(new_object));
+        places.retain(|place| !random.is_random(new.set(), old_object, new_object, place));
+        if !places.is_empty() {
+            changed.push(ChangedObject {
+                name: name.clone(),
+                old: old_object.clone(),
+                new: new_object.clone(),
+                places,
+            });
+        }
+    };
+    compare(new.name(), old.resource(), new.resource());
+    let mut seen = BTreeSet::new();
+    for name in new_scene.name_neighbours().into_iter().chain(old_scene.name_neighbours()) {
+        let is_operators =
+            [old, new].iter().any(|side| side.component().is_some_and(|component| component.makes(&name)));
+        if !is_operators && seen.insert((name.kind.clone(), name.name.clone())) {
+            let old_object = old_scene.find_counterpart(&name).unwrap_or(&Value::Null);
+            compare(&name, old_object, new_scene.find_counterpart(&name).unwrap_or(&Value::Null));
+        }
+    }
+    changed
+}

@@ -1,0 +1,42 @@
+//! Searches the other overlays and releases of both states for a workload's Services and their clients.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::side::Side;
+use crate::engine::name_services;
+use crate::kubernetes::{Inventory, ObjectRef, service_key};
+use crate::manifests::{ManifestSet, ManifestWorkload};
+use crate::rules::Elsewhere;
+
+/// Gathers the facts on the Services of an old workload that `new_set`, its environment after the change, lacks.
+pub(super) fn gather(workload: &ManifestWorkload, new_set: &ManifestSet, old: &Side, new: &Side) -> Elsewhere {
+    let mut elsewhere = Elsewhere::default();
+    for name in name_services(&workload.workload, workload.object(), workload.inventory()) {
+        let service = ObjectRef::new("v1", "Service", &workload.name().namespace, &name);
+        if new_set.object(&service).found().is_some() {
+            continue;
+        }
+        let definitions = count_definitions(new, &service);
+        if definitions > 0 && definitions >= count_definitions(old, &service) {
+            elsewhere.moved_services.push(name);
+        } else if definitions == 0 {
+            // While another environment has the Service, a client elsewhere may belong to that one.
+            elsewhere.old_clients.extend(list_clients(old, &service));
+            elsewhere.new_clients.extend(list_clients(new, &service));
+        }
+    }
+    elsewhere
+}
+
+fn count_definitions(side: &Side, service: &ObjectRef) -> usize {
+    let written = side.project.sets().filter(|set| set.object(service).found().is_some());
+    let components = side.workloads.iter().filter_map(ManifestWorkload::component);
+    written.count() + components.filter(|component| component.makes(service)).count()
+}
+
+fn list_clients(side: &Side, service: &ObjectRef) -> Vec<Arc<Value>> {
+    let key = service_key(&service.namespace, &service.name);
+    side.project.sets().filter_map(|set| set.clients().get(&key)).flatten().cloned().collect()
+}

@@ -1,0 +1,84 @@
+//! Keeps the findings that a change brings or makes worse.
+
+use std::cmp::Reverse;
+
+use crate::engine::Decision;
+use crate::rules::{self, Finding, IGNORE_UNUSED, Ruleset, Severity};
+use crate::workload::{Container, Workload};
+
+/// Gaps that differ by less are the same.
+const TOLERANCE: f64 = 1e-7;
+
+/// Drops the findings that the old workload had too, and counts those of them that `check` would show.
+pub(super) fn drop_old(
+    decisions: &mut Vec<Decision>,
+    old_decisions: &[Decision],
+    old: &Workload,
+    new: &Workload,
+) -> usize {
+    let compares_gaps = !has_only_more_memory(old, new);
+    let is_no_worse = |finding: &Finding, earlier: &Finding| {
+        let is_further = compares_gaps && finding.gap > earlier.gap + TOLERANCE * earlier.gap.max(1.0);
+        finding.severity < earlier.severity || (finding.severity == earlier.severity && !is_further)
+    };
+    let mut earlier: Vec<&Finding> = old_decisions.iter().map(|decision| &decision.judged.finding).collect();
+    let mut count =
+        decisions.extract_if(.., |decision| is_shown_by_pinning(&decision.judged.finding, old, new)).count();
+    // A subject is the name of a container or an object, which the change may rename.
+    for needs_same_subject in [true, false] {
+        decisions.retain(|Decision { judged, .. }| {
+            let finding = &judged.finding;
+            let same = earlier.iter().position(|earlier| {
+                earlier.rule == finding.rule
+                    && (earlier.subject == finding.subject || !needs_same_subject)
+                    && is_no_worse(finding, earlier)
+            });
+            let Some(same) = same else { return true };
+            earlier.remove(same);
+            count += usize::from(judged.suppressed_by.is_none() && finding.severity > Severity::Info);
+            false
+        });
+    }
+    count
+}
+
+/// Returns true for a flaw of the release that a moving tag is pinned to. That tag may have meant the same release.
+fn is_shown_by_pinning(finding: &Finding, old: &Workload, new: &Workload) -> bool {
+    let stops_server = rules::entry(&finding.rule).is_none_or(|entry| entry.harm.is_some());
+    let mut containers = old.redis_containers().zip(new.redis_containers());
+    !stops_server
+        && containers.any(|(old, new)| finding.at.at == new.at.key("image") && is_pinned_to(&old.image, &new.image))
+}
+
+/// Returns true if the new image only adds numbers to the old one's tag, as `7.4.2` does to `7` and to `latest`.
+fn is_pinned_to(old: &str, new: &str) -> bool {
+    let [old, new] = [old, new].map(|image| image.rsplit('/').next().unwrap_or_default());
+    let (name, tag) = old.split_once(':').unwrap_or((old, ""));
+    let numbers = tag.split(|letter: char| !letter.is_ascii_digit() && letter != '.').next().unwrap_or_default();
+    let start = if numbers.is_empty() { format!("{name}:") } else { format!("{name}:{numbers}.") };
+    old != new && new.starts_with(&start)
+}
+
+/// Returns true if a limit rises, no request falls and no maxmemory changes. Gaps to the limit then grow, but no risk does.
+fn has_only_more_memory(old: &Workload, new: &Workload) -> bool {
+    let maxmemory = |server: &Container| Some(server.config.as_ref()?.maxmemory.value()?.value);
+    let request = |server: &Container| server.memory.request.as_ref().map(|request| request.bytes);
+    old.servers().zip(new.servers()).any(|(old, new)| {
+        old.memory.limit_bytes().is_some_and(|limit| Some(limit) < new.memory.limit_bytes())
+            && request(old) <= request(new)
+            && maxmemory(old) == maxmemory(new)
+    })
+}
+
+/// Puts the harms of the change first among the findings of their severity, and lets all count for the exit code.
+pub(super) fn add_harms(decisions: &mut Vec<Decision>, harms: Vec<Decision>) {
+    decisions.retain(|Decision { judged, .. }| {
+        judged.finding.rule != IGNORE_UNUSED
+            || harms.iter().all(|harm| harm.judged.finding.rule != *judged.finding.subject)
+    });
+    decisions.splice(..0, harms);
+    decisions.sort_by_key(|decision| Reverse(decision.judged.finding.severity));
+    for decision in decisions {
+        decision.weight.ruleset_to_count.take_if(|ruleset| *ruleset <= Ruleset::OF_CHANGES);
+    }
+}

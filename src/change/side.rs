@@ -1,0 +1,74 @@
+//! One state of the files, read and rendered.
+
+use std::path::Path;
+
+use crate::manifests::{BaseCheckout, ManifestSet, ManifestWorkload, Project, name_from_here};
+use crate::policy::Policies;
+use crate::yaml::Diagnostic;
+
+pub(crate) struct Side<'a> {
+    pub(super) project: &'a Project,
+    pub(super) policies: &'a Policies,
+    pub(super) workloads: Vec<ManifestWorkload<'a>>,
+    /// The inputs that may hold a Redis, and were not read or rendered.
+    pub(super) gaps: Vec<Diagnostic>,
+    /// The copy that it was read from. Its files are named as those of the working tree.
+    checkout: Option<&'a BaseCheckout>,
+}
+
+impl<'a> Side<'a> {
+    pub(crate) fn new(
+        project: &'a Project,
+        policies: &'a Policies,
+        workloads: Vec<ManifestWorkload<'a>>,
+        checkout: Option<&'a BaseCheckout>,
+    ) -> Self {
+        let mut side = Self { project, policies, workloads, gaps: Vec::new(), checkout };
+        for mut gap in project.list_hidden_servers() {
+            gap.file = gap.file.map(|file| side.name_file(&file).into());
+            side.gaps.push(gap);
+        }
+        side
+    }
+
+    /// Names the file that stands for a workload's environment: its overlay, release or chart, or else its own.
+    pub(super) fn file_of(&self, workload: &ManifestWorkload) -> String {
+        self.name_file(workload.anchor_file())
+    }
+
+    fn name_file(&self, file: &str) -> String {
+        let file = Path::new(file);
+        let named = self.checkout.and_then(|checkout| checkout.name_in_working_tree(file));
+        named.unwrap_or_else(|| name_from_here(file)).display().to_string()
+    }
+
+    /// Finds the rendering of a file, or else returns the plain manifests.
+    pub(super) fn find_set(&self, file: &str) -> &'a ManifestSet {
+        let mut renderings = self.project.renderings.iter();
+        renderings
+            .find(|set| set.anchor_file().is_some_and(|anchor| self.name_file(anchor) == file))
+            .unwrap_or(&self.project.plain)
+    }
+
+    /// Returns true if a workload that only the other side shows, in `file`, may be in an input that this one could not read.
+    pub(super) fn may_hide(&self, file: &str, other: &Side) -> bool {
+        let is_only_here = |gap: &Diagnostic| other.gaps.iter().all(|shared| shared.file != gap.file);
+        let gaps = &self.project.gaps;
+        let mut unlikely = gaps.notes.iter().chain(&gaps.skipped).filter_map(|gap| gap.file.as_deref());
+        self.gaps.iter().any(|gap| gap.file.as_deref() == Some(file) || is_only_here(gap))
+            || unlikely.any(|unrendered| self.name_file(unrendered) == file)
+    }
+}
+
+/// Says so if a release changes its chart, and another version stood in for that on one side.
+pub(super) fn find_stand_in(old: &ManifestWorkload, new: &ManifestWorkload) -> Option<Diagnostic> {
+    if old.set().assuming == new.set().assuming {
+        return None;
+    }
+    let assuming = [new.set(), old.set()].into_iter().find(|set| set.has_stand_in)?.assuming.as_ref()?;
+    let message = format!("its chart changes, but one side is rendered {assuming}");
+    Some(
+        Diagnostic::of_file(new.anchor_file(), message)
+            .with_help("pass --allow-download, or both versions with --charts"),
+    )
+}

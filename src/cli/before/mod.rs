@@ -1,0 +1,166 @@
+//! `check --before`: finds and reads the earlier state, and reports the change.
+
+mod revision;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::thread;
+
+use self::revision::{Revision, find_commit};
+use super::args::diagnostics::print_diagnostics;
+use super::args::links::refuse_links_out;
+use super::args::project::Input;
+use super::args::settings::Settings;
+use super::failure::Failure;
+use super::judged::{Detail, report_decisions};
+use super::progress;
+use super::purposes::gather_purposes;
+use crate::change::{Compared, Side, compare};
+use crate::manifests::{BaseCheckout, ManifestSet, ManifestWorkload, Project, find_repository};
+use crate::policy::Policies;
+use crate::report::{ChangeKind, Report};
+use crate::yaml::Diagnostic;
+
+/// The state that `--before` names.
+pub(super) struct EarlierState {
+    name: String,
+    /// The folder that stands for the checked one, or for its repository. Without it, `name` is read by itself.
+    checkout: Option<BaseCheckout>,
+    revision: Option<Revision>,
+}
+
+/// The files of a run, as they are now.
+pub(super) struct Present<'a> {
+    pub(super) input: &'a Input,
+    pub(super) settings: &'a Settings,
+    pub(super) project: &'a Project,
+    pub(super) policies: &'a Policies,
+}
+
+impl EarlierState {
+    /// Tells a revision from a file or folder, which is then left out of the search of `paths`.
+    pub(super) fn find(name: &str, paths: &[PathBuf], settings: &mut Settings) -> Result<Self, Failure> {
+        let path = PathBuf::from(name);
+        let first = paths.first().cloned().unwrap_or_default();
+        let reads_stdin = paths.iter().any(|path| path.as_os_str() == "-");
+        let real = fs::canonicalize(&first).or_else(|_| fs::canonicalize(".")).unwrap_or_default();
+        let repository = find_repository(&real);
+        let unreadable = |error| Failure::Usage(format!("--before: {name}: {error}"));
+        let mut state = Self { name: name.to_owned(), checkout: None, revision: None };
+        if path.exists() {
+            refuse_links_out([&path])?;
+            if repository.is_some_and(|repository| find_commit(repository, name).is_some()) {
+                return Err(Failure::Usage(format!(
+                    "--before: {name} is both a path and a git revision; write ./{name}, or the full name such as refs/heads/{name}"
+                )));
+            }
+            if path.is_dir() && !reads_stdin {
+                state.checkout = BaseCheckout::find_for(&path, paths).map_err(unreadable)?;
+            }
+            settings.excludes.leave_out(&path, &real);
+        } else if reads_stdin {
+            return Err(Failure::Usage(format!(
+                "--before: {name} is no file or folder, and only those can be compared with standard input; name a PATH"
+            )));
+        } else if name != "-" {
+            let repository = repository.ok_or_else(|| {
+                Failure::Usage(format!(
+                    "--before: {name} is no file or folder, and {} is in no git repository",
+                    first.display()
+                ))
+            })?;
+            let revision = Revision::find(repository, name)?;
+            state.checkout = Some(BaseCheckout::new(&revision.folder(), &first).map_err(unreadable)?);
+            state.revision = Some(revision);
+        }
+        Ok(state)
+    }
+
+    /// Reads the present files, while git writes those of the revision.
+    pub(super) fn read_present(&self, input: &Input, settings: &Settings) -> Result<Project, Failure> {
+        let Some(revision) = &self.revision else { return input.read(settings) };
+        thread::scope(|scope| {
+            let writing = scope.spawn(|| revision.write_files());
+            let project = input.read(settings)?;
+            writing.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
+            Ok(project)
+        })
+    }
+
+    /// Reads the earlier state, and reports what the change does to the workloads.
+    pub(super) fn report(
+        &self,
+        present: &Present,
+        workloads: Vec<ManifestWorkload>,
+        detail: Detail,
+    ) -> Result<Report, Failure> {
+        progress::stage("Reading the earlier state");
+        let checkout = self.checkout.as_ref();
+        let mut input = match checkout {
+            Some(checkout) => present.input.in_checkout(checkout),
+            None => present.input.of_other_path(Path::new(&self.name)),
+        };
+        // `helm dependency build` writes charts that git does not hold.
+        input.options.store.add_dependencies(present.project.releases.list_chart_folders());
+        let project = input.read_quietly(&present.settings.excludes.for_checkout(checkout));
+        if self.revision.is_none() && project.objects() == 0 && !project.has_sources && !Path::new(&self.name).is_dir()
+        {
+            print_diagnostics(&project.plain.diagnostics);
+            return Err(Failure::Run(format!(
+                "--before: {} holds no Kubernetes object, so the change is not compared",
+                self.name
+            )));
+        }
+        let policies = self.adapt_policies(present, &project, &input);
+        let old_workloads = project.sets().flat_map(|set| set.workloads_under(Some(&policies))).collect();
+        progress::stage("Comparing");
+        let old = Side::new(&project, &policies, old_workloads, checkout);
+        let new = Side::new(present.project, present.policies, workloads, None);
+        let Compared { comparison, workloads, decisions } = compare(&self.name, old, new);
+        let is_replaced = comparison.changes.iter().any(|change| change.kind == ChangeKind::Replaced);
+        if is_replaced
+            && checkout.is_none()
+            && present.project.has_sources
+            && present.input.options.typed.release.is_none()
+        {
+            let message =
+                "to compare a chart with a running release, pass its --release-name, -n and --values".to_owned();
+            print_diagnostics(&[Diagnostic { message, ..Diagnostic::default() }]);
+        }
+        let mut report = report_decisions(present.project.objects(), workloads, decisions, present.policies, detail);
+        report.comparison = Some(comparison);
+        if let (Some(checkout), Some(_)) = (checkout, &self.revision) {
+            name_removed_files(&mut report, checkout);
+        }
+        Ok(report)
+    }
+
+    /// Returns the policies of the present state, with their paths leading into the earlier one.
+    fn adapt_policies(&self, present: &Present, project: &Project, input: &Input) -> Policies {
+        let mut ignored = present.policies.ignored.to_vec();
+        let mut purposes = present.settings.file.purposes.clone();
+        if let Some(checkout) = &self.checkout {
+            let of_ignored = ignored.iter_mut().flat_map(|ignored| &mut ignored.paths);
+            for path in of_ignored.chain(purposes.iter_mut().flat_map(|declaration| &mut declaration.paths)) {
+                *path = checkout.redirect(path);
+            }
+        }
+        let sets: Vec<&ManifestSet> = project.sets().collect();
+        let mut policies =
+            present.policies.clone().with_namespaces(project.sets().flat_map(ManifestSet::namespaces).collect());
+        policies.ignored = ignored.into();
+        gather_purposes(policies, &sets, &purposes, &input.options.boundary, &mut Vec::new())
+    }
+}
+
+/// Gives the places of removed workloads the names that their files had in the working tree.
+fn name_removed_files(report: &mut Report, checkout: &BaseCheckout) {
+    for reported in &mut report.workloads {
+        let of_findings = reported.findings.iter_mut().filter_map(|found| found.spot.as_mut());
+        for location in of_findings.chain(&mut reported.spot) {
+            if let Some(name) = checkout.name_in_working_tree(Path::new(&*location.file)) {
+                location.file = name.display().to_string().into();
+            }
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! Writes the files of a git revision into a temporary folder. The working tree, its index and its refs stay as they are.
+
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use tempfile::TempDir;
+
+use crate::cli::failure::Failure;
+use crate::kubernetes::{printable, shell_word};
+
+/// A commit of a repository, and the folder for its files.
+pub(super) struct Revision {
+    repository: PathBuf,
+    commit: String,
+    scratch: TempDir,
+}
+
+impl Revision {
+    /// Finds the commit that a name means. For a branch, that is its merge base with `HEAD`.
+    pub(super) fn find(repository: &Path, name: &str) -> Result<Self, Failure> {
+        ask_git(repository, &["rev-parse", "--git-dir"]).map_err(|why| Failure::Run(format!("--before: {why}")))?;
+        // A pipeline's checkout has no local branch for the base.
+        let names = [name.to_owned(), format!("origin/{name}")];
+        let Some((known, mut commit)) = names.iter().find_map(|name| Some((name, find_commit(repository, name)?)))
+        else {
+            return Err(explain_missing(repository, name, "is no file, folder or git revision"));
+        };
+        let full_name = ask_git(repository, &["rev-parse", "--symbolic-full-name", known]).unwrap_or_default();
+        if full_name.starts_with("refs/heads/") || full_name.starts_with("refs/remotes/") {
+            let base = ask_git(repository, &["merge-base", &commit, "HEAD"]);
+            commit = base.map_err(|_| explain_missing(repository, name, "shares no commit with HEAD"))?;
+        }
+        let scratch =
+            make_scratch().map_err(|error| Failure::Run(format!("--before: no temporary folder: {error}")))?;
+        Ok(Self { repository: repository.to_owned(), commit, scratch })
+    }
+
+    pub(super) fn folder(&self) -> PathBuf {
+        self.scratch.path().join("files")
+    }
+
+    /// Writes the files. Of a sparse checkout it writes the same part as the working tree has.
+    pub(super) fn write_files(&self) -> Result<(), Failure> {
+        let failed = |why: String| {
+            Failure::Run(format!("--before: commit {} can't be read, so nothing is compared: {why}", self.commit))
+        };
+        let mut command = git(&self.repository);
+        command.env("GIT_INDEX_FILE", self.scratch.path().join("index")).env("GIT_LFS_SKIP_SMUDGE", "1");
+        command.arg("--work-tree").arg(self.folder());
+        command.args(["read-tree", "-u", "--reset", "--no-recurse-submodules", &self.commit]);
+        run(&mut command).map_err(failed)?;
+        // This marks the top of the repository, which no link or path in these files may leave.
+        fs::create_dir(self.folder().join(".git")).map_err(|error| failed(error.to_string()))
+    }
+}
+
+pub(super) fn find_commit(repository: &Path, name: &str) -> Option<String> {
+    if name.starts_with('-') {
+        return None;
+    }
+    ask_git(repository, &["rev-parse", "--verify", "--quiet", &format!("{name}^{{commit}}")]).ok()
+}
+
+fn explain_missing(repository: &Path, name: &str, fault: &str) -> Failure {
+    let start = format!("--before: {} {fault}", shell_word(name));
+    if ask_git(repository, &["rev-parse", "--is-shallow-repository"]).as_deref() == Ok("true") {
+        return Failure::Usage(format!(
+            "{start} in this shallow clone; run `git fetch --unshallow origin '+refs/heads/*:refs/remotes/origin/*'`, \
+             or give actions/checkout `fetch-depth: 0`"
+        ));
+    }
+    Failure::Usage(format!("{start}; check the name, or run `git fetch`"))
+}
+
+fn make_scratch() -> io::Result<TempDir> {
+    let scratch = tempfile::Builder::new().prefix("plimsoll-before-").tempdir()?;
+    #[cfg(unix)]
+    fs::set_permissions(&scratch, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
+    fs::create_dir(scratch.path().join("files"))?;
+    Ok(scratch)
+}
+
+/// Returns a git that starts no hook and writes nothing into the repository.
+fn git(repository: &Path) -> Command {
+    let mut command = Command::new("git");
+    command.arg("-C").arg(repository).stdin(Stdio::null()).env("GIT_TERMINAL_PROMPT", "0");
+    for setting in ["core.hooksPath=/dev/null", "core.fsmonitor=", "core.splitIndex=false"] {
+        command.args(["-c", setting]);
+    }
+    command
+}
+
+fn ask_git(repository: &Path, arguments: &[&str]) -> Result<String, String> {
+    run(git(repository).args(arguments))
+}
+
+/// Returns the output, or the first line of the error.
+fn run(command: &mut Command) -> Result<String, String> {
+    let output =
+        command.output().map_err(|error| format!("git can't be started: {error}; install it, or name a folder"))?;
+    if !output.status.success() {
+        return Err(format!(
+            "git: {}",
+            printable(String::from_utf8_lossy(&output.stderr).lines().next().unwrap_or_default())
+        ));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
+}

@@ -1,0 +1,58 @@
+//! The facts that a comparison of two states needs of each project.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use super::kustomization::Drafts;
+use super::project::{Project, RenderOptions};
+use super::rendered_again::ReleaseEdits;
+use crate::manifests::base_checkout::BaseCheckout;
+use crate::manifests::boundary::Boundary;
+use crate::manifests::set::ManifestSet;
+use crate::manifests::unjudged::name_unjudged;
+use crate::yaml::Diagnostic;
+
+impl Project {
+    /// Renders a set a second time, which shows its random values. Returns `None` if no chart has a part in it.
+    pub(crate) fn render_again(&self, set: &ManifestSet) -> Option<ManifestSet> {
+        if let Some(release) = self.releases.list().iter().position(|release| release.has_made(set)) {
+            let unedited = ReleaseEdits { release, files: &BTreeMap::new(), inline: BTreeMap::new() };
+            return self.releases.render(&[unedited]).pop()?.ok();
+        }
+        let overlay = self.overlays.find(set).filter(|overlay| overlay.uses_charts())?;
+        Some(self.overlays.read_build(overlay, &self.build_again(overlay, Drafts::new()).ok()?))
+    }
+
+    /// Lists the inputs that probably hold a Redis, and were not read, rendered or judged.
+    pub(crate) fn list_hidden_servers(&self) -> Vec<Diagnostic> {
+        let mut hidden = [self.gaps.errors.as_slice(), &self.gaps.warnings].concat();
+        for set in self.sets() {
+            hidden.extend(set.diagnostics.iter().take(set.unread_redis).cloned());
+            for server in set.unjudged.iter().filter(|unjudged| unjudged.is_server()) {
+                hidden.extend(name_unjudged(std::slice::from_ref(server)));
+            }
+        }
+        hidden
+    }
+}
+
+impl RenderOptions {
+    /// Returns the same options for these paths of another checkout.
+    pub(crate) fn in_checkout(&self, checkout: &BaseCheckout, paths: &[PathBuf]) -> Self {
+        let mut options = Self { boundary: Boundary::around(paths.iter().chain([&checkout.folder])), ..self.clone() };
+        for folder in &mut options.vendored {
+            *folder = checkout.redirect(folder);
+        }
+        for (chart, values) in &mut options.charts {
+            *chart = checkout.redirect(chart);
+            values.files = values.files.iter().filter_map(|file| checkout.find(file)).collect();
+        }
+        // Values on the command line may be in a file that git does not hold.
+        for file in &mut options.typed.files {
+            if let Some(version) = checkout.find(file) {
+                *file = version;
+            }
+        }
+        options
+    }
+}

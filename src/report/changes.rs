@@ -1,0 +1,182 @@
+//! The changes that `check --before` found, as they are saved, and their lines in every format.
+
+use serde::{Deserialize, Serialize};
+
+use super::page::counted;
+use crate::kubernetes::ObjectRef;
+use crate::yaml::Diagnostic;
+
+/// The most causes that a line names.
+const MAX_CAUSES: usize = 4;
+
+/// The comparison with an earlier state. Its fields are saved among those of the report.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Comparison {
+    /// The earlier state, as the user named it.
+    before: String,
+    pub(crate) changes: Vec<Change>,
+    /// The inputs that may hold a Redis and could not be rendered, each with the reason.
+    not_compared: Vec<String>,
+    /// The number of findings that were there before, and are left out.
+    pub(crate) old_findings: usize,
+}
+
+/// The effect of a change on one Redis.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Change {
+    pub(crate) workload: ObjectRef,
+    /// For an operator's resource, the workload that the operator makes.
+    pub(crate) component: Option<String>,
+    /// Its overlay, release, chart or manifest.
+    pub(crate) file: String,
+    pub(crate) kind: ChangeKind,
+    pub(crate) restarts: bool,
+    pub(crate) replaces: Option<ObjectRef>,
+    pub(crate) causes: Vec<String>,
+    pub(crate) data: Option<DataOutcome>,
+    /// The claim or volume that holds the data before the change.
+    pub(crate) data_in: Option<String>,
+    /// The changed ConfigMaps and templates that the running Pods don't follow.
+    pub(crate) not_in_effect: Vec<String>,
+    /// True if the API server refuses a part of the change.
+    pub(crate) refused: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum ChangeKind {
+    Created,
+    Removed,
+    /// Without a restart.
+    Changed,
+    Restarted,
+    Replaced,
+    NotCompared,
+}
+
+/// The outcome for a server's data, the worst last.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum DataOutcome {
+    Untouched,
+    FromMaster,
+    Loaded,
+    Unknown,
+    OnlyInReplicas,
+    NoLongerSaved,
+    AtRisk,
+    Lost,
+    NotLoaded,
+    LeftBehind,
+}
+
+impl Comparison {
+    /// Starts a comparison with the inputs that each side could not read.
+    pub(crate) fn new(before: &str, old_gaps: &[Diagnostic], new_gaps: &[Diagnostic]) -> Self {
+        let mut not_compared: Vec<String> = new_gaps.iter().map(ToString::to_string).collect();
+        for gap in old_gaps.iter().filter(|old| new_gaps.iter().all(|new| new.file != old.file)) {
+            not_compared.push(format!("in {before}, {gap}"));
+        }
+        Self { before: before.to_owned(), changes: Vec::new(), not_compared, old_findings: 0 }
+    }
+
+    pub(crate) fn add_gap(&mut self, gap: &Diagnostic) {
+        let line = gap.to_string();
+        if !self.not_compared.contains(&line) {
+            self.not_compared.push(line);
+        }
+    }
+
+    pub(crate) fn is_complete(&self) -> bool {
+        self.not_compared.is_empty() && self.changes.iter().all(|change| change.kind != ChangeKind::NotCompared)
+    }
+
+    pub(super) fn title(&self) -> String {
+        if self.changes.is_empty() && self.is_complete() {
+            return format!("No Redis changes since {}", self.before);
+        }
+        format!("Changes since {}", self.before)
+    }
+
+    /// Returns a line for each change, and for each input that is not compared.
+    pub(super) fn lines(&self) -> impl Iterator<Item = String> {
+        self.changes
+            .iter()
+            .map(Change::describe)
+            .chain(self.not_compared.iter().map(|gap| format!("not compared: {gap}")))
+    }
+
+    /// Returns the sentences for the end of a summary.
+    pub(super) fn closing_lines(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        if !self.is_complete() {
+            lines.push("Failed: a Redis that is not compared may be harmed.".to_owned());
+        }
+        if self.old_findings > 0 {
+            lines.push(format!("Without --before, check also shows {}.", counted(self.old_findings, "older finding")));
+        }
+        lines
+    }
+}
+
+impl Change {
+    fn describe(&self) -> String {
+        let component = self.component.as_ref().map_or(String::new(), |name| format!(" ({name})"));
+        let name = format!("{}{component}", self.workload);
+        let mut start = match (self.kind, &self.replaces) {
+            (_, Some(old)) => format!("replaced: {old} by {name} in {}", self.file),
+            (kind, None) => format!("{}: {name} in {}", kind.describe(), self.file),
+        };
+        if !self.causes.is_empty() {
+            let mut causes: Vec<String> = self.causes.iter().take(MAX_CAUSES).cloned().collect();
+            if self.causes.len() > MAX_CAUSES {
+                causes.push(format!("and {} more", self.causes.len() - MAX_CAUSES));
+            }
+            start = format!("{start} ({})", causes.join(", "));
+        }
+        let mut clauses = vec![start];
+        if self.kind == ChangeKind::NotCompared {
+            clauses.push("its other side can't be rendered".to_owned());
+        }
+        if self.refused {
+            clauses.push("the API server refuses this change".to_owned());
+        }
+        for waiting in &self.not_in_effect {
+            clauses.push(format!("the change of {waiting} is not in effect until the Pods restart"));
+        }
+        clauses.extend(self.describe_data());
+        clauses.join("; ")
+    }
+
+    fn describe_data(&self) -> Option<String> {
+        let home = self.data_in.as_deref().unwrap_or("its master");
+        Some(match self.data? {
+            DataOutcome::Untouched => return None,
+            DataOutcome::FromMaster | DataOutcome::Loaded => format!("its data comes back from {home}"),
+            DataOutcome::Unknown => format!("it keeps {home}, but it is unknown whether it saves its data there"),
+            DataOutcome::OnlyInReplicas => {
+                "it keeps no files, so its data survives only if a replica takes over".to_owned()
+            }
+            DataOutcome::NoLongerSaved => format!("its data comes back from {home}, and is no longer saved"),
+            DataOutcome::AtRisk => "its data may not come back".to_owned(),
+            DataOutcome::Lost => "it kept no files, so its data is lost".to_owned(),
+            DataOutcome::NotLoaded => format!("its data does not come back from {home}"),
+            DataOutcome::LeftBehind => format!("its data stays behind in {home}"),
+        })
+    }
+}
+
+impl ChangeKind {
+    fn describe(self) -> &'static str {
+        match self {
+            Self::Created => "created",
+            Self::Removed => "removed",
+            Self::Changed => "changed without a restart",
+            Self::Restarted => "restarted",
+            Self::Replaced => "replaced",
+            Self::NotCompared => "not compared",
+        }
+    }
+}

@@ -1,0 +1,21 @@
+//! The lines with which `check --before` begins.
+
+use std::io;
+
+use crate::kubernetes::printable;
+use crate::report::changes::Comparison;
+use crate::report::page::{BOLD, Page, fill};
+
+impl Page<'_> {
+    pub(super) fn changes(&mut self, comparison: &Comparison) -> io::Result<()> {
+        writeln!(self.out, "{BOLD}{}{BOLD:#}", printable(&comparison.title()))?;
+        for line in comparison.lines() {
+            let mut line = printable(&line);
+            if let Some(width) = self.width {
+                line = fill(&line, width, "    ");
+            }
+            writeln!(self.out, "  {}", line.trim_start())?;
+        }
+        writeln!(self.out)
+    }
+}
