@@ -11,6 +11,9 @@ inputs:
   args:
     description: More options of `plimsoll check`. Quotes work as in a shell; nothing is expanded.
     default: ""
+  compare:
+    description: Set to true to compare a pull request with its base branch, and to fail only for the harm that it brings.
+    default: "false"
   allow-download:
     description: Set to true to download remote bases, chart dependencies and the charts of Flux and Argo CD releases.
     default: "false"
@@ -59,6 +62,7 @@ runs:
       env:
         INPUT_PATHS: ${{ inputs.paths }}
         INPUT_ARGS: ${{ inputs.args }}
+        INPUT_COMPARE: ${{ inputs.compare }}
         INPUT_ALLOW_DOWNLOAD: ${{ inputs.allow-download }}
         INPUT_SARIF_FILE: ${{ inputs.sarif-file }}
         INPUT_SETTINGS_FROM: ${{ inputs.settings-from }}

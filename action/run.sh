@@ -45,6 +45,22 @@ export_revision() {
     GIT_INDEX_FILE=$2.index GIT_LFS_SKIP_SMUDGE=1 git --work-tree="$2" read-tree -u --reset --no-sparse-checkout "$commit"
 }
 
+# Prints the revision that a pull request or a merge group changes, and nothing for other events.
+find_earlier_state() {
+    local commit=${BASE_COMMIT:-}
+    if [[ ${GITHUB_REF:-} == refs/pull/*/merge && $(git rev-parse HEAD) == "${GITHUB_SHA:-}" ]]; then
+        # The checkout is a merge into the base. A shallow clone names that parent only in the commit's text.
+        commit=$(git cat-file commit HEAD | sed -n '2s/^parent //p')
+    elif [ -n "${GITHUB_BASE_REF:-}" ]; then
+        echo "origin/$GITHUB_BASE_REF"
+        return
+    fi
+    if [ -z "$commit" ]; then return; fi
+    # If the fetch fails, plimsoll says how to mend the clone.
+    git cat-file -e "$commit" 2>/dev/null || git fetch --quiet --no-tags --depth=1 origin "$commit" || true
+    git rev-parse --short=12 "$commit"
+}
+
 check() {
     local annotations=$RUNNER_TEMP/plimsoll-annotations summary=$RUNNER_TEMP/plimsoll-summary.md code=0
     arguments=(-o text -o "github=$annotations" -o "markdown=$summary")
@@ -64,6 +80,16 @@ check() {
         export_revision "$base" "$settings"
         arguments+=(--settings-from "$settings")
     fi
+    local before=
+    case ${INPUT_COMPARE:-false} in
+        true) before=$(find_earlier_state) ;;
+        false) ;;
+        *)
+            echo "::error::compare is 'true' or 'false'"
+            exit 2
+            ;;
+    esac
+    if [ -n "$before" ]; then arguments+=(--before "$before"); fi
     add_words "${INPUT_ARGS:-}"
     arguments+=(--)
     add_words "${INPUT_PATHS:-}"
