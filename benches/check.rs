@@ -41,7 +41,29 @@ fn main() -> io::Result<()> {
         let (ratio, peak) = (wall / reading, run.memory / 1_000_000);
         writeln!(output, "| {format} | {wall:.2} | **{ratio:.1}** | {processor:.2} | {peak} |")?;
     }
-    Ok(())
+    measure_comparison(folder.path(), &mut output)
+}
+
+/// Measures `--before` beside a plain `check`, for a change that upgrades one Redis in a hundred.
+fn measure_comparison(folder: &Path, output: &mut impl Write) -> io::Result<()> {
+    let commit = "git init -q && git add . && git -c user.name=a -c user.email=a@a.example -c gc.auto=0 commit -qm a && git gc -q";
+    if !Command::new("sh").args(["-c", commit]).current_dir(folder).status()?.success() {
+        return Err(io::Error::other("git could not commit the files"));
+    }
+    for team in fs::read_dir(folder)? {
+        let team = team?.path();
+        for number in (0..RELEASES).step_by(100) {
+            let file = team.join(format!("app-{number}.yaml"));
+            if file.exists() {
+                fs::write(&file, fs::read_to_string(&file)?.replace("redis:7.4", "redis:8.2"))?;
+            }
+        }
+    }
+    let mut command = Command::new(env!("CARGO_BIN_EXE_plimsoll"));
+    command.args(["check", "--no-exit-codes"]).arg(folder);
+    let plain = run_fastest(&mut command, RUNS)?.wall.as_secs_f64();
+    let compared = run_fastest(command.args(["--before", "HEAD"]), RUNS)?.wall.as_secs_f64();
+    writeln!(output, "`--before HEAD` takes {compared:.2} s, **{:.2}** times a plain `check`", compared / plain)
 }
 
 /// What was written.
