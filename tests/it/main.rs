@@ -4,6 +4,7 @@
 mod admission;
 mod architecture;
 mod cases;
+mod changes;
 mod chart;
 mod cli;
 mod cluster;

@@ -1,0 +1,111 @@
+//! Data that stays behind, or can't be loaded.
+
+use std::sync::Arc;
+
+use plimsoll::engine::{Hook, Request};
+
+use super::{QUEUE, change, compare, edited};
+use crate::support::namespace::{Namespace, warns_of};
+use crate::support::releases::documents;
+use crate::support::repository::Repository;
+
+const CLAIM: &str = "persistentVolumeClaim: {claimName: data-queue-0}";
+const AOF: &str = "--appendonly, \"yes\"";
+
+/// Returns the queue as a Deployment on the same claim.
+fn deployment() -> String {
+    let templates = &QUEUE[QUEUE.find("  volumeClaimTemplates").unwrap()..QUEUE.find("---").unwrap()];
+    let volumes = format!("      volumes: [{{name: data, {CLAIM}}}]\n");
+    edited(
+        QUEUE,
+        &[("StatefulSet", "Deployment"), ("serviceName: queue", "strategy: {type: Recreate}"), (templates, &volumes)],
+    )
+}
+
+fn annotated(manifest: &str, annotations: &str) -> String {
+    manifest.replacen("namespace: shop", &format!("namespace: shop, annotations: {{{annotations}}}"), 1)
+}
+
+#[test]
+fn another_place_leaves_the_data_behind() {
+    for (old, new, words) in [
+        ("data-queue-0", "other", "on claim other"),
+        (CLAIM, "emptyDir: {}", "without a lasting volume"),
+        (CLAIM, "hostPath: {path: /srv}", "the node's folder /srv"),
+        ("mountPath: /data", "mountPath: /srv", "without a lasting volume"),
+        ("mountPath: /data", "mountPath: /data, subPath: redis", "another folder"),
+        ("args: [", "args: [--dir, /data/redis, ", "another folder"),
+        ("args: [", "args: [--appendfilename, jobs.aof, ", "appendfilename changes"),
+        (AOF, "--save, ''", "persistence is turned off"),
+        ("namespace: shop", "namespace: store", "of namespace shop"),
+    ] {
+        change(&deployment(), &[(old, new)]).fails_for("high data-left-behind", words);
+    }
+    compare(QUEUE, "").fails_for("medium data-left-behind", "is removed");
+    compare(&edited(QUEUE, &[(AOF, "--appendonly, 'no'")]), QUEUE).fails_for("high aof-enabled-over-rdb", "");
+}
+
+#[test]
+fn the_same_place_under_other_names_keeps_the_data() {
+    compare(QUEUE, &deployment()).passes_as(&["replaced"]);
+    change(&deployment(), &[("name: data,", "name: files,")]).passes_as(&["restarted"]);
+    change(QUEUE, &[("mountPath: /data", "mountPath: /srv"), ("args: [", "args: [--dir, /srv, ")])
+        .passes_as(&["restarted"]);
+}
+
+#[test]
+fn an_older_image_fails_only_on_the_old_files() {
+    let older = format!("7.2.16@sha256:{}", "a".repeat(64));
+    let on_old_claim = compare(QUEUE, &edited(&deployment(), &[("7.4.11", &older)]));
+    on_old_claim.fails_for("high image-cannot-read-data", "");
+    assert_eq!(on_old_claim.changes[0]["data"], "not-loaded");
+    assert!(!change(QUEUE, &[("7.4.11", "7.2.16"), ("queue", "jobs")]).has("image-cannot-read-data"));
+}
+
+#[test]
+fn a_server_of_an_unknown_image_is_judged_by_its_objects() {
+    let arguments = QUEUE.lines().find(|line| line.contains("args:")).unwrap();
+    let private = edited(QUEUE, &[("redis:7.4.11", "example.com/store:1"), (arguments, "")]);
+    change(&private, &[("queue", "jobs")]).fails_for("high data-left-behind", "data-queue-0");
+    change(&private, &[("4Gi", "8Gi")]).fails_for("high immutable-field-changed", "");
+    assert_eq!(change(&private, &[("store:1", "store:2")]).changes[0]["data"], "unknown");
+}
+
+#[test]
+fn a_cache_may_lose_its_data() {
+    let cache = annotated(&deployment(), "plimsoll.dev/purpose: cache");
+    change(&cache, &[("data-queue-0", "other")]).passes_as(&["restarted"]);
+    compare(&cache, "").passes_as(&["removed"]);
+}
+
+#[test]
+fn harm_fails_under_any_ruleset_and_gate_until_it_is_accepted() {
+    let moved = edited(&deployment(), &[("data-queue-0", "other")]);
+    let repository = Repository::new(&[("old.yaml", &deployment()), ("new.yaml", &moved)]);
+    for options in ["--ruleset 0.2", "--fail-on deny"] {
+        assert_eq!(repository.check(&format!("new.yaml --before old.yaml {options}")).code, 14, "{options}");
+    }
+    repository.write(
+        "new.yaml",
+        &annotated(&moved, "plimsoll.dev/ignore: data-left-behind, plimsoll.dev/ignore-reason: drained"),
+    );
+    let accepted = repository.check("new.yaml --before old.yaml --all");
+    assert!(
+        accepted.code == 0 && accepted.out.contains("drained") && !accepted.out.contains("ignore-unused"),
+        "{}",
+        accepted.out
+    );
+}
+
+#[test]
+fn the_webhook_warns_of_a_cluster_that_is_scaled_in() {
+    let cluster = include_str!("../../fixtures/changes/01-cluster-shrunk/before/redis.yaml");
+    let with_pods =
+        |pods: u32| Arc::new(documents(&cluster.replace("replicas: 9", &format!("replicas: {pods}"))).remove(0));
+    let mut namespace = Namespace::with_only("production", &["cluster-loses-slots"]);
+    for (pods, warns) in [(6, true), (0, false), (12, false)] {
+        let update = Namespace::request(&with_pods(pods), Some(&with_pods(9)));
+        let verdict = namespace.decide(Hook::Validate, &Request { subresource: Some("scale".to_owned()), ..update });
+        assert_eq!((warns_of(&verdict, "cluster-loses-slots"), verdict.denial), (warns, None), "{pods}");
+    }
+}
