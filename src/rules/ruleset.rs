@@ -47,6 +47,11 @@ pub(crate) fn fails_on_unjudged(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_3)
 }
 
+/// Returns true if findings count that rest on a configuration behind a symbolic link.
+pub(crate) fn follows_links(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_4)
+}
+
 /// Returns true if `--fail-on deny` counts all that the policy denies, also where only files show it.
 pub(crate) fn counts_denials_in_files(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_3)

@@ -18,6 +18,11 @@ impl Workload {
         self.containers.iter().filter_map(|container| container.config.as_ref()).flat_map(|config| &config.assumed)
     }
 
+    /// Returns true if a fact was read through a symbolic link.
+    pub(crate) fn rests_on_link(&self) -> bool {
+        self.assumed_facts().any(|assumed| assumed.assumptions.contains(&Assumption::Link))
+    }
+
     /// Lists each assumption with the field that rests on it, once.
     pub(crate) fn assumptions(&self) -> Vec<(&'static str, Assumption)> {
         let mut pairs = Vec::new();
@@ -41,7 +46,7 @@ impl Workload {
         for container in &mut proven.containers {
             let assumed = container.config.as_mut().map(|config| std::mem::take(&mut config.assumed));
             for AssumedFact { unknown, assumptions } in assumed.unwrap_or_default() {
-                if assumptions.contains(&Assumption::FirstStart) {
+                if assumptions.contains(&Assumption::FirstStart) || assumptions.contains(&Assumption::Link) {
                     forget_file(container, &unknown);
                 }
                 match (unknown.fact, &mut proven.sentinels) {

@@ -1,6 +1,6 @@
 //! Ordinary assumptions. They fill in facts that can't be proved, are always reported, and never lead to a denial.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
@@ -16,6 +16,7 @@ pub(crate) enum Assumption {
     NamedNowhere,
     FirstStart,
     Restore,
+    Link,
 }
 
 impl Assumption {
@@ -29,6 +30,7 @@ impl Assumption {
             Self::NamedNowhere => "no script sets a directive without naming it",
             Self::FirstStart => "the volume holds no older configuration",
             Self::Restore => "a restore changes no configuration",
+            Self::Link => "a link reads like a copy of its file",
         }
     }
 }
@@ -50,7 +52,14 @@ pub(crate) struct AssumedFact {
 
 /// The assumptions that one reading has used. The default allows none. Clones share the record.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Assumptions(Option<Rc<RefCell<BTreeSet<Assumption>>>>);
+pub(crate) struct Assumptions(Option<Rc<Record>>);
+
+#[derive(Debug, Default)]
+struct Record {
+    used: RefCell<BTreeSet<Assumption>>,
+    allows_link: bool,
+    has_met_link: Cell<bool>,
+}
 
 impl Assumptions {
     /// Returns a record for a reading that may assume.
@@ -58,10 +67,26 @@ impl Assumptions {
         Self(Some(Rc::default()))
     }
 
+    /// Returns a record for a reading that may also follow links.
+    pub(crate) fn with_links() -> Self {
+        Self(Some(Rc::new(Record { allows_link: true, ..Record::default() })))
+    }
+
+    /// Notes that a script makes a link. Returns true if this reading follows it.
+    pub(crate) fn assume_link(&self) -> bool {
+        let Some(record) = &self.0 else { return false };
+        record.has_met_link.set(true);
+        record.allows_link && self.assume(Assumption::Link)
+    }
+
+    pub(crate) fn has_met_link(&self) -> bool {
+        self.0.as_ref().is_some_and(|record| record.has_met_link.get())
+    }
+
     /// Records an assumption. Returns false if this reading may not assume.
     pub(crate) fn assume(&self, assumption: Assumption) -> bool {
-        let Some(used) = &self.0 else { return false };
-        used.borrow_mut().insert(assumption);
+        let Some(record) = &self.0 else { return false };
+        record.used.borrow_mut().insert(assumption);
         true
     }
 
@@ -70,7 +95,7 @@ impl Assumptions {
     }
 
     pub(crate) fn used(&self) -> Vec<Assumption> {
-        self.0.as_ref().map_or_else(Vec::new, |used| used.borrow().iter().copied().collect())
+        self.0.as_ref().map_or_else(Vec::new, |record| record.used.borrow().iter().copied().collect())
     }
 }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::assumption::Assumptions;
 use super::config::read::{Read, read_config};
 use super::delivery::{delivery, find_last_word, hands_on_args};
 use super::detect::{detect_role, needs_of_role};
@@ -93,10 +94,14 @@ pub(super) fn read_workload(pod: &Pod, starts: Vec<Startup>) -> Reading {
         && !waits_for_config_map(pod, workload)
     {
         let workload = Arc::make_mut(workload);
+        let mut has_link = false;
         if !pod.meter.is_spent() {
-            fill_in_by_assumptions(pod, workload);
+            has_link = fill_in_by_assumptions(pod, workload, Assumptions::allowed).has_met_link();
         }
         fill_in_by_search(pod, workload);
+        if has_link {
+            fill_in_by_links(pod, workload);
+        }
         workload.references = pod.inventory.references();
     }
     reading
@@ -117,18 +122,33 @@ fn waits_for_config_map(pod: &Pod, workload: &Workload) -> bool {
     config_maps.any(|lookup| matches!(pod.inventory.look(lookup), Seen::Unknown(_)))
 }
 
-/// Reads the Pod again with assumptions, and takes that model if it knows more.
-fn fill_in_by_assumptions(pod: &Pod, workload: &mut Workload) {
-    let mut assuming = pod.with_assumptions();
+/// Reads the Pod again with assumptions, and takes that model if it knows more. Returns the reading's record.
+fn fill_in_by_assumptions(pod: &Pod, workload: &mut Workload, allow: fn() -> Assumptions) -> Assumptions {
+    let mut assuming = pod.with_assumptions(allow());
     let mut reading = read_model(&assuming, follow_startups(&assuming));
     if assuming.meter.ran_out_with_cache() {
-        assuming = pod.with_assumptions().without_cache();
+        assuming = pod.with_assumptions(allow()).without_cache();
         reading = read_model(&assuming, follow_startups(&assuming));
     }
     workload.is_cut_short |= assuming.meter.is_cut_short();
     let assumed = reading.workload().map(Arc::unwrap_or_clone);
     if let Some(assumed) = assumed.and_then(|assumed| assumed.filling_in(workload, &assuming.assumptions.used())) {
         *workload = assumed;
+    }
+    assuming.assumptions.clone()
+}
+
+/// Follows symbolic links if nothing else has shown maxmemory. Coming last, it changes no patch of an older ruleset.
+fn fill_in_by_links(pod: &Pod, workload: &mut Workload) {
+    let lacks = |model: &Workload, fact: FactName| model.unknown.iter().any(|unknown| unknown.fact == fact);
+    let mut linked = workload.without_assumptions().unwrap_or_else(|| workload.clone());
+    if !lacks(workload, FactName::MaxmemoryBytes) || lacks(&linked, FactName::Role) {
+        return;
+    }
+    fill_in_by_assumptions(pod, &mut linked, Assumptions::with_links);
+    workload.is_cut_short |= linked.is_cut_short;
+    if !lacks(&linked, FactName::MaxmemoryBytes) {
+        *workload = linked;
     }
 }
 

@@ -2,7 +2,8 @@
 
 use crate::engine::assess::assessment::Assessment;
 use crate::policy::Policy;
-use crate::rules::{Remark, Violation};
+use crate::rules::ruleset::follows_links;
+use crate::rules::{Remark, Ruleset, Violation};
 use crate::workload::{Workload, describe_assumptions};
 
 /// Runs `check` on a workload. A finding that the proven facts don't give is marked with the assumptions.
@@ -14,6 +15,15 @@ pub(super) fn mark_assumed<'p>(
     let mut findings: Vec<_> = check(workload).into_iter().map(|finding| Assessment::new(policy, finding)).collect();
     let Some(proven) = workload.without_assumptions() else { return findings };
     let proven = check(&proven);
+    if workload.rests_on_link() && !follows_links(policy.ruleset) {
+        // Older rulesets keep the fixes that they gave without the link.
+        for Assessment { finding, .. } in &mut findings {
+            match proven.iter().find(|other| other.needs.is_none() && other.is_same(finding)) {
+                Some(other) => finding.clone_from(other),
+                None => finding.since = Some(Ruleset::first_with(follows_links)),
+            }
+        }
+    }
     let assuming = describe_assumptions(workload.assumed_facts().flat_map(|assumed| &assumed.assumptions));
     for Assessment { finding, assumed, .. } in findings.iter_mut().filter(|one| one.finding.needs.is_none()) {
         // A policy may deny by severity, so that has to be proven too.

@@ -201,6 +201,11 @@ impl Interpreter<'_> {
     pub(super) fn run_link(&mut self, call: &Call, mut state: State) -> State {
         let words: Vec<&Text> = call.arguments().iter().filter(|word| !word.known_start().starts_with('-')).collect();
         if let [source, target] = words.as_slice()
+            && let Some(status) = self.link_as_copy(call, source, target, &mut state)
+        {
+            return State { status, ..state };
+        }
+        if let [source, target] = words.as_slice()
             && source.known().is_some_and(|source| source.starts_with('/'))
             && let (Path::Known(from), Path::Known(to)) = (absolute(source, &state), absolute(target, &state))
             && self.world.is_given(&from)
@@ -229,6 +234,26 @@ impl Interpreter<'_> {
         state.files.spoil_all(&Needs::thing("a link"));
         self.note_any();
         State { status: Status::Unknown, ..state }
+    }
+
+    /// Writes a known file in the place of a symbolic link to it; `None` if the reading may not assume that.
+    fn link_as_copy(&mut self, call: &Call, source: &Text, target: &Text, state: &mut State) -> Option<Status> {
+        if !has_option(call, 's') || !self.world.assumes_link_is_copy() {
+            return None;
+        }
+        let Path::Known(to) = absolute(target, state) else { return None };
+        let is_free = has_option(call, 'f') || matches!(state.files.look(&to, self.world), AtPath::Missing);
+        if !is_free || is_folder(&to) != Some(false) {
+            return None;
+        }
+        // A relative link starts in its own folder.
+        let source = source.known()?;
+        let folder = if source.starts_with('/') { "" } else { to.rsplit_once('/')?.0 };
+        let Path::Known(from) = absolute(&Text::from(format!("{folder}/{source}")), state) else { return None };
+        let AtPath::File(content) = self.look(&from, state) else { return None };
+        self.note_written(&to);
+        state.files.write(&to, content, self.world);
+        Some(Status::of(state.files.can_write(&to, self.world)))
     }
 
     pub(super) fn run_remove(&mut self, call: &Call, mut state: State) -> State {

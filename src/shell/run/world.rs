@@ -57,6 +57,11 @@ pub(crate) trait World {
         false
     }
 
+    /// Returns true if a symbolic link is assumed to show, in every container, what its file held when it was made.
+    fn assumes_link_is_copy(&self) -> bool {
+        false
+    }
+
     /// Returns true if a search through the answer of a client is assumed to give one address.
     fn assumes_one_address(&self) -> bool {
         false

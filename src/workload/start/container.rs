@@ -206,6 +206,10 @@ impl World for ContainerWorld<'_, '_> {
             && self.assume(Assumption::UndeclaredVariable)
     }
 
+    fn assumes_link_is_copy(&self) -> bool {
+        self.mounts.pod.assumptions.assume_link()
+    }
+
     fn assumes_one_address(&self) -> bool {
         self.assume(Assumption::Address)
     }

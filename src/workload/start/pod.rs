@@ -82,13 +82,13 @@ impl<'a> Pod<'a> {
     }
 
     /// Returns the same Pod for a second reading, which may assume and has a meter of its own.
-    pub(crate) fn with_assumptions(&self) -> Self {
+    pub(crate) fn with_assumptions(&self, assumptions: Assumptions) -> Self {
         Self {
             template_at: self.template_at.clone(),
             volumes: self.volumes.clone(),
             claim_templates: self.claim_templates.clone(),
             meter: Meter::new(self.inventory.budget()),
-            assumptions: Assumptions::allowed(),
+            assumptions,
             texts: RefCell::default(),
             effects: RefCell::default(),
             ..*self

@@ -130,6 +130,10 @@ impl World for Transcriber<'_> {
         self.ask("assumes_unset", name, |world, name| world.assumes_unset(name))
     }
 
+    fn assumes_link_is_copy(&self) -> bool {
+        self.ask("assumes_link_is_copy", "", |world, _| world.assumes_link_is_copy())
+    }
+
     fn assumes_one_address(&self) -> bool {
         self.ask("assumes_one_address", "", |world, _| world.assumes_one_address())
     }
