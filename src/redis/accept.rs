@@ -183,12 +183,13 @@ impl Answers {
 
     fn together(self, server: &Server) -> Answer {
         let refused = self.refusing.map(|(_, refused)| refused);
+        let is_current = !server.last_patches.is_empty() && server.last_patches.without(self.all_accepting).is_empty();
         let refused = match (&self.accepting, server.knowledge) {
             (None, Knowledge::Outside) => refused.map(|refused| Refused { certain: false, ..refused }),
             (None, _) => refused.map(|refused| Refused { certain: !self.is_uncertain, ..refused }),
             // Which version it is decides, and the tag leaves that open.
-            (Some(_), Knowledge::Version) if self.all_accepting.and(server.line).is_empty() => {
-                refused.map(|refused| Refused {
+            (Some(_), Knowledge::Version) if !is_current && self.all_accepting.and(server.line).is_empty() => refused
+                .map(|refused| Refused {
                     message: format!(
                         "{} (in some of the versions that {} may refer to)",
                         refused.message,
@@ -196,8 +197,7 @@ impl Answers {
                     ),
                     certain: false,
                     ..refused
-                })
-            }
+                }),
             (Some(_), _) => None,
         };
         Answer { accepted: self.accepting.map(|(_, accepted)| accepted), refused, needs_newer_release: false }

@@ -10,6 +10,8 @@ pub struct Server {
     pub(crate) releases: Releases,
     /// Those of them that are of the line which the tag names, as 8.6.3 is of 8.6.0's: what one takes is well.
     pub(crate) line: Releases,
+    /// For a tag such as `7`, the last patch of each of its lines: the tag has moved on from the others.
+    pub(crate) last_patches: Releases,
     pub(crate) knowledge: Knowledge,
     /// True if every release that it may be has a table. Any other release may have more names and choices.
     pub(crate) has_tables: bool,
@@ -60,6 +62,7 @@ impl Server {
         Self {
             releases: Releases::all(),
             line: Releases::NONE,
+            last_patches: Releases::NONE,
             knowledge: Knowledge::Nothing,
             has_tables: false,
             modules: Modules::Hidden,
@@ -83,7 +86,16 @@ impl Server {
         };
         let line = Releases::which(|release| is_of_line(release, product, numbers)).and(releases);
         let name = Some(format!("{} {numbers}", product.name()));
-        Self { releases, line, knowledge, has_tables: has_tables(product, numbers), name, ..Self::of_product(product) }
+        let last_patches = Releases::which(|release| is_last_patch(release, product, numbers));
+        Self {
+            releases,
+            line,
+            last_patches,
+            knowledge,
+            has_tables: has_tables(product, numbers),
+            name,
+            ..Self::of_product(product)
+        }
     }
 
     /// The same, whose entrypoint loads the modules that its image brings.
@@ -170,6 +182,15 @@ impl std::fmt::Display for Numbers {
 fn is_of_line(release: &Release, product: Product, numbers: Numbers) -> bool {
     let [major, minor, _] = release.first;
     release.product == product && major == numbers.major && numbers.minor == Some(minor)
+}
+
+fn is_last_patch(release: &Release, product: Product, numbers: Numbers) -> bool {
+    let [major, minor, _] = release.first;
+    if release.product != product || major != numbers.major || numbers.minor.is_some() {
+        return false;
+    }
+    let line = Numbers { minor: Some(minor), ..numbers };
+    !releases().iter().any(|other| is_of_line(other, product, line) && other.first > release.first)
 }
 
 /// Returns true for a version that was read, and for a line that was read up to its end.
