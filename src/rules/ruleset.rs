@@ -52,6 +52,11 @@ pub(crate) fn follows_links(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_4)
 }
 
+/// Returns true if the CPU limit of a small server, and a memory request that an autoscaler sets, are low findings.
+pub(crate) fn lowers_minor_resources(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_4)
+}
+
 /// Returns true if `--fail-on deny` counts all that the policy denies, also where only files show it.
 pub(crate) fn counts_denials_in_files(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_3)

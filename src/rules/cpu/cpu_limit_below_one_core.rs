@@ -10,10 +10,14 @@ use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::Remedy;
 use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::lowers_minor_resources;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Message, Violation};
+use crate::workload::Container;
 
 const ONE_CORE: u64 = 1000;
+/// The most memory of a small server.
+const SMALL_BYTES: u64 = 512 << 20;
 /// The limits of the presets nano, micro and small of Bitnami's charts: millicores, and memory in Mi.
 const PRESETS: [(u64, u64); 3] = [(150, 192), (375, 384), (750, 768)];
 
@@ -27,7 +31,8 @@ rule! {
     /// ## Why it matters
     /// A limit is a quota for each 100 ms. With 150m, Redis runs for 15 ms and is then stopped for 85 ms, even on an idle
     /// node, and all clients wait. The process that writes a snapshot draws on the same quota. From 500m on it is low:
-    /// only a busy server uses that up.
+    /// only a busy server uses that up. Under ruleset 0.4 it is also low for a small server, whose memory limit, or else its
+    /// maxmemory or request, is at most 512Mi.
     ///
     /// ## Fails
     /// ```yaml
@@ -86,11 +91,19 @@ impl SceneRule for CpuLimitBelowOneCore {
                     (server.at.clone(), "give the container a CPU limit of 1; this one is a LimitRange's or the Pod's")
                 }
             };
-            let severity = if limit.0 >= ONE_CORE / 2 { Severity::Low } else { Severity::Medium };
+            let is_minor = limit.0 >= ONE_CORE / 2 || (lowers_minor_resources(scene.ruleset()) && is_small(server));
+            let severity = if is_minor { Severity::Low } else { Severity::Medium };
             let finding = Self::finding(workload, &server.name, workload.place(at), message).severity(severity);
             findings.push(finding.gap(share(ONE_CORE - limit.0, ONE_CORE)).fix(Fix::display(fix)));
         }
     }
+}
+
+fn is_small(server: &Container) -> bool {
+    let maxmemory = server.config.as_ref().and_then(|config| config.maxmemory.value()).map(|setting| setting.value);
+    let request = server.memory.request.as_ref().map(|request| request.bytes);
+    let size = [server.memory.limit_bytes(), maxmemory, request].into_iter().flatten().find(|bytes| *bytes > 0);
+    size.is_some_and(|bytes| bytes <= SMALL_BYTES)
 }
 
 /// Names the values of a chart that fix it.

@@ -11,6 +11,8 @@ use crate::rules::proposal::Proposal;
 use crate::rules::registry::rule;
 use crate::rules::remark::Remark;
 use crate::rules::rule::ModelRule;
+use crate::rules::ruleset::lowers_minor_resources;
+use crate::rules::scene::Scene;
 use crate::rules::violation::{Message, Violation};
 use crate::workload::{Container, Role, Workload};
 
@@ -23,7 +25,8 @@ rule! {
     ///
     /// ## Why it matters
     /// The scheduler plans with requests, Redis grows to the limit: where they differ the node is overcommitted, and the
-    /// kernel kills a Redis that has done nothing wrong. A Sentinel is smaller and easier to replace: low.
+    /// kernel kills a Redis that has done nothing wrong. A Sentinel is smaller and easier to replace: low. Under ruleset 0.4,
+    /// so is a request that a VerticalPodAutoscaler replaces.
     ///
     /// ## Fails
     /// ```yaml
@@ -101,6 +104,23 @@ impl ModelRule for MemoryRequestBelowLimit {
                 finding = finding.related(workload.place(limit.at.clone()), "the limit");
             }
             findings.push(finding.severity(severity).gap(share(request.bytes.abs_diff(limit), limit)));
+        }
+    }
+
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        let earlier = findings.len();
+        self.check(scene.context(), findings, scene.workload());
+        if !lowers_minor_resources(scene.ruleset()) || !scene.workload().pod_memory.is_unset() {
+            return;
+        }
+        for redis in scene.workload().redis_containers().filter(|redis| scene.memory_scaler(redis).is_some()) {
+            // Kubernetes refuses a request above the limit before any autoscaler sees it.
+            if redis.memory.request.as_ref().map(|request| request.bytes) > redis.memory.limit_bytes() {
+                continue;
+            }
+            for finding in findings.iter_mut().skip(earlier).filter(|finding| finding.subject == redis.name) {
+                finding.severity = Severity::Low;
+            }
         }
     }
 }
