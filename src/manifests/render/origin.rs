@@ -127,6 +127,10 @@ impl Origin {
         let sought = Sought::new(object, keys, line);
         if let Some(sought) = &sought {
             for source in &sources {
+                // A patch for all objects of a kind, as in a top Flux Kustomization, is not where one of them is written.
+                if keys == ["kind"] && source.is_patch && !may_name(&source.name.name, &document.name.name) {
+                    continue;
+                }
                 let (written, value) = follow(object, &source.layer.value, keys);
                 if written.len() == keys.len() && is_same(value, sought.value) {
                     return source.layer.locate(&written, line);
@@ -202,11 +206,14 @@ impl Origin {
         let mut sources: Vec<&SourceObject> = self.objects.iter().collect();
         sources.retain(|source| {
             let ObjectRef { kind, namespace, .. } = &source.name;
-            *kind == rendered.kind && (namespace.is_empty() || *namespace == rendered.namespace)
+            *kind == rendered.kind
+                && (namespace.is_empty() || namespace.contains("${") || *namespace == rendered.namespace)
         });
         let resources = sources.iter().filter(|source| !source.is_patch);
         let names: Vec<String> = resources.map(|source| source.name.name.clone()).collect();
         let own = names.iter().filter(|name| rendered.name.contains(name.as_str())).max_by_key(|name| name.len());
+        let own =
+            own.or_else(|| names.iter().filter(|name| may_name(name, &rendered.name)).max_by_key(|name| name.len()));
         // A patch with a `target` may have any name.
         sources.retain(|source| Some(&source.name.name) == own || !names.contains(&source.name.name));
         sources
@@ -222,6 +229,12 @@ impl Origin {
         });
         Template::read(file?, rendered, dependency.is_some())
     }
+}
+
+/// Returns true if a written name may become a rendered one, by affixes and by variables such as `${APP}`.
+fn may_name(written: &str, rendered: &str) -> bool {
+    let mut literals = written.split("${").map(|part| part.split_once('}').map_or(part, |(_, literal)| literal));
+    !written.is_empty() && literals.all(|literal| rendered.contains(literal))
 }
 
 /// Returns the path of the template that Helm names in a comment above the document.
