@@ -6,14 +6,17 @@ use std::process::ExitCode;
 use clap::Args;
 
 use super::args::diagnostics::print_diagnostics;
+use super::args::merged_notes::merge_repeats;
 use super::args::outputs::OutputArgs;
 use super::args::policies::PolicyArgs;
 use super::args::project::ProjectArgs;
+use super::args::settings::Settings;
 use super::args::threshold::ThresholdArgs;
 use super::baseline::Baseline;
 use super::before::{EarlierState, Present};
 use super::failure::Failure;
-use super::judged::{places, report_workloads, with_locations};
+use super::judged::{Detail, places, report_workloads, with_locations};
+use super::next_commands::{preview_fixes, write_download_command};
 use super::progress::{self, Progress};
 use super::purposes::{add_purposes, note_unmatched};
 use crate::engine;
@@ -62,16 +65,14 @@ impl Check {
         let policy_args = self.policies.with_settings(&settings)?;
         let policies = policy_args.load()?.with_ignored(&settings.file.ignored);
         let baseline_file = self.baseline.as_ref().or(settings.file.baseline.as_ref());
-        let baseline = match baseline_file {
-            Some(file) if !self.no_baseline => Some(Baseline::read(&settings.source_of(file))?),
-            _ => None,
-        };
+        let baseline = self.read_baseline(baseline_file, &settings)?;
         let mut input = if self.changed {
             self.input.resolve_changed(&settings, policy_args.files())?
         } else {
             self.input.resolve(&settings)?
         };
         input.leave_out(baseline_file);
+        input.set_ruleset(policies.newest_ruleset());
         input.shows_all = outputs.shows_all;
         let earlier =
             self.before.as_ref().map(|name| EarlierState::find(name, input.paths(), &mut settings)).transpose()?;
@@ -93,10 +94,10 @@ impl Check {
                 let present = Present { input: &input, settings: &settings, project: &project, policies: &policies };
                 earlier.report(&present, workloads, outputs.detail())?
             }
-            None => report_workloads(project.objects(), workloads, &policies, outputs.detail()),
+            None => report_with_fixes(&project, workloads, &policies, input.paths(), outputs.detail()),
         };
         report.find_excluded(&policies, &Reach::default());
-        add_gaps(&mut report, &project);
+        add_gaps(&mut report, &project, &input.options);
         report.unjudged.fails = earlier.is_some() || fails_on_unjudged(policies.newest_ruleset());
         report.add_unread(&refused, 0);
         let mut threshold = self.threshold.with_settings(&settings);
@@ -115,6 +116,27 @@ impl Check {
         std::mem::forget(report); // The process ends, and a large report is slow to free.
         Ok(ExitCode::from(code))
     }
+
+    fn read_baseline(&self, file: Option<&PathBuf>, settings: &Settings) -> Result<Option<Baseline>, Failure> {
+        match file {
+            Some(file) if !self.no_baseline => Ok(Some(Baseline::read(&settings.source_of(file))?)),
+            _ => Ok(None),
+        }
+    }
+}
+
+/// Judges the workloads, and notes what `fix` would try on the same paths.
+fn report_with_fixes(
+    project: &Project,
+    workloads: Vec<ManifestWorkload>,
+    policies: &Policies,
+    paths: &[PathBuf],
+    detail: Detail,
+) -> Report {
+    let fixes = preview_fixes(&workloads, policies, paths, detail);
+    let mut report = report_workloads(project.objects(), workloads, policies, detail);
+    report.add_fixes(fixes);
+    report
 }
 
 /// Returns the workloads of all sets; with `--changed`, those that a changed file affects.
@@ -132,8 +154,8 @@ fn find_workloads<'a>(project: &'a Project, policies: &Policies, options: &Rende
 /// Prints the mistakes that are no findings. Returns those for which the API server refuses an object.
 fn print_mistakes(workloads: &[ManifestWorkload], policies: &Policies) -> Vec<Diagnostic> {
     let unknown: Vec<Diagnostic> = workloads.iter().flat_map(ManifestWorkload::unknown_rules).collect();
-    print_diagnostics(&unknown);
-    print_diagnostics(&find_misplaced(workloads));
+    print_diagnostics(&merge_repeats(&unknown));
+    print_diagnostics(&merge_repeats(&find_misplaced(workloads)));
     let refused = find_wrong_types(workloads);
     print_diagnostics(&refused);
     print_diagnostics(&find_labels_to_give(policies, workloads));
@@ -141,12 +163,21 @@ fn print_mistakes(workloads: &[ManifestWorkload], policies: &Policies) -> Vec<Di
 }
 
 /// Adds to the report what was not read, not rendered or not judged.
-fn add_gaps(report: &mut Report, project: &Project) {
+fn add_gaps(report: &mut Report, project: &Project, options: &RenderOptions) {
     report.add_unread(&project.gaps.errors, project.gaps.errors.len());
     report.add_not_judged(&project.gaps.passed_over);
     report.add_not_judged(&project.gaps.suspected);
-    report.unjudged.suspected = project.gaps.suspected.len();
+    report.add_not_judged(&project.gaps.newly_named);
+    report.unjudged.suspected = project.gaps.suspected.len() + project.gaps.newly_named.len();
     report.unjudged.servers = project.gaps.servers;
+    if options.follows_deployments {
+        report.unjudged.servers += project.gaps.newly_named.len();
+    } else {
+        report.unjudged.newly_named = project.gaps.newly_named.len();
+    }
+    if project.gaps.downloads > 0 && !options.allows_download && !options.is_off {
+        report.unjudged.download_command = Some(write_download_command());
+    }
     for set in project.sets() {
         report.unjudged.servers += set.count_unjudged_servers();
         report.unjudged.suspected += set.count_suspected();

@@ -63,6 +63,7 @@ impl Fix {
             policies = policies.with_first_limit(bytes);
         }
         let mut input = self.input.resolve(&settings)?;
+        input.set_ruleset(policies.newest_ruleset());
         input.leave_out(settings.file.baseline.as_ref());
         let stdin = read_stream(&input)?;
         let (mut outcome, has_unread) = match &stdin {

@@ -22,6 +22,7 @@ mod man;
 mod manifests;
 mod monitoring;
 mod newer_ruleset;
+mod next_commands;
 mod output;
 mod policy;
 mod progress;

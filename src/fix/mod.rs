@@ -45,5 +45,6 @@ pub(crate) use self::helm::fix_releases;
 pub(crate) use self::plan::Selection;
 pub(crate) use self::project::fix_project;
 pub(crate) use self::run::{Outcome, fix_manifests};
+pub(crate) use self::sealed::has_generated_header;
 pub(crate) use self::summary::{Tense, write_summary};
 pub(crate) use self::waiting::find_waiting;

@@ -56,6 +56,16 @@ impl Selection {
         LargeStep::find(workload, fixable, self.memory).map(Risk::LargeStep)
     }
 
+    /// Says whether a fix is tried as it is, or only with `--unsafe`; `None` if it never is.
+    pub(crate) fn grade(&self, workload: &ManifestWorkload, fixable: &Fixable) -> Option<Applicability> {
+        let fix = fixable.finding.fix.as_ref().filter(|fix| fix.no_room.is_none())?;
+        match self.find_risk(workload, fixable) {
+            None => Some(fix.applicability),
+            Some(Risk::LargeStep(_)) => Some(Applicability::Unsafe),
+            Some(Risk::LostSnapshots | Risk::NewerDirective) => None,
+        }
+    }
+
     pub(super) fn trusts(&self, finding: &Finding) -> bool {
         self.allows_unsafe || finding.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Safe)
     }

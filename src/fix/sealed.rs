@@ -57,7 +57,7 @@ fn is_sealed_by_sops(object: &Value) -> bool {
     object["sops"].get("mac").is_some() && object["sops"]["mac_only_encrypted"] != true
 }
 
-fn has_generated_header(text: &str) -> bool {
+pub(crate) fn has_generated_header(text: &str) -> bool {
     for line in text.lines().take_while(|line| says_nothing(line)) {
         let comment = line.to_ascii_lowercase().replace('-', " ");
         let comment = comment.trim_start_matches(|c: char| !c.is_alphanumeric() && c != '@');

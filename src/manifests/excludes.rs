@@ -8,6 +8,7 @@ use ignore::gitignore::{Gitignore, GitignoreBuilder};
 
 use super::base_checkout::BaseCheckout;
 use super::boundary::find_repository;
+use super::test_data::{is_archive, is_test_data};
 
 /// Patterns in the syntax of `.gitignore`. All paths given to its methods are canonical.
 #[derive(Debug, Clone, Default)]
@@ -22,6 +23,10 @@ pub(crate) struct Excludes {
     pub(super) base: Option<BaseCheckout>,
     /// True if the folders of test data below a named path are left out.
     pub(crate) skips_test_data: bool,
+    /// The same for archived folders.
+    pub(super) skips_archives: bool,
+    /// The folders of either kind that are searched all the same.
+    pub(super) deployed: Vec<PathBuf>,
 }
 
 impl Excludes {
@@ -72,6 +77,12 @@ impl Excludes {
 
     pub(super) fn is_empty(&self) -> bool {
         self.typed.is_none() && self.paths.is_empty() && self.written.is_none() && !self.skips_test_data
+    }
+
+    /// Returns true for a folder that is left out since nobody deploys it.
+    pub(super) fn is_undeployed(&self, folder: &Path) -> bool {
+        let is_skipped = (self.skips_test_data && is_test_data(folder)) || (self.skips_archives && is_archive(folder));
+        is_skipped && !self.deployed.iter().any(|deployed| deployed == folder)
     }
 
     /// Returns true if a path that the user named is excluded. A file's defaults never overrule the user.

@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 
 use super::boundary::Boundary;
 use super::excludes::{Excludes, GitIgnores};
-use super::test_data::is_test_data;
 use crate::kubernetes::may_concern_redis;
 use crate::yaml::Diagnostic;
 
@@ -33,8 +32,10 @@ pub(super) struct Listing {
     pub(super) charts: Vec<PathBuf>,
     /// The files of helmfile and Terraform; they are not among `files`.
     pub(super) tool_files: Vec<PathBuf>,
-    /// The folders of test data that were left out.
-    pub(super) test_data: Vec<PathBuf>,
+    /// The files with any other ending.
+    pub(super) unread_files: Vec<PathBuf>,
+    /// The folders that were left out since nobody deploys them.
+    pub(super) undeployed: Vec<PathBuf>,
     pub(super) errors: Vec<Diagnostic>,
     /// The links out of the boundary that may hide a Redis.
     pub(super) links_out: Vec<Diagnostic>,
@@ -140,19 +141,15 @@ impl Walk<'_> {
             is_manifest || self.is_kustomization(&path)
         };
         if !is_wanted {
-            if !is_link
-                && !is_folder
-                && path.extension().is_some_and(|own| TOOL_ENDINGS.iter().any(|ending| own == *ending))
-            {
-                self.listing.tool_files.push(path);
+            if !is_link && !is_folder {
+                let is_of_tool = path.extension().is_some_and(|own| TOOL_ENDINGS.iter().any(|ending| own == *ending));
+                let list = if is_of_tool { &mut self.listing.tool_files } else { &mut self.listing.unread_files };
+                list.push(path);
             }
             return;
         }
-        if is_folder
-            && self.excludes.is_some_and(|excludes| excludes.skips_test_data)
-            && is_test_data(&above.join(entry.file_name()))
-        {
-            return self.listing.test_data.push(path);
+        if is_folder && self.excludes.is_some_and(|excludes| excludes.is_undeployed(&above.join(entry.file_name()))) {
+            return self.listing.undeployed.push(path);
         }
         let target = if is_link { fs::canonicalize(&path).ok() } else { None };
         if target.as_ref().zip(self.boundary).is_some_and(|(target, boundary)| !boundary.holds(target)) {

@@ -46,7 +46,7 @@ pub(crate) use self::misplaced::find_misplaced;
 pub(crate) use self::parallel::{count_parallel_work, map_in_batches, map_in_parallel};
 pub(crate) use self::purposes::{add_clients, is_declared_in};
 pub(crate) use self::read::{Manifests, STDIN};
-pub(crate) use self::read_bounded::{read_file, read_stdin, set_max_file_size};
+pub(crate) use self::read_bounded::{read_file, read_head, read_stdin, set_max_file_size};
 pub(crate) use self::render::add_deployed_purposes;
 pub(crate) use self::render::{
     Address, DeployedIgnores, Drafts, Form, Hop, Overlay, Overlays, PatchList, Piece, Pieces, is_deployer,
@@ -57,9 +57,11 @@ pub(crate) use self::render::{
     list_sources, normalize,
 };
 pub(crate) use self::render::{ChartFolder, HelmRelease, HelmReleases, ReleaseEdits, ValuesKind, ValuesSource};
+pub(crate) use self::render::{find_deployed, name_undeployed};
 pub(crate) use self::resource::has_resource;
 pub(crate) use self::set::{DocumentId, ManifestSet};
 pub(crate) use self::subchart::list_subcharts;
+pub(crate) use self::test_data::is_test_data;
 pub(crate) use self::unjudged::name_unjudged;
 pub(crate) use self::unseen::Unseen;
 pub(crate) use self::workload::{

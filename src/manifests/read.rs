@@ -371,7 +371,10 @@ impl Reader<'_> {
             return Manifests { unread_redis: 0, ..manifests };
         }
         let has_manifests = manifests.objects > 0 || broken.iter().any(|(_, text)| signs::is_manifest(text));
-        for (error, text) in broken {
+        for (mut error, text) in broken {
+            if Path::new(&*file).extension().is_some_and(|ending| ending == "jsonnet" || ending == "libsonnet") {
+                error = error.with_help("render Jsonnet first: `jsonnet FILE | plimsoll check -`");
+            }
             if has_manifests {
                 manifests.add_unread(error, signs::may_hold_redis(text));
             } else {

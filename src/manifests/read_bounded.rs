@@ -52,7 +52,7 @@ pub(crate) fn read_stdin() -> io::Result<Vec<u8>> {
 }
 
 /// Returns the start of a regular file; `None` for a pipe or device, which can't be read twice.
-pub(super) fn read_head(path: &Path) -> Option<Vec<u8>> {
+pub(crate) fn read_head(path: &Path) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
     path.is_file().then(|| File::open(path))?.ok()?.take(HEAD).read_to_end(&mut bytes).ok()?;
     Some(bytes)

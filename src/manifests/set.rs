@@ -47,6 +47,8 @@ pub(crate) struct ManifestSet {
     pub(crate) has_stand_in: bool,
     /// Those that hold for all its workloads.
     pub(super) facts: RenderingFacts,
+    /// By the message of a note on the rendering, its words without the name of the release.
+    pub(crate) caveats: BTreeMap<String, String>,
     documents: Vec<Document>,
     /// Several documents have one name where folders hold the same application.
     by_name: NameIndex,
@@ -112,6 +114,7 @@ impl ManifestSet {
             assuming: None,
             has_stand_in: false,
             facts: RenderingFacts::default(),
+            caveats: BTreeMap::new(),
             documents,
             by_name,
             namesakes,
@@ -201,6 +204,12 @@ impl ManifestSet {
     pub(crate) fn list_passed_over(&self) -> Vec<Diagnostic> {
         let passed_over = self.unjudged.iter().filter(|unjudged| unjudged.is_passed_over());
         passed_over.flat_map(|one| name_unjudged(std::slice::from_ref(one))).collect()
+    }
+
+    /// Lists the namespaces that its objects name.
+    pub(crate) fn list_used_namespaces(&self) -> BTreeSet<&str> {
+        let names = self.documents.iter().map(|document| &document.name);
+        names.chain(self.unjudged.iter().map(|unjudged| &unjudged.name)).map(|name| name.namespace.as_str()).collect()
     }
 
     /// Counts the objects that probably run Redis and are not judged.

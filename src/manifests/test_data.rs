@@ -1,4 +1,4 @@
-//! Tells the folders that hold test data from those of an environment that is called `test`.
+//! Tells the folders that hold test data or archived manifests from those of an environment that is called `test`.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -11,8 +11,25 @@ const ENVIRONMENT_LISTS: [&str; 6] = ["overlays", "env", "envs", "environments",
 /// The entries that show `test` or `e2e` to be a test suite, and the endings of its programs.
 const SUITE_ENTRIES: [&str; 7] = ["data", "e2e", "expected", "fixtures", "integration", "resources", "unit"];
 const PROGRAM_ENDINGS: [&str; 8] = ["bats", "go", "js", "py", "rb", "rego", "rs", "ts"];
+/// The names of archives, without digits and punctuation.
+const ARCHIVES: [&str; 8] = ["archive", "archives", "attic", "graveyard", "inactive", "junk", "removed", "trash"];
+/// The words that also mark an archive as the last of its name, as in `k8s_old2`.
+const ARCHIVE_MARKS: [&str; 9] =
+    ["archived", "bak", "decommissioned", "deprecated", "disabled", "obsolete", "old", "retired", "unused"];
 
-pub(super) fn is_test_data(folder: &Path) -> bool {
+pub(super) fn is_archive(folder: &Path) -> bool {
+    let name = folder.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
+    let words: Vec<&str> = name.split(|letter: char| !letter.is_alphabetic()).filter(|word| !word.is_empty()).collect();
+    match words.as_slice() {
+        [word] => ARCHIVES.contains(word) || ARCHIVE_MARKS.contains(word),
+        [.., last] => {
+            ARCHIVE_MARKS.contains(last) && !is_among(folder.parent().and_then(Path::file_name), &ENVIRONMENT_LISTS)
+        }
+        [] => false,
+    }
+}
+
+pub(crate) fn is_test_data(folder: &Path) -> bool {
     if is_among(folder.parent().and_then(Path::file_name), &ENVIRONMENT_LISTS) {
         return false;
     }

@@ -211,6 +211,11 @@ impl<'a> ManifestWorkload<'a> {
         }
     }
 
+    /// Returns its file, or that of the overlay, chart or release that makes it.
+    pub(crate) fn file(&self) -> &str {
+        &self.document.file
+    }
+
     /// Lists the files of the workload, of the objects that it names, and of the Services in its namespace that select it.
     pub(crate) fn files(&self) -> Vec<&str> {
         let mut documents = vec![self.document];

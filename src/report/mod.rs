@@ -75,7 +75,7 @@ use crate::impact::{NamespaceMemory, NamespaceMode, SideEffects};
 use crate::kubernetes::capacity::NodeMemory;
 use crate::kubernetes::{ObjectRef, Place};
 use crate::policy::{Action, Policies, Reach};
-use crate::rules::{Ruleset, UNKNOWN_FACT, Writes};
+use crate::rules::{Applicability, Ruleset, UNKNOWN_FACT, Writes};
 use crate::workload::Workload;
 use crate::yaml::{Diagnostic, Location};
 
@@ -128,8 +128,12 @@ pub struct Report {
     pub(crate) writes: BTreeMap<ObjectRef, Writes>,
     /// The source lines of the findings; empty unless the text is printed.
     pub(crate) excerpts: Excerpts,
-    /// The locations of the workloads that charts and overlays make. `plimsoll fix` does not edit those.
+    /// The locations of the workloads that charts and overlays make.
     pub(crate) rendered: BTreeSet<Location>,
+    /// By the location of a workload, the fixes that `plimsoll fix` would try; empty unless the text is printed.
+    pub(crate) fixes: BTreeMap<Location, TriedFixes>,
+    /// The files of workloads that a tool has generated; empty likewise.
+    pub(crate) generated: BTreeSet<String>,
     /// The stronger actions that findings would get under a newer ruleset.
     pub(crate) newer: NewerActions,
     /// By fingerprint, the ruleset that has to be named before a finding fails a run.
@@ -138,6 +142,18 @@ pub struct Report {
     pub(crate) gate_actions: BTreeMap<String, Action>,
     /// By message, the parts of those that end with assumptions.
     pub(crate) assumed: BTreeMap<String, AssumedFault>,
+}
+
+/// By the fingerprint of a finding, whether `plimsoll fix` needs `--unsafe` for it.
+pub(crate) type TriedFixes = BTreeMap<String, Applicability>;
+
+/// The work that `plimsoll fix` would take on.
+#[derive(Default)]
+pub(crate) struct FixPreview {
+    /// For each workload, in the order of the report.
+    pub(crate) fixes: Vec<TriedFixes>,
+    /// The files that it leaves to the tool that has generated them.
+    pub(crate) generated: BTreeSet<String>,
 }
 
 /// Counts of the objects that are not judged.
@@ -149,6 +165,10 @@ pub(crate) struct UnjudgedCounts {
     pub(crate) suspected: usize,
     /// True if the ruleset fails a run for the `servers`.
     pub(crate) fails: bool,
+    /// Further servers, for which only a newer ruleset fails.
+    pub(crate) newly_named: usize,
+    /// The command that judges those that wait for a download.
+    pub(crate) download_command: Option<String>,
 }
 
 /// A workload and what was found on it.
@@ -217,6 +237,15 @@ impl Report {
     pub(crate) fn add_not_judged(&mut self, diagnostics: &[Diagnostic]) {
         self.not_judged.extend_from_slice(diagnostics);
         self.passed_over += diagnostics.len();
+    }
+
+    pub(crate) fn add_fixes(&mut self, preview: FixPreview) {
+        self.generated = preview.generated;
+        for (reported, fixes) in self.workloads.iter().zip(preview.fixes) {
+            if let Some(spot) = &reported.spot {
+                self.fixes.entry(spot.clone()).or_default().extend(fixes);
+            }
+        }
     }
 
     /// Returns the writes that a workload's peak is counted with: the same as in its findings.

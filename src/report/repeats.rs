@@ -5,9 +5,10 @@ use std::collections::{HashMap, HashSet};
 use super::causes::{Member, Merged, Shown, merge};
 use super::saved::{SavedFinding, SavedReport, WorkloadFindings};
 use super::{LocatedFinding, Report};
-use crate::kubernetes::ObjectRef;
+use crate::kubernetes::{Lookup, ObjectRef};
 use crate::policy::Action;
-use crate::rules::Severity;
+use crate::rules::{Finding, Severity};
+use crate::workload::Needs;
 
 /// The most workloads that are listed with one finding.
 const MAX_LISTED: usize = 12;
@@ -46,13 +47,20 @@ impl Repeats {
         let mut all = Vec::new();
         for reported in &report.workloads {
             let Some(start) = &reported.spot else { continue };
-            for found in reported.findings.iter().filter(|found| found.counts() && !found.is_unknown()) {
-                let Some(key) = Key::of_located(found) else { continue };
+            for found in reported.findings.iter().filter(|found| found.counts()) {
+                let is_unknown = found.is_unknown();
+                if is_unknown && !report.rendered.contains(start) {
+                    continue;
+                }
+                let key =
+                    if is_unknown { Some(Key::of_unknown(&found.judged.finding)) } else { Key::of_located(found) };
+                let Some(key) = key else { continue };
                 let workload = &reported.workload.object;
                 all.push((key, Occurrence { address: address_of(found), workload, file: &start.file }));
             }
         }
-        Self::group(all)
+        let copies: Vec<_> = all.extract_if(.., |(_, occurrence)| report.generated.contains(occurrence.file)).collect();
+        Self::group(all, copies)
     }
 
     pub(super) fn of_saved<'a>(findings: impl IntoIterator<Item = &'a SavedFinding>) -> Self {
@@ -61,7 +69,7 @@ impl Repeats {
             let (Some(key), Some(file)) = (Key::of_saved(finding), &finding.workload_file) else { continue };
             all.push((key, Occurrence { address: address_of(finding), workload: &finding.workload, file }));
         }
-        Self::group(all)
+        Self::group(all, Vec::new())
     }
 
     /// Also merges the findings that have one cause.
@@ -100,15 +108,27 @@ impl Repeats {
         Self { merged, ..self }
     }
 
-    fn group<'a>(all: Vec<(Key<'a>, Occurrence<'a>)>) -> Self {
+    /// `copies` are in generated files. Each repeats the same finding on a workload of its name, wherever that is written.
+    fn group<'a>(all: Vec<(Key<'a>, Occurrence<'a>)>, copies: Vec<(Key<'a>, Occurrence<'a>)>) -> Self {
         let mut groups: HashMap<Key, usize> = HashMap::new();
         let mut members: Vec<Vec<Occurrence>> = Vec::new();
+        let mut originals = HashMap::new();
         for (mut key, occurrence) in all {
             key.name = (key.file == occurrence.file).then_some(occurrence.workload.name.as_str());
+            let content = (key.words, key.grade, occurrence.workload);
             let index = *groups.entry(key).or_insert(members.len());
+            if !copies.is_empty() {
+                originals.entry(content).or_insert(index);
+            }
             match members.get_mut(index) {
                 Some(group) => group.push(occurrence),
                 None => members.push(vec![occurrence]),
+            }
+        }
+        for (key, copy) in copies {
+            let original = originals.get(&(key.words, key.grade, copy.workload));
+            if let Some(group) = original.and_then(|index| members.get_mut(*index)) {
+                group.push(copy);
             }
         }
         let mut repeats = Self::default();
@@ -158,6 +178,23 @@ impl<'a> Key<'a> {
         let words: [&str; 4] = [&finding.rule, &finding.subject, &finding.message, fix];
         let position = (spot.span.start.line, spot.span.start.column);
         Some(Self::new(&spot.file, position, words, (finding.severity, found.judged.action)))
+    }
+
+    /// An unknown fact is the same wherever it is written, and in whichever namespace an object is missing.
+    fn of_unknown(finding: &'a Finding) -> Self {
+        let missing = match &finding.needs {
+            Some(Needs::Absent(object)) => Some(&**object),
+            Some(Needs::Lookup(lookup)) => match &**lookup {
+                Lookup::Object(object) => Some(object),
+                _ => None,
+            },
+            _ => None,
+        };
+        let words: [&str; 4] = match missing {
+            Some(object) => [&finding.rule, &finding.subject, &object.kind, &object.name],
+            None => [&finding.rule, &finding.subject, &finding.message, ""],
+        };
+        Self::new("", (0, 0), words, (finding.severity, Action::Audit))
     }
 
     fn of_saved(finding: &'a SavedFinding) -> Option<Self> {

@@ -57,6 +57,11 @@ pub(crate) fn lowers_minor_resources(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_4)
 }
 
+/// Returns true if `check` and `fix` leave out what nobody deploys, and `check` fails for servers that 0.3 did not name.
+pub(crate) fn follows_deployments(named: Option<Ruleset>) -> bool {
+    named >= Some(Ruleset::V0_4)
+}
+
 /// Returns true if `--fail-on deny` counts all that the policy denies, also where only files show it.
 pub(crate) fn counts_denials_in_files(named: Option<Ruleset>) -> bool {
     named >= Some(Ruleset::V0_3)

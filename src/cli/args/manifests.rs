@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::Args;
 
 use super::diagnostics::print_diagnostics;
+use super::merged_notes::merge_repeats;
 use crate::cli::failure::Failure;
 use crate::manifests::{ManifestSet, name_unjudged};
 
@@ -64,6 +65,6 @@ pub(crate) fn print_notes(manifests: &ManifestSet) {
     print_diagnostics(&manifests.find_own_objects());
     print_diagnostics(&name_unjudged(&manifests.unjudged));
     print_diagnostics(&manifests.repeats);
-    print_diagnostics(&manifests.notes);
+    print_diagnostics(&merge_repeats(&manifests.notes));
     print_diagnostics(&manifests.diagnostics);
 }

@@ -11,6 +11,7 @@ pub(crate) mod live;
 pub(crate) mod log;
 pub(crate) mod managed_certificate;
 pub(crate) mod manifests;
+pub(super) mod merged_notes;
 pub(crate) mod outputs;
 pub(crate) mod policies;
 pub(crate) mod project;

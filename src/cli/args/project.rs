@@ -11,15 +11,18 @@ use clap::Args;
 use super::diagnostics::{print_all_diagnostics, print_diagnostics};
 use super::links::refuse_links_out;
 use super::manifests::{ManifestArgs, print_notes};
+use super::merged_notes::merge_notes;
 use super::settings::{Settings, SettingsArgs};
 use super::text_file;
 use crate::cli::failure::Failure;
 use crate::cli::progress;
 use crate::manifests::{
     BaseCheckout, Boundary, Capabilities, ChartStore, ChartValues, DeployedIgnores, Excludes, Manifests, Project,
-    RenderOptions, Sources, Survey, find_sources, folder_of, is_in_kustomization, list_sources,
+    RenderOptions, Sources, Survey, find_deployed, find_sources, folder_of, is_in_kustomization, list_sources,
+    name_undeployed,
 };
 use crate::policy::Policies;
+use crate::rules::{Ruleset, ruleset};
 use crate::yaml::Diagnostic;
 
 /// Manifests, overlays and charts. Flatten it first, as [`SettingsArgs`] requires.
@@ -148,6 +151,7 @@ impl ProjectArgs {
             store,
             vendored,
             is_off,
+            follows_deployments: false,
             typed: ChartValues {
                 files: self.values.clone(),
                 set: self.set.clone(),
@@ -171,6 +175,11 @@ impl Input {
         policies.with_ignored(&ignored)
     }
 
+    /// Sets the ruleset, which decides whether files that nobody deploys are read.
+    pub(crate) fn set_ruleset(&mut self, named: Option<Ruleset>) {
+        self.options.follows_deployments = ruleset::follows_deployments(named);
+    }
+
     /// Keeps a file that configures the run from being read as a manifest.
     pub(crate) fn leave_out(&mut self, file: Option<&PathBuf>) {
         self.own_files.extend(canonicalize_all(file));
@@ -179,7 +188,7 @@ impl Input {
     /// Reads and renders everything, and says on standard error what could not be.
     pub(crate) fn read(&self, settings: &Settings) -> Result<Project, Failure> {
         let find = if self.options.is_off { list_sources } else { find_sources };
-        self.read_sources(find(&self.paths, &settings.excludes, &self.options.boundary))
+        self.read_sources(find_deployed(find, &self.paths, &settings.excludes, &self.options))
     }
 
     pub(crate) fn paths(&self) -> &[PathBuf] {
@@ -189,7 +198,7 @@ impl Input {
     /// Reads as [`Self::read`] does, and lists the canonical files that may be edited. Patches and templates are never
     /// taken for manifests, also if nothing is rendered.
     pub(crate) fn read_to_edit(&self, settings: &Settings) -> Result<(Project, BTreeSet<PathBuf>), Failure> {
-        let mut sources = find_sources(&self.paths, &settings.excludes, &self.options.boundary);
+        let mut sources = find_deployed(find_sources, &self.paths, &settings.excludes, &self.options);
         if self.options.is_off && !(sources.overlays.is_empty() && sources.charts.is_empty()) {
             let message = "overlays and charts are skipped, since rendering is off".to_owned();
             print_diagnostics(&[Diagnostic { message, ..Diagnostic::default() }]);
@@ -197,7 +206,9 @@ impl Input {
             sources.inner.clear();
             sources.charts.clear();
         }
-        print_diagnostics(name_test_data(&sources.test_data).as_slice());
+        if !self.options.follows_deployments {
+            print_diagnostics(name_test_data(&std::mem::take(&mut sources.undeployed)).as_slice());
+        }
         let mut project = self.read_sources(sources)?;
         if project.renderings.is_empty() && !self.paths.iter().any(|path| path.is_file() && is_in_kustomization(path)) {
             return Ok((project, BTreeSet::new()));
@@ -244,7 +255,7 @@ impl Input {
     /// Reads as [`Self::read`] does, but prints nothing.
     pub(crate) fn read_quietly(&self, excludes: &Excludes) -> Project {
         let find = if self.options.is_off { list_sources } else { find_sources };
-        let mut sources = find(&self.paths, excludes, &self.options.boundary);
+        let mut sources = find_deployed(find, &self.paths, excludes, &self.options);
         sources.leave_out(&self.own_files);
         let survey = Survey::new(&sources);
         let mut project = Project::read(sources, &self.options);
@@ -265,13 +276,21 @@ impl Input {
     fn read_sources(&self, mut sources: Sources) -> Result<Project, Failure> {
         self.check_values(&sources)?;
         sources.leave_out(&self.own_files);
+        let mut undeployed = std::mem::take(&mut sources.undeployed);
+        undeployed.retain(|folder| self.options.is_changed(folder));
         let survey = Survey::new(&sources);
         let mut project = Project::read(sources, &self.options);
         survey.add_gaps(&mut project, &self.options);
         if self.options.changed.is_some() {
             project.plain.keep_notes(|file| self.options.is_changed(file.as_ref()));
         }
-        project.sets().for_each(print_notes);
+        print_diagnostics(name_undeployed(&undeployed, &project).as_slice());
+        print_notes(&project.plain);
+        if self.shows_all {
+            project.renderings.iter().for_each(print_notes);
+        } else {
+            print_all_diagnostics(&merge_notes(&project.renderings));
+        }
         print_diagnostics(&project.overlays.notes);
         print_diagnostics(&project.patches.describe(project.sets()));
         if self.shows_all {
@@ -279,12 +298,15 @@ impl Input {
             print_all_diagnostics(&project.gaps.notes);
         } else {
             print_diagnostics(&project.gaps.count_skipped());
-            print_diagnostics(&project.gaps.notes);
+            print_diagnostics(&project.gaps.fold_notes());
         }
         print_all_diagnostics(&project.gaps.warnings);
+        print_all_diagnostics(&project.gaps.newly_named);
         print_all_diagnostics(&project.gaps.errors);
         let is_explained = project.has_sources
             || project.gaps.servers > 0
+            || !project.gaps.newly_named.is_empty()
+            || !undeployed.is_empty()
             || !project.plain.diagnostics.is_empty()
             || !project.plain.notes.is_empty();
         if project.objects() == 0 && !is_explained && self.options.changed.is_none() {

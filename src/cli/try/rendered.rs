@@ -21,10 +21,16 @@ pub(super) fn read_groups(trial: &mut Trial, args: &ProjectArgs, policies: &Poli
     let input = args.resolve(&settings)?;
     let (project, mut plain) = input.read_to_apply(&settings)?;
     let patches = project.patches.describe(project.sets());
-    for diagnostic in
-        [&project.overlays.notes, &patches, &project.gaps.notes, &project.gaps.warnings, &project.gaps.errors]
-            .into_iter()
-            .flatten()
+    for diagnostic in [
+        &project.overlays.notes,
+        &patches,
+        &project.gaps.notes,
+        &project.gaps.warnings,
+        &project.gaps.newly_named,
+        &project.gaps.errors,
+    ]
+    .into_iter()
+    .flatten()
     {
         trial.add(TrialEvent::Problem(diagnostic.clone()));
     }

@@ -29,6 +29,7 @@ impl Caveats {
         }
         for note in self.notes {
             let diagnostic = Diagnostic { message: format!("{title}: {note}"), ..Diagnostic::default() };
+            set.caveats.insert(diagnostic.message.clone(), note);
             set.notes.push(diagnostic.with_location(&location.file, location.span));
         }
     }

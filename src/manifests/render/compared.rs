@@ -25,7 +25,7 @@ impl Project {
 
     /// Lists the inputs that probably hold a Redis, and were not read, rendered or judged.
     pub(crate) fn list_hidden_servers(&self) -> Vec<Diagnostic> {
-        let mut hidden = [self.gaps.errors.as_slice(), &self.gaps.warnings].concat();
+        let mut hidden = [self.gaps.errors.as_slice(), &self.gaps.warnings, &self.gaps.newly_named].concat();
         for set in self.sets() {
             hidden.extend(set.diagnostics.iter().take(set.unread_redis).cloned());
             for server in set.unjudged.iter().filter(|unjudged| unjudged.is_server()) {

@@ -123,7 +123,7 @@ impl Origin {
         let object: &Value = document.value();
         let sources = self.sources_of(&document.name);
         let path = read_template_path(document).unwrap_or_default();
-        let template = self.find_template(&path, &document.name);
+        let template = self.find_template(&path, document);
         let sought = Sought::new(object, keys, line);
         if let Some(sought) = &sought {
             for source in &sources {
@@ -220,7 +220,7 @@ impl Origin {
     }
 
     /// Finds a template by the path that Helm gives it. A `file://` dependency is not in the chart's folder.
-    fn find_template(&self, path: &str, rendered: &ObjectRef) -> Option<Template> {
+    fn find_template(&self, path: &str, rendered: &Document) -> Option<Template> {
         let (chart, (_, path)) = (self.chart.as_ref()?, path.split_once('/')?);
         let dependency = path.strip_prefix("charts/").and_then(|rest| rest.split_once('/'));
         let file = chart.join_inside(path).or_else(|| {

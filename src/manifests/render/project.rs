@@ -60,6 +60,8 @@ pub(crate) struct RenderOptions {
     pub(crate) vendored: Vec<PathBuf>,
     /// True if no program may be started.
     pub(crate) is_off: bool,
+    /// True from ruleset 0.4 on: only what is deployed is judged.
+    pub(crate) follows_deployments: bool,
     /// From the command line, for every chart.
     pub(crate) typed: ChartValues,
     /// From the settings, by the canonical folder of a chart; a chart may have several.
@@ -189,7 +191,8 @@ impl Run<'_> {
                 Ok(set) => self.renderings.push((set, is_affected)),
                 Err(obstacle) if is_affected => {
                     let (title, location) = ("the overlay".to_owned(), overlay.anchor.clone());
-                    self.unrendered.push(Unrendered { title, location, sign, obstacle, is_external: false });
+                    let is_client = sign == Sign::Mention;
+                    self.unrendered.push(Unrendered { title, location, sign, obstacle, is_external: false, is_client });
                 }
                 Err(_) => {}
             }
@@ -315,8 +318,9 @@ impl Run<'_> {
                 }
                 Err(obstacle) => advise(obstacle, &job),
             };
+            let is_client = sign == Sign::Mention && job.release.is_client();
             let Job { title, location, .. } = job;
-            self.unrendered.push(Unrendered { title, location, sign, obstacle, is_external });
+            self.unrendered.push(Unrendered { title, location, sign, obstacle, is_external, is_client });
         }
     }
 

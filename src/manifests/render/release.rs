@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::bundled::{bundles_server, depends_on_bundle};
+use super::bundled::{bundles_server, depends_on_bundle, read_defaults};
 use super::chart::{Chart, ChartSource};
 use super::ignores::read_ignored;
 use super::layer::{Layer, scalar};
@@ -59,6 +59,15 @@ impl Release {
             installer: None,
             undefined_variables: Vec::new(),
         }
+    }
+
+    /// Returns true for a chart of the repository that mentions Redis, and whose values turn none on.
+    pub(super) fn is_client(&self) -> bool {
+        let Some(chart) = self.chart.as_ref().and_then(ChartSource::local) else { return false };
+        let mut layers = self.plan.as_ref().map(Plan::list_layers).unwrap_or_default();
+        layers.extend(read_defaults(chart));
+        let sign = self.plan.as_ref().map_or_else(|_| chart.sign(), Plan::sign);
+        sign == Sign::Mention && layers.iter().all(|layer| Sign::of_values(&layer.value) == Sign::Absent)
     }
 
     /// Lists the rules that the annotation of its installer switches off.

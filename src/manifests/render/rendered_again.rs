@@ -21,7 +21,7 @@ use crate::yaml::Location;
 
 const DEFAULTS: &str = "values.yaml";
 /// The names of folders that hold copies of other people's code.
-const VENDOR_FOLDERS: [&str; 5] = ["vendor", "vendored", "third_party", "third-party", "upstream"];
+pub(super) const VENDOR_FOLDERS: [&str; 5] = ["vendor", "vendored", "third_party", "third-party", "upstream"];
 
 /// A chart with its values, whether it was rendered or not.
 pub(crate) struct HelmRelease {

@@ -29,8 +29,10 @@ pub(crate) struct Sources {
     pub(crate) charts: Vec<Chart>,
     /// The files of helmfile and Terraform that are no YAML.
     pub(crate) tool_files: Vec<PathBuf>,
-    /// The folders of test data that were left out.
-    pub(crate) test_data: Vec<PathBuf>,
+    /// The files with any other ending.
+    pub(crate) unread_files: Vec<PathBuf>,
+    /// The folders that were left out since nobody deploys them.
+    pub(crate) undeployed: Vec<PathBuf>,
     pub(crate) errors: Vec<Diagnostic>,
     /// The links that were not followed, and may hide a Redis.
     pub(crate) links_out: Vec<Diagnostic>,
@@ -44,7 +46,8 @@ pub(crate) fn find_sources(paths: &[PathBuf], excludes: &Excludes, boundary: &Bo
     let mut sources = Sources {
         files: listing.files,
         tool_files: listing.tool_files,
-        test_data: listing.test_data,
+        unread_files: listing.unread_files,
+        undeployed: listing.undeployed,
         errors: listing.errors,
         links_out: listing.links_out,
         absent,
@@ -86,8 +89,8 @@ pub(crate) fn find_sources(paths: &[PathBuf], excludes: &Excludes, boundary: &Bo
 /// Searches paths for files alone: kustomizations, patches and templates are files like any other.
 pub(crate) fn list_sources(paths: &[PathBuf], excludes: &Excludes, boundary: &Boundary) -> Sources {
     let (listing, absent) = search_all(paths, excludes, boundary, false);
-    let Listing { files, tool_files, errors, links_out, .. } = listing;
-    Sources { files, tool_files, errors, links_out, absent, ..Sources::default() }
+    let Listing { files, tool_files, unread_files, undeployed, errors, links_out, .. } = listing;
+    Sources { files, tool_files, unread_files, undeployed, errors, links_out, absent, ..Sources::default() }
 }
 
 impl Sources {
@@ -99,6 +102,7 @@ impl Sources {
     /// Removes plain files by their canonical paths.
     pub(crate) fn leave_out(&mut self, files: &BTreeSet<PathBuf>) {
         leave_out(&mut self.files, files);
+        leave_out(&mut self.unread_files, files);
     }
 }
 
@@ -134,13 +138,19 @@ fn search_all(paths: &[PathBuf], excludes: &Excludes, boundary: &Boundary, finds
         };
         absent |= !found.errors.is_empty() && !path.is_dir();
         // One path names no file twice.
-        all.files.extend(found.files.into_iter().filter(|file| paths.len() == 1 || listed.insert(file.clone())));
+        all.files.extend(
+            found.files.into_iter().filter(|file| paths.len() == 1 || listed.insert(Path::new(".").join(file))),
+        );
         all.kustomizations.extend(found.kustomizations);
         all.charts.extend(found.charts);
         all.tool_files.extend(found.tool_files);
-        all.test_data.extend(found.test_data);
+        all.unread_files.extend(found.unread_files);
+        all.undeployed.extend(found.undeployed);
         all.errors.extend(found.errors);
         all.links_out.extend(found.links_out);
+    }
+    if paths.len() > 1 {
+        leave_out(&mut all.unread_files, &paths.iter().filter_map(|path| fs::canonicalize(path).ok()).collect());
     }
     (all, absent)
 }

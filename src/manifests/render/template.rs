@@ -4,7 +4,7 @@ use super::actions::{MASK, mask_actions, may_print};
 use super::layer::Layer;
 use super::matching::Sought;
 use super::paths::Named;
-use crate::kubernetes::ObjectRef;
+use crate::manifests::document::Document;
 use crate::yaml::{Location, Span};
 
 /// Words of actions that may print other values than those which they name.
@@ -20,7 +20,8 @@ pub(super) struct Template {
 }
 
 impl Template {
-    pub(super) fn read(file: Named, rendered: &ObjectRef, is_dependency: bool) -> Option<Self> {
+    pub(super) fn read(file: Named, document: &Document, is_dependency: bool) -> Option<Self> {
+        let rendered = &document.name;
         let text = file.read()?;
         let mut objects = Layer::of_text(&mask_actions(&text), file.label());
         objects.retain(|object| {
@@ -28,8 +29,13 @@ impl Template {
             may_print(&object.text("kind"), &rendered.kind) && (name.is_empty() || may_print(&name, &rendered.name))
         });
         let written = |object: &Layer| object.text("metadata/name").replace('_', "").len();
-        let object =
-            objects.into_iter().rev().max_by_key(|object| (!object.text("kind").contains(MASK), written(object)));
+        // Two workloads whose names come from values may still differ in their containers.
+        let container = "/spec/template/spec/containers/0/name";
+        let is_alike = |object: &Layer| object.value.pointer(container) == document.value().pointer(container);
+        let object = objects
+            .into_iter()
+            .rev()
+            .max_by_key(|object| (!object.text("kind").contains(MASK), written(object), is_alike(object)));
         Some(Self { file, text, object, is_dependency })
     }
 

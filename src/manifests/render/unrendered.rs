@@ -15,6 +15,8 @@ pub(super) struct Unrendered {
     pub(super) obstacle: Obstacle,
     /// True for a release whose chart is not in the repository.
     pub(super) is_external: bool,
+    /// True if it only mentions Redis as a client does.
+    pub(super) is_client: bool,
 }
 
 /// The messages about all of them.
@@ -34,6 +36,12 @@ pub(crate) struct Gaps {
     pub(crate) suspected: Vec<Diagnostic>,
     /// How many of `passed_over` and `suspected` probably hold Redis.
     pub(crate) servers: usize,
+    /// The servers that release 0.3 did not name, so that only ruleset 0.4 fails for them. They are in no other list.
+    pub(crate) newly_named: Vec<Diagnostic>,
+    /// Those of `passed_over` that are mere clients.
+    pub(crate) clients: Vec<Diagnostic>,
+    /// How many may hold Redis and wait for a download.
+    pub(crate) downloads: usize,
 }
 
 impl Gaps {
@@ -46,6 +54,11 @@ impl Gaps {
                 let list = if one.sign == Sign::Implied { &mut gaps.suspected } else { &mut gaps.passed_over };
                 list.push(one.describe(0));
                 gaps.servers += usize::from(one.sign.is_likely());
+            }
+            if one.is_client {
+                gaps.clients.push(one.describe(0));
+            } else if is_related && matches!(one.obstacle, Obstacle::Download(_)) {
+                gaps.downloads += 1;
             }
             match &one.obstacle {
                 Obstacle::MissingTool(tool) if is_related => by_tool.entry(*tool).or_default().push(one),
@@ -82,7 +95,32 @@ impl Gaps {
 
     /// Returns true if a file is named as not judged.
     pub(super) fn names(&self, file: &str) -> bool {
-        self.errors.iter().chain(&self.passed_over).chain(&self.suspected).any(|gap| gap.file.as_deref() == Some(file))
+        self.list_named().any(|named| named == file)
+    }
+
+    /// Lists the files that are named as not judged.
+    pub(super) fn list_named(&self) -> impl Iterator<Item = &str> {
+        let lists = [&self.errors, &self.passed_over, &self.suspected, &self.newly_named];
+        lists.into_iter().flatten().filter_map(|gap| gap.file.as_deref())
+    }
+
+    /// Keeps the mere clients out of reports and exit codes.
+    pub(crate) fn skip_clients(&mut self) {
+        self.passed_over.retain(|gap| !self.clients.contains(gap));
+    }
+
+    /// Returns the notes, with one line for all mere clients.
+    pub(crate) fn fold_notes(&self) -> Vec<Diagnostic> {
+        let mut notes = self.notes.clone();
+        notes.retain(|note| !self.clients.contains(note));
+        let count = self.notes.len() - notes.len();
+        if count < 2 {
+            return self.notes.clone();
+        }
+        let message =
+            format!("{count} overlays, charts or releases can't be rendered, and seem to be only clients of Redis");
+        notes.push(Diagnostic { message, ..Diagnostic::default() }.with_help("`check --all` lists them"));
+        notes
     }
 
     /// Returns one line for all that show no sign of Redis.

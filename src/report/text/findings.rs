@@ -15,9 +15,8 @@ use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page, counted, fill};
 use crate::report::repeats::Repeats;
 use crate::report::saved::{describe_unread_redis, introduce_fix};
-use crate::report::{Gate, LocatedFinding, NewerAction, Report, ReportedWorkload, UnjudgedCounts};
-use crate::rules::ruleset::fails_on_unjudged;
-use crate::rules::{Applicability, Finding, Ruleset, Severity};
+use crate::report::{Gate, LocatedFinding, NewerAction, Report, ReportedWorkload};
+use crate::rules::{Finding, Severity};
 
 /// The indentation of what belongs to a finding: that of its rule id.
 const INDENT: usize = 10;
@@ -78,9 +77,10 @@ impl Report {
             page.finding(found, self, &repeats)?;
         }
         page.folded(&folded)?;
-        page.quiet_section("Not determined", self, |found| found.counts() && found.is_unknown())?;
+        page.quiet_section("Not determined", self, &repeats, |found| found.counts() && found.is_unknown())?;
+        page.advice_on_unknown(self)?;
         // A baseline may hold hundreds: the summary counts them.
-        page.quiet_section("Suppressed", self, |found| {
+        page.quiet_section("Suppressed", self, &repeats, |found| {
             found.judged.suppressed_by.as_deref().is_some_and(|by| !(is_folded && by == "baseline"))
         })?;
         page.repairs(&self.repairs)?;
@@ -179,11 +179,13 @@ impl Page<'_> {
         &mut self,
         title: &str,
         report: &Report,
+        repeats: &Repeats,
         belongs: impl Fn(&LocatedFinding) -> bool,
     ) -> io::Result<()> {
         let mut is_empty = true;
         for reported in &report.workloads {
-            let mut found = reported.findings.iter().filter(|found| belongs(found)).peekable();
+            let mut found =
+                reported.findings.iter().filter(|found| belongs(found) && repeats.is_first(*found)).peekable();
             if found.peek().is_none() {
                 continue;
             }
@@ -203,6 +205,10 @@ impl Page<'_> {
                     }
                 };
                 self.wrapped(&line, 4)?;
+                let own = found.iter().find(|found| quiet_line(found) == line);
+                if let Some(list) = own.and_then(|found| repeats.list(*found)) {
+                    self.wrapped(list, 6)?;
+                }
             }
         }
         if is_empty { Ok(()) } else { writeln!(self.out) }
@@ -228,7 +234,7 @@ impl Page<'_> {
             parts.push(if report.comparison.is_some() { "no new finding" } else { "nothing wrong" }.to_owned());
         }
         let others = [
-            (report.unknown(), "unknown"),
+            (report.counted().filter(|found| found.is_unknown() && repeats.is_first(*found)).count(), "unknown"),
             (report.suppressed(), "suppressed"),
             (report.passed_over, "not judged"),
             (report.unreadable.len(), "unreadable"),
@@ -258,45 +264,7 @@ impl Page<'_> {
         if report.counted().any(|found| !found.is_unknown()) {
             writeln!(self.out, "{DIM}`plimsoll explain RULE` says why a rule matters and how to fix it.{DIM:#}")?;
         }
-        Ok(())
-    }
-
-    /// Says that the numbers above leave out a Redis.
-    fn unjudged(&mut self, counts: &UnjudgedCounts) -> io::Result<()> {
-        let what = match counts.servers {
-            0 => return Ok(()),
-            1 => "1 input that may run Redis was not judged".to_owned(),
-            count => format!("{count} inputs that may run Redis were not judged"),
-        };
-        if counts.fails {
-            writeln!(self.out, "{0}Failed: {what}.{0:#}", color(Severity::High))
-        } else {
-            let ruleset = Ruleset::first_with(fails_on_unjudged);
-            writeln!(self.out, "{0}{what}; that fails with --ruleset {ruleset}.{0:#}", color(Severity::Medium))
-        }
-    }
-
-    /// Counts the findings that `plimsoll fix` repairs.
-    fn fixable(&mut self, report: &Report) -> io::Result<()> {
-        let (mut safe, mut unsafe_) = (0, 0);
-        let workloads = report.workloads.iter();
-        let written = workloads.filter(|one| one.spot.as_ref().is_some_and(|spot| !report.rendered.contains(spot)));
-        let findings = written.flat_map(|reported| &reported.findings);
-        for found in findings.filter(|found| found.counts() && !found.judged.patches.is_empty()) {
-            let fix = found.judged.finding.fix.as_ref().filter(|fix| fix.no_room.is_none());
-            match fix.map(|fix| fix.applicability) {
-                Some(Applicability::Safe) => safe += 1,
-                Some(Applicability::Unsafe) => unsafe_ += 1,
-                Some(Applicability::Display) | None => {}
-            }
-        }
-        let findings = counted(if safe == 0 { unsafe_ } else { safe }, "finding");
-        match (safe, unsafe_) {
-            (0, 0) => Ok(()),
-            (0, _) => writeln!(self.out, "`plimsoll fix --unsafe` can repair {findings}."),
-            (_, 0) => writeln!(self.out, "`plimsoll fix` can repair {findings}."),
-            _ => writeln!(self.out, "`plimsoll fix` can repair {findings}, and {unsafe_} more with `--unsafe`."),
-        }
+        self.download(&report.unjudged)
     }
 }
 

@@ -1,5 +1,6 @@
 //! Reports for people, one file a report; here is the text of the models, with places that editors and terminals open.
 
+mod advice;
 mod audit;
 mod cases;
 mod changes;

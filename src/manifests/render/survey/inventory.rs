@@ -19,7 +19,7 @@ use crate::manifests::set::ManifestSet;
 use crate::yaml::Location;
 
 /// A larger file holds data.
-const MAX_BYTES: u64 = 1 << 20;
+pub(super) const MAX_BYTES: u64 = 1 << 20;
 
 pub(super) struct Inventory<'a> {
     pub(super) project: &'a Project,
@@ -117,7 +117,12 @@ impl<'a> Inventory<'a> {
             return bundles_server(&release.chart, &values);
         };
         let is_on = !values.iter().any(|layer| turns_off(&layer.value));
-        depends_on_bundle(&chart, &values) || (is_on && self.list_renderings(&chart).into_iter().any(holds_redis))
+        // A copy of somebody else's chart is not rendered with its defaults.
+        let is_left_out =
+            self.options.follows_deployments && self.charts.iter().all(|own| own.folder.real != chart.folder.real);
+        let has_server =
+            (is_left_out && chart.sign().is_likely()) || self.list_renderings(&chart).into_iter().any(holds_redis);
+        depends_on_bundle(&chart, &values) || (is_on && has_server)
     }
 }
 

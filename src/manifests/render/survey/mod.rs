@@ -1,11 +1,13 @@
 //! Names the Redis that no rendering holds: the releases of helmfile and Terraform, a chart's Redis that its defaults turn
-//! off, and values files that nothing uses. Each message has the command that would judge it.
+//! off, values files that nothing uses, and other text files. Each message has the command that would judge it.
 
 mod command;
 mod hcl;
 mod helmfile;
 mod inventory;
 mod lone_values;
+mod other_files;
+mod server_lines;
 mod terraform;
 mod turned_off;
 
@@ -21,11 +23,16 @@ pub(crate) struct Survey {
     charts: Vec<Chart>,
     /// The files of helmfile and Terraform.
     tool_files: Vec<PathBuf>,
+    unread_files: Vec<PathBuf>,
 }
 
 impl Survey {
     pub(crate) fn new(sources: &Sources) -> Self {
-        Self { charts: sources.charts.clone(), tool_files: sources.tool_files.clone() }
+        Self {
+            charts: sources.charts.clone(),
+            tool_files: sources.tool_files.clone(),
+            unread_files: sources.unread_files.clone(),
+        }
     }
 
     /// Adds what it finds to the project's gaps, and the readers of the repository's charts to its releases.
@@ -39,8 +46,13 @@ impl Survey {
             found.extend(turned_off::name_charts(&inventory));
             found.extend(lone_values::name_files(&inventory));
         }
+        let others = other_files::name_files(&inventory, &self.unread_files, &found);
         let readers = inventory.readers;
         project.releases.all.extend(readers);
         project.gaps.add_suspected(found);
+        project.gaps.newly_named.extend(others);
+        if options.follows_deployments {
+            project.gaps.skip_clients();
+        }
     }
 }

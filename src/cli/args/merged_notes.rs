@@ -1,0 +1,71 @@
+//! Merges the notes that several overlays, charts or releases repeat.
+
+use std::collections::HashMap;
+
+use crate::manifests::{ManifestSet, name_unjudged};
+use crate::yaml::Diagnostic;
+
+/// The most other files that a note names.
+const MAX_LISTED: usize = 3;
+
+/// Notes in groups that say the same, in their order.
+#[derive(Default)]
+struct Groups {
+    by_topic: HashMap<String, usize>,
+    all: Vec<Vec<Diagnostic>>,
+}
+
+/// Returns the notes of renderings, each once.
+pub(super) fn merge_notes(renderings: &[ManifestSet]) -> Vec<Diagnostic> {
+    let mut groups = Groups::default();
+    for set in renderings {
+        let namespaces = set.list_used_namespaces();
+        let lists =
+            [&set.find_own_objects(), &name_unjudged(&set.unjudged), &set.repeats, &set.notes, &set.diagnostics];
+        for note in lists.into_iter().flatten() {
+            let mut topic = set.caveats.get(&note.message).unwrap_or(&note.message).clone();
+            // Overlays put one object into different namespaces.
+            for namespace in &namespaces {
+                topic = topic.replace(&format!(" {namespace}/"), " ");
+            }
+            groups.add(&topic, note);
+        }
+    }
+    groups.merge()
+}
+
+/// Returns each of some notes once.
+pub(crate) fn merge_repeats(notes: &[Diagnostic]) -> Vec<Diagnostic> {
+    let mut groups = Groups::default();
+    for note in notes {
+        groups.add(&note.message, note);
+    }
+    groups.merge()
+}
+
+impl Groups {
+    fn add(&mut self, topic: &str, note: &Diagnostic) {
+        let topic = format!("{} {topic} {:?}", note.path, note.help);
+        let index = *self.by_topic.entry(topic).or_insert(self.all.len());
+        match self.all.get_mut(index) {
+            Some(group) if group.contains(note) => {}
+            Some(group) => group.push(note.clone()),
+            None => self.all.push(vec![note.clone()]),
+        }
+    }
+
+    fn merge(self) -> Vec<Diagnostic> {
+        let mut merged = Vec::new();
+        for (first, others) in self.all.iter().filter_map(|group| group.split_first()) {
+            let mut note = first.clone();
+            let files: Vec<&str> = others.iter().filter_map(|other| other.file.as_deref()).collect();
+            if files.len() > MAX_LISTED {
+                note.message = format!("{} (likewise in {} more places)", first.message, files.len());
+            } else if !files.is_empty() {
+                note.message = format!("{} (likewise in {})", first.message, files.join(", "));
+            }
+            merged.push(note);
+        }
+        merged
+    }
+}

@@ -1,0 +1,97 @@
+//! The sentences at the end of `check` that say what is left, and what to do about it.
+
+use std::collections::BTreeSet;
+use std::io;
+
+use anstyle::AnsiColor;
+
+use crate::report::page::{BOLD, Page, counted};
+use crate::report::repeats::Repeats;
+use crate::report::{Report, UnjudgedCounts};
+use crate::rules::ruleset::{fails_on_unjudged, follows_deployments};
+use crate::rules::{Applicability, Finding, Ruleset};
+use crate::workload::{FactName, Needs, Workload, is_known_image};
+
+impl Page<'_> {
+    /// Says once for each kind of cause how the unknown facts of files become known.
+    pub(super) fn advice_on_unknown(&mut self, report: &Report) -> io::Result<()> {
+        let mut sentences = BTreeSet::new();
+        for reported in report.workloads.iter().filter(|reported| reported.spot.is_some()) {
+            for unknown in reported.findings.iter().filter(|found| found.counts() && found.is_unknown()) {
+                sentences.extend(advise(&unknown.judged.finding, &reported.workload));
+            }
+        }
+        for sentence in &sentences {
+            self.wrapped(sentence, 2)?;
+        }
+        if sentences.is_empty() { Ok(()) } else { writeln!(self.out) }
+    }
+
+    /// Says that the numbers above leave out a Redis.
+    pub(super) fn unjudged(&mut self, counts: &UnjudgedCounts) -> io::Result<()> {
+        let what = match counts.servers + counts.newly_named {
+            0 => return Ok(()),
+            1 => "1 input that may run Redis was not judged".to_owned(),
+            count => format!("{count} inputs that may run Redis were not judged"),
+        };
+        if counts.fails && counts.servers > 0 {
+            return writeln!(self.out, "{0}Failed: {what}.{0:#}", AnsiColor::Red.on_default().bold());
+        }
+        let ruleset = Ruleset::first_with(if counts.servers > 0 { fails_on_unjudged } else { follows_deployments });
+        writeln!(self.out, "{0}{what}; that fails with --ruleset {ruleset}.{0:#}", AnsiColor::Yellow.on_default())
+    }
+
+    /// Counts the findings that `plimsoll fix` tries to repair.
+    pub(super) fn fixable(&mut self, report: &Report) -> io::Result<()> {
+        // One edit of a base repairs all its overlays.
+        let repeats = Repeats::of_report(report);
+        let mut tried = Vec::new();
+        let mut is_certain = true;
+        for reported in &report.workloads {
+            let Some(spot) = &reported.spot else { continue };
+            let Some(fixes) = report.fixes.get(spot).filter(|fixes| !fixes.is_empty()) else { continue };
+            // An edit of a chart or overlay is kept only if a new rendering confirms it.
+            is_certain &= !report.rendered.contains(spot);
+            for found in reported.findings.iter().filter(|found| found.counts() && repeats.is_first(*found)) {
+                tried.extend(fixes.get(&found.judged.finding.fingerprint()).copied());
+            }
+        }
+        let safe = tried.iter().filter(|applicability| **applicability == Applicability::Safe).count();
+        let unsafe_ = tried.len() - safe;
+        let verb = if is_certain { "can repair" } else { "can try to repair" };
+        let findings = counted(if safe == 0 { unsafe_ } else { safe }, "finding");
+        match (safe, unsafe_) {
+            (0, 0) => Ok(()),
+            (0, _) => writeln!(self.out, "`plimsoll fix --unsafe` {verb} {findings}."),
+            (_, 0) => writeln!(self.out, "`plimsoll fix` {verb} {findings}."),
+            _ => writeln!(self.out, "`plimsoll fix` {verb} {findings}, and {unsafe_} more with `--unsafe`."),
+        }
+    }
+
+    pub(super) fn download(&mut self, counts: &UnjudgedCounts) -> io::Result<()> {
+        let Some(command) = &counts.download_command else { return Ok(()) };
+        writeln!(self.out, "Servers wait for a download. If you trust these files, run `{BOLD}{command}{BOLD:#}`.")
+    }
+}
+
+/// Returns `None` if the finding, or another beside it, says what to change.
+fn advise(finding: &Finding, workload: &Workload) -> Option<&'static str> {
+    let container = workload.containers.iter().find(|container| finding.at.at.is_within(&container.at));
+    let mut problems =
+        container.iter().filter_map(|container| container.config.as_ref()).flat_map(|config| &config.problems);
+    if problems.any(|problem| problem.certain) {
+        return None;
+    }
+    Some(match (finding.needs.as_ref()?, finding.fact) {
+        (Needs::Lookup(_) | Needs::Absent(_) | Needs::Reported(_), _) => {
+            "Add a missing object to the files, overlay or chart of its workload, or let `plimsoll audit` read the cluster."
+        }
+        (_, Some(FactName::Memory)) => return None,
+        (_, None) => "An image with a full version, and lines without placeholders, show what the server accepts.",
+        _ if container.is_some_and(|container| !is_known_image(&container.image)) => {
+            "Say what a private image behaves like: put `images: [{match: IMAGE, like: redis}]` into a RedisPolicy, and pass \
+             it with --policy."
+        }
+        _ => "For values that only exist at startup, `plimsoll audit --live` asks the running server.",
+    })
+}

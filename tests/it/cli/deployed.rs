@@ -1,0 +1,104 @@
+//! Under ruleset 0.4, `check` judges only what is deployed, and grades down what matters little.
+
+use serde_json::Value;
+
+use crate::support::repository::{REDIS, Repository, answer};
+
+const COPY: &str = "apiVersion: v2\nname: store\nversion: 1.0.0\nhome: https://bitnami.com\n";
+
+fn count_judged(repository: &Repository, arguments: &str) -> usize {
+    repository.check(&format!("{arguments} -o json")).json()["workloads"].as_array().map_or(0, Vec::len)
+}
+
+fn find_severity(manifest: &str, ruleset: &str, rule: &str) -> Value {
+    let report = Repository::new(&[("cache.yaml", manifest)]).check(&format!(". --ruleset {ruleset} -o json")).json();
+    report["findings"].as_array().unwrap().iter().find(|finding| finding["rule"] == rule).unwrap()["severity"].clone()
+}
+
+#[test]
+fn test_data_and_archives_are_counted_unless_named() {
+    let faulty = REDIS.replace(", --maxmemory, 192mb", "");
+    let repository = Repository::new(&[("overlays/test/cache.yaml", REDIS), ("web-archive/cache.yaml", REDIS)]);
+    for folder in ["tests/data", "_archive", "k8s_old2"] {
+        repository.write(&format!("{folder}/cache.yaml"), &faulty);
+    }
+    repository.write("web/fixtures/user.json", "{}");
+    assert_eq!(count_judged(&repository, ". --ruleset 0.3"), 5);
+    assert_eq!(count_judged(&repository, ". --ruleset 0.4"), 2);
+    let err = repository.check(". --ruleset 0.4").err;
+    assert!(err.lines().count() == 1 && err.contains("3 folders are left out"), "{err}");
+    assert_eq!(count_judged(&repository, "tests --ruleset 0.4"), 1);
+    assert_eq!(count_judged(&repository, ". _archive --ruleset 0.4"), 3);
+    let fixed =
+        answer(repository.command(env!("CARGO_BIN_EXE_plimsoll")).args(["fix", ".", "--diff", "--ruleset=0.4"]));
+    assert!(fixed.err.contains("3 folders are left out") && !fixed.out.contains("_archive"), "{}", fixed.out);
+}
+
+#[test]
+fn a_folder_that_a_deployer_reaches_is_judged() {
+    let argo =
+        "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {name: a}\nspec:\n  source:\n    repoURL: a\n";
+    for (source, judged) in [
+        ("path: apps/archive", 1),
+        ("path: ./apps\n    directory: {recurse: true}", 1),
+        ("path: apps", 0),
+        ("path: other/archive", 0),
+    ] {
+        let application = format!("{argo}    {source}\n");
+        let repository = Repository::new(&[("apps/archive/cache.yaml", REDIS), ("app.yaml", &application)]);
+        assert_eq!(count_judged(&repository, ". --ruleset 0.4"), judged, "{source}");
+    }
+}
+
+#[test]
+fn the_top_of_another_source_reaches_no_archive() {
+    for (source, judged) in [("flux-system", 1), ("flux-manifests", 0)] {
+        let sync = format!(
+            "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {{name: a}}\n\
+             spec: {{path: ./, sourceRef: {{name: {source}}}}}\n"
+        );
+        let repository = Repository::new(&[("archive/cache.yaml", REDIS), ("sync.yaml", &sync)]);
+        assert_eq!(count_judged(&repository, ". --ruleset 0.4"), judged, "{source}");
+    }
+}
+
+#[test]
+fn a_copied_chart_is_judged_only_as_releases_use_it() {
+    let files = [("charts/store/Chart.yaml", COPY), ("charts/store/templates/cache.yaml", REDIS)];
+    let Some(repository) = Repository::with_tools("a_copied_chart", &files) else { return };
+    assert_eq!(count_judged(&repository, ". --ruleset 0.4"), 1);
+    repository.write("helmfile.yaml", "releases:\n- {name: web, chart: shop/web}\n");
+    assert!(repository.check(". --ruleset 0.4").err.contains("unused copy of a chart: ./charts/store"));
+    for (arguments, judged) in [(". --ruleset 0.4", 0), (". --ruleset 0.3", 1), (". charts/store --ruleset 0.4", 1)] {
+        assert_eq!(count_judged(&repository, arguments), judged, "{arguments}");
+    }
+    repository.write("helmfile.yaml", "releases:\n- {name: jobs, chart: ./charts/store, values: [{size: 2}]}\n");
+    let used = repository.check(". --ruleset 0.4");
+    assert!(used.err.contains("release jobs may run Redis") && !used.err.contains("left out"), "{}", used.err);
+    assert!(used.out.contains("0 Redis workloads"), "{}", used.out);
+}
+
+#[test]
+fn the_cpu_limit_of_a_small_server_is_low() {
+    for (memory, ruleset, severity) in [("512Mi", "0.4", "low"), ("1Gi", "0.4", "medium"), ("512Mi", "0.3", "medium")] {
+        let manifest = REDIS.replace("limits: {", "limits: {cpu: 100m, ").replace("256Mi", memory);
+        assert_eq!(find_severity(&manifest, ruleset, "cpu-limit-below-one-core"), severity, "{memory} {ruleset}");
+    }
+}
+
+#[test]
+fn a_request_that_an_autoscaler_owns_is_low() {
+    for (request, mode, ruleset, severity) in [
+        ("64Mi", "Auto", "0.4", "low"),
+        ("64Mi", "'Off'", "0.4", "high"),
+        ("1Gi", "Auto", "0.4", "high"),
+        ("64Mi", "Auto", "0.3", "high"),
+    ] {
+        let manifest = format!(
+            "{}---\napiVersion: autoscaling.k8s.io/v1\nkind: VerticalPodAutoscaler\nmetadata: {{name: cache}}\n\
+             spec: {{targetRef: {{kind: Deployment, name: cache}}, updatePolicy: {{updateMode: {mode}}}}}\n",
+            REDIS.replacen("256Mi", request, 1)
+        );
+        assert_eq!(find_severity(&manifest, ruleset, "memory-request-below-limit"), severity, "{manifest}");
+    }
+}
