@@ -111,6 +111,7 @@ impl Check {
         if let Some(baseline) = &baseline {
             baseline.apply(&mut report);
         }
+        report.put_fatal_first();
         outputs.write_findings(&report, threshold.gate())?;
         let code = threshold.code(&report, is_whole);
         std::mem::forget(report); // The process ends, and a large report is slow to free.

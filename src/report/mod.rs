@@ -75,7 +75,7 @@ use crate::impact::{NamespaceMemory, NamespaceMode, SideEffects};
 use crate::kubernetes::capacity::NodeMemory;
 use crate::kubernetes::{ObjectRef, Place};
 use crate::policy::{Action, Policies, Reach};
-use crate::rules::{Applicability, Ruleset, UNKNOWN_FACT, Writes};
+use crate::rules::{Applicability, Finding, Ruleset, UNKNOWN_FACT, Urgency, Writes};
 use crate::workload::Workload;
 use crate::yaml::{Diagnostic, Location};
 
@@ -210,6 +210,14 @@ pub struct TextEdit {
     pub text: String,
 }
 
+impl ReportedWorkload {
+    /// Finds a finding that counts, and keeps the server from starting or from being reached.
+    fn find_fatal(&self) -> Option<&Finding> {
+        let mut counted = self.findings.iter().filter(|found| found.counts()).map(|found| &found.judged.finding);
+        counted.find(|finding| Urgency::of(&finding.rule, finding.severity) == Urgency::Fatal)
+    }
+}
+
 impl LocatedFinding {
     /// Whether it counts for the exit code.
     #[must_use]
@@ -310,6 +318,11 @@ impl Report {
             let known = reported.findings.iter().filter(|found| found.counts() && !found.is_unknown());
             Reverse(known.map(|found| found.judged.finding.severity).max())
         });
+    }
+
+    /// Puts the workloads with a fatal finding first, and keeps their order otherwise.
+    pub(crate) fn put_fatal_first(&mut self) {
+        self.workloads.sort_by_cached_key(|reported| reported.find_fatal().is_none());
     }
 
     /// All findings: those on workloads, then those on exceptions.

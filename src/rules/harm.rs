@@ -7,14 +7,26 @@ pub(crate) enum Harm {
     OomKill,
     /// The kubelet restarts the container because a probe fails.
     ProbeKill,
-    /// The server exits at its start.
+    /// The server never starts, or exits at its start.
     FailedStart,
     /// The kubelet can't pull the image.
     FailedPull,
+    /// The server runs, but clients do not get through to it.
+    Unreachable,
     /// All Pods are lost with one node.
     NodeLoss,
     /// Anybody outside the cluster has access, if the finding is high.
     Intrusion,
     /// A running server refuses commands now, if the finding is high.
     Outage,
+}
+
+impl Harm {
+    /// Returns true if a high finding with this harm keeps a server from serving at all.
+    pub(super) fn is_fatal(self) -> bool {
+        match self {
+            Self::ProbeKill | Self::FailedStart | Self::FailedPull | Self::Unreachable | Self::Outage => true,
+            Self::OomKill | Self::NodeLoss | Self::Intrusion => false,
+        }
+    }
 }

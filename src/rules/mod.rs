@@ -142,3 +142,20 @@ pub fn entry(id: &str) -> Option<&'static Entry> {
     let id = resolve_alias(id);
     entries().find(|entry| entry.info.id == id)
 }
+
+/// The place of a finding in every list. The lowest comes first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Urgency {
+    /// It keeps a server from starting or from being reached.
+    Fatal,
+    Other(std::cmp::Reverse<Severity>),
+}
+
+impl Urgency {
+    pub(crate) fn of(rule: &str, severity: Severity) -> Self {
+        if severity == Severity::High && entry(rule).and_then(|entry| entry.harm).is_some_and(Harm::is_fatal) {
+            return Self::Fatal;
+        }
+        Self::Other(std::cmp::Reverse(severity))
+    }
+}

@@ -17,7 +17,7 @@ use crate::manifests::has_resource;
 use crate::operators::{self, Expansion};
 use crate::policy::{Policies, Reach, Target};
 use crate::report::ObjectReport;
-use crate::rules::{RuleId, Severity};
+use crate::rules::{RuleId, Severity, Urgency};
 use crate::workload::{Peer, Surroundings, Ties, Workload};
 
 /// How much is found that counts.
@@ -178,6 +178,8 @@ fn judge_resource(
 fn report_on(found: Found, ties: &[Ties], object: &Value, cluster: &dyn Inventory, policy: &str) -> JudgedRedis {
     let Found { peers, workloads, mut judged, queries } = found;
     judged.retain(|judged| judged.suppressed_by.is_none());
+    // A report that is too long loses its last findings.
+    judged.sort_by_key(|judged| Urgency::of(&judged.finding.rule, judged.finding.severity));
     let mut counts = Counts::new();
     for Judged { finding, .. } in &judged {
         *counts.entry((finding.severity, finding.rule.clone())).or_default() += 1;

@@ -9,7 +9,9 @@ use crate::engine::message::describe_unseen;
 use crate::kubernetes::{Place, text};
 use crate::policy::{Action, Facts, Policies, Policy, Target};
 use crate::purpose::KnownPurpose;
-use crate::rules::{Applicability, Door, Edit, Identity, Message, Remark, Scene, Severity, UNKNOWN_FACT, Violation};
+use crate::rules::{
+    Applicability, Door, Edit, Identity, Message, Remark, Scene, Severity, UNKNOWN_FACT, Urgency, Violation,
+};
 use crate::workload::{FactName, Needs, Workload};
 
 /// The rules to run.
@@ -25,7 +27,7 @@ pub(crate) enum Scope {
     Changes,
 }
 
-/// Lists what is wrong with a workload, most severe first.
+/// Lists what is wrong with a workload, most urgent first.
 pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> Vec<Assessment<'p>> {
     let followed = scene.model_with_followers();
     let (workload, door) = (followed.as_ref().unwrap_or(scene.workload()), scene.context().door);
@@ -59,7 +61,8 @@ pub(crate) fn evaluate<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> V
         found.extend(unknown.into_iter().map(|finding| Assessment::new(policy, finding)));
     }
     found.sort_by(|Assessment { finding: one, .. }, Assessment { finding: other, .. }| {
-        other.severity.cmp(&one.severity).then_with(|| (&one.rule, &one.subject).cmp(&(&other.rule, &other.subject)))
+        let by_urgency = Urgency::of(&one.rule, one.severity).cmp(&Urgency::of(&other.rule, other.severity));
+        by_urgency.then_with(|| (&one.rule, &one.subject).cmp(&(&other.rule, &other.subject)))
     });
     found
 }

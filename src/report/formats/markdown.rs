@@ -1,6 +1,5 @@
 //! Markdown as GitHub and GitLab show it, for comments on a change and for the summary of a run.
 
-use std::cmp::Reverse;
 use std::io::{self, Write};
 
 use crate::kubernetes::is_unprintable;
@@ -100,7 +99,7 @@ pub(super) fn write_difference(out: &mut dyn Write, difference: &Difference) -> 
     let mut room = Room::new(MAX_BYTES);
     for status in DiffStatus::ALL.into_iter().filter(|status| *status != DiffStatus::Unchanged) {
         let mut findings: Vec<&SavedFinding> = difference.of(status).collect();
-        findings.sort_by_key(|finding| Reverse(finding.severity));
+        findings.sort_by_key(|finding| finding.urgency());
         let repeats = Repeats::of_saved(findings.iter().copied());
         findings.retain(|finding| repeats.is_first(*finding));
         let head = format!("\n### {}\n\n{CHANGE_COLUMNS}", status.title());

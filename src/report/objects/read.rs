@@ -57,11 +57,14 @@ impl SavedReport {
         }
         let mut findings = Vec::new();
         let mut named = Vec::with_capacity(workloads.len());
-        for (workload, mut found) in workloads.into_values() {
-            found.sort_by(|one, other| other.severity.cmp(&one.severity).then_with(|| one.rule.cmp(&other.rule)));
+        let mut workloads: Vec<_> = workloads.into_values().collect();
+        workloads.sort_by_cached_key(|(_, found)| !found.iter().any(SavedFinding::is_fatal));
+        for (workload, mut found) in workloads {
+            found.sort_by(|one, other| one.urgency().cmp(&other.urgency()).then_with(|| one.rule.cmp(&other.rule)));
             findings.extend(found);
             named.push(unseen_workload(workload));
         }
+        findings.sort_by_cached_key(|finding| !finding.is_fatal());
         Self::of_findings(findings, named, reports.len(), time)
     }
 }

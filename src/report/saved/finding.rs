@@ -10,7 +10,7 @@ use crate::policy::Action;
 use crate::redis::Redacted;
 use crate::report::{LocatedFinding, TextEdit};
 use crate::rules::{
-    Applicability, EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, Fix, Severity, UNKNOWN_FACT,
+    Applicability, EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, Fix, Severity, UNKNOWN_FACT, Urgency,
 };
 use crate::yaml::Location;
 
@@ -169,6 +169,15 @@ impl SavedFinding {
     #[must_use]
     pub fn counts(&self) -> bool {
         self.suppressed_by.is_none()
+    }
+
+    pub(crate) fn urgency(&self) -> Urgency {
+        Urgency::of(&self.rule, self.severity)
+    }
+
+    /// Returns true if it counts, and keeps a server from starting or from being reached.
+    pub(crate) fn is_fatal(&self) -> bool {
+        self.counts() && self.urgency() == Urgency::Fatal
     }
 
     /// Whether it says only that something could not be seen.

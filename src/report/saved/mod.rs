@@ -191,6 +191,7 @@ impl SavedReport {
         }
         findings.extend(report.exceptions.iter().map(|found| SavedFinding::new(found, None)));
         number_repairs(&mut findings, &report.repairs);
+        findings.sort_by_cached_key(|finding| !finding.is_fatal());
         let workloads: Vec<SavedWorkload> =
             report.workloads.iter().map(|reported| SavedWorkload::new(reported, report.writes_of(reported))).collect();
         Self {

@@ -1,10 +1,8 @@
 //! Orders findings by their harm, joins an incident to the likeliest, and folds those of one cause.
 
-use std::cmp::Reverse;
-
 use super::incident::{Cause, Incident};
 use crate::report::{LocatedFinding, ReportedWorkload};
-use crate::rules::{self, Finding, Harm, Severity};
+use crate::rules::{self, Finding, Harm, Severity, Urgency};
 
 /// The groups whose findings on one workload are mended together.
 const FOLDED_GROUPS: [&str; 3] = ["memory", "probes", "monitoring"];
@@ -31,14 +29,14 @@ pub(super) fn find_high(reported: &ReportedWorkload, harm: Harm) -> Option<&Find
 }
 
 /// Returns a key that is lowest for the worst finding. Within a group, the table of rules has causes before their effects.
-fn rank(finding: &Finding) -> (Reverse<Severity>, u8, usize) {
-    let urgency = match harm_of(finding) {
+fn rank(finding: &Finding) -> (Urgency, u8, usize) {
+    let by_harm = match harm_of(finding) {
         Some(Harm::Outage | Harm::Intrusion) => 0,
         Some(_) => 1,
         None => 2,
     };
     let position = rules::entries().position(|entry| entry.info.id == finding.rule.as_str());
-    (Reverse(finding.severity), urgency, position.unwrap_or(usize::MAX))
+    (Urgency::of(&finding.rule, finding.severity), by_harm, position.unwrap_or(usize::MAX))
 }
 
 /// Finds the likely cause of an incident. A suppressed finding does the same harm as another.

@@ -40,7 +40,7 @@ impl Report {
             let assessed = Assessed::new(&reported, histories.next().unwrap_or_default(), is_patched);
             all.push((reported, assessed));
         }
-        all.sort_by_cached_key(|(_, assessed)| assessed.rank());
+        all.sort_by_cached_key(|(reported, assessed)| assessed.rank(reported));
         if !rules.is_empty() {
             let is_asked_for = |rule: &str| rules.iter().any(|one| one == rule);
             self.exceptions.retain(|found| is_asked_for(&found.judged.finding.rule));

@@ -50,12 +50,13 @@ impl Assessed {
     }
 
     /// Returns a key that is lowest for the workload to look at first.
-    pub(super) fn rank(&self) -> impl Ord + use<> {
+    pub(super) fn rank(&self, reported: &ReportedWorkload) -> impl Ord + use<> {
+        let is_fatal = self.risk == Risk::Dying || (self.risk != Risk::Idle && reported.find_fatal().is_some());
         let is_down = self.incidents.iter().any(|incident| incident.is_down);
         let was_oom_killed = self.incidents.iter().any(|incident| incident.kind == IncidentKind::OomKilled);
         let restarts = self.incidents.iter().map(|incident| incident.restarts).max();
         let fill = self.fill.filter(|_| self.growth.is_deadly());
-        (self.risk, Reverse((is_down, was_oom_killed, fill, restarts, self.counts)))
+        (!is_fatal, self.risk, Reverse((is_down, was_oom_killed, fill, restarts, self.counts)))
     }
 }
 

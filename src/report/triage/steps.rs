@@ -28,7 +28,8 @@ pub(super) struct Subject<'a> {
 pub(super) fn choose_steps(subjects: &[Subject], commands: &Commands) -> Vec<Step> {
     let dying: Vec<Step> = subjects.iter().filter_map(|subject| subject.stop_dying(commands)).collect();
     let open: Vec<Step> = subjects.iter().filter_map(|subject| subject.close(commands)).collect();
-    let tiers = [dying, open, bound_memory(subjects, commands)];
+    let fatal: Vec<Step> = subjects.iter().filter_map(|subject| subject.fix_fatal(commands)).collect();
+    let tiers = [dying, fatal, open, bound_memory(subjects, commands)];
     let mut waiting = tiers.iter().filter(|tier| !tier.is_empty()).count();
     let mut steps = Vec::new();
     for mut tier in tiers.into_iter().filter(|tier| !tier.is_empty()) {
@@ -110,6 +111,19 @@ impl Subject<'_> {
             if object.kind == "StatefulSet" { format!(" (delete Pod {} afterwards)", pod.name) } else { String::new() };
         let doubled = size::rounded_up(limit.saturating_mul(2));
         (format!("{raise}{delete}{then}"), commands.set_limit(object, &container.name, &doubled))
+    }
+
+    /// Finds a fatal finding of a workload that should run, and that has no step for dying.
+    fn find_fatal(&self) -> Option<&Finding> {
+        if matches!(self.assessed.risk, Risk::Dying | Risk::Idle) {
+            return None;
+        }
+        self.reported.find_fatal()
+    }
+
+    fn fix_fatal(&self, commands: &Commands) -> Option<Step> {
+        let finding = self.find_fatal()?;
+        Some(self.step(Risk::Endangered, &with_fix(finding), commands.audit_rule(&[self.object()], &finding.rule)))
     }
 
     fn close(&self, commands: &Commands) -> Option<Step> {
@@ -198,7 +212,7 @@ fn fix_common_findings(subjects: &[Subject], commands: &Commands) -> Vec<Step> {
                 Some(Harm::OomKill) if *growth != Growth::Stops => true,
                 harm => harm.is_some() && incidents.iter().any(|one| one.is_current && one.harm == harm),
             };
-            if !is_covered {
+            if !is_covered && subject.find_fatal().is_none_or(|fatal| fatal.rule != finding.rule) {
                 by_rule.entry(finding.rule.as_str()).or_default().push(subject.object());
             }
         }

@@ -22,7 +22,9 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<stop_signal_lost::StopSignalLost>().about_durability(),
     Entry::with_scene::<modules_not_loaded::ModulesNotLoaded>(),
     Entry::with_scene::<config_file_not_read::ConfigFileNotRead>(),
-    Entry::with_scene::<image_cannot_read_data::ImageCannotReadData>().judging_changes(ChangeHarm::NotLoaded),
+    Entry::with_scene::<image_cannot_read_data::ImageCannotReadData>()
+        .leads_to(Harm::FailedStart)
+        .judging_changes(ChangeHarm::NotLoaded),
     Entry::with_scene::<rename_hides_aof_command::RenameHidesAofCommand>().judging_changes(ChangeHarm::NotLoaded),
     Entry::with_scene::<purpose_not_readable::PurposeNotReadable>(),
 ];

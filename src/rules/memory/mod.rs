@@ -34,6 +34,7 @@ const NO_LIMIT: SameCause = SameCause::AsInContainer(memory_limit_missing::Memor
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
     Entry::with_model::<memory_quantity_invalid::MemoryQuantityInvalid>()
+        .leads_to(Harm::FailedStart)
         .with_values(memory_quantity_invalid::in_values)
         .following_resources(),
     Entry::with_model::<memory_limit_missing::MemoryLimitMissing>()

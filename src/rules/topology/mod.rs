@@ -53,7 +53,7 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::with_scene::<no_failover::NoFailover>().with_values(no_failover::in_values),
     Entry::with_scene::<servers_split_data::ServersSplitData>(),
     Entry::with_scene::<parallel_start::ParallelStart>().with_values(parallel_start::in_values),
-    Entry::with_scene::<ordered_start_deadlocks::OrderedStartDeadlocks>(),
+    Entry::with_scene::<ordered_start_deadlocks::OrderedStartDeadlocks>().leads_to(Harm::Unreachable),
     Entry::with_scene::<replication_cannot_authenticate::ReplicationCannotAuthenticate>(),
     Entry::with_scene::<cluster_loses_peers::ClusterLosesPeers>().fixed_by(Feature::NodesFileClaim),
     Entry::with_scene::<min_replicas_unreachable::MinReplicasUnreachable>()

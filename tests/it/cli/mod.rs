@@ -29,6 +29,7 @@ mod one_cause;
 mod one_engine;
 mod operator_commands;
 mod operators;
+mod order;
 mod other_files;
 mod page;
 mod policy;

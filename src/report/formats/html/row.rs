@@ -61,7 +61,7 @@ pub(super) fn build_rows(report: &SavedReport) -> (Vec<Row<'_>>, Vec<&SavedFindi
     }
     rows.sort_by_key(|row| {
         let excess = row.server.map(load).filter(|_| row.headroom != Some(Headroom::Enough));
-        (row.headroom.unwrap_or(Headroom::Enough), Reverse(excess), Reverse(row.counts))
+        (!row.has_fatal_finding(), row.headroom.unwrap_or(Headroom::Enough), Reverse(excess), Reverse(row.counts))
     });
     (rows, others)
 }
@@ -86,6 +86,10 @@ pub(super) fn render_headings(forecast: &Forecast) -> Markup {
 }
 
 impl Row<'_> {
+    pub(super) fn has_fatal_finding(&self) -> bool {
+        self.findings.iter().any(|finding| finding.is_fatal())
+    }
+
     /// Returns the write rate that a snapshot of one of its servers bears; `None` also in the files of earlier releases.
     pub(super) fn borne_rate(&self, server: &SavedServer) -> Option<BorneRate> {
         let snapshot = self.snapshots.iter().find(|snapshot| snapshot.container == server.container)?;

@@ -3,7 +3,6 @@
 mod model;
 mod uri;
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use self::model::{
@@ -48,7 +47,7 @@ pub(super) fn log<'a>(report: &'a SavedReport, forecast: &Forecast, all: bool, c
 /// Shortens a list that GitHub would refuse, and returns a notification if it did.
 fn keep_most_severe(entries: &mut Vec<Entry>) -> Option<Notification> {
     let left_out = entries.len().checked_sub(MAX_RESULTS).filter(|left_out| *left_out > 0)?;
-    entries.sort_by_key(|(finding, _)| Reverse(finding.severity));
+    entries.sort_by_key(|(finding, _)| finding.urgency());
     entries.truncate(MAX_RESULTS);
     let text = format!("GitHub takes {MAX_RESULTS} results, so {left_out} are left out; --sarif-all keeps them");
     Some(Notification { level: Level::Warning, message: Message::new(&text), locations: Vec::new() })
