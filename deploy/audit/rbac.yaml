@@ -95,7 +95,11 @@ rules:
   - apiGroups: [wgpolicyk8s.io]
     resources: [policyreports]
     verbs: [create, delete, list, patch, watch]
-  # An Event for each new finding of high severity.
+  # The reason why a workload lacks ready Pods.
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [list]
+  # An Event for each new finding of high severity, and for each outage.
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create]

@@ -29,6 +29,9 @@ const STATUS: [&str; 8] = [
     "used",
 ];
 
+/// The further fields of a workload's status that tell whether it lacks ready Pods.
+const READINESS: [&str; 5] = ["conditions", "currentNumberScheduled", "numberReady", "readyReplicas", "replicas"];
+
 /// The annotations that a `VerticalPodAutoscaler` leaves on a Pod whose resources it has changed.
 const AUTOSCALED: [&str; 2] = ["vpaUpdates", "vpaInPlaceUpdated"];
 
@@ -151,8 +154,9 @@ pub(super) fn take_out_unread(object: &mut Value) {
             annotations.shift_remove(LAST_APPLIED);
         }
     }
+    let has_pods = Kind::of(&ObjectRef::of(object)).is_some_and(|kind| kind.template.is_some());
     if let Some(status) = object.get_mut("status").and_then(Value::as_object_mut) {
-        status.retain(|field, _| STATUS.contains(&field.as_str()));
+        status.retain(|field, _| STATUS.contains(&field.as_str()) || (has_pods && READINESS.contains(&field.as_str())));
     }
 }
 

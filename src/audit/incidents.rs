@@ -6,11 +6,12 @@ use std::collections::{BTreeMap, HashSet};
 use jiff::Timestamp;
 use serde_json::Value;
 
+use super::outages::{Evidence, Subject, find_outages};
 use super::pods::{Exit, PodState, Pods, TroubledContainer};
 use crate::engine::{MissedPlan, Standing};
 use crate::kubernetes::{ObjectRef, field, referencing_rollout};
 use crate::manifests::ManifestWorkload;
-use crate::report::{Adoption, History, Incident, IncidentKind, counted};
+use crate::report::{Adoption, History, Incident, IncidentKind, Obstacle, counted};
 use crate::rules::{ADOPT, Harm, Measurement, is_unbounded};
 use crate::workload::{Container, Role, Workload};
 
@@ -24,7 +25,12 @@ const SIGKILL: i64 = 137;
 const SIGTERM: i64 = 143;
 
 /// Returns the history of each workload. `now` is when the Pods were read, if that is known.
-pub(crate) fn read_histories(workloads: &[ManifestWorkload], pods: &Pods, now: Option<Timestamp>) -> Vec<History> {
+pub(crate) fn read_histories(
+    workloads: &[ManifestWorkload],
+    pods: &Pods,
+    evidence: &Evidence,
+    now: Option<Timestamp>,
+) -> Vec<History> {
     let shrunk = workloads.iter().filter(|workload| workload.standing == Standing::Shrunk);
     let shrunk: HashSet<&ObjectRef> = shrunk.map(|workload| &workload.workload.object).collect();
     let mut histories = Vec::with_capacity(workloads.len());
@@ -37,6 +43,7 @@ pub(crate) fn read_histories(workloads: &[ManifestWorkload], pods: &Pods, now: O
         // A Pod with findings of its own has its own incidents.
         let unreported = own.iter().copied().filter(|pod| pod.name == *name || !shrunk.contains(&pod.name));
         let mut incidents = find_exits(workload, unreported, now);
+        add_outages(&mut incidents, workload, evidence);
         own.retain(|pod| pod.is_active);
         incidents.extend(find_missed_plans(workload, &own));
         incidents.extend(find_older_revision(workload, pods, &own));
@@ -44,6 +51,31 @@ pub(crate) fn read_histories(workloads: &[ManifestWorkload], pods: &Pods, now: O
         histories.push(History { incidents, adoption: read_adoption(workload.resource(), &own) });
     }
     histories
+}
+
+/// Adds the lack of ready Pods, unless the incident of a container says the same.
+fn add_outages(incidents: &mut Vec<Incident>, workload: &ManifestWorkload, evidence: &Evidence) {
+    let Some(subject) = Subject::of(workload) else { return };
+    for outage in find_outages(&subject, evidence) {
+        let is_named = |pod| incidents.iter().any(|incident| incident.is_down && incident.pods.contains(pod));
+        if outage.obstacle == Obstacle::Container && outage.pods.iter().all(is_named) {
+            continue;
+        }
+        incidents.push(Incident {
+            pods: outage.pods,
+            is_down: outage.is_down,
+            is_current: true,
+            obstacle: Some(outage.obstacle),
+            since: outage.since,
+            harm: match outage.obstacle {
+                Obstacle::Probe => Some(Harm::ProbeKill),
+                Obstacle::Operator => Some(Harm::FailedStart),
+                _ => None,
+            },
+            ..new_incident(workload, IncidentKind::NotReady, outage.message)
+        });
+    }
+    incidents.sort_by_key(|incident| Reverse((incident.is_down, incident.is_current)));
 }
 
 fn read_adoption(resource: &Value, pods: &[&PodState]) -> Adoption {
@@ -103,6 +135,10 @@ fn find_exits<'a>(
         }
         let mut incident =
             new_incident(workload, kind, format!("{message}; {}", describe_cases(kind, &cases, restarts)));
+        if !worst.state.start_error.is_empty() {
+            incident.message = format!("{}: {}", incident.message, worst.state.start_error);
+            incident.obstacle = Some(Obstacle::Container);
+        }
         incident.container = Some(container.to_owned());
         incident.pods = cases.iter().map(|case| case.pod.name.name.clone()).collect();
         incident.restarts = restarts;

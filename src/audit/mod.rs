@@ -8,7 +8,9 @@ mod choice;
 mod config_maps;
 mod incidents;
 mod installation;
+mod outages;
 mod pods;
+mod quote;
 mod rights;
 mod scan;
 mod selector;
@@ -17,6 +19,7 @@ mod watch;
 
 pub(crate) use self::incidents::read_histories;
 pub(crate) use self::installation::{find_saved_installed, read_installed, read_webhooks};
+pub(crate) use self::outages::{Evidence, Subject};
 pub(crate) use self::pods::Pods;
 pub(crate) use self::rights::{audit_role, continuous_audit_roles};
 pub(crate) use self::scan::{AuditScope, measure_saved_nodes, scan};

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use serde_json::Value;
 
+use super::quote::quote;
 use crate::cluster::item_of_list;
 use crate::engine::MissedPlan;
 use crate::kubernetes::{
@@ -15,6 +16,9 @@ use crate::manifests::ManifestSet;
 
 /// The reasons for which a container waits until somebody acts.
 const STUCK: [&str; 4] = ["ImagePullBackOff", "ErrImagePull", "InvalidImageName", "CreateContainerConfigError"];
+
+/// The further reasons whose message is the kubelet's or the runtime's, and no output of the container.
+const NOT_CREATED: [&str; 4] = ["CreateContainerError", "RunContainerError", "ErrImageNeverPull", "ImageInspectError"];
 
 /// The Pods that may run Redis.
 #[derive(Debug, Default)]
@@ -50,6 +54,8 @@ pub(super) struct TroubledContainer {
     pub(super) is_backing_off: bool,
     /// The reason why it can't start.
     pub(super) stuck: Option<&'static str>,
+    /// The message on a container that could not be created, ready to be shown; empty if there is none.
+    pub(super) start_error: String,
     pub(super) last_exit: Option<Exit>,
 }
 
@@ -167,6 +173,7 @@ impl TroubledContainer {
             is_running: json::at(status, "/state/running").is_some_and(Value::is_object),
             is_backing_off,
             stuck,
+            start_error: quote(read_start_error(status)),
             last_exit,
         })
     }
@@ -184,7 +191,20 @@ impl Exit {
     }
 }
 
+/// Returns the message on a container that could not be created or started; empty if its status has none.
+pub(super) fn read_start_error(status: &Value) -> &str {
+    let waits_for = text(status, "/state/waiting/reason");
+    if STUCK.contains(&waits_for) || NOT_CREATED.contains(&waits_for) {
+        return text(status, "/state/waiting/message");
+    }
+    let exit = if waits_for.is_empty() { &status["state"] } else { &status["lastState"] };
+    match text(exit, "/terminated/reason") {
+        "StartError" | "ContainerCannotRun" => text(exit, "/terminated/message"),
+        _ => "",
+    }
+}
+
 /// Reads a time. The kubelet writes the epoch for a container that never started.
-fn read_time(value: &Value, pointer: &str) -> Option<Timestamp> {
+pub(super) fn read_time(value: &Value, pointer: &str) -> Option<Timestamp> {
     text(value, pointer).parse().ok().filter(|time| *time > Timestamp::UNIX_EPOCH)
 }

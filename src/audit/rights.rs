@@ -30,7 +30,7 @@ pub(crate) fn audit_role(live: bool) -> Value {
     for kind in kinds_read() {
         rules.entry((list_verbs(kind), kind.group())).or_default().push(kind.plural);
     }
-    rules.entry((&["list"], "")).or_default().push(Kind::NODE.plural);
+    rules.entry((&["list"], "")).or_default().extend([Kind::NODE.plural, Kind::EVENT.plural]);
     let webhooks = &Kind::MUTATING_WEBHOOKS;
     rules.entry((&["list"], webhooks.group())).or_default().push(webhooks.plural);
     if live {
@@ -49,6 +49,7 @@ pub(crate) fn continuous_audit_roles(live: bool) -> [Value; 2] {
     for kind in [Kind::REPORT, Kind::POLICY_REPORT] {
         rules.insert((&["create", "delete", "list", "patch", "watch"], kind.group()), vec![kind.plural]);
     }
+    rules.insert((&["list"], ""), vec![Kind::EVENT.plural]);
     rules.insert((&["create"], "events.k8s.io"), vec!["events"]);
     if live {
         allow_port_forward(&mut rules);

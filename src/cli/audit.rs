@@ -21,6 +21,7 @@ use super::failure::Failure;
 use super::forecast::{Forecast, find_denied, list_namespace_modes, predict_rollouts};
 use super::installed::{note_idle_labels, note_other_settings};
 use super::judged::{Detail, places, report_server, report_workloads};
+use super::outages::gather_evidence;
 use super::progress::{self, Progress};
 use super::repairs::try_fixes;
 use super::watch::{WatchArgs, Watched};
@@ -97,7 +98,7 @@ impl Audit {
             return self.keep_watching(policies);
         }
         let _progress = Progress::start();
-        let LiveObjects { set, unread, is_whole, nodes, namespace, pods, installed } = self.read_objects()?;
+        let LiveObjects { set, unread, is_whole, nodes, namespace, pods, installed, session } = self.read_objects()?;
         let installed = installed.as_ref();
         note_other_settings(&policies, installed);
         let policies = if self.policies.are_files() { policies } else { add_policies_of(&set, &policies) };
@@ -106,7 +107,7 @@ impl Audit {
         let mut workloads = self.select_workloads(&set, &policies)?;
         keep_named(&mut workloads, &names, namespace.as_ref().or(self.namespace.as_ref()))?;
         let now = if self.from_dump.is_empty() { Some(Timestamp::now()) } else { pods.last_change() };
-        let histories = read_histories(&workloads, &pods, now);
+        let histories = read_histories(&workloads, &pods, &gather_evidence(session, &set, &workloads), now);
         drop(pods);
         progress::stage("Querying servers");
         let alone = self.running.ask(Some(&self.cluster).filter(|_| self.from_dump.is_empty()), &mut workloads)?;
@@ -276,6 +277,7 @@ impl Audit {
                     namespace: None,
                     pods: Pods::default(),
                     installed: None,
+                    session: None,
                 })
             }
             _ => self.read_cluster(),
@@ -310,6 +312,7 @@ impl Audit {
             namespace: None,
             pods,
             installed,
+            session: None,
             set,
         }
     }

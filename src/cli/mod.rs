@@ -23,6 +23,7 @@ mod manifests;
 mod monitoring;
 mod newer_ruleset;
 mod next_commands;
+mod outages;
 mod output;
 mod policy;
 mod progress;

@@ -107,13 +107,26 @@ impl ClusterReader {
         &self,
         kind: &Kind,
         scope: &ListScope,
+        keep: impl FnMut(&str) -> Option<T>,
+    ) -> Result<Vec<T>, ReadError> {
+        self.list_by_fields(kind, scope, None, keep).await
+    }
+
+    /// Lists like [`Self::list`], with a field selector.
+    pub(crate) async fn list_by_fields<T>(
+        &self,
+        kind: &Kind,
+        scope: &ListScope,
+        fields: Option<&str>,
         mut keep: impl FnMut(&str) -> Option<T>,
     ) -> Result<Vec<T>, ReadError> {
         let requests = collection(kind, kind.api_version, &scope.namespace).ok_or(ReadError::NotFound)?;
         let mut restarts = 0;
         let (mut kept, mut token, mut limit) = (Vec::new(), String::new(), FIRST_PAGE);
         loop {
-            let text = match self.read(requests.list(&page_params(&scope.selector, limit, &token))).await {
+            let mut params = page_params(&scope.selector, limit, &token);
+            params.field_selector = fields.map(str::to_owned);
+            let text = match self.read(requests.list(&params)).await {
                 Ok(text) => text,
                 Err(ReadError::Refused { code: 410, .. }) if restarts < MAX_RESTARTS => {
                     restarts += 1;

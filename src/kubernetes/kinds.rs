@@ -209,6 +209,9 @@ impl Kind {
     /// `Node`, whose memory is compared with what Pods ask for. No rule asks for it, so it is not in the table.
     pub const NODE: Self = Self { namespaced: false, ..Self::new("v1", "Node", "nodes", KindRole::Surroundings) };
 
+    /// Not a kind of the table: an audit reads only the Events of workloads that lack ready Pods.
+    pub(crate) const EVENT: Self = Self::new("v1", "Event", "events", KindRole::Surroundings);
+
     /// Not a kind of the table: its list holds the Pods of a namespace, with only what their nodes' memory depends on.
     pub(crate) const PODS_OF_NAMESPACE: Self = Self::new("v1", "Pod", "pods", KindRole::Surroundings);
 

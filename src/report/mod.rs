@@ -63,7 +63,7 @@ pub use self::saved::{
 pub(crate) use self::text::{ReportText, ShortText};
 pub use self::text::{notice_page, page};
 pub use self::trend::TrendPoint;
-pub(crate) use self::triage::{Adoption, Commands, History, Incident, IncidentKind};
+pub(crate) use self::triage::{Adoption, Commands, History, Incident, IncidentKind, Obstacle};
 pub use self::trial::{
     ApplyResult, Denial, ObjectChange, Remark, StoredAs, Trial, TrialCounts, TrialEvent, TrialInput, TrialStage,
     TriedObject, WebhookEffect,

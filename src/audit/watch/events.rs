@@ -15,7 +15,7 @@ use super::findings::Name;
 use super::report_object::{HighFinding, ReportObject, StoredReport};
 use crate::cluster::{EventKind, NewEvent, answer_within};
 
-const AT_RISK: EventKind = EventKind {
+pub(super) const AT_RISK: EventKind = EventKind {
     controller: "plimsoll.dev/audit",
     instance: "plimsoll-audit",
     action: "Audit",
@@ -23,12 +23,12 @@ const AT_RISK: EventKind = EventKind {
     event_type: "Warning",
 };
 /// So many Events may come at once, and then one in each interval: a first look at a cluster may find thousands.
-const MAX_AT_ONCE: u32 = 20;
+pub(super) const MAX_AT_ONCE: u32 = 20;
 const INTERVAL: Duration = Duration::from_secs(10);
 /// After so many refusals at once, the audit probably lacks the right to write Events.
 const MAX_REFUSED: u32 = 50;
 /// For all Events that come at once: the reports wait for them.
-const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The reports of a kind that are stored.
 pub(super) type StoredReports = Arc<BTreeMap<Name, StoredReport>>;

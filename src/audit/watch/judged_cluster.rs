@@ -12,6 +12,7 @@ use super::live_findings::LiveFindings;
 use super::live_rounds::Round;
 use super::objects::ObservedCluster;
 use super::report_object::report_name;
+use crate::audit::outages::Subject;
 use crate::kubernetes::{Kind, ObjectRef};
 use crate::live::WorkloadQuery;
 use crate::manifests::{ManifestSet, map_in_parallel};
@@ -31,6 +32,8 @@ pub(super) struct JudgedCluster {
     round: Option<Arc<Round>>,
     /// The history of live findings, which outlasts a workload's judgements.
     live: BTreeMap<ObjectRef, LiveFindings>,
+    /// The workloads whose status lacked ready Pods at the last look.
+    pub(super) suspects: Vec<Subject>,
 }
 
 /// What is judged at one look.
@@ -76,6 +79,7 @@ impl JudgedCluster {
         // Who watches whom is known once all were read; few are watched by others.
         self.ties = self.find_ties(&scene);
         self.judge(&scene, self.find_misjudged());
+        self.suspects = self.find_suspects(&scene);
         let mut found = self.findings();
         // Reports name their kind without its group: a missing right to Kruise's StatefulSets must not keep all others'.
         for (kind, _) in unread.iter().filter(|(kind, _)| kind.is_judged() && !kind.is_namesake()) {
@@ -108,6 +112,17 @@ impl JudgedCluster {
 
     fn redis(&self) -> impl Iterator<Item = (&ObjectRef, &JudgedRedis)> {
         self.workloads.iter().filter_map(|(name, cached)| Some((name, cached.redis.as_ref()?)))
+    }
+
+    fn find_suspects(&self, scene: &Scene) -> Vec<Subject> {
+        let mut suspects = Vec::new();
+        for (name, redis) in self.redis() {
+            let Some(resource) = scene.candidates.get(name) else { continue };
+            for (_, workload) in &redis.peers {
+                suspects.extend(Subject::new(resource, workload, &scene.cluster).filter(Subject::is_suspect));
+            }
+        }
+        suspects
     }
 
     fn find_ties(&self, scene: &Scene) -> BTreeMap<ObjectRef, Vec<Ties>> {

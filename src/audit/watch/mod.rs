@@ -3,6 +3,7 @@
 //! Three tasks follow one another, so that none waits for a slower one: watches keep what a rule may ask for (`objects`), a
 //! look judges what their changes concern (`judged_cluster`), and a writer makes the reports say so (`report_writer`).
 //! With `--live` a fourth queries the running servers (`live_rounds`), and each of its rounds causes a look.
+//! Another examines the workloads that lack ready Pods (`outage_rounds`).
 
 mod changes;
 mod config_maps;
@@ -13,6 +14,7 @@ mod judgement;
 mod live_findings;
 mod live_rounds;
 mod objects;
+mod outage_rounds;
 mod report_object;
 mod report_writer;
 mod status;
@@ -35,8 +37,10 @@ use self::judged_cluster::JudgedCluster;
 pub(crate) use self::live_rounds::LiveQueries;
 use self::live_rounds::Round;
 use self::objects::{ObservedCluster, WatchedObjects};
+use self::outage_rounds::follow_outages;
 use self::report_writer::ReportWriter;
 pub(crate) use self::status::AuditStatus;
+use super::outages::Subject;
 use super::scan::AuditScope;
 use crate::cluster::{ActivePolicies, ClusterReader, ClusterState};
 use crate::live::WorkloadQuery;
@@ -80,11 +84,18 @@ impl ContinuousAudit {
                 live.run(&self.reader, workloads, rounds).await;
             }
         };
-        tokio::join!(self.follow(queries, latest_round), query_servers);
+        let (suspects, latest_suspects) = watch::channel(Vec::new());
+        let outages = follow_outages(&self.client, &self.reader, &self.status, latest_suspects);
+        tokio::join!(self.follow(queries, suspects, latest_round), query_servers, outages);
     }
 
     /// Looks at the cluster after each change and each live round.
-    async fn follow(&self, queries: watch::Sender<Vec<WorkloadQuery>>, mut rounds: watch::Receiver<Arc<Round>>) {
+    async fn follow(
+        &self,
+        queries: watch::Sender<Vec<WorkloadQuery>>,
+        suspects: watch::Sender<Vec<Subject>>,
+        mut rounds: watch::Receiver<Arc<Round>>,
+    ) {
         let started = Instant::now();
         let scope = AuditScope { namespace: self.namespace.clone(), selector: String::new() };
         let mut objects = WatchedObjects::start(&self.client, self.reader.clone(), scope);
@@ -116,6 +127,9 @@ impl ContinuousAudit {
                 judged = cache;
                 tracing::debug!(workloads = found.workloads, reports = found.reports.len(), "looked");
                 queries.send_replace(judged.queries());
+                if *suspects.borrow() != judged.suspects {
+                    suspects.send_replace(judged.suspects.clone());
+                }
                 if !lacks_first_round || started.elapsed() >= FIRST_ROUND_TIMEOUT {
                     self.status.record_look(&found);
                     findings.send_replace(Some(Arc::new(found)));

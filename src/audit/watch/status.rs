@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use arc_swap::ArcSwapOption;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use jiff::Timestamp;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::encoding::text::encode;
@@ -13,13 +13,16 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
 
 use super::findings::{ClusterFindings, FindingKind};
+use crate::audit::outages::Outage;
 use crate::cluster::{MAX_SERIES, others_of};
+use crate::kubernetes::ObjectRef;
 
 /// The state of one replica.
 #[derive(Default)]
 pub(crate) struct AuditStatus {
     is_working: AtomicBool,
     latest: ArcSwapOption<Look>,
+    outages: ArcSwap<Vec<OutageLabels>>,
 }
 
 /// What the latest look has found.
@@ -36,6 +39,7 @@ impl Drop for Working<'_> {
     fn drop(&mut self) {
         self.0.is_working.store(false, Ordering::Release);
         self.0.latest.store(None);
+        self.0.outages.store(Arc::default());
     }
 }
 
@@ -46,7 +50,33 @@ struct FindingLabels {
     namespace: String,
 }
 
+/// The identity of an outage.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, EncodeLabelSet)]
+pub(super) struct OutageLabels {
+    pub(super) namespace: String,
+    kind: String,
+    workload: String,
+    state: &'static str,
+    obstacle: &'static str,
+}
+
+impl OutageLabels {
+    pub(super) fn new(workload: &ObjectRef, outage: &Outage) -> Self {
+        Self {
+            namespace: workload.namespace.clone(),
+            kind: workload.kind.clone(),
+            workload: workload.name.clone(),
+            state: if outage.is_down { "down" } else { "degraded" },
+            obstacle: outage.obstacle.name(),
+        }
+    }
+}
+
 impl AuditStatus {
+    pub(super) fn record_outages(&self, outages: Vec<OutageLabels>) {
+        self.outages.store(Arc::new(outages));
+    }
+
     pub(super) fn begin_work(&self) -> Working<'_> {
         self.is_working.store(true, Ordering::Release);
         Working(self)
@@ -71,6 +101,11 @@ impl AuditStatus {
         registry.register("leader", "Whether this replica works; the others wait to take over", leader);
         if let Some(look) = &*self.latest.load() {
             look.register(&mut registry);
+            let outages: Family<OutageLabels, Gauge> = Family::default();
+            for labels in self.outages.load().iter().take(MAX_SERIES) {
+                outages.get_or_create(labels).set(1);
+            }
+            registry.register("outages", "Workloads that have lacked ready Pods for five minutes", outages);
         }
         let mut text = String::new();
         // Writing to a string can't fail; if it did, the lost end marker would tell the scraper.

@@ -104,10 +104,20 @@ impl ClusterArgs {
     }
 }
 
+/// A connection that is kept for later requests, so that a credential plugin runs only once.
+pub(crate) struct Session {
+    pub(crate) reader: ClusterReader,
+    pub(crate) runtime: tokio::runtime::Runtime,
+}
+
 /// Runs what asks an API server to its end.
 pub(crate) fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+    start_runtime()?.block_on(work)
+}
+
+pub(super) fn start_runtime() -> Result<tokio::runtime::Runtime, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    runtime.map_err(|error| Failure::Run(format!("no runtime can be started: {error}")))?.block_on(work)
+    runtime.map_err(|error| Failure::Run(format!("no runtime can be started: {error}")))
 }
 
 /// A text that is not a timeout.

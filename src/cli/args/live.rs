@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::cluster::{ClusterArgs, block_on};
+use super::cluster::{ClusterArgs, Session, start_runtime};
 use super::diagnostics::print_diagnostics;
 use crate::audit::{AuditScope, Pods, scan};
 use crate::cli::failure::Failure;
@@ -37,43 +37,44 @@ pub(crate) struct LiveObjects {
     pub(crate) pods: Pods,
     /// The settings of the cluster's webhook, if they can be read.
     pub(crate) installed: Option<Installed>,
+    /// `None` unless a cluster was read.
+    pub(crate) session: Option<Session>,
 }
 
 impl LiveObjects {
     /// Reads a cluster, and says on standard error what could not be read.
     pub(crate) fn read(cluster: &ClusterArgs, scope: LiveScope) -> Result<Self, Failure> {
-        block_on(async {
-            let cluster = cluster.connect().await?;
-            progress::stage("Reading the cluster");
-            let namespace = scope.namespace.unwrap_or(cluster.namespace);
-            let scope =
-                AuditScope { namespace: (!scope.all_namespaces).then_some(namespace), selector: scope.selector };
-            let found = scan(&cluster.reader, &scope).await;
-            let found = found.map_err(|error| Failure::Run(format!("can't list workloads: {error}")))?;
-            let mut diagnostics = Vec::with_capacity(found.unread.len());
-            for (kind, error) in &found.unread {
-                let message =
-                    format!("{} can't be read, so the facts that depend on them are unknown: {error}", kind.plural);
-                diagnostics.push(Diagnostic { message, ..Diagnostic::default() });
-            }
-            print_diagnostics(&diagnostics);
-            let namespaces = found.objects.namespaces();
-            if let Some(name) = &scope.namespace
-                && !namespaces.is_empty()
-                && !namespaces.contains_key(name)
-            {
-                return Err(Failure::Usage(format!("the cluster has no namespace {name}")));
-            }
-            let is_whole = !found.unread.iter().any(|(kind, _)| kind.template.is_some() && !kind.is_optional());
-            Ok(Self {
-                set: found.objects,
-                unread: diagnostics,
-                is_whole,
-                nodes: found.nodes,
-                namespace: scope.namespace,
-                pods: found.pods,
-                installed: found.installed,
-            })
+        let runtime = start_runtime()?;
+        let cluster = runtime.block_on(cluster.connect())?;
+        progress::stage("Reading the cluster");
+        let namespace = scope.namespace.unwrap_or(cluster.namespace);
+        let scope = AuditScope { namespace: (!scope.all_namespaces).then_some(namespace), selector: scope.selector };
+        let found = runtime.block_on(scan(&cluster.reader, &scope));
+        let found = found.map_err(|error| Failure::Run(format!("can't list workloads: {error}")))?;
+        let mut diagnostics = Vec::with_capacity(found.unread.len());
+        for (kind, error) in &found.unread {
+            let message =
+                format!("{} can't be read, so the facts that depend on them are unknown: {error}", kind.plural);
+            diagnostics.push(Diagnostic { message, ..Diagnostic::default() });
+        }
+        print_diagnostics(&diagnostics);
+        let namespaces = found.objects.namespaces();
+        if let Some(name) = &scope.namespace
+            && !namespaces.is_empty()
+            && !namespaces.contains_key(name)
+        {
+            return Err(Failure::Usage(format!("the cluster has no namespace {name}")));
+        }
+        let is_whole = !found.unread.iter().any(|(kind, _)| kind.template.is_some() && !kind.is_optional());
+        Ok(Self {
+            set: found.objects,
+            unread: diagnostics,
+            is_whole,
+            nodes: found.nodes,
+            namespace: scope.namespace,
+            pods: found.pods,
+            installed: found.installed,
+            session: Some(Session { reader: cluster.reader, runtime }),
         })
     }
 }

@@ -1,6 +1,7 @@
 //! The alerting rules. `docs/reference/alerts.md` lists them, and `tests/it/monitoring` makes each of them fire.
 
-use super::promql::{LAG_BYTES, LAG_SECONDS, MEMORY_RATIO};
+use super::promql::{LAG_BYTES, LAG_SECONDS, MEMORY_RATIO, Matcher};
+use super::readiness;
 use super::thresholds::Thresholds;
 
 /// Matches servers that may evict any key. They are full and evict by design, so their hit ratio is judged instead.
@@ -20,13 +21,14 @@ pub(super) struct AlertRule {
 }
 
 /// Returns all rules.
-pub(super) fn alert_rules(thresholds: &Thresholds) -> Vec<AlertRule> {
+pub(super) fn alert_rules(thresholds: &Thresholds, matchers: &[Matcher]) -> Vec<AlertRule> {
     [
         memory(thresholds),
         containers(thresholds),
         traffic(thresholds),
         replication(thresholds),
         availability(),
+        workloads(matchers),
         persistence(),
     ]
     .into_iter()
@@ -235,6 +237,29 @@ fn availability() -> Vec<AlertRule> {
             summary: "The Sentinels can't fail over",
             description: "{{ $labels.instance }} reaches too few Sentinels to fail over {{ $labels.master_name }}. \
                 Check the other Sentinels with SENTINEL CKQUORUM.",
+        },
+    ]
+}
+
+fn workloads(matchers: &[Matcher]) -> Vec<AlertRule> {
+    vec![
+        AlertRule {
+            name: "RedisNoReadyPod",
+            expression: readiness::down(matchers),
+            pending: "5m",
+            severity: "critical",
+            summary: "A Redis workload has no ready Pod",
+            description: "{{ $labels.namespace }}/{{ $labels.workload }} has no ready Pod. \
+                `plimsoll audit -n {{ $labels.namespace }}` gives the reason.",
+        },
+        AlertRule {
+            name: "RedisPodsNotReady",
+            expression: readiness::degraded(matchers),
+            pending: "10m",
+            severity: "warning",
+            summary: "A Redis workload lacks ready Pods",
+            description: "Some Pods of {{ $labels.namespace }}/{{ $labels.workload }} are missing or not ready. \
+                `plimsoll audit -n {{ $labels.namespace }}` gives the reason.",
         },
     ]
 }

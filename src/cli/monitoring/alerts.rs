@@ -83,7 +83,7 @@ impl Alerts {
 
     fn server_rules(&self, matchers: &str) -> Vec<Value> {
         let mut rules = Vec::new();
-        for rule in alert_rules(&self.thresholds) {
+        for rule in alert_rules(&self.thresholds, &self.matchers) {
             rules.push(json!({
                 "alert": rule.name,
                 "expr": narrow(&rule.expression, matchers),

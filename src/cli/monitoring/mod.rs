@@ -4,6 +4,7 @@ mod alert_rules;
 mod alerts;
 mod dashboard;
 mod promql;
+mod readiness;
 mod thresholds;
 
 pub(super) use self::alerts::Alerts;

@@ -59,6 +59,12 @@ pub(super) enum MatcherError {
     Pattern(String),
 }
 
+impl Matcher {
+    pub(super) fn is_on_namespace(&self) -> bool {
+        self.label == "namespace"
+    }
+}
+
 impl FromStr for Matcher {
     type Err = MatcherError;
 

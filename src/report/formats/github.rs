@@ -16,6 +16,9 @@ pub(super) fn write(
     forecast: &Forecast,
     checkout: &Checkout,
 ) -> io::Result<()> {
+    for note in report.incident_notes() {
+        writeln!(out, "::warning title=incident::{}", escape_data(&note.why))?;
+    }
     for (index, unread) in report.unread.iter().chain(&report.not_judged).enumerate() {
         let title = if index < report.unread.len() { "could not be read" } else { "not judged" };
         let level = if index < report.unread_redis { "error" } else { "warning" };

@@ -52,17 +52,21 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Foreca
     let mut xml = Writer::new_with_indent(out, b' ', 2);
     xml.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
     let (of_redis, others) = report.split_unread();
+    let incidents = report.incident_notes();
     let cases: usize = suites.iter().map(|suite| suite.findings.len().max(1)).sum::<usize>()
         + report.unread.len()
+        + incidents.len()
         + report.not_judged.len();
     let skipped = outcomes.iter().filter(|outcome| **outcome == Outcome::Skipped).count()
         + others.len()
+        + incidents.len()
         + report.not_judged.len();
     let failed = outcomes.iter().filter(|outcome| **outcome == Outcome::Failed).count() + of_redis.len();
     let element = xml.create_element("testsuites").with_attribute(("name", "plimsoll"));
     let element = element.with_attribute(("tests", cases.to_string().as_str()));
     let element = element.with_attribute(("failures", failed.to_string().as_str()));
     element.with_attribute(("skipped", skipped.to_string().as_str())).write_inner_content(|xml| {
+        write_unread(xml, "incidents", &incidents, 0)?;
         write_unread(xml, "could not be read", &report.unread, of_redis.len())?;
         write_unread(xml, "not judged", &report.not_judged, 0)?;
         for suite in &suites {

@@ -69,6 +69,8 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Foreca
     }
     let sections = workloads.into_iter().map(|reported| (reported.workload.title(), reported.findings));
     let mut room = Room::new(bytes);
+    let incidents = report.incident_notes().into_iter().map(|note| format!("- {}", escape_markdown(&note.why)));
+    room.write(out, "\n### What has happened\n\n", incidents)?;
     for (title, findings) in sections.chain([("Exceptions".to_owned(), others)]) {
         let shown = findings.into_iter().filter(|finding| is_shown(finding) && repeats.is_first(*finding));
         let rows = shown.map(|finding| format_row(finding, forecast, &repeats));
@@ -120,6 +122,10 @@ fn is_shown(finding: &SavedFinding) -> bool {
 /// `2 high, 1 low on 3 Redis workloads`.
 fn format_headline(report: &SavedReport, repeats: &Repeats) -> String {
     let mut parts = Vec::new();
+    let incidents = report.incident_notes().len();
+    if incidents > 0 {
+        parts.push(counted(incidents, "incident"));
+    }
     for severity in Severity::ALL.into_iter().rev() {
         let known = report.counted().filter(|finding| !finding.is_unknown() && repeats.is_first(*finding));
         let count = known.filter(|finding| finding.severity == severity).count();

@@ -298,6 +298,19 @@ impl SavedReport {
         (all, others)
     }
 
+    /// Lists the current incidents of an audit, as the notes that formats show beside their findings.
+    pub(crate) fn incident_notes(&self) -> Vec<SavedUnread> {
+        let mut notes = Vec::new();
+        for incident in self.audit.iter().flat_map(|audit| &audit.incidents).filter(|incident| incident.is_current) {
+            notes.push(SavedUnread {
+                file: None,
+                line: None,
+                why: format!("{}: {}", incident.workload, incident.message),
+            });
+        }
+        notes
+    }
+
     /// Splits what could not be read into that which may hold Redis, and the rest.
     pub(crate) fn split_unread(&self) -> (&[SavedUnread], &[SavedUnread]) {
         self.unread.split_at(self.unread_redis.min(self.unread.len()))

@@ -62,7 +62,7 @@ impl Page<'_> {
                 self.wrapped(&incident.message, 4)?;
                 if let Some(cause) = &incident.likely_cause {
                     self.wrapped(&format!("likely cause: {}: {}", cause.rule, cause.message), 6)?;
-                } else if incident.is_current {
+                } else if incident.is_current && incident.obstacle.is_none() {
                     self.wrapped("no finding explains it", 6)?;
                 }
             }

@@ -21,6 +21,9 @@ impl ToText for Overview<'_> {
         if let Some(why) = describe_unread_redis(self.report.unread_redis) {
             writeln!(page.out, "{BOLD}Incomplete: {why}.{BOLD:#}")?;
         }
+        for note in self.report.incident_notes() {
+            writeln!(page.out, "{BOLD}incident{BOLD:#}: {}", printable(&note.why))?;
+        }
         let others = summary.others();
         if !others.is_empty() {
             writeln!(page.out, "{DIM}not in the table: {}{DIM:#}", others.join(", "))?;

@@ -17,6 +17,9 @@ impl ToText for ShortText<'_> {
         for line in self.0.comparison.iter().flat_map(Comparison::lines) {
             writeln!(page.out, "{}", printable(&line))?;
         }
+        for note in self.0.incident_notes() {
+            writeln!(page.out, "{BOLD}incident{BOLD:#}: {}", printable(&note.why))?;
+        }
         for finding in self.0.counted() {
             if let (Some(file), Some(line)) = (&finding.file, finding.line) {
                 write!(page.out, "{}:{line}:{}: ", printable(file), finding.column.unwrap_or(1))?;

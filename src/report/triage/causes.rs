@@ -1,6 +1,6 @@
 //! Orders findings by their harm, joins an incident to the likeliest, and folds those of one cause.
 
-use super::incident::{Cause, Incident};
+use super::incident::{Cause, Incident, IncidentKind};
 use crate::report::{LocatedFinding, ReportedWorkload};
 use crate::rules::{self, Finding, Harm, Severity, Urgency};
 
@@ -44,6 +44,9 @@ pub(super) fn find_cause(reported: &ReportedWorkload, incident: &Incident) -> Op
     let harm = incident.harm?;
     let is_cause = |found: &&LocatedFinding| {
         let finding = &found.judged.finding;
+        if incident.kind == IncidentKind::NotReady {
+            return harm_of(finding) == Some(harm) && finding.severity == Severity::High;
+        }
         // A readiness probe restarts nothing.
         harm_of(finding) == Some(harm)
             && !finding.at.at.to_string().contains("readinessProbe")

@@ -40,12 +40,18 @@ pub(crate) struct Incident {
     /// The sum over the Pods, for any reason: Kubernetes keeps only the last.
     pub(crate) restarts: u64,
     pub(crate) last_time: Option<Timestamp>,
-    /// True if a container can't start or is in a crash loop.
+    /// True if a container can't start or is in a crash loop, or if no Pod is ready.
     #[serde(rename = "down")]
     pub(crate) is_down: bool,
-    /// True if a container is down, or was killed within a day.
+    /// True if a container is down or was killed within a day, or if ready Pods are lacking.
     #[serde(rename = "current")]
     pub(crate) is_current: bool,
+    /// The kind of reason that Kubernetes gives in the message.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) obstacle: Option<Obstacle>,
+    /// The time since which ready Pods are lacking.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) since: Option<Timestamp>,
     pub(crate) likely_cause: Option<Cause>,
     /// The harm of the findings that may have caused it.
     #[serde(skip)]
@@ -62,6 +68,38 @@ pub(crate) enum IncidentKind {
     OlderRevision,
     SentinelsOnOneNode,
     WithoutPlan,
+    NotReady,
+}
+
+/// The step at which a workload fails to get a ready Pod.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Obstacle {
+    Node,
+    Operator,
+    Creation,
+    Volume,
+    Scheduling,
+    Container,
+    Probe,
+    Termination,
+    Unknown,
+}
+
+impl Obstacle {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Node => "node",
+            Self::Operator => "operator",
+            Self::Creation => "creation",
+            Self::Volume => "volume",
+            Self::Scheduling => "scheduling",
+            Self::Container => "container",
+            Self::Probe => "probe",
+            Self::Termination => "termination",
+            Self::Unknown => "unknown",
+        }
+    }
 }
 
 /// The finding that explains an incident.
@@ -88,6 +126,8 @@ impl Incident {
             last_time: None,
             is_down: false,
             is_current: false,
+            obstacle: None,
+            since: None,
             likely_cause: None,
             harm: None,
         }
@@ -105,7 +145,14 @@ impl Incident {
             IncidentKind::OlderRevision => "older revision",
             IncidentKind::SentinelsOnOneNode => "Sentinels on one node",
             IncidentKind::WithoutPlan => "without its plan",
+            IncidentKind::NotReady if self.is_down => "no ready Pod",
+            IncidentKind::NotReady => "lacks ready Pods",
         }
+    }
+
+    /// Returns true if it makes its workload count as dying. One that still has a ready Pod does not.
+    pub(crate) fn is_deadly(&self) -> bool {
+        self.is_down || (self.is_current && self.kind != IncidentKind::NotReady)
     }
 
     /// Returns true if it is of this kind, and names Pods that lack the template's maxmemory.

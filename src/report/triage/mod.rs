@@ -14,7 +14,7 @@ pub(super) use self::causes::fold_findings;
 pub(crate) use self::commands::Commands;
 pub(super) use self::commands::short_kind;
 pub(super) use self::growth::{limit_of, list_asked};
-pub(crate) use self::incident::{Adoption, History, Incident, IncidentKind};
+pub(crate) use self::incident::{Adoption, History, Incident, IncidentKind, Obstacle};
 pub(super) use self::ranking::{Assessed, Growth, Risk, Step, Triage};
 
 use self::causes::list_known;

@@ -19,7 +19,7 @@ pub(crate) struct Triage {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Risk {
-    /// A container is down or was killed within a day, or a server refuses commands.
+    /// No Pod is ready, a container is down or was killed within a day, or a server refuses commands.
     Dying,
     /// It is open outside the cluster, without a password.
     Open,
@@ -27,7 +27,7 @@ pub(crate) enum Risk {
     WillDie,
     /// The same after its next restart.
     UntilRestart,
-    /// It has a high finding, or an incident that is not current.
+    /// It has a high finding, or another incident.
     #[serde(rename = "at-risk")]
     Endangered,
     /// Plimsoll could not see its role or its maxmemory.

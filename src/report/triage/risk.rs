@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use super::causes::{find_cause, find_high, list_known};
 use super::growth::measure_fill;
-use super::incident::{Adoption, History, IncidentKind};
+use super::incident::{Adoption, History, Incident, IncidentKind};
 use super::ranking::{Assessed, Growth, Risk};
 use crate::report::ReportedWorkload;
 use crate::rules::{Harm, Severity};
@@ -24,7 +24,7 @@ impl Assessed {
         let is_unseen = (workload.redis_containers().next().is_none() && !workload.is_other_server())
             || (workload.is_other_server() && !workload.unknown.is_empty())
             || workload.servers().any(|it| it.config.as_ref().is_none_or(|config| config.maxmemory.needs().is_some()));
-        let risk = if incidents.iter().any(|one| one.is_current) || find_high(reported, Harm::Outage).is_some() {
+        let risk = if incidents.iter().any(Incident::is_deadly) || find_high(reported, Harm::Outage).is_some() {
             Risk::Dying
         } else if workload.replicas.value() == Some(&0) {
             Risk::Idle
@@ -51,7 +51,9 @@ impl Assessed {
 
     /// Returns a key that is lowest for the workload to look at first.
     pub(super) fn rank(&self, reported: &ReportedWorkload) -> impl Ord + use<> {
-        let is_fatal = self.risk == Risk::Dying || (self.risk != Risk::Idle && reported.find_fatal().is_some());
+        let is_fatal = self.risk == Risk::Dying
+            || self.incidents.iter().any(|incident| incident.is_current)
+            || (self.risk != Risk::Idle && reported.find_fatal().is_some());
         let is_down = self.incidents.iter().any(|incident| incident.is_down);
         let was_oom_killed = self.incidents.iter().any(|incident| incident.kind == IncidentKind::OomKilled);
         let restarts = self.incidents.iter().map(|incident| incident.restarts).max();

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::causes::{find_high, harm_of, list_known};
 use super::commands::Commands;
-use super::incident::{Incident, IncidentKind};
+use super::incident::{Incident, IncidentKind, Obstacle};
 use super::ranking::{Assessed, Growth, Risk, Step};
 use crate::kubernetes::ObjectRef;
 use crate::report::ReportedWorkload;
@@ -65,10 +65,11 @@ impl Subject<'_> {
             return Some(self.step(Risk::Dying, &with_fix(finding), commands.audit_live(self.object())));
         };
         let (advice, command) = self.advise(incident, commands);
-        Some(self.step(Risk::Dying, &format!("{}; {advice}", incident.label()), command))
+        let risk = if incident.is_deadly() { Risk::Dying } else { Risk::Endangered };
+        Some(self.step(risk, &format!("{}; {advice}", incident.label()), command))
     }
 
-    /// Returns the advice for a container that was killed, and its command.
+    /// Returns the advice for an incident, and its command.
     fn advise(&self, incident: &Incident, commands: &Commands) -> (String, String) {
         let (object, name) = (self.object(), incident.container.as_deref().unwrap_or_default());
         let pod = ObjectRef::new("v1", "Pod", &object.namespace, incident.pods.first().map_or("", String::as_str));
@@ -86,7 +87,10 @@ impl Subject<'_> {
                 ("compare the memory that it uses with its limit".to_owned(), commands.audit_live(object))
             }
             (IncidentKind::Crashed, None) => ("read the log of its last run".to_owned(), commands.logs(&pod, name)),
-            (_, None) => ("read the Pod's events".to_owned(), commands.kubectl("describe", &pod)),
+            (_, None) => {
+                let described = if incident.pods.is_empty() { object } else { &pod };
+                (advise_on(incident.obstacle).to_owned(), commands.kubectl("describe", described))
+            }
         }
     }
 
@@ -136,6 +140,19 @@ impl Subject<'_> {
         let incident = incidents.find(|incident| incident.kind == IncidentKind::SentinelsOnOneNode)?;
         let what = format!("{}; require their Pods to run on different nodes", incident.label());
         Some(self.step(Risk::Endangered, &what, commands.kubectl("edit", self.object())))
+    }
+}
+
+fn advise_on(obstacle: Option<Obstacle>) -> &'static str {
+    match obstacle {
+        Some(Obstacle::Node) => "check the Pod's node, and force the Pod's deletion only if that machine is off",
+        Some(Obstacle::Operator) => "check that the operator runs, and read its log",
+        Some(Obstacle::Creation) => "satisfy the quota or the admission check that refuses the Pod",
+        Some(Obstacle::Volume) => "make the Pod's volume available",
+        Some(Obstacle::Scheduling) => "add a node that fits, or lower the Pod's demands",
+        Some(Obstacle::Probe) => "read the output of the Pod's probe",
+        Some(Obstacle::Termination) => "check the Pod's finalizers and its node",
+        Some(Obstacle::Container | Obstacle::Unknown) | None => "read the Pod's events",
     }
 }
 

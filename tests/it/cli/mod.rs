@@ -31,6 +31,7 @@ mod operator_commands;
 mod operators;
 mod order;
 mod other_files;
+mod outages;
 mod page;
 mod policy;
 mod reading;

@@ -31,6 +31,7 @@ mod operator_audits;
 mod operators;
 mod orphans;
 mod other_hook;
+mod outages;
 mod plan_policy;
 mod plans;
 mod policy_objects;

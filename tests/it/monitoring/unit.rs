@@ -89,7 +89,14 @@ fn matchers_select_the_servers_of_every_alert() {
     let Some(promtool) = program("matchers_select_the_servers_of_every_alert", "promtool") else { return };
     let cases: Vec<Case> = cases().into_iter().filter(|case| case.fires.is_some()).collect();
     let firing: Vec<Value> = cases.iter().map(|case| expect(case, case.fires.as_deref())).collect();
-    passes(&promtool, &["--match", "namespace=shop", "--match", r"job=~\w+"], &firing);
+    passes(&promtool, &["--match", "namespace=shop"], &firing);
+    // A matcher on another label selects only servers with an exporter.
+    let mut scraped = Vec::new();
+    for case in &cases {
+        let has_exporter = case.series.keys().any(|series| series.starts_with("redis_"));
+        scraped.push(expect(case, if has_exporter { case.fires.as_deref() } else { None }));
+    }
+    passes(&promtool, &["--match", "namespace=shop", "--match", r"job=~\w+"], &scraped);
     let silent: Vec<Value> = cases.iter().map(|case| expect(case, None)).collect();
     passes(&promtool, &["--match", "namespace!=shop"], &silent);
 }

@@ -120,7 +120,7 @@ impl Node {
             folder.join("kubelet.yaml").exists().then_some(pid).ok_or_else(|| "no network yet".to_owned())
         });
         let cluster = ControlPlane::start("node-control-plane", &Place::node(pid)).unwrap();
-        let scheduler = start_scheduler(&cluster);
+        let scheduler = cluster.start_scheduler();
         fs::copy(cluster.kubeconfig(), folder.join("kubeconfig.new")).unwrap();
         fs::rename(folder.join("kubeconfig.new"), folder.join("kubeconfig")).unwrap();
         wait_until("the node to be ready", PATIENCE, || {
@@ -165,14 +165,4 @@ impl Node {
             std::thread::park_timeout(Duration::from_millis(200));
         }
     }
-}
-
-fn start_scheduler(cluster: &ControlPlane) -> Server {
-    let mut scheduler = cluster.place.command(tool("kube-scheduler").unwrap());
-    scheduler
-        .args(["--leader-elect=false", "--bind-address=127.0.0.1"])
-        .arg(format!("--secure-port={}", crate::support::control_plane::free_port()))
-        .arg(format!("--cert-dir={}", cluster.folder().join("certs").display()))
-        .arg(format!("--kubeconfig={}", cluster.kubeconfig().display()));
-    Server::start("kube-scheduler", &scheduler, cluster.folder()).unwrap()
 }

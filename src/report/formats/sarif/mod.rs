@@ -38,6 +38,7 @@ pub(super) fn log<'a>(report: &'a SavedReport, forecast: &Forecast, all: bool, c
     for notification in notifications.iter_mut().take(report.unread_redis) {
         notification.level = Level::Error;
     }
+    notifications.extend(report.incident_notes().iter().map(|note| build_notification(note, checkout)));
     if !all {
         notifications.extend(keep_most_severe(&mut entries));
     }

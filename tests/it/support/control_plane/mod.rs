@@ -237,6 +237,16 @@ impl ControlPlane {
         }
     }
 
+    pub(crate) fn start_scheduler(&self) -> Server {
+        let mut scheduler = self.place.command(tool("kube-scheduler").unwrap());
+        scheduler
+            .args(["--leader-elect=false", "--bind-address=127.0.0.1"])
+            .arg(format!("--secure-port={}", free_port()))
+            .arg(format!("--cert-dir={}", self.folder().join("certs").display()))
+            .arg(format!("--kubeconfig={}", self.kubeconfig().display()));
+        Server::start("kube-scheduler", &scheduler, self.folder()).unwrap()
+    }
+
     fn start_controllers(&self) -> Result<Server, String> {
         let mut controllers = self.place.command(tool("kube-controller-manager")?);
         controllers

@@ -1,0 +1,56 @@
+//! An Event of either API, `v1` or `events.k8s.io/v1`.
+
+use jiff::Timestamp;
+use serde_json::Value;
+
+use crate::audit::pods::read_time;
+use crate::kubernetes::{ObjectRef, text};
+
+const TIMES: [&str; 6] = [
+    "/firstTimestamp",
+    "/lastTimestamp",
+    "/eventTime",
+    "/series/lastObservedTime",
+    "/deprecatedFirstTimestamp",
+    "/deprecatedLastTimestamp",
+];
+
+pub(super) struct Event {
+    pub(super) regarding: ObjectRef,
+    uid: String,
+    pub(super) reason: String,
+    /// The raw text, which may hold a password.
+    pub(super) note: String,
+    pub(super) first: Timestamp,
+    pub(super) last: Timestamp,
+}
+
+impl Event {
+    pub(super) fn read(event: &Value) -> Option<Self> {
+        let object = event.get("involvedObject").or_else(|| event.get("regarding"))?;
+        let namespace = text(event, "/metadata/namespace");
+        let times = TIMES.iter().filter_map(|pointer| read_time(event, pointer));
+        let created = read_time(event, "/metadata/creationTimestamp");
+        Some(Self {
+            regarding: ObjectRef::new(
+                text(object, "/apiVersion"),
+                text(object, "/kind"),
+                namespace,
+                text(object, "/name"),
+            ),
+            uid: text(object, "/uid").to_owned(),
+            reason: text(event, "/reason").to_owned(),
+            note: [text(event, "/message"), text(event, "/note")].concat(),
+            first: times.clone().min().or(created)?,
+            last: times.max().or(created)?,
+        })
+    }
+
+    /// Returns true if it is about this object of its namespace, and not about an earlier one of the same name.
+    pub(super) fn is_about(&self, object: &Value) -> bool {
+        let uid = text(object, "/metadata/uid");
+        self.regarding.name == text(object, "/metadata/name")
+            && self.regarding.kind == text(object, "/kind")
+            && (uid.is_empty() || self.uid.is_empty() || self.uid == uid)
+    }
+}

@@ -1,0 +1,263 @@
+//! The Pods, claims, nodes and Events that tell why workloads lack ready Pods, from a cluster or from a dump.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use futures_util::{StreamExt as _, stream};
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
+use super::event::Event;
+use super::readiness::{container_statuses, creation_time, is_recent, unready_since};
+use super::subject::Subject;
+use crate::audit::pods::read_time;
+use crate::cluster::{ClusterReader, ListScope, ReadError, item_of_list};
+use crate::kubernetes::{Kind, ObjectRef, controller, is_subdomain, list, owning_workloads, text};
+use crate::manifests::ManifestSet;
+
+/// The requests that run side by side.
+const AT_ONCE: usize = 8;
+/// The most objects whose Events are read, with one request each. The others are explained by their statuses.
+const MAX_EVENT_LISTS: usize = 300;
+const CLAIM: &str = "PersistentVolumeClaim";
+
+/// The state of a cluster at one time.
+#[derive(Default)]
+pub(crate) struct Evidence {
+    /// For a dump, the latest time that it holds.
+    pub(super) now: Timestamp,
+    /// The Pods of each workload, by name. A Pod is also a workload by itself.
+    pods: HashMap<ObjectRef, BTreeMap<String, Value>>,
+    /// The names of all Pods, for each namespace whose Pods were read.
+    pod_names: HashMap<String, Vec<String>>,
+    unbound_claims: HashMap<ObjectRef, Value>,
+    /// The conditions of each node; empty if nodes were not read.
+    pub(super) nodes: HashMap<String, Value>,
+    /// By namespace.
+    events: HashMap<String, Vec<Event>>,
+    /// The reason why Events are missing.
+    pub(crate) events_error: Option<ReadError>,
+    /// The namespaces whose Pods could not be listed.
+    pub(in crate::audit) unread: BTreeSet<String>,
+}
+
+/// The lists of one namespace.
+struct Listed<'a> {
+    namespace: &'a str,
+    pods: Result<Vec<Value>, ReadError>,
+    claims: Vec<Value>,
+}
+
+impl Evidence {
+    pub(crate) fn of_dump(dump: &ManifestSet, subjects: &[Subject]) -> Self {
+        let mut evidence = Self::default();
+        // A list without objects leaves no trace, but whoever saved Events has saved the Pods too.
+        let has_pods = dump.of_kind("Pod").chain(dump.of_kind("Event")).next().is_some();
+        for subject in subjects {
+            evidence.advance_clock(subject.stored.as_ref().unwrap_or(&subject.resource));
+            evidence.pods.entry(subject.name.clone()).or_default();
+            if has_pods {
+                evidence.pod_names.entry(subject.name.namespace.clone()).or_default();
+            }
+        }
+        for pod in dump.of_kind("Pod") {
+            evidence.advance_clock(pod);
+            evidence.add_pod(pod);
+        }
+        for node in dump.of_kind("Node") {
+            evidence.advance_clock(node);
+            evidence.nodes.extend([reduce_node(node)]);
+        }
+        for claim in dump.of_kind(CLAIM).filter(|claim| is_unbound(claim)) {
+            evidence.unbound_claims.insert(ObjectRef::of(claim), claim.clone());
+        }
+        for event in dump.of_kind("Event").filter_map(Event::read) {
+            evidence.now = evidence.now.max(event.last);
+            evidence.events.entry(event.regarding.namespace.clone()).or_default().push(event);
+        }
+        evidence
+    }
+
+    /// Reads the Pods and claims in the namespaces of these workloads, and the Events of those objects that are overdue.
+    pub(crate) async fn read(reader: &ClusterReader, suspects: &[Subject]) -> Self {
+        let mut evidence = Self { now: Timestamp::now(), ..Self::default() };
+        evidence.pods = suspects.iter().map(|suspect| (suspect.name.clone(), BTreeMap::new())).collect();
+        let namespaces: BTreeSet<&str> = suspects.iter().map(|suspect| suspect.name.namespace.as_str()).collect();
+        let requests: Vec<_> = namespaces.into_iter().map(|namespace| list_namespace(reader, namespace)).collect();
+        let mut lists = stream::iter(requests).buffer_unordered(AT_ONCE);
+        while let Some(Listed { namespace, pods, claims }) = lists.next().await {
+            let Ok(pods) = pods else {
+                evidence.unread.insert(namespace.to_owned());
+                continue;
+            };
+            evidence.pod_names.entry(namespace.to_owned()).or_default();
+            for pod in &pods {
+                evidence.add_pod(pod);
+            }
+            evidence.unbound_claims.extend(claims.into_iter().map(|claim| (ObjectRef::of(&claim), claim)));
+        }
+        evidence.read_events(reader, suspects).await;
+        evidence
+    }
+
+    /// Reads the nodes, if a Pod on one is overdue. Without that right, the Pod's own status has to tell.
+    pub(crate) async fn read_nodes(&mut self, reader: &ClusterReader) {
+        let mut pods = self.pods.values().flat_map(BTreeMap::values);
+        if pods.any(|pod| self.is_overdue(pod) && !text(pod, "/spec/nodeName").is_empty()) {
+            let keep = |item: &str| item_of_list(&Kind::NODE, item).as_ref().map(reduce_node);
+            self.nodes.extend(reader.list(&Kind::NODE, &ListScope::default(), keep).await.unwrap_or_default());
+        }
+    }
+
+    async fn read_events(&mut self, reader: &ClusterReader, suspects: &[Subject]) {
+        let mut suspects: Vec<&Subject> = suspects.iter().collect();
+        suspects.sort_by_key(|suspect| suspect.ready_in_status());
+        let mut objects = Vec::new();
+        for suspect in suspects {
+            if suspect.name.kind != "Pod" && suspect.pods_in_status() < suspect.desired {
+                objects.push(suspect.name.clone());
+            }
+            for pod in self.pods_of(suspect).filter(|pod| self.is_overdue(pod)) {
+                objects.push(ObjectRef::of(pod));
+                objects.extend(self.unbound_claim(pod).map(ObjectRef::of));
+            }
+        }
+        objects.retain(|object| is_subdomain(&object.name));
+        let requests: Vec<_> = objects.iter().take(MAX_EVENT_LISTS).map(|object| list_events(reader, object)).collect();
+        let mut lists = stream::iter(requests).buffer_unordered(AT_ONCE);
+        while let Some(events) = lists.next().await {
+            match events {
+                Ok(events) => {
+                    for event in events {
+                        self.events.entry(event.regarding.namespace.clone()).or_default().push(event);
+                    }
+                }
+                // The right may be missing in one namespace only.
+                Err(ReadError::Forbidden) => self.events_error = Some(ReadError::Forbidden),
+                Err(error) => {
+                    self.events_error = Some(error);
+                    return;
+                }
+            }
+        }
+    }
+
+    fn is_overdue(&self, pod: &Value) -> bool {
+        unready_since(pod, None).is_some_and(|since| !is_recent(since, self.now))
+    }
+
+    fn add_pod(&mut self, pod: &Value) {
+        let name = ObjectRef::of(pod);
+        let owners = controller(pod).as_ref().map(owning_workloads).unwrap_or_default();
+        for workload in owners.iter().chain([&name]) {
+            if let Some(pods) = self.pods.get_mut(workload) {
+                pods.insert(name.name.clone(), reduce_pod(pod));
+            }
+        }
+        self.pod_names.entry(name.namespace).or_default().push(name.name);
+    }
+
+    /// Moves the time of a dump up to the latest one in an object.
+    fn advance_clock(&mut self, object: &Value) {
+        let mut latest = creation_time(object);
+        for condition in list(object, "/status/conditions") {
+            for pointer in ["/lastTransitionTime", "/lastHeartbeatTime", "/lastUpdateTime"] {
+                latest = latest.max(read_time(condition, pointer));
+            }
+        }
+        for status in container_statuses(object) {
+            for pointer in ["/state/running/startedAt", "/lastState/terminated/finishedAt"] {
+                latest = latest.max(read_time(status, pointer));
+            }
+        }
+        self.now = self.now.max(latest.unwrap_or_default());
+    }
+
+    pub(super) fn pods_of(&self, subject: &Subject) -> impl Iterator<Item = &Value> + use<'_> {
+        self.pods.get(&subject.name).into_iter().flat_map(BTreeMap::values)
+    }
+
+    /// Returns the names of all Pods of a namespace; `None` if they were not read.
+    pub(super) fn pod_names(&self, namespace: &str) -> Option<&[String]> {
+        self.pod_names.get(namespace).map(Vec::as_slice)
+    }
+
+    pub(super) fn node_of(&self, pod: &Value) -> Option<&Value> {
+        self.nodes.get(text(pod, "/spec/nodeName"))
+    }
+
+    pub(super) fn unbound_claim(&self, pod: &Value) -> Option<&Value> {
+        list(pod, "/spec/volumes").iter().find_map(|volume| {
+            let name = text(volume, "/persistentVolumeClaim/claimName");
+            self.unbound_claims.get(&ObjectRef::new("v1", CLAIM, text(pod, "/metadata/namespace"), name))
+        })
+    }
+
+    pub(super) fn events_in(&self, namespace: &str) -> &[Event] {
+        self.events.get(namespace).map_or(&[], Vec::as_slice)
+    }
+
+    /// Lists an object's Events that have one of these reasons, the latest first.
+    pub(super) fn events_on(&self, object: &Value, reasons: &[&str]) -> Vec<&Event> {
+        let all = self.events_in(text(object, "/metadata/namespace")).iter();
+        let mut events: Vec<&Event> =
+            all.filter(|event| reasons.contains(&event.reason.as_str()) && event.is_about(object)).collect();
+        events.sort_by_key(|event| std::cmp::Reverse(event.last));
+        events
+    }
+}
+
+async fn list_namespace<'a>(reader: &ClusterReader, namespace: &'a str) -> Listed<'a> {
+    let scope = ListScope { namespace: namespace.to_owned(), selector: String::new() };
+    let kind = &Kind::PODS_OF_NAMESPACE;
+    let pods = reader.list(kind, &scope, |item| item_of_list(kind, item).as_ref().map(reduce_pod)).await;
+    let mut claims = Vec::new();
+    if let Some(kind) = Kind::find("", CLAIM)
+        && pods.iter().flatten().any(|pod| text(pod, "/status/phase") == "Pending")
+    {
+        // The audit has reported a missing right already.
+        claims =
+            reader.list(kind, &scope, |item| item_of_list(kind, item).filter(is_unbound)).await.unwrap_or_default();
+    }
+    Listed { namespace, pods, claims }
+}
+
+async fn list_events(reader: &ClusterReader, object: &ObjectRef) -> Result<Vec<Event>, ReadError> {
+    let scope = ListScope { namespace: object.namespace.clone(), selector: String::new() };
+    let fields = format!("involvedObject.kind={},involvedObject.name={}", object.kind, object.name);
+    reader
+        .list_by_fields(&Kind::EVENT, &scope, Some(&fields), |item| Event::read(&item_of_list(&Kind::EVENT, item)?))
+        .await
+}
+
+fn is_unbound(claim: &Value) -> bool {
+    matches!(text(claim, "/status/phase"), "Pending" | "Lost")
+}
+
+/// Copies the fields of a Pod that tell its owner and its state.
+fn reduce_pod(pod: &Value) -> Value {
+    let metadata = [
+        "name",
+        "namespace",
+        "uid",
+        "labels",
+        "ownerReferences",
+        "creationTimestamp",
+        "deletionTimestamp",
+        "deletionGracePeriodSeconds",
+    ];
+    json!({
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": copy_fields(&pod["metadata"], &metadata),
+        "spec": copy_fields(&pod["spec"], &["nodeName", "volumes"]),
+        "status": pod["status"],
+    })
+}
+
+fn reduce_node(node: &Value) -> (String, Value) {
+    (text(node, "/metadata/name").to_owned(), json!({"status": copy_fields(&node["status"], &["conditions"])}))
+}
+
+fn copy_fields(object: &Value, names: &[&str]) -> Value {
+    names.iter().filter_map(|name| Some((*name, object.get(*name)?.clone()))).collect()
+}

@@ -1,0 +1,67 @@
+//! The readiness of a Pod, and the time since which it has lacked it.
+
+use jiff::Timestamp;
+use serde_json::Value;
+
+use crate::audit::pods::read_time;
+use crate::kubernetes::{is_being_deleted, json, list, text};
+
+/// The time that a Pod gets to become ready.
+const GRACE_SECONDS: i64 = 5 * 60;
+/// The kubelet's back-off has taken longer than that after so many restarts.
+const GRACE_RESTARTS: u64 = 5;
+
+pub(super) fn is_recent(time: Timestamp, now: Timestamp) -> bool {
+    now.as_second() - time.as_second() < GRACE_SECONDS
+}
+
+pub(super) fn creation_time(object: &Value) -> Option<Timestamp> {
+    read_time(object, "/metadata/creationTimestamp")
+}
+
+pub(super) fn transition_time(condition: &Value) -> Option<Timestamp> {
+    read_time(condition, "/lastTransitionTime")
+}
+
+/// Finds a condition that is `True`.
+pub(super) fn met_condition<'a>(object: &'a Value, name: &str) -> Option<&'a Value> {
+    list(object, "/status/conditions").iter().find(|entry| entry["type"] == name && entry["status"] == "True")
+}
+
+/// Finds a condition that is `False` or `Unknown`.
+pub(super) fn unmet_condition<'a>(object: &'a Value, name: &str) -> Option<&'a Value> {
+    list(object, "/status/conditions").iter().find(|entry| entry["type"] == name && entry["status"] != "True")
+}
+
+/// Lists the statuses of a Pod's containers, init containers first.
+pub(super) fn container_statuses(pod: &Value) -> impl Iterator<Item = &Value> {
+    list(pod, "/status/initContainerStatuses").iter().chain(list(pod, "/status/containerStatuses"))
+}
+
+/// Returns the time since which a Pod has not been ready; `None` if it is ready, or if its status does not tell.
+pub(super) fn unready_since(pod: &Value, node: Option<&Value>) -> Option<Timestamp> {
+    let unready = unmet_condition(pod, "Ready").and_then(transition_time);
+    if let Some(deadline) = read_time(pod, "/metadata/deletionTimestamp") {
+        // A Pod that was ready when it was deleted may use its whole grace period.
+        let grace = json::at(pod, "/metadata/deletionGracePeriodSeconds").and_then(Value::as_i64).unwrap_or(0);
+        let deleted = deadline.as_second().saturating_sub(grace);
+        return Some(unready.filter(|time| time.as_second() < deleted).unwrap_or(deadline));
+    }
+    if unready.is_some() {
+        return unready;
+    }
+    if matches!(text(pod, "/status/phase"), "Pending" | "Failed" | "Unknown") {
+        return unmet_condition(pod, "PodScheduled").and_then(transition_time).or_else(|| creation_time(pod));
+    }
+    // Nobody may have updated the Pods of a node that stopped answering.
+    unmet_condition(node?, "Ready").filter(|ready| ready["status"] == "Unknown").and_then(transition_time)
+}
+
+/// Returns true for a crash loop that has outlasted the grace time. Each short run may make its Pod ready for a moment.
+pub(super) fn has_long_crash_loop(pod: &Value) -> bool {
+    !is_being_deleted(pod)
+        && container_statuses(pod).any(|status| {
+            text(status, "/state/waiting/reason") == "CrashLoopBackOff"
+                && status["restartCount"].as_u64() >= Some(GRACE_RESTARTS)
+        })
+}

@@ -1,0 +1,216 @@
+//! The reason why one Pod is not ready, in the words of Kubernetes.
+//!
+//! Only messages on scheduling, volumes and the creation of containers are quoted. Those of probes, hooks and exits are a
+//! program's output, which may hold a password.
+
+use jiff::Timestamp;
+use serde_json::Value;
+
+use super::event::Event;
+use super::evidence::Evidence;
+use super::readiness::{container_statuses, met_condition, unmet_condition};
+use crate::audit::pods::{read_start_error, read_time};
+use crate::audit::quote::{find_error_code, quote};
+use crate::kubernetes::{is_being_deleted, list, text};
+use crate::report::Obstacle;
+
+/// The end of the scheduler's message, which only says that evicting other Pods would not help.
+const SCHEDULER_TAILS: [&str; 2] = [" no new claims to deallocate", " preemption: "];
+const SANDBOX_EVENTS: [&str; 3] = ["FailedCreatePodSandBox", "FailedCreatePodContainer", "NetworkNotReady"];
+/// Kubernetes repeats the Event of a failure that goes on at least this often, in seconds.
+const REPEAT_SECONDS: i64 = 10 * 60;
+
+pub(super) struct Reason {
+    pub(super) obstacle: Obstacle,
+    pub(super) text: String,
+}
+
+impl Reason {
+    /// Joins our own words and a message of Kubernetes, which may be empty.
+    pub(super) fn new(obstacle: Obstacle, words: &str, message: &str) -> Self {
+        let text = if message.is_empty() { quote(words) } else { format!("{}: {}", quote(words), quote(message)) };
+        Self { obstacle, text }
+    }
+}
+
+/// A Pod that is not ready.
+pub(super) struct UnreadyPod<'a> {
+    pub(super) pod: &'a Value,
+    pub(super) since: Timestamp,
+    pub(super) evidence: &'a Evidence,
+}
+
+impl UnreadyPod<'_> {
+    /// Finds the first step of a Pod's life that fails.
+    pub(super) fn explain(&self) -> Reason {
+        self.explain_node()
+            .or_else(|| self.explain_end())
+            .or_else(|| self.explain_scheduling())
+            .or_else(|| self.explain_setup())
+            .or_else(|| self.explain_containers())
+            .unwrap_or_else(|| self.explain_conditions())
+    }
+
+    /// Lists the Events since the Pod was last ready, the latest first. The Event of a cause is a little older than that.
+    fn events(&self, reasons: &[&str]) -> Vec<&Event> {
+        let mut events = self.evidence.events_on(self.pod, reasons);
+        events.retain(|event| event.last.as_second() + 60 >= self.since.as_second());
+        events
+    }
+
+    fn explain_node(&self) -> Option<Reason> {
+        let name = text(self.pod, "/spec/nodeName");
+        if name.is_empty() {
+            return None;
+        }
+        let mut message = "";
+        let state = if let Some(node) = self.evidence.node_of(self.pod) {
+            message = text(unmet_condition(node, "Ready")?, "/message");
+            "is not ready"
+        } else if !self.evidence.nodes.is_empty() {
+            "is gone"
+        } else if self.has_signs_of_lost_node() {
+            "is not ready"
+        } else {
+            return None;
+        };
+        let deletion = if is_being_deleted(self.pod) { "it can't terminate, since " } else { "" };
+        Some(Reason::new(Obstacle::Node, &format!("{deletion}its node {name} {state}"), message))
+    }
+
+    fn has_signs_of_lost_node(&self) -> bool {
+        // The node controller changes only `Ready`. A kubelet that is back would update both conditions.
+        let is_stale = met_condition(self.pod, "ContainersReady").is_some();
+        let is_evicted = met_condition(self.pod, "DisruptionTarget")
+            .is_some_and(|target| matches!(text(target, "/reason"), "DeletionByTaintManager" | "DeletionByPodGC"));
+        text(self.pod, "/status/reason") == "NodeLost"
+            || (is_stale && is_evicted)
+            || (unmet_condition(self.pod, "ContainersReady").is_none() && !self.events(&["NodeNotReady"]).is_empty())
+    }
+
+    fn explain_end(&self) -> Option<Reason> {
+        if is_being_deleted(self.pod) {
+            return Some(Reason::new(Obstacle::Termination, "it was deleted, and is still terminating", ""));
+        }
+        let reason = text(self.pod, "/status/reason");
+        if reason.is_empty() {
+            return None;
+        }
+        Some(Reason::new(
+            Obstacle::Node,
+            &format!("its node does not run it ({reason})"),
+            text(self.pod, "/status/message"),
+        ))
+    }
+
+    fn explain_scheduling(&self) -> Option<Reason> {
+        if !text(self.pod, "/spec/nodeName").is_empty() || text(self.pod, "/status/phase") != "Pending" {
+            return None;
+        }
+        let mut note = unmet_condition(self.pod, "PodScheduled").map_or("", |condition| text(condition, "/message"));
+        if note.is_empty() {
+            note = self.events(&["FailedScheduling"]).first().copied().map_or("", |event| &event.note);
+        }
+        for tail in SCHEDULER_TAILS {
+            note = note.split_once(tail).map_or(note, |(start, _)| start);
+        }
+        let scheduling = Reason::new(Obstacle::Scheduling, "it is Pending without a node", note.trim_end_matches('.'));
+        match self.explain_claim(note) {
+            Some(claim) => Some(Reason { text: format!("{}; {}", scheduling.text, claim.text), ..claim }),
+            None => Some(scheduling),
+        }
+    }
+
+    fn explain_claim(&self, scheduler_note: &str) -> Option<Reason> {
+        let claim = self.evidence.unbound_claim(self.pod)?;
+        let mut events =
+            self.evidence.events_on(claim, &["ProvisioningFailed", "FailedBinding", "VolumeMismatch", "ClaimLost"]);
+        events.extend(self.evidence.events_on(claim, &["ExternalProvisioning"]));
+        // Under WaitForFirstConsumer, an unbound claim is only the effect of a Pod without a node.
+        if events.is_empty() && !scheduler_note.contains("unbound") {
+            return None;
+        }
+        let name = text(claim, "/metadata/name");
+        let words = match text(claim, "/spec/storageClassName") {
+            "" => format!("its claim {name} has no StorageClass and is not bound"),
+            class => format!("its claim {name} of StorageClass {class} is not bound"),
+        };
+        Some(Reason::new(Obstacle::Volume, &words, events.first().map_or("", |event| &event.note)))
+    }
+
+    /// Explains a Pod on a node that has not tried to start any container.
+    fn explain_setup(&self) -> Option<Reason> {
+        if !container_statuses(self.pod).all(is_waiting_its_turn) {
+            return None;
+        }
+        // A volume that is not attached fails to mount too, with a message that says less.
+        let mut events = self.events(&["FailedAttachVolume"]);
+        events.extend(self.events(&["FailedMount", "FailedMapVolume"]));
+        events.sort_by_key(|event| is_mount_timeout(event));
+        events.extend(self.events(&SANDBOX_EVENTS));
+        let latest = events.iter().filter(|event| !is_mount_timeout(event)).map(|event| event.last.as_second()).max();
+        let event = events.iter().find(|event| Some(event.last.as_second() + REPEAT_SECONDS) >= latest)?;
+        let obstacle =
+            if SANDBOX_EVENTS.contains(&event.reason.as_str()) { Obstacle::Container } else { Obstacle::Volume };
+        Some(Reason::new(obstacle, &format!("it is in ContainerCreating ({})", event.reason), &event.note))
+    }
+
+    fn explain_containers(&self) -> Option<Reason> {
+        let mut unready: Vec<&Value> = container_statuses(self.pod).filter(|status| status["ready"] != true).collect();
+        unready.sort_by_key(|status| (is_waiting_its_turn(status), status["state"]["running"].is_object()));
+        let status = *unready.first()?;
+        let name = text(status, "/name");
+        let is_init = list(self.pod, "/status/initContainerStatuses").contains(status);
+        let container = if is_init { format!("init container {name}") } else { format!("container {name}") };
+        let waits_for = text(status, "/state/waiting/reason");
+        let start_error = read_start_error(status);
+        if is_waiting_its_turn(status) {
+            return Some(Reason::new(Obstacle::Unknown, &format!("{container} is still in {waits_for}"), ""));
+        }
+        if !start_error.is_empty() || !matches!(waits_for, "" | "CrashLoopBackOff") {
+            let state = if waits_for.is_empty() { "StartError" } else { waits_for };
+            return Some(Reason::new(Obstacle::Container, &format!("{container} can't start ({state})"), start_error));
+        }
+        let failures = self.events(&["Unhealthy"]);
+        let latest = failures.first().map(|event| event.last.as_second());
+        let mut current = failures.iter().filter(|event| Some(event.last.as_second() + REPEAT_SECONDS) >= latest);
+        if let Some(code) = current.find_map(|event| find_error_code(&event.note)) {
+            return Some(Reason::new(
+                Obstacle::Probe,
+                &format!("{container} is not ready, and a probe gets {code}"),
+                "",
+            ));
+        }
+        Some(if read_time(status, "/state/running/startedAt").is_none() {
+            let exit = status["state"].get("terminated").unwrap_or(&status["lastState"]["terminated"]);
+            let how = if exit["reason"] == "OOMKilled" { "was OOMKilled" } else { "has exited" };
+            Reason::new(Obstacle::Container, &format!("{container} {how}"), "")
+        } else if is_init && failures.is_empty() {
+            Reason::new(Obstacle::Container, &format!("{container} has not finished"), "")
+        } else {
+            let probe = if status["started"] == false { "startup" } else { "readiness" };
+            Reason::new(Obstacle::Probe, &format!("{container} runs, but does not pass its {probe} probe"), "")
+        })
+    }
+
+    fn explain_conditions(&self) -> Reason {
+        match unmet_condition(self.pod, "Ready") {
+            Some(ready) if ready["reason"] == "ReadinessGatesNotReady" => {
+                Reason::new(Obstacle::Unknown, "it waits for a readiness gate", "")
+            }
+            _ => {
+                let node = text(self.pod, "/spec/nodeName");
+                Reason::new(Obstacle::Unknown, &format!("its node {node} reports no reason"), "")
+            }
+        }
+    }
+}
+
+fn is_waiting_its_turn(status: &Value) -> bool {
+    matches!(text(status, "/state/waiting/reason"), "ContainerCreating" | "PodInitializing")
+}
+
+/// Returns true for the kubelet's summary of volumes that it has waited for, which names no cause.
+fn is_mount_timeout(event: &Event) -> bool {
+    event.note.contains("Unable to attach or mount volumes")
+}

@@ -1,0 +1,80 @@
+//! A workload with the number of Pods that it should have.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::readiness::met_condition;
+use crate::engine::Standing;
+use crate::kubernetes::{Inventory, Lookup, ObjectRef, is_being_deleted, json, referencing_rollout, text};
+use crate::manifests::ManifestWorkload;
+
+/// A workload that should have ready Pods.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Subject {
+    /// The object that its user wrote: the workload, or an operator's resource.
+    pub(in crate::audit) resource: Arc<Value>,
+    /// The workload that owns the Pods, or a Pod by itself.
+    pub(in crate::audit) name: ObjectRef,
+    /// That workload as it is stored; `None` if an operator has not made it, or if it was not read.
+    pub(super) stored: Option<Arc<Value>>,
+    pub(super) desired: u64,
+}
+
+impl Subject {
+    pub(crate) fn of(workload: &ManifestWorkload) -> Option<Self> {
+        if workload.standing == Standing::Shrunk {
+            return None; // Its owner is audited too.
+        }
+        Self::new(workload.resource(), workload.object(), workload.manifests())
+    }
+
+    /// Returns `None` for a workload that should have no Pod. `workload` is `resource` itself, or one of its components.
+    pub(in crate::audit) fn new(resource: &Arc<Value>, workload: &Value, cluster: &dyn Inventory) -> Option<Self> {
+        let name = ObjectRef::of(referencing_rollout(workload, cluster).unwrap_or(workload));
+        let stored = cluster.look(&Lookup::Object(name.clone())).found().and_then(<[_]>::first).cloned();
+        let current = stored.as_deref().unwrap_or(workload);
+        let desired = match name.kind.as_str() {
+            "Pod" => u64::from(text(current, "/status/phase") != "Succeeded"),
+            "DaemonSet" => count(current, "/status/desiredNumberScheduled"),
+            _ => json::at(current, "/spec/replicas").and_then(Value::as_u64).unwrap_or(1),
+        };
+        if desired == 0 || is_being_deleted(resource) || is_being_deleted(current) {
+            return None;
+        }
+        Some(Self { resource: Arc::clone(resource), name, stored, desired })
+    }
+
+    /// Returns true unless its status says that all Pods are there and ready.
+    pub(crate) fn is_suspect(&self) -> bool {
+        let Some(stored) = &self.stored else { return true };
+        if self.name.kind == "Pod" {
+            return met_condition(stored, "Ready").is_none();
+        }
+        self.ready_in_status() < self.desired.max(self.pods_in_status())
+            || met_condition(stored, "ReplicaFailure").is_some()
+    }
+
+    pub(super) fn ready_in_status(&self) -> u64 {
+        self.stored
+            .as_ref()
+            .map_or(0, |stored| count(stored, "/status/readyReplicas").max(count(stored, "/status/numberReady")))
+    }
+
+    pub(super) fn pods_in_status(&self) -> u64 {
+        self.stored
+            .as_ref()
+            .map_or(0, |stored| count(stored, "/status/replicas").max(count(stored, "/status/currentNumberScheduled")))
+    }
+
+    /// Returns true if its controller has seen the current spec.
+    pub(super) fn is_observed(&self) -> bool {
+        let Some(stored) = &self.stored else { return false };
+        count(stored, "/status/observedGeneration") >= count(stored, "/metadata/generation").max(1)
+    }
+}
+
+/// Reads a number, which Argo Rollouts may write as a string; 0 if there is none.
+fn count(object: &Value, pointer: &str) -> u64 {
+    json::at(object, pointer).and_then(Value::as_u64).or_else(|| text(object, pointer).parse().ok()).unwrap_or(0)
+}

@@ -1,0 +1,80 @@
+//! Follows the workloads that lack ready Pods, and reports each outage as a metric and as an Event.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use kube::Client;
+use tokio::sync::watch::Receiver;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::events::{AT_RISK, MAX_AT_ONCE, WRITE_TIMEOUT};
+use super::status::{AuditStatus, OutageLabels};
+use crate::audit::outages::{Evidence, Outage, Subject, find_outages};
+use crate::cluster::{ClusterReader, EventKind, answer_within};
+use crate::kubernetes::{ObjectRef, text};
+
+const NOT_READY: EventKind = EventKind { reason: "RedisNotReady", ..AT_RISK };
+/// The shortest pause between two rounds, each of which lists Pods.
+const MIN_PAUSE: Duration = Duration::from_secs(15);
+/// The further wait for a change. A Pod becomes overdue without any.
+const MAX_WAIT: Duration = Duration::from_secs(45);
+/// The time after which an Event is written again, in case that it has expired.
+const RENEWAL: Duration = Duration::from_mins(10);
+
+/// The outages of the last round, each with the time at which its Event was written.
+type Known = BTreeMap<OutageLabels, Option<Instant>>;
+
+/// Examines the suspects of the latest look, until their channel is closed. Without suspects it makes no request.
+pub(super) async fn follow_outages(
+    client: &Client,
+    reader: &ClusterReader,
+    status: &AuditStatus,
+    mut suspects: Receiver<Vec<Subject>>,
+) {
+    let mut known = Known::new();
+    let mut last_error = None;
+    while !matches!(timeout(MAX_WAIT, suspects.changed()).await, Ok(Err(_))) {
+        let current = suspects.borrow_and_update().clone();
+        let evidence = Evidence::read(reader, &current).await;
+        if let Some(error) = &evidence.events_error
+            && evidence.events_error != last_error
+        {
+            tracing::warn!(%error, "Events can't be read, so an outage may lack its reason");
+            last_error = Some(error.clone());
+        }
+        known = report_outages(client, &current, &evidence, &known).await;
+        status.record_outages(known.keys().cloned().collect());
+        if !current.is_empty() {
+            sleep(MIN_PAUSE).await;
+        }
+    }
+}
+
+async fn report_outages(client: &Client, suspects: &[Subject], evidence: &Evidence, before: &Known) -> Known {
+    // An API server that does not answer ends no outage.
+    let mut known = before.clone();
+    known.retain(|labels, _| evidence.unread.contains(&labels.namespace));
+    let mut allowance = MAX_AT_ONCE;
+    for suspect in suspects.iter().filter(|suspect| !evidence.unread.contains(&suspect.name.namespace)) {
+        for outage in find_outages(suspect, evidence) {
+            let labels = OutageLabels::new(&suspect.name, &outage);
+            let mut written = before.get(&labels).copied().flatten();
+            if allowance > 0 && written.is_none_or(|time| time.elapsed() >= RENEWAL) {
+                allowance -= 1;
+                write_event(client, suspect, &outage).await;
+                written = Some(Instant::now());
+            }
+            known.insert(labels, written);
+        }
+    }
+    known
+}
+
+async fn write_event(client: &Client, suspect: &Subject, outage: &Outage) {
+    let resource = &suspect.resource;
+    let fingerprint = format!("{} {} {}", suspect.name, outage.obstacle.name(), outage.is_down);
+    let event = NOT_READY.on(ObjectRef::of(resource), text(resource, "/metadata/uid"), &fingerprint, &outage.message);
+    if let Err(error) = answer_within(WRITE_TIMEOUT, event.write(client)).await {
+        tracing::warn!(%error, namespace = suspect.name.namespace, "the Event of an outage can't be written");
+    }
+}

@@ -1,0 +1,102 @@
+//! Outages as a real API server, scheduler and controllers report them. Only their times are moved back.
+
+use serde_json::{Value, json};
+
+use super::continuous::audit as start_continuous_audit;
+use super::plimsoll;
+use crate::support::control_plane::{ControlPlane, PATIENCE, Place, free_port, tool, wait_until};
+use crate::support::left_out::left_out;
+use crate::support::plain;
+use crate::support::statefulset::statefulset;
+
+const LONG_AGO: &str = "2020-01-01T00:00:00Z";
+const UNBOUND: &str = "its claim data-unbound-0 has no StorageClass and is not bound";
+const CLAIM_EVENT: &str = "no persistent volumes available for this claim";
+const TOO_FEW: &str = "1 node(s) didn't match pod anti-affinity rules";
+const REFUSED: &str = "no PriorityClass with name absent";
+
+#[test]
+fn an_unbound_claim_too_few_nodes_and_a_refused_pod_are_named() {
+    let programs = tool("kube-scheduler").and_then(|_| tool("kube-controller-manager"));
+    let cluster = match programs.and_then(|_| ControlPlane::start("outages", &Place::here())) {
+        Ok(cluster) => cluster,
+        Err(why) => return left_out("an_unbound_claim_too_few_nodes_and_a_refused_pod_are_named", &why),
+    };
+    let _scheduler = cluster.start_scheduler();
+    let namespace = cluster.namespace("outages");
+    create_workloads(&cluster, &namespace);
+    let audit = |more: &[&str]| plimsoll(&cluster, &[&["audit", "-n", &namespace], more].concat());
+    let young = audit(&[]);
+    assert!(!young.out.contains("What has happened"), "{}", young.out);
+
+    let role = plimsoll(&cluster, &["generate", "rbac"]).out;
+    cluster.kubectl(&["apply", "-f", "-"], &role).done();
+    cluster.kubectl(&["create", "clusterrolebinding", "a", "--clusterrole=plimsoll-audit", "--user=a"], "").done();
+    wait_until("the reasons", PATIENCE, || {
+        move_times_back(&cluster, &namespace);
+        has_all(audit(&["--as", "a"]).out, &[UNBOUND, CLAIM_EVENT, TOO_FEW, REFUSED])
+    });
+
+    cluster.kubectl(&["apply", "-f", "-"], &role.replace("events", "nodes")).done();
+    wait_until("the lost right", PATIENCE, || has_all(audit(&["--as", "a"]).err, &["events can't be read"]));
+    let without_events = audit(&["--as", "a"]);
+    assert_eq!(without_events.code, young.code);
+    has_all(without_events.out, &[UNBOUND, TOO_FEW]).unwrap();
+
+    follow_continuously(&cluster, &namespace);
+}
+
+fn follow_continuously(cluster: &ControlPlane, namespace: &str) {
+    let address = format!("127.0.0.1:{}", free_port());
+    let _audit = start_continuous_audit(cluster, "audit-outages", &["--metrics-listen", &address]);
+    let metrics = || plain::get(address.parse().unwrap(), "/metrics").map(|(_, text)| text);
+    let series = r#"kind="StatefulSet",workload="unbound",state="down",obstacle="volume"} 1"#;
+    wait_until("the metric", PATIENCE, || has_all(metrics()?, &[series]));
+    let events = cluster.kubectl(&["get", "events", "-A", "--field-selector", "reason=RedisNotReady"], "").done();
+    has_all(events, &[UNBOUND, TOO_FEW]).unwrap();
+    cluster.kubectl(&["scale", "sts/unbound", "-n", namespace, "--replicas=0"], "").done();
+    wait_until("the end of the outage", PATIENCE, || {
+        let text = metrics()?;
+        if text.contains(series) { Err(text) } else { Ok(()) }
+    });
+}
+
+fn has_all(text: String, parts: &[&str]) -> Result<(), String> {
+    if parts.iter().all(|part| text.contains(part)) { Ok(()) } else { Err(text) }
+}
+
+fn create_workloads(cluster: &ControlPlane, namespace: &str) {
+    let room = json!({"cpu": "8", "memory": "16Gi", "pods": "110"});
+    let node = json!({
+        "apiVersion": "v1", "kind": "Node", "metadata": {"name": "only", "labels": {"kubernetes.io/hostname": "only"}},
+        "status": {"allocatable": room, "capacity": room},
+    });
+    cluster.kubectl(&["create", "-f", "-"], &node.to_string()).done();
+    let mut spread = statefulset("spread").replicas(2).build_as("Deployment");
+    let term = json!({"labelSelector": spread["spec"]["selector"], "topologyKey": "kubernetes.io/hostname"});
+    let pod = &mut spread["spec"]["template"]["spec"];
+    pod["affinity"] = json!({"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}});
+    // The node has no kubelet, so it is tainted.
+    pod["tolerations"] = json!([{"operator": "Exists"}]);
+    let mut refused = statefulset("refused").build();
+    refused["spec"]["template"]["spec"]["priorityClassName"] = json!("absent");
+    for workload in [statefulset("unbound").claim("data", "/data", "4Gi").build(), spread, refused] {
+        cluster.apply(namespace, &workload.to_string());
+    }
+}
+
+fn move_times_back(cluster: &ControlPlane, namespace: &str) {
+    let listed = cluster.kubectl(&["get", "pods,events", "-n", namespace, "-o", "json"], "").done();
+    for object in serde_json::from_str::<Value>(&listed).unwrap()["items"].as_array().unwrap() {
+        let name = object["metadata"]["name"].as_str().unwrap();
+        if object["reason"] == "FailedCreate" {
+            let patch = json!({"firstTimestamp": LONG_AGO}).to_string();
+            cluster.kubectl(&["patch", "event", name, "-n", namespace, "-p", &patch], "").done();
+        } else if object["status"]["conditions"][0]["reason"] == "Unschedulable" {
+            let patch = json!({"status": {"conditions": [{"type": "PodScheduled", "lastTransitionTime": LONG_AGO}]}});
+            cluster
+                .kubectl(&["patch", "pod", name, "-n", namespace, "--subresource=status", "-p", &patch.to_string()], "")
+                .done();
+        }
+    }
+}
