@@ -18,6 +18,7 @@ pub(crate) struct DatedFacts {
     /// Oldest first.
     #[serde(rename = "flaw")]
     pub(crate) flaws: Vec<Flaw>,
+    advised: Vec<ByProduct>,
     withdrawn: Vec<ByProduct>,
     pub(crate) gone: Vec<GoneFolder>,
     #[serde(rename = "archive")]
@@ -33,6 +34,10 @@ pub(crate) struct Flaw {
     /// The first fixed release of each line, oldest line first.
     #[serde(flatten)]
     pub(crate) fixes: ByProduct,
+    /// The first release that has it, if older ones lack it.
+    pub(crate) first: Option<Version>,
+    #[serde(default)]
+    pub(crate) cluster_only: bool,
     /// The ruleset that brought it, if it came later than its rule.
     pub(crate) since: Option<String>,
 }
@@ -87,11 +92,21 @@ impl Flaw {
     pub(crate) fn fix_for(&self, product: Product, numbers: Numbers) -> Option<Version> {
         let line = [numbers.major, numbers.minor.unwrap_or(0), 0];
         let newest = [numbers.major, numbers.minor.unwrap_or(u16::MAX), numbers.patch.unwrap_or(u16::MAX)];
+        if self.first.is_some_and(|first| newest < first) {
+            return None;
+        }
         self.fixes.of(product).iter().copied().find(|fix| *fix >= line).filter(|fix| newest < *fix)
     }
 }
 
 impl DatedFacts {
+    /// Returns the release to advise in place of one that has a fix: the same, or a later patch of its line.
+    pub(crate) fn advise(&self, product: Product, fixed: Version) -> Version {
+        let [major, minor, _] = fixed;
+        let advised = self.advised.iter().flat_map(|releases| releases.of(product)).copied();
+        advised.filter(|release| release.starts_with(&[major, minor])).fold(fixed, Version::max)
+    }
+
     pub(crate) fn is_withdrawn(&self, product: Product, release: Version) -> bool {
         self.withdrawn.iter().any(|releases| releases.of(product).contains(&release))
     }

@@ -10,7 +10,7 @@ use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Answer, Scene};
 use crate::rules::violation::{Message, Violation};
-use crate::workload::{Container, split_image};
+use crate::workload::{Container, Topology, split_image};
 
 rule! {
     /// The release has a known flaw that allows remote code execution
@@ -18,7 +18,7 @@ rule! {
     /// ## What it checks
     /// The release of each server against this table, within its release line. A line without a fix fails under any of its
     /// tags (`redis:7.0`, `redis:5`), and so does every server from `bitnamilegacy`, which is older than all these fixes.
-    /// The table ends with the release notes of August 2026, so it replaces no image scanner.
+    /// The table ends with the release notes of August 2026 for Redis, and of December for Valkey, so it replaces no image scanner.
     ///
     /// | flaw | ruleset | fixed in Redis | fixed in Valkey |
     /// |---|---|---|---|
@@ -27,9 +27,14 @@ rule! {
     /// | a flaw in RESTORE (July 2026) | 0.3 | 6.2.23, 7.2.15, 7.4.10, 8.2.8, 8.4.5, 8.6.5, 8.8.1 | |
     /// | CVE-2026-63639 (July 2026) | 0.3 | | 7.2.14, 8.0.10, 8.1.9, 9.0.5, 9.1.1 |
     /// | flaws in RDB loading or TLS (August 2026) | 0.3 | 6.2.24, 7.2.16, 7.4.11, 8.2.9, 8.4.6, 8.6.6, 8.8.2, 8.10.1 | |
+    /// | CVE-2026-136155 (script debugger of 9.1) | 0.4 | | 9.1.2 |
+    /// | CVE-2026-136156 (Cluster only) | 0.4 | | 7.2.15, 8.0.12, 8.1.11, 9.0.7, 9.1.3 |
+    ///
+    /// Valkey 8.1.13, 9.0.9, 9.1.5 and 9.2.2 fix further memory flaws, such as CVE-2026-125941. Those are not known to let a
+    /// client run code, so they cause no finding, but the advice names these releases.
     ///
     /// Until you name ruleset 0.3, its flaws, the tags of a whole line, release candidates and `bitnamilegacy` warn at most
-    /// and fail no run.
+    /// and fail no run. The same holds for the flaws of ruleset 0.4.
     ///
     /// Digests, tags that still move and images of other vendors pass, since their contents are unknown. The flaws take a
     /// client that can connect, so the finding is info where there is a password and NetworkPolicies name who may.
@@ -55,7 +60,7 @@ rule! {
     /// Manual fix. A patch release reads and writes the same files; from a newer line there may be no way back.
     ///
     /// ## Sources
-    /// The release notes of Redis, and those of Valkey as its packagers quote them. `src/redis/dated_facts.toml` names the
+    /// The release notes of Redis, and those of Valkey as others quote them. `src/redis/dated_facts.toml` names the
     /// source and its date for each row.
     pub(crate) struct ImageKnownRce = RuleInfo {
         id: "image-known-rce",
@@ -83,7 +88,9 @@ impl SceneRule for ImageKnownRce {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
-            let Some(exposure) = judge_archived(&server.image).or_else(|| judge_official(&server.image)) else {
+            let Some(exposure) =
+                judge_archived(&server.image).or_else(|| judge_official(&server.image, workload.topology))
+            else {
                 continue;
             };
             let flaws = match exposure.flaws.as_slice() {
@@ -106,17 +113,17 @@ impl SceneRule for ImageKnownRce {
     }
 }
 
-fn judge_official(image: &str) -> Option<Exposure> {
+fn judge_official(image: &str, topology: Topology) -> Option<Exposure> {
     let (product, numbers) = official_release(image)?;
     let mut open = Vec::new();
     let mut first_safe = None;
-    for flaw in &DATED_FACTS.flaws {
+    for flaw in DATED_FACTS.flaws.iter().filter(|flaw| !flaw.cluster_only || topology == Topology::Cluster) {
         if let Some(fixed_in) = flaw.fix_for(product, numbers) {
             open.push(flaw);
             first_safe = first_safe.max(Some(fixed_in));
         }
     }
-    let [major, minor, patch] = first_safe?;
+    let [major, minor, patch] = DATED_FACTS.advise(product, first_safe?);
     let flaws = open.iter().map(|flaw| flaw.name.as_str()).collect();
     let mut since = open.iter().map(|flaw| flaw.since.as_deref().map(Ruleset::of_dated_fact)).min()?;
     let release = [numbers.major, numbers.minor.unwrap_or(0), numbers.patch.unwrap_or(0)];
@@ -149,7 +156,10 @@ fn judge_archived(image: &str) -> Option<Exposure> {
         "valkey" | "valkey-cluster" => Product::Valkey,
         _ => return None,
     };
-    let flaws = DATED_FACTS.flaws.iter().filter(|flaw| !flaw.fixes.of(product).is_empty());
+    let flaws = DATED_FACTS
+        .flaws
+        .iter()
+        .filter(|flaw| !flaw.fixes.of(product).is_empty() && flaw.first.is_none() && !flaw.cluster_only);
     Some(Exposure {
         what: format!("every {} in {}", product.name(), archive.folder),
         flaws: flaws.map(|flaw| flaw.name.as_str()).collect(),
@@ -183,9 +193,9 @@ mod tests {
         finds::<ImageKnownRce>("image: redis:7.4.5-alpine", "server: CVE-2025-49844 (October 2025) and 3 later flaws");
         finds::<ImageKnownRce>("image: redis:7.4.9", "server: a flaw in RESTORE (July 2026), flaws in RDB");
         finds::<ImageKnownRce>("image: valkey/valkey:8.0.8", "CVE-2026-63639 (July 2026); the release was withdrawn");
-        advises::<ImageKnownRce>("image: valkey/valkey:8.1.3", "at least 8.1.9");
+        advises::<ImageKnownRce>("image: valkey/valkey:8.1.3", "at least 8.1.13");
         advises::<ImageKnownRce>("image: redis:8.10-rc2", "at least 8.10.1");
-        for image in ["redis:6.2.24", "redis:7.4.11", "redis:8.10.1", "redis:8.12.0", "valkey/valkey:9.1.1"] {
+        for image in ["redis:6.2.24", "redis:7.4.11", "redis:8.10.1", "redis:8.12.0", "valkey/valkey:9.1.2"] {
             passes::<ImageKnownRce>(&format!("image: {image}"));
         }
     }

@@ -113,3 +113,24 @@ fn of_several_default_classes_the_newest_counts() {
         assert_eq!(find(&answer, "volume-not-ssd").is_some(), is_reported, "{hdd_year}");
     }
 }
+
+#[test]
+fn a_flaw_of_one_line_or_of_a_cluster_spares_other_servers() {
+    let rule = "image-known-rce";
+    for (tag, cluster, flaw) in [
+        ("9.1.1", "no", Some("CVE-2026-136155")),
+        ("8.1.10", "yes", Some("CVE-2026-136156")),
+        ("9.1.2", "yes", Some("at least 9.1.5")),
+        ("9.1.2", "no", None),
+        ("8.1.10", "no", None),
+        ("8.1.11", "yes", None),
+        ("9.0", "yes", None),
+    ] {
+        let args = format!("args: [--cluster-enabled, '{cluster}'], image:");
+        let manifest = pod(&format!("valkey/valkey:{tag}")).replace("image:", &args);
+        let finding = find(&check(&manifest, rule, "0.4"), rule);
+        assert_eq!(finding.is_some(), flaw.is_some(), "{manifest}");
+        assert!(finding.unwrap_or_default().to_string().contains(flaw.unwrap_or_default()), "{manifest}");
+        assert_eq!(check(&manifest, rule, "0.3").code, 0, "{manifest}");
+    }
+}
