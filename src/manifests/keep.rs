@@ -68,7 +68,9 @@ impl RedisPods {
 
     /// Returns false for a Service whose selector shares no label with any of them.
     pub(super) fn may_concern(&self, service: &Document) -> bool {
-        service.selector.is_empty()
+        // Such a name gives every Pod variables at which Dragonfly exits.
+        service.name.name.starts_with("dfly")
+            || service.selector.is_empty()
             || self.operated.contains(&service.name.namespace)
             || service.selector.iter().any(|label| self.labels.contains(label))
     }

@@ -95,9 +95,11 @@ pub(crate) trait ConfiguredRule: Debug + Send + Sync {
 }
 
 /// Returns false for a rule of Redis' on another server: that has the group of rules with its flavour's name,
-/// and the rules on changes, which compare objects.
+/// and the rules on changes and on operators, which judge objects.
 pub(super) fn applies_to(rule: &RuleInfo, workload: &Workload) -> bool {
-    !workload.is_other_server() || rule.group == workload.flavour.name() || rule.group == "changes"
+    !workload.is_other_server()
+        || rule.group == workload.flavour.name()
+        || matches!(rule.group, "changes" | "operators")
 }
 
 /// A [`SceneRule`] as a [`ConfiguredRule`].

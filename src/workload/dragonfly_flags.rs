@@ -16,24 +16,33 @@ use crate::needs::Needs;
 use crate::shell::Text;
 
 /// The flags that are read here and may have their value in the next word.
-const WITH_VALUE: [&str; 14] = [
+const WITH_VALUE: [&str; 23] = [
     "aclfile",
     "admin_bind",
     "admin_port",
     "bind",
     "cluster_mode",
+    "cluster_node_id",
+    "dbfilename",
+    "dbnum",
     "flagfile",
     "masterauth",
     "maxmemory",
+    "memcached_port",
+    "notify_keyspace_events",
     "port",
     "proactor_threads",
     "replicaof",
     "requirepass",
+    "snapshot_cron",
     "tls_ca_cert_dir",
     "tls_ca_cert_file",
+    "tls_cert_file",
+    "tls_key_file",
+    "unixsocket",
 ];
 /// The switches that are read here. `--noNAME` turns one off.
-const SWITCHES: [&str; 3] = ["admin_nopass", "no_tls_on_admin_port", "tls"];
+const SWITCHES: [&str; 5] = ["admin_nopass", "df_snapshot_format", "no_tls_on_admin_port", "tls", "tls_replication"];
 /// The most flags that are read. The server has about 300.
 const MAX_FLAGS: usize = 1000;
 
@@ -95,13 +104,22 @@ impl DragonflyFlags {
 
     /// Returns the variable `DFLY_name`, whether or not a flag overrides it.
     pub(crate) fn variable(&self, name: &str) -> Fact<Setting<String>> {
+        let Some(value) = self.environment.given(&format!("DFLY_{name}")) else { return Fact::Unset };
+        to_fact(name, &value, self.variable_place(name))
+    }
+
+    /// Lists the `DFLY_` variables that are surely set, without that prefix.
+    pub(crate) fn variable_names(&self) -> impl Iterator<Item = &str> {
+        self.environment.names().filter_map(|name| name.strip_prefix("DFLY_"))
+    }
+
+    pub(crate) fn variable_place(&self, name: &str) -> Place {
         let variable = format!("DFLY_{name}");
-        let Some(value) = self.environment.given(&variable) else { return Fact::Unset };
         let at = match self.variables.iter().rposition(|written| *written == variable) {
             Some(index) => self.container.at.key("env").key(index),
             None => self.container.at.key("envFrom"),
         };
-        to_fact(name, &value, Place::new(self.container.object.clone(), at))
+        Place::new(self.container.object.clone(), at)
     }
 
     /// Returns true if `env` or a ConfigMap surely gives the variable `DFLY_name`.

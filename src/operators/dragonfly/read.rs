@@ -6,11 +6,14 @@ use crate::kubernetes::text;
 use crate::operators::component::CONTAINER;
 use crate::operators::draft::{Draft, POD, metadata};
 use crate::operators::expansion::Expansion;
+use crate::operators::note::Note;
 use crate::operators::resource::Resource;
 
 /// The default image. Its tag depends on the operator's version, which the resource does not show.
 const IMAGE: &str = "docker.dragonflydb.io/dragonflydb/dragonfly";
 const SERVER: &str = "dragonfly";
+const MEMCACHED_PORT: &str = "/spec/memcachedPort";
+const CRON: &str = "/spec/snapshot/cron";
 
 pub(super) fn expand(resource: &Resource) -> Expansion {
     let name = resource.name.name.as_str();
@@ -28,7 +31,32 @@ pub(super) fn expand(resource: &Resource) -> Expansion {
     draft.append(&format!("{POD}/volumes"), "/spec/additionalVolumes");
     add_containers(&mut draft);
     add_service(&mut draft);
-    Expansion::new(vec![draft.finish()], Vec::new())
+    Expansion::new(vec![draft.finish()], find_refused(resource))
+}
+
+/// Finds the fields for which the operator makes and updates nothing.
+fn find_refused(resource: &Resource) -> Vec<Note> {
+    const EXISTING: &str = "/spec/snapshot/existingPersistentVolumeClaimName";
+    let has_template = resource.get("/spec/snapshot/persistentVolumeClaimSpec").is_some();
+    if has_template && resource.has(EXISTING) {
+        return vec![Note::refused(
+            EXISTING,
+            "is set beside persistentVolumeClaimSpec, so the operator makes and updates no Pods",
+            "remove one of the two",
+        )];
+    }
+    if resource.has(CRON) && !has_template && !resource.has(EXISTING) && !resource.has("/spec/snapshot/dir") {
+        return vec![Note::refused(
+            CRON,
+            "has neither a claim nor a folder, so the operator makes and updates no Pods",
+            "set persistentVolumeClaimSpec, existingPersistentVolumeClaimName or dir in spec.snapshot",
+        )];
+    }
+    Vec::new()
+}
+
+fn memcached_port(resource: &Resource) -> Option<u64> {
+    resource.number(MEMCACHED_PORT).filter(|port| *port > 0)
 }
 
 fn add_server(draft: &mut Draft) {
@@ -47,15 +75,29 @@ fn add_server(draft: &mut Draft) {
     draft.copy(&format!("{CONTAINER}/resources"), "/spec/resources");
     draft.append(&format!("{CONTAINER}/args"), "/spec/args");
     draft.append(&format!("{CONTAINER}/env"), "/spec/env");
+    let resource = draft.resource;
+    if let Some(port) = memcached_port(resource) {
+        draft.push_from(&format!("{CONTAINER}/args"), format!("--memcached_port={port}"), MEMCACHED_PORT);
+        draft.push_from(
+            &format!("{CONTAINER}/ports"),
+            json!({"name": "memcached", "containerPort": port}),
+            MEMCACHED_PORT,
+        );
+    }
+    if resource.has(CRON) {
+        draft.push_from(&format!("{CONTAINER}/args"), format!("--snapshot_cron={}", resource.text(CRON)), CRON);
+    }
 }
 
 /// Adds the flags and the variable for the password, the ACL file and TLS. They follow the user's own.
 fn add_security(draft: &mut Draft) {
     const PASSWORD: &str = "/spec/authentication/passwordFromSecret";
-    const FLAGS: [(&str, &str); 4] = [
+    const FLAGS: [(&str, &str); 6] = [
         ("/spec/aclFromSecret", "--aclfile=/var/lib/dragonfly/dragonfly.acl"),
         ("/spec/tlsSecretRef", "--no_tls_on_admin_port"),
         ("/spec/tlsSecretRef", "--tls"),
+        ("/spec/tlsSecretRef", "--tls_cert_file=/etc/dragonfly-tls/tls.crt"),
+        ("/spec/tlsSecretRef", "--tls_key_file=/etc/dragonfly-tls/tls.key"),
         ("/spec/authentication/clientCaCertSecret", "--tls_ca_cert_file=/etc/dragonfly/tls/ca.crt"),
     ];
     if let Some(secret) = draft.resource.get(PASSWORD) {
@@ -88,11 +130,13 @@ fn add_service(draft: &mut Draft) {
     let name = resource.text_or("/spec/serviceSpec/name", &resource.name.name);
     draft.facts.lacks_governing_service = name != resource.name.name;
     draft.set("/spec/serviceName", resource.name.name.as_str());
+    let mut ports = vec![json!({"name": "redis", "port": 6379})];
+    ports.extend(memcached_port(resource).map(|port| json!({"name": "memcached", "port": port})));
     let mut service = json!({
         "apiVersion": "v1", "kind": "Service", "metadata": metadata(resource, name),
         "spec": {
             "type": resource.text_or("/spec/serviceSpec/type", "ClusterIP"),
-            "selector": draft.get("/spec/selector/matchLabels"), "ports": [{"name": "redis", "port": 6379}],
+            "selector": draft.get("/spec/selector/matchLabels"), "ports": ports,
         },
     });
     json_patch::merge(

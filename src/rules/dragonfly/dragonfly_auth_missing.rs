@@ -5,7 +5,8 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::Scene;
+use crate::rules::ruleset::Ruleset;
+use crate::rules::scene::{Dragonfly, Scene};
 use crate::rules::violation::{Message, Violation};
 
 rule! {
@@ -15,6 +16,9 @@ rule! {
     /// Dragonfly has `--requirepass` in its arguments or a flag file, the variable `DFLY_requirepass`, or the operator's
     /// `authentication.passwordFromSecret`. A server with an ACL file, with TLS, or on a loopback address passes. The admin port
     /// is not checked here: the operator needs it without a password.
+    ///
+    /// From ruleset 0.4, `--memcached_port` and the operator's `memcachedPort` count too. Since v1.31 that port ignores the
+    /// password, so it passes only with TLS and a CA for client certificates.
     ///
     /// ## Why it matters
     /// Whoever reaches the port can read, change and delete all data. In a container, Dragonfly has no protected mode.
@@ -53,7 +57,11 @@ rule! {
 impl SceneRule for DragonflyAuthMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        for server in scene.dragonflies().iter().filter(|server| server.is_open() && server.port("").is_some()) {
+        for server in scene.dragonflies().iter().filter(|server| server.port("").is_some()) {
+            if !server.is_open() {
+                findings.extend(check_memcached(scene, server));
+                continue;
+            }
             let name = &server.container.name;
             let message = Message::of_container(
                 name,
@@ -63,4 +71,19 @@ impl SceneRule for DragonflyAuthMissing {
             findings.push(finding.fix(server.advise(server.keys.password)));
         }
     }
+}
+
+fn check_memcached(scene: &Scene, server: &Dragonfly) -> Option<Violation> {
+    let port = server.open_memcached_port()?;
+    let name = &server.container.name;
+    let at = server.flags.get("memcached_port").value()?.origin.clone();
+    let text =
+        format!("requires no password on its memcached port {port}: anyone who can connect can read and delete data");
+    let finding = DragonflyAuthMissing::finding(
+        scene.workload(),
+        &format!("{name}/memcached"),
+        at,
+        Message::of_container(name, text),
+    );
+    Some(finding.fix(server.advise("remove the memcached port, or require client certificates")).since(Ruleset::V0_4))
 }

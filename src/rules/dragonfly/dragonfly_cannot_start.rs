@@ -1,5 +1,6 @@
 //! A Dragonfly that exits at its start.
 
+use super::exits::find_exits;
 use crate::kubernetes::Place;
 use crate::rules::finding::Severity;
 use crate::rules::gap::share;
@@ -8,6 +9,7 @@ use crate::rules::maxmemory::size;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Answer, Dragonfly, DragonflyMaxmemory as Maxmemory, DragonflyThreads as Threads, Scene};
 use crate::rules::violation::{Message, Violation};
 
@@ -23,6 +25,18 @@ rule! {
     /// Dragonfly also exits for `--tls` without a password or a client CA, for the variable `DFLY_PASSWORD` (since v1.14), for a
     /// maxmemory that is no size, for a flag and its value in one word with a blank, and for Redis' options such as
     /// `--appendonly` and `--maxmemory-policy`.
+    ///
+    /// From ruleset 0.4, the rule also knows these reasons. They are medium unless the tag names a release up to v1.40, the
+    /// newest that was read. Redis' options are medium under the tag of a newer release.
+    ///
+    /// - A flag or a `DFLY_` variable names none of Dragonfly's flags, such as `DFLY_MAXMEMORY` in upper case.
+    /// - The namespace has a Service named `dfly` or `dfly-…`, for which the kubelet sets such variables. A headless Service
+    ///   passes, and so does `enableServiceLinks: false`. Admission sees only the workload's own Service.
+    /// - `--notify_keyspace_events` is not `Ex`, `--cluster_mode` is neither `yes` nor `emulated`, or an emulated cluster has a
+    ///   `--cluster_node_id`.
+    /// - `--dbfilename` has a folder or an unfit extension, `--snapshot_cron` has quotes or too few fields, `--dbnum` is above
+    ///   1024, or `--replicaof` lacks its port.
+    /// - `--port` is out of range or also the memcached port, `--tls` has no key, or `--tls_replication` has no login.
     ///
     /// Flags are read from `command`, `args`, flag files in ConfigMaps and `DFLY_` variables, but not from a start script.
     ///
@@ -76,6 +90,20 @@ impl SceneRule for DragonflyCannotStart {
             findings.extend(check_threads(scene, &server));
             findings.extend(check_flags(scene, &server));
             findings.extend(check_password(scene, &server));
+            add_exits(findings, scene, &server);
+        }
+    }
+}
+
+fn add_exits(findings: &mut Vec<Violation>, scene: &Scene, server: &Dragonfly) {
+    let (severity, releases) =
+        if server.is_known_release() { (Severity::High, "") } else { (Severity::Medium, " up to v1.40") };
+    for exit in find_exits(scene, server) {
+        let why = format!("Dragonfly{releases} exits at its start: {}", exit.why);
+        let finding = new_finding(scene, server, exit.topic, exit.at, &why);
+        // Redis' options are unknown flags too.
+        if !findings.iter().any(|other| other.rule == finding.rule && other.at == finding.at) {
+            findings.push(finding.severity(severity).fix(server.advise(&exit.advice)).since(Ruleset::V0_4));
         }
     }
 }
@@ -171,8 +199,12 @@ fn check_flags(scene: &Scene, server: &Dragonfly) -> Option<Violation> {
         } else {
             continue;
         };
-        let why = format!("Dragonfly exits at its start: {why}");
-        return Some(new_finding(scene, server, "flags", at.clone(), &why).fix(server.advise(advice)));
+        let is_newer = server.release().is_some() && !server.is_known_release();
+        let (severity, releases) = if is_newer { (Severity::Medium, " up to v1.40") } else { (Severity::High, "") };
+        let why = format!("Dragonfly{releases} exits at its start: {why}");
+        return Some(
+            new_finding(scene, server, "flags", at.clone(), &why).severity(severity).fix(server.advise(advice)),
+        );
     }
     None
 }

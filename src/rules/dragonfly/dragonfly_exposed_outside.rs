@@ -6,6 +6,7 @@ use crate::rules::network::exposed_outside::{DENY_UNLESS_PRIVATE, find_entrances
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
+use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Answer, Dragonfly, Scene};
 use crate::rules::violation::Violation;
 
@@ -17,6 +18,8 @@ rule! {
     /// opens them. The operator's `serviceSpec` counts. High without a password, also on an admin port with `--admin_nopass`;
     /// medium with one, but without TLS. That is only info for a load balancer that is internal, limits its source ranges or
     /// terminates TLS. NetworkPolicies are not considered.
+    ///
+    /// From ruleset 0.4, the memcached port is high too, since it [ignores the password](dragonfly-auth-missing.md).
     ///
     /// ## Why it matters
     /// Scanners find an open port 6379 within hours. Without TLS the password and all data cross the network in the clear.
@@ -60,6 +63,7 @@ impl SceneRule for DragonflyExposedOutside {
         for server in scene.dragonflies() {
             add_exposures(&mut found, scene, &server, "");
             add_exposures(&mut found, scene, &server, "admin_");
+            findings.extend(check_memcached(scene, &server));
         }
         findings.extend(found.into_iter().rev().max_by_key(|finding| finding.severity));
     }
@@ -92,4 +96,20 @@ fn add_exposures(found: &mut Vec<Violation>, scene: &Scene, server: &Dragonfly, 
         // The gap lets the ratchet tell an update that drops the password from one that changes nothing.
         found.push(finding.severity(severity).gap(if is_open { 1.0 } else { 0.0 }).fix(server.advise(&advice)));
     }
+}
+
+fn check_memcached(scene: &Scene, server: &Dragonfly) -> Option<Violation> {
+    let port = server.open_memcached_port()?;
+    let entrance = find_entrances(scene, &scene.external_services(), server.container, port).into_iter().next()?;
+    let message = format!(
+        "{} opens Dragonfly's memcached port {port} outside the cluster, and that port asks for no password",
+        entrance.name
+    );
+    let subject = format!("{}/memcached", server.container.name);
+    let finding = DragonflyExposedOutside::finding(scene.workload(), &subject, entrance.place, message);
+    Some(
+        finding
+            .fix(server.advise(&format!("{}, or remove the memcached port", server.keys.inside)))
+            .since(Ruleset::V0_4),
+    )
 }

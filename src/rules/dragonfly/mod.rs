@@ -1,4 +1,4 @@
-//! Rules on Dragonfly. They are the only ones that judge it, and none of them patches.
+//! Rules on Dragonfly. They are the only ones that judge its server, and none of them patches.
 
 mod dragonfly_auth_missing;
 mod dragonfly_cannot_start;
@@ -8,6 +8,7 @@ mod dragonfly_maxmemory_near_limit;
 mod dragonfly_password_in_plain_text;
 mod dragonfly_probe_unfit;
 mod dragonfly_request_below_limit;
+mod exits;
 
 use super::harm::Harm;
 use super::registry::Entry;

@@ -6,6 +6,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::{Described, SceneRule};
+use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
 
@@ -20,6 +21,8 @@ rule! {
     /// - a name longer than 48 characters, or a `bootstrapNode` without a host;
     /// - under Freshworks' operator, a `maxmemory` in `customConfig` above the memory request (else the limit) less
     ///   `reservedPodMemoryPercent`, which is 10 by default.
+    ///
+    /// From ruleset 0.4, the same holds for a Dragonfly whose `snapshot` has a `cron` without a claim or `dir`, or two claims.
     ///
     /// ## Why it matters
     /// `kubectl apply` succeeds, and only the operator's log says what went wrong. A new resource gets no Pods, or the
@@ -53,7 +56,7 @@ rule! {
     /// Manual fix: once the operator goes on, it applies everything that has been waiting.
     ///
     /// ## Sources
-    /// Spotahome's redis-operator at 632aa3d and Freshworks' at 7bf309b; see [Operators](../operators.md).
+    /// Spotahome's redis-operator at 632aa3d and Freshworks' at 7bf309b, and dragonfly-operator at b28637d; see [Operators](../operators.md).
     pub(crate) struct OperatorRefusesResource = RuleInfo {
         id: "operator-refuses-resource",
         group: "operators",
@@ -66,7 +69,9 @@ rule! {
 
 impl SceneRule for OperatorRefusesResource {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        findings.extend(scene.note_findings(&Self::INFO, NoteKind::Refused));
+        for finding in scene.note_findings(&Self::INFO, NoteKind::Refused) {
+            findings.push(if scene.workload().is_other_server() { finding.since(Ruleset::V0_4) } else { finding });
+        }
     }
 }
 

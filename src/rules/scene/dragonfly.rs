@@ -4,7 +4,7 @@
 
 use super::answers::Answer;
 use super::lists::Scene;
-use crate::kubernetes::{Kind, Lookup, Place, Quantity, Seen, field};
+use crate::kubernetes::{Kind, Lookup, Place, Quantity, Seen, field, text};
 use crate::operators::field_name;
 use crate::rules::finding::Fix;
 use crate::rules::maxmemory::size;
@@ -12,6 +12,10 @@ use crate::workload::{Container, DragonflyFlags, Fact, split_image};
 
 /// The first release in which `--proactor_threads` wins over the CPU limit.
 const FLAG_WINS: (u16, u16) = (1, 38);
+/// The first release whose memcached port ignores the password.
+const MEMCACHED_IS_OPEN: (u16, u16) = (1, 31);
+/// The newest release whose source was read.
+const LAST_READ: (u16, u16) = (1, 40);
 
 /// One container that runs Dragonfly.
 pub(crate) struct Dragonfly<'a> {
@@ -95,6 +99,29 @@ impl<'a> Scene<'a> {
         }
     }
 
+    /// Finds a Service for which the kubelet gives the Pods variables such as `DFLY_SERVICE_HOST`.
+    pub(crate) fn find_dfly_service(&self) -> Option<&str> {
+        let links = self.workload().template.join("spec/enableServiceLinks").find(self.object());
+        if links.and_then(serde_json::Value::as_bool) == Some(false) {
+            return None;
+        }
+        let made = self.component.into_iter().flat_map(|component| component.made_of(&Kind::SERVICE));
+        let listed = self.list(&Kind::SERVICE).unwrap_or_default().iter().map(|service| &**service);
+        let mut names = Vec::new();
+        for service in made.chain(self.governing_service()).chain(listed) {
+            if text(service, "/spec/clusterIP") != "None" && text(service, "/spec/type") != "ExternalName" {
+                names.push(text(service, "/metadata/name"));
+            }
+        }
+        // Files lack the Services that the operator makes for its other resources.
+        for other in self.list(&Kind::REDIS_CANDIDATES).unwrap_or_default() {
+            if text(other, "/kind") == "Dragonfly" {
+                names.push(field(other, "/spec/serviceSpec", "name").unwrap_or(text(other, "/metadata/name")));
+            }
+        }
+        names.into_iter().find(|name| *name == "dfly" || name.starts_with("dfly-"))
+    }
+
     fn dragonfly_keys(&self, container: &Container) -> Keys {
         let plain = Keys {
             args: "args".to_owned(),
@@ -144,6 +171,27 @@ impl Dragonfly<'_> {
     pub(crate) fn release(&self) -> Option<(u16, u16)> {
         let mut numbers = split_image(&self.container.image).1?.strip_prefix('v')?.split('.');
         Some((numbers.next()?.parse().ok()?, numbers.next()?.parse().ok()?))
+    }
+
+    /// Returns true if its tag names a release, and none newer than those whose source was read.
+    pub(crate) fn is_known_release(&self) -> bool {
+        self.release().is_some_and(|release| release <= LAST_READ)
+    }
+
+    /// Returns the port on which it serves the memcached protocol to other Pods. That shares the main port's address.
+    pub(crate) fn memcached_port(&self) -> Option<u16> {
+        self.port("")?;
+        self.flags.get("memcached_port").value()?.value.parse().ok().filter(|port| *port > 0)
+    }
+
+    /// Returns that port if it admits anybody. The protocol has no login, so only client certificates protect it.
+    pub(crate) fn open_memcached_port(&self) -> Option<u16> {
+        let lacks_authority = ["tls_ca_cert_file", "tls_ca_cert_dir"].iter().all(|name| self.has(name) == Answer::No);
+        let ignores_password = self.release().is_none_or(|release| release >= MEMCACHED_IS_OPEN);
+        if self.is_open() || (ignores_password && (lacks_authority || self.is_on("tls") == Answer::No)) {
+            return self.memcached_port();
+        }
+        None
     }
 
     /// Returns the maxmemory in force; `None` if it is unknown, or if the node's free memory decides.

@@ -97,7 +97,12 @@ impl Environment {
         self.values.contains_key(name)
     }
 
-    /// Whether it does, or a source that can't be seen may.
+    /// Lists the variables that the manifest gives.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+        self.values.keys().map(String::as_str)
+    }
+
+    /// Whether the manifest gives a variable, or a source that can't be seen may.
     pub(crate) fn may_hold(&self, name: &str) -> bool {
         self.values.contains_key(name) || self.hidden.is_some()
     }

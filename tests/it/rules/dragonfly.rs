@@ -91,7 +91,7 @@ fn a_resource_and_a_statefulset_get_the_same_findings() {
         ("args: [--proactor_threads=2, --maxmemory=80%]", &["high", "no size"]),
         ("env: [{name: DFLY_PASSWORD, valueFrom: {secretKeyRef: {name: a, key: b}}}]", &["high", "DFLY_PASSWORD"]),
         ("env: null, args: [--proactor_threads=2, --tls]", &["high", "TLS is on without a password"]),
-        ("env: null, args: [--proactor_threads=2, --tls, --tls_ca_cert_file=/ca.crt]", &[]),
+        ("env: null, args: [--proactor_threads=2, --tls, --tls_key_file=/key, --tls_ca_cert_file=/ca.crt]", &[]),
         (whole_limit.as_str(), &["medium dragonfly-maxmemory-near-limit", "to 1280Mi, and remove the maxmemory"]),
         ("args: [--proactor_threads=2, --maxmemory=2gb]", &["high dragonfly-maxmemory-near-limit"]),
         ("resources: null", &["high dragonfly-limit-missing", "80% of the node's free memory"]),
@@ -254,4 +254,82 @@ fn a_running_dragonfly_gets_no_findings_of_redis() {
     let report = plimsoll(&["audit", "--live-address", &address, "-o", "json"]).json();
     let [finding] = report["findings"].as_array().unwrap().as_slice() else { panic!("{report:#}") };
     assert!(finding["message"].as_str().unwrap().contains("do not hold for Dragonfly"), "{finding:#}");
+}
+
+#[test]
+fn values_that_its_validators_refuse_are_found() {
+    for (refused, accepted, words) in [
+        ("--notify_keyspace_events=KEA", "--notify_keyspace_events, Ex", "only the value Ex"),
+        ("--cluster_mode=no", "--cluster_mode=", "neither yes nor emulated"),
+        ("--cluster_mode=emulated, --cluster_node_id=a", "--cluster_mode=yes, --cluster_node_id=a", "emulated cluster"),
+        ("--dbnum=1025", "--dbnum=1024", "above 1024"),
+        ("--dbfilename=dump.rdb", "--dbfilename=dump.rdb, --nodf_snapshot_format", "extension"),
+        ("--dbfilename=/data/dump", "--dbfilename=dump", "folder"),
+        ("'--snapshot_cron=@daily'", "--snapshot_cron, '0 * * * *'", "five fields"),
+        ("--replicaof, master, '6379'", "'--replicaof=master:6379'", "a port"),
+        ("--port=0", "--port=0, --unixsocket=/tmp/a", "nothing to listen on"),
+        ("--tls", "--tls, --tls_key_file=/key", "without a key"),
+        ("--tls_replication", "--tls_replication=false", "client certificate"),
+        ("--cachemode", "--noversion_check, --minloglevel=1, --hz, '-1'", "no flag of this name"),
+    ] {
+        let with = |flags: &str| [resource(&format!("args: [--proactor_threads=2, {flags}]"))];
+        finds(&with(refused), &["high dragonfly-cannot-start", words]);
+        finds(&with(accepted), &[]);
+    }
+}
+
+#[test]
+fn an_exit_is_certain_only_in_a_release_that_was_read() {
+    let newer = |flag: &str| {
+        [resource(&format!("image: 'dragonflydb/dragonfly:v2.2.0', args: [--proactor_threads=2, {flag}]"))]
+    };
+    finds(&newer("--appendonly=yes"), &["medium", "up to v1.40"]);
+    finds(&newer("--notify_keyspace_events=KEA"), &["medium", "up to v1.40"]);
+    finds(&newer("--future_flag"), &[]);
+}
+
+#[test]
+fn unknown_variables_are_found_also_if_a_service_sets_them() {
+    let with = |name: &str| {
+        [resource(&format!(
+            "authentication: {{passwordFromSecret: {{name: a, key: b}}}}, env: [{{name: {name}, value: 768mb}}]"
+        ))]
+    };
+    finds(&with("DFLY_MAXMEMORY"), &["high", "rename the variable to DFLY_maxmemory"]);
+    finds(&with("DFLY_max_memory"), &["high", "names none of its flags"]);
+    finds(&with("DFLY_maxmemory"), &[]);
+    finds(&[resource("serviceSpec: {name: dfly}")], &["high", "Service dfly gives"]);
+    let service = |name: &str, address: &str| {
+        let spec = json!({"clusterIP": address, "selector": {"app": "web"}, "ports": [{"port": 80}]});
+        json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": name, "namespace": "shop"}, "spec": spec})
+    };
+    finds(&[set(""), service("dfly-web", "")], &["high", "Service dfly-web", "enableServiceLinks"]);
+    finds(&[set(""), service("dfly-web", "None"), service("dflyer", "")], &[]);
+    let mut unlinked = set("");
+    unlinked["spec"]["template"]["spec"]["enableServiceLinks"] = json!(false);
+    finds(&[unlinked, service("dfly", "")], &[]);
+}
+
+#[test]
+fn the_operator_needs_one_place_for_snapshots() {
+    finds(&[resource("snapshot: {cron: '0 * * * *'}")], &["high operator-refuses-resource", "spec.snapshot.cron"]);
+    finds(&[resource("snapshot: {cron: '0 * * * *', dir: 's3://a'}")], &[]);
+    finds(
+        &[resource("snapshot: {persistentVolumeClaimSpec: {}, existingPersistentVolumeClaimName: a}")],
+        &["one of the two"],
+    );
+}
+
+#[test]
+fn the_memcached_port_is_open_despite_a_password() {
+    finds(&[resource("memcachedPort: 11211")], &["high dragonfly-auth-missing", "memcached port 11211"]);
+    finds(&[resource("memcachedPort: 11211, image: 'dragonflydb/dragonfly:v1.27.0'")], &[]);
+    let exposed = "memcachedPort: 11211, tlsSecretRef: {name: a}, serviceSpec: {type: LoadBalancer}";
+    assert!(check(&[resource(exposed)]).to_string().contains("memcached port 11211 outside the cluster"));
+    finds(&[resource(&format!("{exposed}, authentication: {{clientCaCertSecret: {{name: a, key: b}}}}"))], &[]);
+    for fields in [exposed, "snapshot: {cron: '0 * * * *'}", "serviceSpec: {name: dfly}"] {
+        let codes = ["0.3", "0.4"]
+            .map(|ruleset| piped(&["check", "-", "--ruleset", ruleset], resource(fields).to_string()).code);
+        assert_eq!(codes, [0, 14], "{fields}");
+    }
 }

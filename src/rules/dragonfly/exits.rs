@@ -1,0 +1,216 @@
+//! The flags and variables at which Dragonfly exits, as its validators and `dfly_main.cc` check them.
+
+use crate::kubernetes::Place;
+use crate::rules::scene::{Answer, Dragonfly, Scene};
+
+/// The first release that reads `DFLY_` variables, and exits for an unknown one.
+const READS_VARIABLES: (u16, u16) = (1, 11);
+/// The oldest release whose validators were read.
+const FIRST_VALIDATED: (u16, u16) = (1, 20);
+const FLAGS: &str = include_str!("flags.txt");
+
+/// One reason to exit. Its texts quote no value, which may be a secret.
+pub(super) struct Exit {
+    pub(super) topic: &'static str,
+    pub(super) at: Place,
+    pub(super) why: String,
+    pub(super) advice: String,
+}
+
+/// A check of one flag's value, which is not empty.
+struct Validator {
+    flag: &'static str,
+    refuses: fn(&Dragonfly, &str) -> bool,
+    why: &'static str,
+    advice: &'static str,
+}
+
+const VALIDATORS: [Validator; 11] = [
+    Validator {
+        flag: "notify_keyspace_events",
+        refuses: |server, value| {
+            if server.is_known_release() { value != "Ex" } else { !value.eq_ignore_ascii_case("Ex") }
+        },
+        why: "supports only the value Ex",
+        advice: "set `--notify_keyspace_events=Ex`, or use Redis if clients need other events",
+    },
+    Validator {
+        flag: "cluster_mode",
+        refuses: |_, value| !matches!(value, "yes" | "emulated"),
+        why: "is neither yes nor emulated",
+        advice: "set one of these values, or remove the flag",
+    },
+    Validator {
+        flag: "cluster_node_id",
+        refuses: |server, _| server.flags.get("cluster_mode").value().is_some_and(|mode| mode.value == "emulated"),
+        why: "is set for an emulated cluster",
+        advice: "remove the flag",
+    },
+    Validator {
+        flag: "dbnum",
+        refuses: |_, value| value.parse::<u64>().is_ok_and(|count| count > 1024),
+        why: "is above 1024",
+        advice: "use at most 1024 databases",
+    },
+    Validator {
+        flag: "dbfilename",
+        refuses: refuses_file_name,
+        why: "has quotes, a folder, or an extension that does not fit the snapshot's format",
+        advice: "write a name without an extension, and its folder in `--dir`; `.rdb` needs `--nodf_snapshot_format`",
+    },
+    Validator {
+        flag: "snapshot_cron",
+        refuses: |_, value| value.starts_with(['"', '\'']) || value.split_whitespace().count() < 5,
+        why: "has quotes, or fewer than five fields",
+        advice: "write five fields without quotes of their own, such as `*/5 * * * *`",
+    },
+    Validator {
+        flag: "replicaof",
+        refuses: |_, value| value.rsplit_once(':').is_none_or(|(host, port)| host.is_empty() || port.is_empty()),
+        why: "lacks a host or a port",
+        advice: "write `--replicaof=HOST:PORT`",
+    },
+    Validator {
+        flag: "port",
+        refuses: |server, value| match value.parse::<i64>() {
+            Ok(0) => server.has("unixsocket") == Answer::No,
+            Ok(port) => !(-1..=65535).contains(&port),
+            Err(_) => false,
+        },
+        why: "leaves it nothing to listen on",
+        advice: "set a port from 1 to 65535",
+    },
+    Validator {
+        flag: "memcached_port",
+        refuses: |server, _| {
+            server.flags.get("port").needs().is_none()
+                && server.memcached_port().is_some_and(|port| Some(port) == server.port(""))
+        },
+        why: "is also the main port",
+        advice: "give it a port of its own, such as 11211",
+    },
+    Validator {
+        flag: "tls",
+        refuses: |server, _| server.is_on("tls") == Answer::Yes && server.has("tls_key_file") == Answer::No,
+        why: "is on without a key",
+        advice: "set `--tls_key_file` and `--tls_cert_file`",
+    },
+    Validator {
+        flag: "tls_replication",
+        refuses: lacks_login_at_master,
+        why: "is on without a client certificate or a password for the master",
+        advice: "set `--tls_key_file` and `--tls_cert_file`",
+    },
+];
+
+pub(super) fn find_exits(scene: &Scene, server: &Dragonfly) -> Vec<Exit> {
+    let mut exits = Vec::new();
+    if server.release().is_none_or(|release| release >= READS_VARIABLES) {
+        exits.extend(find_unknown_variable(server));
+        exits.extend(find_service_link(scene, server));
+    }
+    if server.release().is_some_and(|release| release < FIRST_VALIDATED) {
+        return exits;
+    }
+    exits.extend(find_unknown_flag(server));
+    for Validator { flag, refuses, why, advice } in VALIDATORS {
+        if let Some(setting) = server.flags.get(flag).value()
+            && !setting.value.is_empty()
+            && refuses(server, &setting.value)
+        {
+            exits.push(Exit {
+                topic: flag,
+                at: setting.origin.clone(),
+                why: format!("--{flag} {why}"),
+                advice: advice.to_owned(),
+            });
+        }
+    }
+    exits
+}
+
+fn refuses_file_name(server: &Dragonfly, name: &str) -> bool {
+    if name.contains("://") {
+        return false;
+    }
+    if name.starts_with('"') || name.contains('/') {
+        return true;
+    }
+    let Some((_, extension)) = name.trim_start_matches('.').rsplit_once('.') else { return false };
+    let has_own_format =
+        server.flags.get("df_snapshot_format").is_unset() || server.is_on("df_snapshot_format") == Answer::Yes;
+    has_own_format || !extension.eq_ignore_ascii_case("rdb")
+}
+
+fn lacks_login_at_master(server: &Dragonfly, _: &str) -> bool {
+    let needed = match server.has("tls_key_file") {
+        Answer::Yes => "tls_cert_file",
+        Answer::No => "masterauth",
+        Answer::Unknown => return false,
+    };
+    server.is_on("tls_replication") == Answer::Yes && server.has(needed) == Answer::No
+}
+
+fn is_listed(name: &str) -> bool {
+    FLAGS.lines().filter(|line| !line.starts_with('#')).flat_map(str::split_whitespace).any(|flag| flag == name)
+}
+
+/// Returns false for a name that no flag has. A release that was not read may have any further one in lower case.
+fn may_be_flag(server: &Dragonfly, name: &str) -> bool {
+    let is_lowercase = !name.contains(|letter: char| letter.is_ascii_uppercase());
+    (is_lowercase && (!server.is_known_release() || name.contains("log") || name.contains("help"))) || is_listed(name)
+}
+
+fn find_unknown_flag(server: &Dragonfly) -> Option<Exit> {
+    if !server.flags.get("undefok").is_unset() {
+        return None;
+    }
+    // A negative number is the value of the flag before it.
+    let mut flags = server.flags.written().filter(|(name, ..)| name.starts_with(char::is_alphabetic));
+    let (.., at) =
+        flags.find(|(name, ..)| !may_be_flag(server, name) && !name.strip_prefix("no").is_some_and(is_listed))?;
+    Some(Exit {
+        topic: "unknown-flag",
+        at: at.clone(),
+        why: "it has no flag of this name".to_owned(),
+        advice: "correct or remove the flag; `dragonfly --helpfull` lists all".to_owned(),
+    })
+}
+
+fn find_unknown_variable(server: &Dragonfly) -> Option<Exit> {
+    // `DFLY_PASSWORD` has a finding of its own.
+    let name = server
+        .flags
+        .variable_names()
+        .find(|name| !matches!(*name, "DEV_ENV" | "PASSWORD") && !may_be_flag(server, name))?;
+    let lowercase = name.to_ascii_lowercase();
+    let mut exit = Exit {
+        topic: "variable",
+        at: server.flags.variable_place(name),
+        why: "a variable begins with DFLY_, and names none of its flags".to_owned(),
+        advice: "remove the variable, or give it another prefix".to_owned(),
+    };
+    // Any other name may be the key of a ConfigMap, which is not quoted.
+    if is_listed(&lowercase) {
+        exit.why = format!("the variable DFLY_{name} names none of its flags, which are in lower case");
+        exit.advice = format!("rename the variable to DFLY_{lowercase}");
+    }
+    Some(exit)
+}
+
+fn find_service_link(scene: &Scene, server: &Dragonfly) -> Option<Exit> {
+    let service = scene.find_dfly_service()?;
+    let advice = if scene.operator_kind().is_some() {
+        "rename the Service; for that of a Dragonfly, set spec.serviceSpec.name and delete the old one"
+    } else {
+        "set `enableServiceLinks: false` in the Pod's spec, or rename the Service"
+    };
+    Some(Exit {
+        topic: "service-link",
+        at: scene.workload().place(server.container.at.clone()),
+        why: format!(
+            "Service {service} gives every new Pod of the namespace variables that begin with DFLY_, and name none of its flags"
+        ),
+        advice: advice.to_owned(),
+    })
+}
