@@ -16,7 +16,9 @@ pub(super) fn choose(name: &ObjectRef, object: &Value, mentions_redis: bool) -> 
     let Some(kind) = Kind::of(name) else {
         return match (name.group(), name.kind.as_str()) {
             (policy::GROUP, _) | ("admissionregistration.k8s.io", "MutatingWebhookConfiguration") => Keep::Value,
-            ("", "Node" | "Event") | ("events.k8s.io", "Event") => Keep::Name,
+            ("", "Node" | "Event" | "Secret") | ("events.k8s.io", "Event") | (_, "ExternalSecret" | "SealedSecret") => {
+                Keep::Name
+            }
             _ if describes_release(name) => Keep::Value,
             _ => Keep::Nothing,
         };

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::document::Document;
-use super::set::ManifestSet;
-use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen};
+use super::set::{ManifestSet, folder};
+use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, text};
 
 /// The inventory as one document sees it: of several objects of one name it means the one nearest to its file.
 #[derive(Clone, Copy)]
@@ -29,6 +29,17 @@ impl<'a> NearestFirst<'a> {
         self.set.find_nearest(name, &self.document.file)
     }
 
+    /// Returns true if one manifest alone says which keys a Secret has. The Secrets of a cluster's dump are never read.
+    fn is_only_source(&self, secret: &ObjectRef) -> bool {
+        let Some(nearest) = self.find(secret) else { return false };
+        let beside = self.set.named(secret).filter(|other| folder(&other.file) == folder(&nearest.file));
+        let mut makers = self.set.documents_of_kind("ExternalSecret").chain(self.set.documents_of_kind("SealedSecret"));
+        !self.is_of_cluster()
+            && beside.take(2).count() == 1
+            && !makers
+                .any(|maker| maker.name.name == secret.name || text(maker.value(), "/spec/target/name") == secret.name)
+    }
+
     /// The set that the document is in.
     pub(super) fn set(&self) -> &'a ManifestSet {
         self.set
@@ -43,6 +54,9 @@ impl<'a> NearestFirst<'a> {
 impl Inventory for NearestFirst<'_> {
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
         let name = match lookup {
+            Lookup::Object(name) if name.kind == "Secret" && !self.is_only_source(name) => {
+                return Seen::Unknown(lookup.needs());
+            }
             Lookup::Object(name) => name,
             // Manifests are about to be applied: nothing runs yet.
             Lookup::Pods(_, _) => return self.set.not_found(lookup),

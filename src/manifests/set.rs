@@ -406,7 +406,7 @@ fn find_repeats(documents: &[Document], by_name: &NameIndex) -> Vec<Diagnostic> 
     let namesakes = by_name.find_shared().into_iter().filter_map(|index| documents.get(index));
     let mut last: HashMap<(&str, &ObjectRef), &Document> = HashMap::new();
     let (mut repeats, mut unrelated) = (Vec::new(), Vec::new());
-    for document in namesakes.rev().filter(|document| document.is_named) {
+    for document in namesakes.rev().filter(|document| document.is_named && !document.name.kind.ends_with("Secret")) {
         match last.entry((folder(&document.file), &document.name)) {
             Entry::Vacant(free) => drop(free.insert(document)),
             Entry::Occupied(winner) => {

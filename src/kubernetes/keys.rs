@@ -1,0 +1,57 @@
+//! The keys of a ConfigMap, or of a Secret among the files. Rules learn nothing else of a Secret.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::Value;
+
+use super::fields::{field, text};
+use super::inventory::Inventory;
+use super::object::ObjectRef;
+
+/// The domains of annotations that make no controller add keys.
+const PASSIVE_DOMAINS: [&str; 6] = [
+    "helm.sh/",
+    "argocd.argoproj.io/",
+    "kubectl.kubernetes.io/",
+    "config.kubernetes.io/",
+    "reloader.",
+    "plimsoll.dev/",
+];
+
+/// All keys of one object.
+pub(crate) struct Keys<'a>(&'a Value);
+
+impl<'a> Keys<'a> {
+    /// Looks up a `ConfigMap` or `Secret`; `None` if it is not at hand, or if a controller may fill it.
+    pub(crate) fn find(inventory: &'a dyn Inventory, kind: &str, namespace: &str, name: &str) -> Option<Self> {
+        let object = inventory.object(&ObjectRef::new("v1", kind, namespace, name)).found()?;
+        let mut annotations = object["metadata"]["annotations"].as_object().into_iter().flatten();
+        let is_passive =
+            annotations.all(|(key, _)| !key.contains('/') || PASSIVE_DOMAINS.iter().any(|domain| key.contains(domain)));
+        let keys = Self(object);
+        let is_written_out = keys.names().next().is_some() && !keys.names().any(|key| key.contains(['$', '{', '<']));
+        if !is_passive || !is_written_out || text(object, "/type") == "kubernetes.io/service-account-token" {
+            return None;
+        }
+        Some(keys)
+    }
+
+    /// Returns true if the key is not there. A placeholder may become any key.
+    pub(crate) fn lack(&self, key: &str) -> bool {
+        !key.is_empty() && !key.contains(['$', '{', '<']) && self.names().all(|name| name != key)
+    }
+
+    /// Returns true if the value of a Secret's key ends in a line break, as `echo password | base64` leaves it.
+    pub(crate) fn ends_in_line_break(&self, key: &str) -> bool {
+        if let Some(value) = field(self.0, "/stringData", key) {
+            return value.ends_with('\n');
+        }
+        let encoded: String = field(self.0, "/data", key).unwrap_or_default().split_ascii_whitespace().collect();
+        STANDARD.decode(encoded).is_ok_and(|value| value.ends_with(b"\n"))
+    }
+
+    fn names(&self) -> impl Iterator<Item = &'a String> {
+        let maps = ["data", "stringData", "binaryData"].map(|name| self.0[name].as_object());
+        maps.into_iter().flatten().flat_map(|map| map.keys())
+    }
+}
