@@ -33,12 +33,14 @@ pub fn load(start: &Start) -> Loaded {
     load_with_doubt(start).loaded
 }
 
-/// The result of [`load`], with a fact that the released type has no field for.
+/// The result of [`load`], with facts that the released type has no fields for.
 #[derive(Default)]
 pub(crate) struct Outcome {
     pub(crate) loaded: Loaded,
     /// True if it has a line that only a release without a table may take.
     pub(crate) needs_newer_release: bool,
+    /// The folder of the first `dir` that was refused, and the line that names it.
+    pub(crate) missing_directory: Option<(String, Origin)>,
 }
 
 pub(crate) fn load_with_doubt(start: &Start) -> Outcome {
@@ -89,11 +91,16 @@ fn load_reading(start: &Start, reading: &Reading) -> Outcome {
         depth: 0,
         has_newer_name: false,
         has_newer_value: false,
+        missing_directory: None,
     };
     if !taken.exits {
         loader.main(taken, start.stdin);
     }
-    Outcome { loaded: loader.loaded, needs_newer_release: loader.has_newer_name || loader.has_newer_value }
+    Outcome {
+        loaded: loader.loaded,
+        needs_newer_release: loader.has_newer_name || loader.has_newer_value,
+        missing_directory: loader.missing_directory,
+    }
 }
 
 struct Loader<'a> {
@@ -111,6 +118,7 @@ struct Loader<'a> {
     has_newer_name: bool,
     /// The same for a value.
     has_newer_value: bool,
+    missing_directory: Option<(String, Origin)>,
 }
 
 impl Loader<'_> {
@@ -328,6 +336,7 @@ impl Loader<'_> {
         if directive.name == "dir" {
             let folder = self.absolute(&String::from_utf8_lossy(words.first().map_or(&[], Vec::as_slice)));
             if matches!(self.files.read(&folder), FileSeen::Missing | FileSeen::Text(_)) {
+                self.missing_directory.get_or_insert((folder, origin.clone()));
                 return Err(Refused {
                     kind: ProblemKind::File,
                     message: "there is no such folder".to_owned(),

@@ -85,6 +85,7 @@ const SERVER_WORDS: [&str; 36] = [
 pub(crate) fn detect_role(container: &Value, process: &Process) -> Role {
     match find_role(container, process) {
         Role::Server | Role::Sentinel | Role::Other | Role::Client if process.is_unfinished => Role::Unknown,
+        Role::Client if process.missing_script.is_some() && declares_port(container) => Role::Unknown,
         role => role,
     }
 }

@@ -108,6 +108,7 @@ impl Interpreter<'_> {
             Path::Known(path) if self.is_object_file(&path, &state) => self.run_file(&path, &call, state),
             Path::Known(path) => {
                 if matches!(state.files.look(&path, self.world), AtPath::Missing) {
+                    self.outcome.missing_script = Some(path);
                     return Some(State { status: Status::Failure, ..state });
                 }
                 if let Some(known) = self.world.known_command(&path, call.arguments()) {
@@ -238,7 +239,10 @@ impl Interpreter<'_> {
                 }
                 None => self.run_unknown_program(call, &Needs::thing("the text of {}").with(path), state),
             },
-            AtPath::Missing | AtPath::Folder => Some(State { status: Status::Failure, ..state }),
+            AtPath::Missing | AtPath::Folder => {
+                self.outcome.missing_script = Some(path);
+                Some(State { status: Status::Failure, ..state })
+            }
             AtPath::Unknown(needs) => {
                 self.note_unread(&path, &needs);
                 self.outcome.has_script = true;

@@ -72,6 +72,8 @@ pub(crate) struct Outcome {
     pub(crate) made: BTreeSet<String>,
     /// Programs that were run and are not known.
     pub(crate) programs: Vec<String>,
+    /// The last script that was to be run and is not there.
+    pub(crate) missing_script: Option<String>,
     /// Whether a script was run.
     pub(crate) has_script: bool,
     /// Whether a script speaks of a server.

@@ -6,7 +6,7 @@ use super::command::Command;
 use super::places::Places;
 use crate::kubernetes::text;
 use crate::needs::Needs;
-use crate::redis::{self, Loaded, Server};
+use crate::redis::{self, Loaded, Origin, Server};
 use crate::shell::{After, SEVERAL_SERVERS};
 use crate::workload::start::Startup;
 use crate::workload::start::way::{Way, WayFiles};
@@ -31,6 +31,8 @@ pub(crate) struct LoadedWay {
     pub(crate) takes_options: bool,
     /// Whether it has a line that only a release without a table may take.
     needs_newer_release: bool,
+    /// The folder of the first `dir` that was refused, and the line that names it.
+    pub(crate) missing_directory: Option<(String, Origin)>,
 }
 
 impl LoadedWay {
@@ -47,7 +49,7 @@ impl LoadedWay {
         let directory = way.directory.as_deref().unwrap_or(UNKNOWN_DIRECTORY);
         let stdin = way.input.as_deref().map(str::as_bytes);
         let server = identify_server(start);
-        let redis::Outcome { loaded, needs_newer_release } = redis::load_with_doubt(&redis::Start {
+        let redis::Outcome { loaded, needs_newer_release, missing_directory } = redis::load_with_doubt(&redis::Start {
             server: &server,
             argv0,
             args: &args,
@@ -73,6 +75,7 @@ impl LoadedWay {
             is_of_image,
             takes_options,
             needs_newer_release,
+            missing_directory,
         }
     }
 

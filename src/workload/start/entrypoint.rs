@@ -40,6 +40,8 @@ pub(crate) struct Process {
     pub(crate) written: Option<Written>,
     /// The script that was followed, by its place.
     pub(crate) script_at: Option<Place>,
+    /// The script that is not there, if nothing else can start a server.
+    pub(crate) missing_script: Option<String>,
     /// Programs of the script that were not followed.
     pub(crate) runs: Vec<String>,
     /// Each way in which it starts a server; one of them happens.
@@ -200,6 +202,7 @@ fn read_outcome(world: &ContainerWorld, line: &CommandLine, outcome: Outcome, at
     let has_program = !outcome.has_script && outcome.starts.is_empty();
     // A script that goes on for long, calls only what is known and speaks of no server is more likely to watch one.
     let is_watcher = !outcome.names_server && outcome.programs.is_empty();
+    let starts_nothing = outcome.starts.is_empty() && outcome.hidden.is_empty() && outcome.programs.is_empty();
     let hidden = outcome.hidden.into_iter().find(|needs| !(is_watcher && *needs == Needs::Budget));
     let (unseen, unfollowed) = if has_program { (None, hidden) } else { (hidden, None) };
     let mut process = Process {
@@ -207,6 +210,7 @@ fn read_outcome(world: &ContainerWorld, line: &CommandLine, outcome: Outcome, at
         unseen,
         unfollowed,
         unread: outcome.unread,
+        missing_script: if starts_nothing { outcome.missing_script } else { None },
         runs: outcome.programs,
         changes: outcome.changes,
         searched: outcome.searched,

@@ -25,7 +25,7 @@ mod first_start;
 pub(crate) mod images;
 mod permissions;
 pub(crate) mod pod;
-mod pod_scripts;
+pub(crate) mod pod_scripts;
 pub(crate) mod prepared;
 mod reinitializer;
 pub(crate) mod script_cache;

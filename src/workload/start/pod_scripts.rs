@@ -15,7 +15,7 @@ pub(super) const SEARCHED: usize = 4;
 /// Work of a search, whatever it goes through.
 const WORK_OF_FIND: usize = 200;
 
-pub(super) fn said_by(pod: &Pod, container: &Value) -> Vec<String> {
+pub(crate) fn said_by(pod: &Pod, container: &Value) -> Vec<String> {
     take_words(pod, said(container, "/command").chain(said(container, "/args")))
 }
 
@@ -57,7 +57,7 @@ pub(super) fn scripts_of<'a>(pod: &Pod<'a>) -> impl Iterator<Item = (&'a str, &'
 }
 
 /// The scripts that words name, and those that these name in turn.
-pub(super) fn scripts_behind<'a>(pod: &Pod<'a>, said: &[String]) -> Vec<(&'a str, &'a str)> {
+pub(crate) fn scripts_behind<'a>(pod: &Pod<'a>, said: &[String]) -> Vec<(&'a str, &'a str)> {
     let search: usize = said.iter().map(|word| WORK_OF_FIELD + word.len() / SEARCHED).sum();
     let mut left: Vec<(&str, &str)> = scripts_of(pod).take_while(|_| pod.meter.work(search)).collect();
     let mut behind: Vec<(&str, &str)> = left.extract_if(.., |(name, _)| mentions_name(said, name)).collect();

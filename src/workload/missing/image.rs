@@ -1,0 +1,79 @@
+//! The files and programs that Docker Hub's own images are known to lack.
+//!
+//! Source: the Dockerfiles of redis/docker-library-redis and valkey-io/valkey-container. They install into `/usr/local` of a slim
+//! Debian or of Alpine, and make no folder that a distribution's package would.
+
+use crate::redis::is_official_image;
+use crate::shell::base_name;
+use crate::workload::flavours::Flavours;
+use crate::workload::image::{image_name, split_image, tag_numbers};
+use crate::workload::start::images::Images as _;
+
+/// The words in the makers' tags. Any other may be that of a local build.
+const TAG_WORDS: [&str; 8] = ["", "latest", "alpine", "stretch", "buster", "bullseye", "bookworm", "trixie"];
+/// The beginnings of paths that configurations bring along from a host or from another image.
+const ABSENT: [&str; 19] = [
+    "/data/",
+    "/etc/certs",
+    "/etc/config/",
+    "/etc/redis",
+    "/etc/sentinel",
+    "/etc/tls",
+    "/etc/valkey",
+    "/mnt/",
+    "/opt/",
+    "/run/redis",
+    "/srv/",
+    "/usr/bin/redis-",
+    "/usr/bin/valkey-",
+    "/usr/lib/redis",
+    "/var/lib/redis",
+    "/var/lib/valkey",
+    "/var/log/redis",
+    "/var/log/valkey",
+    "/var/run/redis",
+];
+
+/// Returns true for `redis` and `valkey/valkey` under one of their makers' tags.
+pub(super) fn is_stock_server(image: &str) -> bool {
+    let words = split_image(image).1.unwrap_or_default().split(['-', '.']);
+    let mut words = words.map(|word| word.trim_end_matches(|letter: char| letter.is_ascii_digit()));
+    matches!(image_name(image), "redis" | "valkey")
+        && is_official_image(image)
+        && words.all(|word| TAG_WORDS.contains(&word))
+}
+
+/// Returns true for Docker Hub's `busybox` and `alpine`, which init containers often run.
+pub(crate) fn is_busybox(image: &str) -> bool {
+    let repository = split_image(image).0;
+    let name = repository.rsplit_once("library/").map_or(repository.trim_start_matches("docker.io/"), |(_, name)| name);
+    matches!(name, "busybox" | "alpine")
+}
+
+pub(super) fn lacks_path(image: &str, path: &str) -> bool {
+    if !is_stock_server(image) {
+        return false;
+    }
+    if path.starts_with("/usr/local/lib/redis/") {
+        // The modules came with Redis 8.
+        return image_name(image) == "valkey" || tag_numbers(image).next().is_some_and(|major| major < 8);
+    }
+    Flavours.lacks(image, path) || ABSENT.iter().any(|start| path.starts_with(start))
+}
+
+/// Returns true if no folder of the image has a program of this name.
+pub(super) fn lacks_program(image: &str, program: &str) -> bool {
+    let name = base_name(program);
+    if is_busybox(image) {
+        return matches!(name, "bash" | "curl" | "redis-cli" | "valkey-cli");
+    }
+    let is_alpine = split_image(image).1.is_some_and(|tag| tag.contains("alpine"));
+    is_stock_server(image)
+        && match name {
+            "bash" => is_alpine,
+            "curl" | "envsubst" | "keydb-server" | "keydb-cli" | "redis-stack-server" => true,
+            // Valkey's image has links under Redis' names.
+            "valkey-server" | "valkey-sentinel" | "valkey-cli" => image_name(image) == "redis",
+            _ => false,
+        }
+}

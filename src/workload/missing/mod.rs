@@ -1,0 +1,202 @@
+//! The programs, files and folders that a Pod needs to start, and provably lacks. They are read on demand, not with the model.
+
+mod image;
+mod paths;
+mod programs;
+
+use serde_json::Value;
+
+pub(crate) use self::image::is_busybox;
+use self::image::is_stock_server;
+pub(crate) use self::paths::Absence;
+use self::paths::find_absence;
+use self::programs::{
+    MissingProgram, find_bitnami_script, find_file, find_in_command, find_in_entrypoint, find_program,
+};
+use super::config::load::LoadedWay;
+use super::flavours::Flavours;
+use super::model::{Container, Workload};
+use super::role::Role;
+use super::start::Startup;
+use super::start::pod::Pod;
+use super::start::prepared::Prepared;
+use super::start::way::Way;
+use crate::kubernetes::{Inventory, ObjectRef, Place, Recorder, list, text, words};
+use crate::redis::{Applied, Loaded, Stage};
+
+const TLS_FILES: [&str; 4] = ["tls-cert-file", "tls-key-file", "tls-ca-cert-file", "tls-dh-params-file"];
+
+/// Something that a container lacks.
+pub(crate) struct MissingFile {
+    pub(crate) container: String,
+    pub(crate) needed_by: NeededBy,
+    pub(crate) path: String,
+    pub(crate) absence: Absence,
+    pub(crate) at: Place,
+}
+
+/// The part of a container that needs a file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum NeededBy {
+    Command,
+    /// A start script that was written for Bitnami's image.
+    BitnamiScript,
+    /// The probe with this field name.
+    Probe(&'static str),
+    /// The server, as its configuration file or an `include`.
+    Configuration,
+    Directive(&'static str),
+}
+
+/// Lists the first thing that each container and init container lacks.
+pub(crate) fn find_missing_files(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<MissingFile> {
+    let recorder = Recorder::new(inventory);
+    let Some(pod) = Pod::of_workload(object, &recorder, None).filter(|pod| !pod.is_injected()) else {
+        return Vec::new();
+    };
+    let prepared = Prepared::of_pod(&pod, &Flavours);
+    let mut missing = Vec::new();
+    for field in ["/spec/initContainers", "/spec/containers"] {
+        for (index, container) in list(pod.template, field).iter().enumerate() {
+            let start = Startup::follow(&pod, (pod.template_at.join(field).key(index), container), &prepared);
+            let model = workload.containers.iter().find(|model| model.at == start.at);
+            let file = find_in_container(&start, model);
+            if pod.meter.is_spent() {
+                return missing;
+            }
+            missing.extend(file);
+        }
+    }
+    missing
+}
+
+/// `model` is `None` for an init container.
+fn find_in_container(start: &Startup, model: Option<&Container>) -> Option<MissingFile> {
+    if let Some(program) = find_in_entrypoint(start) {
+        return Some(MissingFile::of_program(start, NeededBy::Command, program));
+    }
+    let model = model.filter(|model| model.role.is_redis() || model.role == Role::Unknown)?;
+    if let Some(script) = find_bitnami_script(start) {
+        return Some(MissingFile::of_program(start, NeededBy::BitnamiScript, script));
+    }
+    if let Some(path) = &start.process.missing_script {
+        return Some(MissingFile::of_program(start, NeededBy::Command, find_file(start, &[], path)?));
+    }
+    let ways = &start.process.ways;
+    if ways.is_empty() || start.process.unseen.is_some() {
+        return None;
+    }
+    // One way that works is enough.
+    let in_all_ways: Option<Vec<MissingFile>> = ways.iter().map(|way| find_in_way(start, way, model.role)).collect();
+    if let Some(files) = in_all_ways {
+        return files.into_iter().next();
+    }
+    for probe in ["startupProbe", "readinessProbe", "livenessProbe"] {
+        if let Some(program) = find_in_command(start, ways, &words(&start.container[probe], "/exec/command")) {
+            return Some(MissingFile::of_program(start, NeededBy::Probe(probe), program));
+        }
+    }
+    None
+}
+
+fn find_in_way(start: &Startup, way: &Way, role: Role) -> Option<MissingFile> {
+    // Another image's entrypoint may change the command line.
+    if way.is_of_image || !(start.process.has_command || is_stock_server(text(start.container, "/image"))) {
+        return None;
+    }
+    let ways = std::slice::from_ref(way);
+    if start.process.scripted
+        && let Some(program) = find_program(start, ways, way.argv.first()?)
+    {
+        return Some(MissingFile::of_program(start, NeededBy::Command, program));
+    }
+    let read = LoadedWay::read(start, way, role == Role::Sentinel);
+    let container = text(start.container, "/name").to_owned();
+    for path in &read.loaded.files {
+        let Some(absence) = find_absence(start, ways, path) else { continue };
+        let unseen = read.loaded.unseen.iter().find(|unseen| unseen.path == *path).map(|unseen| &unseen.origin);
+        let unopened =
+            read.loaded.problems.iter().find(|problem| problem.stage == Stage::Open).map(|problem| &problem.origin);
+        let at = match unseen.or(unopened) {
+            Some(Some(include)) => read.places.of_origin(include),
+            _ => place_of_command(start),
+        };
+        // Options that were written into the same word may hold a password.
+        let path = path.split_once(char::is_whitespace).map_or(path.clone(), |(first, _)| format!("{first} …"));
+        return Some(MissingFile { container, needed_by: NeededBy::Configuration, path, absence, at });
+    }
+    // A line that was not read may override the others.
+    if read.unseen().is_some() {
+        return None;
+    }
+    for NamedPath { directive, line, path } in list_named_paths(&read.loaded) {
+        let Some(absence) = find_absence(start, ways, path) else { continue };
+        if directive == "aclfile" && matches!(absence, Absence::WrongSubPath(_)) {
+            continue; // A folder reads as a file without users.
+        }
+        let at = read.places.of_origin(&line.origin);
+        return Some(MissingFile {
+            container,
+            needed_by: NeededBy::Directive(directive),
+            path: path.to_owned(),
+            absence,
+            at,
+        });
+    }
+    let (path, origin) = read.missing_directory.as_ref()?;
+    let absence = find_absence(start, ways, path)?;
+    let at = read.places.of_origin(origin);
+    Some(MissingFile { container, needed_by: NeededBy::Directive("dir"), path: path.clone(), absence, at })
+}
+
+/// A file or folder without which a server exits.
+struct NamedPath<'a> {
+    directive: &'static str,
+    line: &'a Applied,
+    path: &'a str,
+}
+
+fn list_named_paths(loaded: &Loaded) -> Vec<NamedPath<'_>> {
+    let mut directives = vec!["dir", "logfile", "unixsocket", "loadmodule", "aclfile"];
+    if loaded.last("tls-port").is_some_and(|line| first_word(line).parse::<u16>().is_ok_and(|port| port > 0)) {
+        directives.extend(TLS_FILES);
+    }
+    let mut paths = Vec::new();
+    for directive in directives {
+        // These two take effect line by line. Of the others the last line wins.
+        let lines: Vec<&Applied> = match directive {
+            "dir" | "loadmodule" => loaded.all(directive).collect(),
+            _ => loaded.last(directive).into_iter().collect(),
+        };
+        for line in lines {
+            let mut path = first_word(line);
+            if matches!(directive, "logfile" | "unixsocket") {
+                path = path.rsplit_once('/').map_or("", |(folder, _)| folder);
+            }
+            paths.push(NamedPath { directive, line, path });
+        }
+    }
+    paths
+}
+
+fn first_word(line: &Applied) -> &str {
+    line.words.first().and_then(|word| word.text()).unwrap_or_default()
+}
+
+fn place_of_command(start: &Startup) -> Place {
+    let field = if list(start.container, "/command").is_empty() { "args" } else { "command" };
+    Place::new(ObjectRef::of(start.pod.object), start.at.key(field))
+}
+
+impl MissingFile {
+    fn of_program(start: &Startup, needed_by: NeededBy, program: MissingProgram) -> Self {
+        let mut at = place_of_command(start);
+        match needed_by {
+            NeededBy::Probe(probe) => at.at = start.at.key(probe),
+            NeededBy::BitnamiScript => at.at = start.at.key("image"),
+            _ => {}
+        }
+        let container = text(start.container, "/name").to_owned();
+        Self { container, needed_by, path: program.name, absence: program.absence, at }
+    }
+}
